@@ -36,7 +36,8 @@ const (
 type Recall struct {
 	Job   string
 	Cause RecallCause
-	// At is the end of a pause, which may be zero, or the due time of a skip.
+	// At is the end of a pause, or the due time of a skip. For an edit, it is the next due time of the old
+	// settings, if a scheduler may have staged that. It may be zero.
 	At time.Time
 	// Runs are the cancelled runs, and Version is the job's version after an edit.
 	Runs    []run.ID

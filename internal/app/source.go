@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -71,6 +72,8 @@ type source struct {
 	status *atomic.Pointer[member.JobFiles]
 	// settled is the beginning of the last look that has left nothing to apply, or has reported why it cannot.
 	settled *atomic.Pointer[time.Time]
+	// recalls has the calls of warnOfOldRuns.
+	recalls sync.WaitGroup
 
 	seen    [sha256.Size]byte  // the fingerprint at the last look
 	stood   int                // how many looks in a row found it
@@ -126,6 +129,7 @@ func (s *source) principal() access.Principal {
 func (s *source) run(ctx context.Context) error {
 	tick := time.NewTicker(sourceEvery)
 	defer tick.Stop()
+	defer s.recalls.Wait()
 	for {
 		began := time.Now()
 		s.poll(ctx)
@@ -313,6 +317,7 @@ func (s *source) apply(ctx context.Context, set jobfile.Set, skipped []Skipped, 
 	if err := s.mutator().Write(ctx, s.principal(), changes); err != nil {
 		return nil, err
 	}
+	s.recalls.Go(func() { s.warnOfOldRuns(ctx, changes) })
 	for name, warning := range timers {
 		s.log.Warn("a job change affects pending timers. Check them with belfry timer list", "job", name, "what", warning)
 	}
@@ -328,6 +333,15 @@ func (s *source) apply(ctx context.Context, set jobfile.Set, skipped []Skipped, 
 			"added", counts[admin.Added], "changed", counts[admin.Changed], "removed", counts[admin.Removed])
 	}
 	return refused, nil
+}
+
+// warnOfOldRuns logs that workers have not given back the runs of changed jobs. It must run in the background,
+// because a scheduler that starts only recalls them once the source has settled.
+func (s *source) warnOfOldRuns(ctx context.Context, changes []admin.Change) {
+	warnings := s.mutator().AwaitRecalls(ctx, changes...)
+	if len(warnings) > 0 && ctx.Err() == nil {
+		s.log.Warn("a change of the job files has not reached all workers in time", "jobs", len(warnings), "first", warnings[0].Text)
+	}
 }
 
 func countKinds(changes []admin.Change) map[admin.ChangeKind]int {

@@ -99,7 +99,7 @@ func (s *writer) Apply(ctx context.Context, set admin.JobSet, dryRun bool) ([]ad
 		return changes, err
 	}
 	unconfirmed := map[string]string{}
-	for _, w := range s.recalls(ctx, recallsOfChanges(changes...)...).Wait(ctx) {
+	for _, w := range s.AwaitRecalls(ctx, changes...) {
 		unconfirmed[w.Job] = w.Text
 	}
 	for i := range changes {

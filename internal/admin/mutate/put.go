@@ -66,8 +66,8 @@ func (s *writer) PutJob(ctx context.Context, j job.Job, seen string) (admin.Put,
 	if s.resultWarnsOfPassive(ctx) {
 		put.Warning = joinWarnings(put.Warning, nothingRunsHere)
 	}
-	for _, warning := range s.recalls(ctx, recallsOfChanges(made)...).Warnings(ctx) {
-		put.Warning = joinWarnings(put.Warning, warning)
+	for _, warning := range s.AwaitRecalls(ctx, made) {
+		put.Warning = joinWarnings(put.Warning, warning.Text)
 	}
 	return put, nil
 }

@@ -4,11 +4,14 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard"
 )
 
 // recallsOfRequest returns which dispatched runs a request should stop.
@@ -24,14 +27,25 @@ func recallsOfRequest(r *run.Request) []admin.Recall {
 	return nil
 }
 
+// AwaitRecalls waits briefly until workers have given back the runs that written changes concern. It warns of the others.
+func (s *Mutator) AwaitRecalls(ctx context.Context, changes ...admin.Change) []admin.RecallWarning {
+	return s.recalls(ctx, recallsOfChanges(changes, s.now())...).Wait(ctx)
+}
+
 // recallsOfChanges returns which dispatched runs the changes should stop or alter.
-func recallsOfChanges(changes ...admin.Change) (recalls []admin.Recall) {
+func recallsOfChanges(changes []admin.Change, now time.Time) (recalls []admin.Recall) {
+	compiler := job.NewCompiler()
 	for i := range changes {
 		switch c := &changes[i]; {
 		case c.Kind == admin.Removed:
 			recalls = append(recalls, admin.Recall{Job: c.Name, Cause: admin.ByDeletion})
 		case c.Before != nil && c.Before.Version() != c.Job.Version():
-			recalls = append(recalls, admin.Recall{Job: c.Name, Cause: admin.ByEdit, Version: c.Job.Version()})
+			edit := admin.Recall{Job: c.Name, Cause: admin.ByEdit, Version: c.Job.Version()}
+			due, isDue := compiler.Due(c.Before, now)
+			if isDue && !c.Before.Paused && due.Sub(now) <= shard.MaxLead {
+				edit.At = due
+			}
+			recalls = append(recalls, edit)
 		}
 	}
 	return recalls
@@ -72,9 +86,23 @@ func (s *Mutator) recalledRuns(ctx context.Context, recalls []admin.Recall) (run
 		if editWasRead { // a result does not say which settings its run had
 			continue
 		}
+		runs = append(runs, mayBeUncommitted(byJob[name], &st)...)
 		for _, r := range st.Recent {
 			runs = append(runs, ledger.Run{ID: r.ID, Job: name, Due: r.Due, State: r.State, EndedAt: r.EndedAt})
 		}
 	}
 	return runs, err
+}
+
+// mayBeUncommitted returns the run that a scheduler may be dispatching with the settings from before an edit. The state
+// does not show it while that commit hangs in an outage, and afterwards it can start before its recall arrives.
+func mayBeUncommitted(c admin.Recall, st *jobstate.JobState) []ledger.Run {
+	undecided := c.At.After(st.Through)
+	if c.Cause != admin.ByEdit || st.Paused || !undecided {
+		return nil
+	}
+	return []ledger.Run{{
+		ID: run.NewID(c.Job, c.At, ""), Job: c.Job, Due: c.At, State: run.StateQueued,
+		Attempts: []ledger.Attempt{{Number: 1}},
+	}}
 }

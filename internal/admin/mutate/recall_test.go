@@ -26,11 +26,34 @@ func (w *world) stage(j job.Job) admin.RunRef {
 		ID: run.NewID(j.Name, due, ""), Due: due, NotBefore: due, Trigger: run.TriggerSchedule,
 		Attempt: 1, Fence: 1, Phase: phase.Dispatched, Cluster: j.Cluster, Staged: time.Now(),
 	}
-	value, err := topic.EncodeState(jobstate.JobState{Job: j.Name, Version: j.Version(), Fence: 1, Active: []jobstate.Active{a}})
-	require.NoError(w.t, err)
-	record := &kgo.Record{Topic: w.Names.State(), Partition: topic.Partition(j.Name, w.Shards), Key: []byte(j.Name), Value: value}
-	require.NoError(w.t, w.Client.ProduceSync(w.t.Context(), record).FirstErr())
+	w.writeState(jobstate.JobState{Job: j.Name, Version: j.Version(), Fence: 1, Active: []jobstate.Active{a}})
 	return admin.RunRef{ID: a.ID, Job: j.Name, Due: due}
+}
+
+func (w *world) writeState(st jobstate.JobState) {
+	w.t.Helper()
+	value, err := topic.EncodeState(st)
+	require.NoError(w.t, err)
+	record := &kgo.Record{Topic: w.Names.State(), Partition: topic.Partition(st.Job, w.Shards), Key: []byte(st.Job), Value: value}
+	require.NoError(w.t, w.Client.ProduceSync(w.t.Context(), record).FirstErr())
+}
+
+// While a commit hangs, the state does not show the run that it dispatches.
+func TestUnreadEditWarnsOfTheNextDueTime(t *testing.T) {
+	t.Parallel()
+	for schedule, warns := range map[string]bool{"* * * * * *": true, "": false} {
+		w := newWorld(t)
+		ann := w.mutator().As(editor("ann"))
+		j := job.Job{Name: "backup", Cluster: backup().Cluster, Schedule: schedule, Seconds: schedule != "", Action: job.Action{Command: []string{"old"}}}.WithDefaults()
+		_, err := ann.PutJob(t.Context(), j, admin.NoVersion)
+		require.NoError(t, err)
+		w.writeState(jobstate.JobState{Job: j.Name, Version: j.Version()})
+
+		j.Command = []string{"new"}
+		put, err := ann.PutJob(t.Context(), j, admin.AnyVersion)
+		require.NoError(t, err)
+		require.Equal(t, warns, strings.Contains(put.Warning, "may still start with the old settings"), put.Warning)
+	}
 }
 
 func TestChangeThatNoSchedulerReadsWarnsOfTheStagedRun(t *testing.T) {
