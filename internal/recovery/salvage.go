@@ -176,7 +176,7 @@ func (s *Salvaged) revokeTokens(ctx context.Context, o kafka.Options, cl *kgo.Cl
 	doubtful := map[string]bool{}
 	if err := fetch.ReadAll(ctx, o, names.Access(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		delete(doubtful, string(r.Key))
-		grantsNothing := isServerReport(r) || strings.HasPrefix(string(r.Key), access.UseKeyPrefix)
+		grantsNothing := isServerReport(r) || strings.HasPrefix(string(r.Key), access.UseKeyPrefix) || strings.HasPrefix(string(r.Key), access.RevocationKeyPrefix)
 		if len(r.Value) > 0 && r.Offset < before && !grantsNothing {
 			doubtful[string(r.Key)] = true
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -37,8 +38,7 @@ func (s *writer) CreateToken(ctx context.Context, t access.Token) (access.Token,
 
 // RotateToken implements admin.Writer.
 //
-// It writes the old token's record again, because servers of earlier releases only know that expiry. So it
-// can undo a revocation that is made at the same moment, until the grace period is over.
+// It writes the old token's record again, because servers of earlier releases only know that expiry.
 func (s *writer) RotateToken(ctx context.Context, id string, r admin.Rotation) (admin.Rotated, error) {
 	have, err := s.tokens(ctx)
 	if err != nil {
@@ -68,16 +68,60 @@ func (s *writer) RotateToken(ctx context.Context, id string, r admin.Rotation) (
 		old.EndsAt = end
 	}
 	var records []*kgo.Record
-	for _, t := range append([]access.Token{next, old}, predecessorsEndedAt(end, have, old.ID)...) {
+	written := append([]access.Token{next, old}, predecessorsEndedAt(end, have, old.ID)...)
+	for _, t := range written {
 		record, err := s.tokenRecord(&t)
 		if err != nil {
 			return admin.Rotated{}, err
 		}
 		records = append(records, record)
 	}
+	if err := s.writeTokens(ctx, audit.TokenMake, &old, &next, records...); err != nil {
+		return admin.Rotated{}, err
+	}
+	if have, err = s.restoreOverwritten(ctx, written[1:]); err != nil {
+		return admin.Rotated{}, fmt.Errorf("checking the rotation: %w. To get a usable token, rotate %s", err, next.ID)
+	}
+	if old, err = tokenWithID(have, id); err != nil { // a token that was revoked meanwhile gets no successor
+		return admin.Rotated{}, errors.Join(err, s.RevokeToken(ctx, next.ID))
+	}
 	rotated := admin.Rotated{Token: next, Text: text, Replaces: old.ID, ReplacedEndsAt: old.EndsAt}
 	rotated.Hash = ""
-	return rotated, s.writeTokens(ctx, audit.TokenMake, &old, &next, records...)
+	return rotated, nil
+}
+
+// restoreOverwritten repeats the revocations and shorter grace periods that a rotation has just overwritten,
+// because compaction and servers of release 0.7 only keep a token's last record. It returns all tokens.
+func (s *writer) restoreOverwritten(ctx context.Context, rewritten []access.Token) ([]admin.Token, error) {
+	for {
+		have, err := s.tokens(ctx)
+		if err != nil {
+			return nil, err
+		}
+		var records []*kgo.Record
+		var shortened []access.Token
+		for _, written := range rewritten {
+			current, missing := tokenWithID(have, written.ID)
+			switch {
+			case missing != nil:
+				records = append(records, s.revocationRecords(written.ID)...)
+			case current.EndsAt.Before(written.EndsAt):
+				record, err := s.tokenRecord(&current)
+				if err != nil {
+					return nil, err
+				}
+				records = append(records, record)
+				shortened = append(shortened, current)
+			}
+		}
+		if len(records) == 0 {
+			return have, nil
+		}
+		if err := s.write(ctx, records...); err != nil {
+			return nil, err
+		}
+		rewritten = shortened // these records can overwrite a revocation too
+	}
 }
 
 // predecessorsEndedAt returns the earlier tokens that would outlive end, with that expiry. After a leak,
@@ -108,8 +152,18 @@ func (s *writer) RevokeToken(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	tombstone := func(key string) *kgo.Record { return &kgo.Record{Topic: s.topics.Names.Access(), Key: []byte(key)} }
-	return s.writeTokens(ctx, audit.TokenRevoke, &t, nil, tombstone(id), tombstone(access.UseKeyPrefix+id))
+	return s.writeTokens(ctx, audit.TokenRevoke, &t, nil, s.revocationRecords(id)...)
+}
+
+// revocationRecords returns the records that revoke a token.
+func (s *writer) revocationRecords(id string) []*kgo.Record {
+	name := s.topics.Names.Access()
+	value, _ := topic.Marshal(access.Revocation{V: topic.Version, At: s.instant()}) // never fails
+	return []*kgo.Record{
+		{Topic: name, Key: []byte(access.RevocationKeyPrefix + id), Value: value},
+		{Topic: name, Key: []byte(id)},
+		{Topic: name, Key: []byte(access.UseKeyPrefix + id)},
+	}
 }
 
 // tokens returns all tokens, if the principal may manage them.

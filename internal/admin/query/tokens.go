@@ -16,7 +16,7 @@ import (
 
 // Tokens implements admin.Inspector.
 func (t *Topics) Tokens(ctx context.Context) ([]admin.Token, error) {
-	tokens, used := map[string]access.Token{}, map[string]time.Time{}
+	tokens, used := admin.NewTokenSet(), map[string]time.Time{}
 	err := t.readAll(ctx, t.Names.Access(), nil, func(r *kgo.Record) error {
 		if id, ok := strings.CutPrefix(string(r.Key), access.UseKeyPrefix); ok {
 			var use access.Use
@@ -24,17 +24,14 @@ func (t *Topics) Tokens(ctx context.Context) ([]admin.Token, error) {
 			used[id] = use.At
 			return nil
 		}
-		delete(tokens, string(r.Key))
-		if k, err := topic.DecodeToken(r.Value); r.Value != nil && err == nil && k.ID == string(r.Key) {
-			tokens[k.ID] = k
-		}
+		tokens.Apply(string(r.Key), r.Value)
 		return nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("reading the tokens: %w", err)
 	}
 	var all []admin.Token
-	for id, k := range tokens {
+	for id, k := range tokens.ByID {
 		all = append(all, admin.Token{Token: k, LastUsedAt: used[id]})
 	}
 	slices.SortFunc(all, func(a, b admin.Token) int {

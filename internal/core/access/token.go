@@ -68,6 +68,16 @@ type Use struct {
 	At time.Time `json:"at"`
 }
 
+// RevocationKeyPrefix and the ID of a token are the key of its Revocation. Earlier releases ignore it like a Use.
+const RevocationKeyPrefix = "~revoked/"
+
+// Revocation is the record that ends a token for good. A tombstone is not enough, because
+// compaction removes it if a concurrent rotation writes the token's record again.
+type Revocation struct {
+	V  int       `json:"v"`
+	At time.Time `json:"at"`
+}
+
 // NoTokenError means that there is no token with the ID.
 type NoTokenError struct{ ID string }
 

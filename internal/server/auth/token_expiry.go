@@ -12,8 +12,8 @@ import (
 func (t *Tokens) Expiring(now time.Time) []admin.Token {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	all := make([]admin.Token, 0, len(t.byID))
-	for id, one := range t.byID {
+	all := make([]admin.Token, 0, len(t.set.ByID))
+	for id, one := range t.set.ByID {
 		all = append(all, admin.Token{Token: one, LastUsedAt: t.used[id]})
 	}
 	return admin.ExpiringTokens(all, now)

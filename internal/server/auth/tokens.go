@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -18,8 +19,8 @@ import (
 
 // Tokens contains the tokens and logouts of the topic "access" and follows changes.
 type Tokens struct {
-	mu   sync.RWMutex
-	byID map[string]access.Token
+	mu  sync.RWMutex
+	set *admin.TokenSet
 	// used has the last recorded use of each token, by ID.
 	used map[string]time.Time
 	// logouts are by owner and session.
@@ -33,7 +34,7 @@ type Tokens struct {
 // NewTokens returns a Tokens without any token. Follow reads them.
 func NewTokens() *Tokens {
 	return &Tokens{
-		byID: map[string]access.Token{}, used: map[string]time.Time{}, logouts: map[string]map[string]logout{}, loaded: make(chan struct{}),
+		set: admin.NewTokenSet(), used: map[string]time.Time{}, logouts: map[string]map[string]logout{}, loaded: make(chan struct{}),
 	}
 }
 
@@ -83,7 +84,7 @@ func (t *Tokens) load(ctx context.Context, o kafka.Options, names topic.Names) (
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.byID, t.used = fresh.byID, fresh.used
+	t.set, t.used = fresh.set, fresh.used
 	t.next.Store(fresh.next.Load())
 	return from, nil
 }
@@ -133,12 +134,9 @@ func (t *Tokens) apply(key string, value []byte) {
 		t.applyUse(id, value)
 		return
 	}
-	delete(t.byID, key)
-	if value == nil || len(t.byID) >= access.MaxTokens {
-		return
-	}
-	if one, err := topic.DecodeToken(value); err == nil && one.ID == key {
-		t.byID[key] = one
+	t.set.Apply(key, value)
+	if len(t.set.ByID) > access.MaxTokens {
+		delete(t.set.ByID, key)
 	}
 }
 
@@ -150,7 +148,7 @@ func (t *Tokens) Find(text string, now time.Time) (access.Token, bool) {
 	}
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	one := t.byID[id] // if it is missing, the zero Token has no hash and matches nothing
+	one := t.set.ByID[id] // if it is missing, the zero Token has no hash and matches nothing
 	return one, one.Valid(text, now)
 }
 
@@ -158,6 +156,6 @@ func (t *Tokens) Find(text string, now time.Time) (access.Token, bool) {
 func (t *Tokens) Has(id string, now time.Time) bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	one, ok := t.byID[id]
+	one, ok := t.set.ByID[id]
 	return ok && !one.Expired(now)
 }

@@ -1,0 +1,56 @@
+package admin
+
+import (
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+// TokenSet has the tokens that follow from the records of the access topic.
+//
+// A rotation writes a token's record again, from a copy that it has read before. That record
+// undoes neither a revocation nor a shorter grace period that was written in between.
+type TokenSet struct {
+	ByID map[string]access.Token
+	// revoked has the IDs with an access.Revocation.
+	revoked map[string]bool
+	// deleted has those with a tombstone, which is all that release 0.7 writes to revoke a token.
+	deleted map[string]bool
+}
+
+// NewTokenSet returns an empty set.
+func NewTokenSet() *TokenSet {
+	return &TokenSet{ByID: map[string]access.Token{}, revoked: map[string]bool{}, deleted: map[string]bool{}}
+}
+
+// Apply takes the next record of the topic. An unreadable record removes the token that it replaces.
+func (s *TokenSet) Apply(key string, value []byte) {
+	if id, ok := strings.CutPrefix(key, access.RevocationKeyPrefix); ok {
+		s.revoked[id] = true
+		delete(s.ByID, id)
+		return
+	}
+	if strings.HasPrefix(key, "~") || s.revoked[key] {
+		return
+	}
+	before := s.ByID[key]
+	delete(s.ByID, key)
+	if value == nil {
+		s.deleted[key] = true
+		return
+	}
+	t, err := topic.DecodeToken(value)
+	if err != nil || t.ID != key {
+		return
+	}
+	rotated := t.ReplacedBy != ""
+	if rotated && s.deleted[key] {
+		return
+	}
+	if rotated && before.Expired(t.EndsAt) {
+		t.EndsAt = before.EndsAt
+	}
+	delete(s.deleted, key) // a move can bring back a token that an earlier move has removed
+	s.ByID[key] = t
+}
