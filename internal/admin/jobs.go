@@ -270,7 +270,7 @@ type Placement struct {
 	Cluster string `json:"cluster"`
 	// Workers are the live workers that can run the job.
 	Workers []string `json:"workers"`
-	// AwaitsUp says that the cluster is new, and that belfry up starts a worker for it unless its flags forbid that.
+	// AwaitsUp says that the cluster is new, and that belfry up starts a worker for it.
 	AwaitsUp bool `json:"awaits_up,omitzero"`
 	// Warning says what the job needs, if no worker can run it.
 	Warning string `json:"warning,omitempty"`

@@ -252,8 +252,9 @@ func (u *upHosts) apply(ctx context.Context, r *host.Registry) (err error) {
 func (u *upHosts) reserve(ctx context.Context, r *host.Registry) error {
 	u.reserved = slices.Compact(slices.Sorted(slices.Values(append(r.Clusters(), u.reserved...))))
 	u.workers.leaveToHosts(u.reserved)
-	if !slices.Equal(u.reserved, r.Reserved.Clusters) {
-		value, err := topic.EncodeReserved(u.reserved)
+	unnamed := u.workers.o.NoWorkers || len(u.workers.o.Clusters) > 0
+	if !slices.Equal(u.reserved, r.Reserved.Clusters) || unnamed != r.Reserved.Unnamed {
+		value, err := topic.EncodeReserved(host.Reserved{Clusters: u.reserved, Unnamed: unnamed})
 		if err == nil {
 			err = u.store(ctx, r, host.ReservedKey, value)
 		}

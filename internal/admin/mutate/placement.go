@@ -44,7 +44,8 @@ func (s *Mutator) readMachines(ctx context.Context, changes []admin.Change, want
 // what a forgotten or mistyped cluster leads to, and up often runs as root.
 func (m *machines) upWarning(c *admin.Change) string {
 	j := &c.Job
-	if !movesJob(*c) || len(m.hosts.Hosts) == 0 || !m.hosts.UpAdopts(j.Cluster) {
+	hostsJoinedUp := m.hosts.Listener != nil && len(m.hosts.Hosts) > 0
+	if !movesJob(*c) || !hostsJoinedUp || !m.hosts.UpAdopts(j.Cluster) {
 		return ""
 	}
 	matches := len(j.RunsOn)+len(j.Hosts) == 0 // up has yet to start the worker of a new cluster
@@ -90,15 +91,9 @@ func (m *machines) place(c *admin.Change) *admin.Placement {
 	return p
 }
 
-// awaitsUp reports whether up may start a worker for the cluster of j once j is applied. Only with
-// a listener for hosts does up record its flags.
+// awaitsUp reports whether up will start a worker for the cluster of j once j is applied.
 func (m *machines) awaitsUp(j *job.Job) bool {
 	isUp := slices.ContainsFunc(m.roster.Members, func(l member.Listed) bool { return l.Role == member.RoleScheduler && l.ID == host.UpName })
 	isNew := !slices.ContainsFunc(m.roster.Members, func(l member.Listed) bool { return l.Cluster == j.Cluster })
-	if m.hosts.Listener != nil {
-		return isNew && m.hosts.UpAdopts(j.Cluster)
-	}
-	// With --no-workers, up has none in any cluster.
-	hasWorkers := slices.ContainsFunc(m.roster.Members, func(l member.Listed) bool { return strings.HasPrefix(l.ID, host.UpName+"-") })
-	return isNew && isUp && hasWorkers
+	return isNew && isUp && m.hosts.UpAdopts(j.Cluster)
 }

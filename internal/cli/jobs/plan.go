@@ -195,7 +195,7 @@ func (c *PlanCmd) showJob(s *cmdutil.Session, j *admin.JobChange, zone *time.Loc
 func plannedWorkers(p *admin.Placement) string {
 	switch {
 	case p.AwaitsUp:
-		return `none yet; "belfry up" starts one on its own machine, unless it has --clusters`
+		return `none yet; "belfry up" starts one on its own machine`
 	case len(p.Workers) == 0:
 		return "none"
 	}

@@ -92,6 +92,9 @@ func (l *Listener) UpChooses() bool { return l == nil || len(l.Clusters) == 0 &&
 type Reserved struct {
 	V        int      `json:"v"`
 	Clusters []string `json:"clusters"`
+	// Unnamed says that up also leaves alone every cluster that its flags do not name. Unlike the
+	// Listener, this is recorded without --hosts-listen too.
+	Unnamed bool `json:"unnamed,omitzero"`
 }
 
 // Registry is what the access topic says about hosts.
@@ -118,10 +121,10 @@ func (r *Registry) Clusters() (all []string) {
 	return slices.Compact(all)
 }
 
-// UpAdopts reports whether an up that listens for hosts would run the jobs of a cluster without being told to.
+// UpAdopts reports whether up, if there is one, would run the jobs of a cluster without being told to.
 func (r *Registry) UpAdopts(cluster string) bool {
 	ofHosts := slices.Contains(r.Clusters(), cluster) || slices.Contains(r.Reserved.Clusters, cluster)
-	return r.Listener != nil && r.Listener.UpChooses() && !ofHosts
+	return r.Listener.UpChooses() && !r.Reserved.Unnamed && !ofHosts
 }
 
 // CheckRoom returns an error if no further host may join.

@@ -53,8 +53,9 @@ func EncodeListener(l host.Listener) ([]byte, error) {
 }
 
 // EncodeReserved returns the value of the record with host.ReservedKey.
-func EncodeReserved(clusters []string) ([]byte, error) {
-	return encode(host.Reserved{V: Version, Clusters: clusters})
+func EncodeReserved(r host.Reserved) ([]byte, error) {
+	r.V = Version
+	return encode(r)
 }
 
 // ApplyHost folds a record of the access topic into r. An unreadable record removes the host that it replaces.
@@ -65,6 +66,7 @@ func ApplyHost(r *host.Registry, key string, value []byte) {
 		}
 	}
 	if key == host.ReservedKey {
+		r.Reserved = host.Reserved{} // decoding keeps the fields that a record omits
 		if decode(value, &r.Reserved, &r.Reserved.V) != nil {
 			r.Reserved = host.Reserved{}
 		}
