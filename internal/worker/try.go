@@ -56,15 +56,28 @@ func (t *Trial) Describe(r *run.Run) (string, error) {
 	if err := t.refusal(r); err != nil {
 		return "", err
 	}
-	secrets := map[string]string{}
-	for key := range r.SecretNames() {
-		secrets[key] = hiddenSecret
-	}
-	a := t.Commands.attempt(r, tryWorker, secrets)
+	a := t.withoutSecrets(r)
 	if describe := t.Drivers[r.Kind()].Describe; describe != nil {
 		return describe(&a)
 	}
 	return a.DescribeCommand()
+}
+
+// Check returns why r could not start on this machine, as far as its executor can tell without starting it.
+func (t *Trial) Check(ctx context.Context, r *run.Run) error {
+	check := t.Drivers[r.Kind()].Check
+	if check == nil {
+		return nil
+	}
+	return check(ctx, new(t.withoutSecrets(r)))
+}
+
+func (t *Trial) withoutSecrets(r *run.Run) executor.Attempt {
+	secrets := map[string]string{}
+	for key := range r.SecretNames() {
+		secrets[key] = hiddenSecret
+	}
+	return t.Commands.attempt(r, tryWorker, secrets)
 }
 
 // refusal returns why the policy refuses r, or nil. Trusted keys do not apply, because only apply signs a job.

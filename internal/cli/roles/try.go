@@ -69,7 +69,7 @@ func (c *TryCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	if c.DryRun {
-		return describe(s, trial, &r)
+		return describe(ctx, s, trial, &r)
 	}
 	return c.try(ctx, s, trial, j, &r)
 }
@@ -160,21 +160,32 @@ func (c *TryCmd) trial(s *cmdutil.Session) (*worker.Trial, error) {
 	return &worker.Trial{Drivers: s.Drivers, Host: host, Commands: commands}, nil
 }
 
-func describe(s *cmdutil.Session, trial *worker.Trial, r *run.Run) error {
+func describe(ctx context.Context, s *cmdutil.Session, trial *worker.Trial, r *run.Run) error {
 	text, err := trial.Describe(r)
 	if err != nil {
 		return fmt.Errorf("%s could not start: %w", r.Job, err)
 	}
-	_, err = io.WriteString(s.Out, text)
-	return err
+	if _, err := io.WriteString(s.Out, text); err != nil {
+		return err
+	}
+	dropUnsupported(r)
+	if err := trial.Check(ctx, r); err != nil { // only a warning, because the job's worker may have what is missing here
+		s.Note("warning: %s could not start on this machine: %v", r.Job, err)
+	}
+	return nil
 }
 
-// try runs the attempt, and prints its output and how it has ended.
-func (c *TryCmd) try(ctx context.Context, s *cmdutil.Session, trial *worker.Trial, j *job.Job, r *run.Run) error {
+// dropUnsupported removes the settings of r that try cannot follow.
+func dropUnsupported(r *run.Run) {
 	r.Linger = false // its processes would stay behind
 	if !canRunAs(r.User) && r.Kind() == job.KindExec {
 		r.User = ""
 	}
+}
+
+// try runs the attempt, and prints its output and how it has ended.
+func (c *TryCmd) try(ctx context.Context, s *cmdutil.Session, trial *worker.Trial, j *job.Job, r *run.Run) error {
+	dropUnsupported(r)
 	noteDifferences(s, j, r)
 	stdout, stderr := s.Verbatim(c.Raw)
 	streams := map[string]io.Writer{executor.Stdout: stdout, executor.Stderr: stderr}

@@ -26,6 +26,8 @@ type Driver struct {
 	Cleanup Cleanup
 	// Describe returns for people what an attempt would send. It is nil if Attempt.DescribeCommand says that.
 	Describe func(*Attempt) (string, error)
+	// Check returns why an attempt could not start on this machine, without starting it. It may be nil.
+	Check func(context.Context, *Attempt) error
 }
 
 // Drivers holds the drivers of a program.

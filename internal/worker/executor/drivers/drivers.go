@@ -14,7 +14,7 @@ import (
 // All returns the table, one line for each kind.
 func All() executor.Drivers {
 	return executor.Drivers{
-		job.KindExec:       {Open: exec.Open, PerWorker: true}, // its keeper stands for one worker
+		job.KindExec:       {Open: exec.Open, Check: exec.Check, PerWorker: true}, // its keeper stands for one worker
 		job.KindMicroVM:    {Open: microvm.Open, Metrics: microvm.Metrics, Flag: "--microvm"},
 		job.KindContainer:  {Open: container.Open, Metrics: container.Metrics, Flag: "--container-socket", Cleanup: container.Cleanup},
 		job.KindHTTP:       {Open: httpcall.Open, Metrics: httpcall.Metrics, Describe: httpcall.Describe},

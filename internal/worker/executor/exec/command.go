@@ -7,7 +7,31 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/lookup"
+	"github.com/belfry-cron/belfry/internal/worker/keeper"
 )
+
+// Check returns an error if this machine lacks the user, an env file, the working directory or the program of c.
+func Check(ctx context.Context, c *executor.Attempt) error {
+	who, err := new(accounts).find(c.User)
+	if err != nil {
+		return err
+	}
+	_, err = resolve(ctx, c, who, func(string, []byte) {})
+	return err
+}
+
+// resolve looks up what the process of c needs on this machine.
+func resolve(ctx context.Context, c *executor.Attempt, who account, out executor.Output) (s keeper.Spec, err error) {
+	s = keeper.Spec{Args: c.Command, Credential: who.credential}
+	if s.Env, err = environment(ctx, c, who, out); err != nil {
+		return s, err
+	}
+	if s.Dir, err = directory(c, who); err != nil {
+		return s, err
+	}
+	s.File, err = lookup.Program(c.Command, s.Env, s.Dir)
+	return s, err
+}
 
 // environment returns the whole environment of the command. It takes only PATH and LANG
 // from the worker's own, which may hold secrets.

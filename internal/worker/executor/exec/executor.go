@@ -266,15 +266,7 @@ func (e *Executor) Run(ctx context.Context, c executor.Attempt, out executor.Out
 
 // start starts c. The error is for the user: it becomes the StartFailure.
 func (e *Executor) start(ctx context.Context, c executor.Attempt, who account, out executor.Output) (*process, error) {
-	env, err := environment(ctx, &c, who, out)
-	if err != nil {
-		return nil, err
-	}
-	dir, err := directory(&c, who)
-	if err != nil {
-		return nil, err
-	}
-	file, err := lookup.Program(c.Command, env, dir)
+	spec, err := resolve(ctx, &c, who, out)
 	if err != nil {
 		return nil, err
 	}
@@ -285,9 +277,8 @@ func (e *Executor) start(ctx context.Context, c executor.Attempt, who account, o
 	if os.Geteuid() == 0 {
 		pipes.share()
 	}
-	p, err := e.fork(ctx, &c, keeper.Spec{
-		File: file, Args: c.Command, Env: env, Dir: dir, Credential: who.credential, Files: pipes.child, Sealed: e.options.Sealed,
-	})
+	spec.Files, spec.Sealed = pipes.child, e.options.Sealed
+	p, err := e.fork(ctx, &c, spec)
 	pipes.closeChild()
 	if err != nil {
 		pipes.closeOwn()
