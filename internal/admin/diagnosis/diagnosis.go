@@ -33,6 +33,8 @@ type Facts struct {
 	// Limited says that the caller has a scope. The findings then name no files, and only the
 	// clusters of Jobs.
 	Limited bool
+	// Filtered says that the caller has chosen to see only some jobs. That hides other clusters, but no details.
+	Filtered bool
 	// WantStandby makes it a problem that there is only one scheduler.
 	WantStandby bool
 	// MembersUnknown and JobsUnknown say that those could not be read. Check leaves out the
@@ -265,7 +267,7 @@ func jobFilesProblem(b *member.Heartbeat) problem {
 
 // sees reports whether findings may name a cluster.
 func (f *Facts) sees(cluster string) bool {
-	return !f.Limited || slices.ContainsFunc(f.Jobs, func(j Job) bool { return j.Cluster == cluster })
+	return f.seesAllJobs() || slices.ContainsFunc(f.Jobs, func(j Job) bool { return j.Cluster == cluster })
 }
 
 func (f *Facts) closed() []problem {
@@ -365,3 +367,5 @@ func firstNames(names []string) string {
 	}
 	return strings.Join(names, ", ")
 }
+
+func (f *Facts) seesAllJobs() bool { return !f.Limited && !f.Filtered }

@@ -27,7 +27,7 @@ func (f *Facts) needs() []problem {
 	}
 	for _, name := range f.Graph.Linked() {
 		switch dependants := f.Graph.Dependants(name); {
-		case f.Graph.Job(name) == nil && !f.Limited: // a hidden job would look missing
+		case f.Graph.Job(name) == nil && f.seesAllJobs(): // a hidden job would look missing
 			all = append(all, problem{
 				fmt.Sprintf("there is no job %s, which these jobs need: %s", name, firstNames(dependants)), "apply that job, or remove the needs",
 			})

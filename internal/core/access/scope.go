@@ -21,7 +21,10 @@ type Scope struct {
 }
 
 // Whole reports whether s is no limit.
-func (s Scope) Whole() bool { return len(s.Clusters)+len(s.Labels)+len(s.AnyOf)+len(s.Chosen) == 0 }
+func (s Scope) Whole() bool { return !s.LimitsRights() && len(s.Chosen) == 0 }
+
+// LimitsRights reports whether s forbids anything. Chosen labels do not: they only filter.
+func (s Scope) LimitsRights() bool { return len(s.Clusters)+len(s.Labels)+len(s.AnyOf) > 0 }
 
 // CoversCluster reports whether the scope can include jobs of the cluster.
 func (s Scope) CoversCluster(cluster string) bool {

@@ -127,7 +127,7 @@ func (d *DB) Members(ctx context.Context, f admin.MemberFilter) (roster member.R
 	d.members.mu.Lock()
 	roster = d.members.view.Roster(d.o.Shards, f.All, d.now())
 	d.members.mu.Unlock()
-	if !access.Of(ctx).Scope.Whole() {
+	if access.Of(ctx).Scope.LimitsRights() {
 		for i := range roster.Members { // heartbeats of earlier releases list the runs of all jobs
 			roster.Members[i].Held, roster.Members[i].Started = nil, nil
 			roster.Members[i].JobFiles = roster.Members[i].JobFiles.Concealed()

@@ -38,7 +38,7 @@ func (d *DB) StatusOf(ctx context.Context, o *Overview, now time.Time) (admin.St
 	scope := access.Of(ctx).Scope
 	v := status.Survey{
 		Counts: admin.Counts{Jobs: o.Jobs, Failing: o.Failing, Blocked: o.Blocked, Late: o.Late, Unmet: o.NotInTime, Paused: o.Paused, Aside: o.Aside, Running: o.Running, Dead: o.Dead},
-		Facts:  diagnosis.Facts{Now: now, Limited: !scope.Whole(), Delivery: d.Delivery(ctx)},
+		Facts:  diagnosis.Facts{Now: now, Limited: scope.LimitsRights(), Filtered: len(scope.Chosen) > 0, Delivery: d.Delivery(ctx)},
 	}
 	for _, slots := range o.Slots {
 		if slots.Workers == 0 {

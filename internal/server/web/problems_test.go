@@ -34,6 +34,10 @@ func TestOverviewShowsProblemsWithinTheScope(t *testing.T) {
 	require.Contains(t, all, "payroll.yaml:3:5")
 	require.Contains(t, all, "cluster finance has no live worker, so these jobs wait: payroll")
 
+	labelled := words(get(t, as(root(), site), "/?label=team%3Dshop").one("#problems"))
+	require.Contains(t, labelled, "payroll.yaml:3:5", "a label takes no rights away")
+	require.NotContains(t, labelled, "finance")
+
 	who := access.Principal{Name: "a", Role: access.Viewer, Scope: access.Scope{Clusters: []string{"cluster-a"}}}
 	limited := get(t, as(who, site), "/")
 	require.Contains(t, words(limited.one("#problems")), "job files are not applied")
