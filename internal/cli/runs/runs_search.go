@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -76,17 +77,10 @@ func (f *runFilters) search(now time.Time) (*runSearch, error) {
 	if due == (plan.Window{}) {
 		return q, nil
 	}
-	from := cmp.Or(due.From, f.Since.Before(earlier(due.To, now)))
-	q.filter.Since = earlier(from, now).Add(-admin.ClockMargin) // runs are dispatched before they are due
+	from := cmp.Or(due.From, f.Since.Before(instant.Earliest(due.To, now)))
+	q.filter.Since = instant.Earliest(from, now).Add(-admin.ClockMargin) // runs are dispatched before they are due
 	q.period = fmt.Sprintf("due from %s to %s", render.When(from), render.When(cmp.Or(due.To, now)))
 	return q, nil
-}
-
-func earlier(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return a
-	}
-	return b
 }
 
 // find returns the latest matching runs: at most limit, or all if that is 0.
