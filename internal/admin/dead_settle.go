@@ -27,6 +27,9 @@ type DeadRequest struct {
 // letter must not fail a script that discards runs.
 func (r *DeadRequest) Incidental() bool { return r.Letter.Run == nil && !r.Named }
 
+// Refused reports whether the request has failed, or in a dry run whether it would.
+func (r *DeadRequest) Refused() bool { return r.Err != nil && !errors.Is(r.Err, ErrWouldSend) }
+
 // SendDeadRequests sends the requests that have no result yet. A deleted job is an error if all of them fail for it.
 func SendDeadRequests(ctx context.Context, to Writer, requests []DeadRequest, o SettleOptions) error {
 	var letters []DeadLetter
@@ -56,7 +59,7 @@ func RequeueAgain(ctx context.Context, to Writer, requests []DeadRequest, o Reru
 			continue
 		}
 		r.Receipt, r.Err = to.Requeue(ctx, r.Letter.Ref(), o)
-		if r.Err != nil && !ConcernsOneLetter(r.Err) {
+		if r.Refused() && !ConcernsOneLetter(r.Err) {
 			return r.Err
 		}
 	}

@@ -10,8 +10,9 @@ var ErrWouldSend = errors.New("the request was not sent, because this is a dry r
 
 type dryRunInContext struct{}
 
-// WithDryRun returns a context with which Trigger and the requests that pause, skip and mute make their
-// checks and write nothing. They return the error of the real request, or ErrWouldSend.
+// WithDryRun returns a context with which Trigger and the requests that pause, skip, mute, repeat and discard make their
+// checks and write nothing. They return the error of the real request, or ErrWouldSend. SettleDead
+// may instead return the results that it would have.
 func WithDryRun(ctx context.Context) context.Context {
 	return context.WithValue(ctx, dryRunInContext{}, true)
 }

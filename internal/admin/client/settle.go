@@ -47,7 +47,7 @@ func (c *Client) settleLetters(ctx context.Context, letters []admin.DeadLetter, 
 			NoJob  bool   `json:"no_job"`
 		} `json:"refused"`
 	}
-	if err := c.do(ctx, http.MethodPost, path, nil, map[string]any{"letters": ids, "to": o.To, "ignore_needs": o.IgnoreNeeds}, &answer); err != nil {
+	if err := c.postOrCheck(ctx, path, nil, map[string]any{"letters": ids, "to": o.To, "ignore_needs": o.IgnoreNeeds}, &answer); err != nil {
 		return nil, err
 	}
 	results, asked, refused := make([]admin.Settled, len(letters)), answer.Asked, answer.Refused
@@ -92,7 +92,7 @@ func (c *Client) settleRun(ctx context.Context, l *admin.DeadLetter, o admin.Set
 		Runs        []run.ID `json:"runs"`
 		IgnoreNeeds bool     `json:"ignore_needs,omitzero"`
 	}{[]run.ID{l.Run.ID}, o.IgnoreNeeds}
-	if err := c.do(ctx, http.MethodPost, "/dead/requeue", nil, body, &bulk); err != nil {
+	if err := c.postOrCheck(ctx, "/dead/requeue", nil, body, &bulk); err != nil {
 		return admin.Receipt{}, ifNotRepeated(err, l.Run.ID)
 	}
 	if len(bulk.Asked) == 0 {

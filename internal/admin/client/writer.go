@@ -182,27 +182,39 @@ func (c *Client) RevokeToken(ctx context.Context, id string) error {
 
 // postJob sends a request about a job.
 func (c *Client) postJob(ctx context.Context, name, action, key string, body any) (admin.Receipt, error) {
-	if admin.IsDryRun(ctx) {
-		return admin.Receipt{}, c.checkPost(ctx, name, action, body)
-	}
-	var sent admin.Receipt
-	err := c.do(ctx, http.MethodPost, jobPath(name)+action, keyed(key), body, &sent)
+	sent, err := c.postRequest(ctx, jobPath(name)+action, key, body)
 	return sent, ifMissing(err, &admin.NoJobError{Job: name})
 }
 
-// checkPost is postJob for a dry run. Servers up to 0.7 refuse the unknown parameter, so they send nothing either.
-func (c *Client) checkPost(ctx context.Context, name, action string, body any) error {
-	err := c.do(ctx, http.MethodPost, jobPath(name)+action+"?dry_run=true", nil, body, nil)
-	if err == nil || strings.Contains(err.Error(), "unknown query parameter") {
+// postRequest sends a request whose answer is a receipt.
+func (c *Client) postRequest(ctx context.Context, path, key string, body any) (sent admin.Receipt, err error) {
+	err = c.postOrCheck(ctx, path, keyed(key), body, &sent)
+	if err == nil && admin.IsDryRun(ctx) {
+		return admin.Receipt{}, admin.ErrWouldSend
+	}
+	return sent, err
+}
+
+// postOrCheck posts a change, or in a dry run asks only for its checks. Servers up to 0.7 refuse
+// the unknown parameter, so they send nothing either.
+func (c *Client) postOrCheck(ctx context.Context, path string, header http.Header, body, answer any) error {
+	if !admin.IsDryRun(ctx) {
+		return c.do(ctx, http.MethodPost, path, header, body, answer)
+	}
+	separator := "?"
+	if strings.Contains(path, "?") {
+		separator = "&"
+	}
+	err := c.do(ctx, http.MethodPost, path+separator+"dry_run=true", nil, body, answer)
+	if err != nil && strings.Contains(err.Error(), "unknown query parameter") {
 		return admin.ErrWouldSend
 	}
-	return ifMissing(err, &admin.NoJobError{Job: name})
+	return err
 }
 
 // postRun sends a request about a run.
 func (c *Client) postRun(ctx context.Context, r admin.RunRef, action, key string, body any) (admin.Receipt, error) {
-	var sent admin.Receipt
-	err := c.do(ctx, http.MethodPost, runPath(r.ID)+action, keyed(key), body, &sent)
+	sent, err := c.postRequest(ctx, runPath(r.ID)+action, key, body)
 	if noJob := (&admin.NoJobError{Job: r.Job}); err != nil && strings.HasSuffix(err.Error(), noJob.Error()) {
 		return sent, noJob
 	}

@@ -207,6 +207,9 @@ func (s *Mutator) closingOf(l *admin.DeadLetter, by string, action audit.Action)
 // flush writes what was gathered. A letter is closed only once Kafka has its timer.
 func (b *settling) flush(ctx context.Context) error {
 	defer func() { b.drafts, b.timers, b.notes, b.closings = nil, nil, nil, nil }()
+	if admin.IsDryRun(ctx) { // it goes on, to check the remaining letters
+		return b.refuseIfMoved(ctx, []*kgo.Record{{Topic: b.topics.Names.Commands()}})
+	}
 	if err := b.writeRequests(ctx, b.drafts...); err != nil || len(b.closings) == 0 {
 		return err
 	}

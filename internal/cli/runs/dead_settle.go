@@ -56,16 +56,12 @@ func (c *deadRequeueCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		if err := admin.AddHostsLeft(ctx, k, requests); err != nil {
 			return err
 		}
+		warnOfRefusals(ctx, k, "requeue", requests, c.send)
 		return c.list(s, "requeue", requests)
 	}
 	began := time.Now()
 	s.Progress.Say("sending requests")
-	if c.Again {
-		if err := admin.RequeueAgain(ctx, k, requests, admin.RerunOptions{IgnoreNeeds: c.IgnoreNeeds}); err != nil {
-			return err
-		}
-	}
-	if err := admin.SendDeadRequests(ctx, k, requests, admin.SettleOptions{IgnoreNeeds: c.IgnoreNeeds, To: c.To}); err != nil {
+	if err := c.send(ctx, k, requests); err != nil {
 		return err
 	}
 	err = awaitDecisions(ctx, s, k, requests, began, func(*ledger.Run) bool { return true })
@@ -83,6 +79,15 @@ func (c *deadRequeueCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		advice = ". To remove them, use \"belfry dead discard\""
 	}
 	return fmt.Errorf("%d of %s not requeued; \"belfry dead list\" still shows them%s", count["skipped"]+count["refused"], cmdutil.Counted(len(requests), "dead run"), advice)
+}
+
+func (c *deadRequeueCmd) send(ctx context.Context, to admin.Writer, requests []admin.DeadRequest) error {
+	if c.Again {
+		if err := admin.RequeueAgain(ctx, to, requests, admin.RerunOptions{IgnoreNeeds: c.IgnoreNeeds}); err != nil {
+			return err
+		}
+	}
+	return admin.SendDeadRequests(ctx, to, requests, admin.SettleOptions{IgnoreNeeds: c.IgnoreNeeds, To: c.To})
 }
 
 // requeueResult returns what became of a requeue, as a word and as the end of a sentence.
@@ -121,11 +126,12 @@ func (c *deadDiscardCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	if c.DryRun {
+		warnOfRefusals(ctx, k, "discard", requests, sendDiscards)
 		return c.list(s, "discard", requests)
 	}
 	began := time.Now()
 	s.Progress.Say("sending requests")
-	if err := admin.SendDeadRequests(ctx, k, requests, admin.SettleOptions{Discard: true}); err != nil {
+	if err := sendDiscards(ctx, k, requests); err != nil {
 		return err
 	}
 	requests = withoutDenied(s, requests)
@@ -145,6 +151,26 @@ func (c *deadDiscardCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		}
 		return "discarded", "is discarded from the list of failures"
 	}))
+}
+
+func sendDiscards(ctx context.Context, to admin.Writer, requests []admin.DeadRequest) error {
+	return admin.SendDeadRequests(ctx, to, requests, admin.SettleOptions{Discard: true})
+}
+
+// warnOfRefusals calls send as a dry run. Programs rely on the exit code of that, so a refusal becomes a
+// warning of its request. The first request gets one that all share, such as a missing role.
+func warnOfRefusals(ctx context.Context, to admin.Writer, verb string, requests []admin.DeadRequest, send func(context.Context, admin.Writer, []admin.DeadRequest) error) {
+	checked := slices.Clone(requests) // the list must not show receipts for runs that will not exist
+	err := send(admin.WithDryRun(ctx), to, checked)
+	if err != nil && !errors.Is(err, admin.ErrWouldSend) {
+		requests[0].Warnings = []string{fmt.Sprintf("warning: could not %s %s: %v", verb, cmdutil.Counted(len(requests), "dead run"), cmdutil.Explain(err))}
+		return
+	}
+	for i := range checked {
+		if r := &checked[i]; r.Refused() {
+			requests[i].Warnings = []string{fmt.Sprintf("warning: could not %s %s: %s", verb, r.Letter.Name(), r.Why())}
+		}
+	}
 }
 
 const (

@@ -36,6 +36,8 @@ type deadOutput struct{ Body admin.DeadPage }
 
 type bulkInput struct {
 	Keyed
+	CheckOnly bool `query:"dry_run" doc:"Make the checks and return the results, but change nothing."`
+
 	Body struct {
 		Runs    []string  `json:"runs,omitempty" maxItems:"1000" doc:"IDs of dead runs. Alternatively, use the filter fields."`
 		Letters []string  `json:"letters,omitempty" maxItems:"1000" doc:"IDs of dead letters, as an alternative to runs. A dead letter need not have a run. The response lists each in asked or refused, in the same order."`
@@ -149,6 +151,9 @@ func (s *server) bulk(ctx context.Context, who access.Principal, in *bulkInput, 
 	}
 	if i := slices.IndexFunc(chosen, func(l admin.DeadLetter) bool { return !l.Open() && !l.Requeued }); i >= 0 && !o.Discard && !byLetters {
 		return nil, &admin.SettledError{Letter: &chosen[i]}
+	}
+	if in.CheckOnly {
+		ctx = admin.WithDryRun(ctx)
 	}
 	results, err := s.Writer(who).SettleDead(ctx, chosen, o)
 	if err != nil {

@@ -26,7 +26,7 @@ func receiptResponse(a admin.Receipt, err error) (*receiptOutput, error) {
 	return &receiptOutput{a}, err
 }
 
-// Checked is part of the requests about a job that have a dry run.
+// Checked is part of the requests that have a dry run.
 type Checked struct {
 	DryRun bool `query:"dry_run" doc:"Only make the checks. If they pass, the receipt is empty."`
 }

@@ -57,6 +57,7 @@ type runOutput struct{ Body history.RunDetail }
 type replayInput struct {
 	RunNamed
 	Keyed
+	Checked
 	IgnoreNeeds bool `query:"ignore_needs" doc:"Do not wait for the jobs that the run's job needs. Their outputs are not set."`
 }
 
@@ -112,7 +113,7 @@ func (s *server) runs() {
 		if err != nil {
 			return nil, err
 		}
-		return receiptResponse(s.Writer(who).Requeue(ctx, r, in.options()))
+		return receiptResponse(s.Writer(who).Requeue(in.checking(ctx), r, in.options()))
 	})
 	route(s, operation{
 		id: "replay-run", method: http.MethodPost, path: "/runs/{run}/replay", tag: tag, role: access.Operator, status: http.StatusAccepted,
@@ -126,7 +127,13 @@ func (s *server) runs() {
 	}, s.discardRun)
 }
 
-func (s *server) discardRun(ctx context.Context, who access.Principal, in *RunNamed) (*receiptOutput, error) {
+type discardInput struct {
+	RunNamed
+	Checked
+}
+
+func (s *server) discardRun(ctx context.Context, who access.Principal, in *discardInput) (*receiptOutput, error) {
+	ctx = in.checking(ctx)
 	l, err := s.deadRun(ctx, in.Run)
 	if err == nil {
 		return receiptResponse(s.Writer(who).Discard(ctx, l.Ref()))
@@ -205,5 +212,5 @@ func (s *server) replay(ctx context.Context, who access.Principal, in *replayInp
 	if d.Definition == nil {
 		return nil, huma.Error409Conflict("the definition of " + string(d.Run.ID) + " is no longer known; requeue it to use the current definition of its job")
 	}
-	return receiptResponse(s.Writer(who).Replay(ctx, admin.RefOf(&d.Run), d.Definition.Job.Job, in.options()))
+	return receiptResponse(s.Writer(who).Replay(in.checking(ctx), admin.RefOf(&d.Run), d.Definition.Job.Job, in.options()))
 }
