@@ -1,7 +1,6 @@
 package run
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -48,15 +47,21 @@ type TimerRequest struct {
 	Reply string `json:"reply,omitempty"`
 }
 
+// FieldError says what is wrong with one field of a TimerRequest.
+type FieldError struct{ Field, Message string }
+
+// Error implements error.
+func (e *FieldError) Error() string { return e.Field + ": " + e.Message }
+
 // CheckTimerKey returns what is wrong with the key of a timer, or nil.
 func CheckTimerKey(key string) error {
 	switch {
 	case key == "":
-		return errors.New("key: is missing")
+		return &FieldError{"key", "is missing"}
 	case len(key) > MaxTimerKey:
-		return fmt.Errorf("key: is %d bytes long, more than %d; use an ID or a hash", len(key), MaxTimerKey)
+		return &FieldError{"key", fmt.Sprintf("is %d bytes long, more than %d; use an ID or a hash", len(key), MaxTimerKey)}
 	case !utf8.ValidString(key) || strings.ContainsFunc(key, unicode.IsControl):
-		return errors.New("key: must be UTF-8 without line breaks or other control characters")
+		return &FieldError{"key", "must be UTF-8 without line breaks or other control characters"}
 	}
 	return nil
 }
@@ -69,27 +74,27 @@ func (r *TimerRequest) CheckForm() error {
 	}
 	switch {
 	case r.Job == "" || len(r.Job) > job.MaxName:
-		return errors.New("job: must be the name of a job")
+		return &FieldError{"job", "must be the name of a job"}
 	case r.Type != TimerSet && r.Type != TimerCancel:
-		return errors.New(`type: must be "set" or "cancel"`)
+		return &FieldError{"type", `must be "set" or "cancel"`}
 	case r.Type == TimerSet && r.At.IsZero():
-		return errors.New("at: is missing; give a time such as 2026-11-21T08:30:00Z")
+		return &FieldError{"at", "is missing; give a time such as 2026-11-21T08:30:00Z"}
 	case size > MaxTimerParams:
-		return fmt.Errorf("params: take %d bytes, more than %d; pass an ID instead of the data", size, MaxTimerParams)
+		return &FieldError{"params", fmt.Sprintf("take %d bytes, more than %d; pass an ID instead of the data", size, MaxTimerParams)}
 	case max(len(r.ID), len(r.Reply)) > MaxTimerKey:
-		return fmt.Errorf("id: is longer than %d bytes", MaxTimerKey)
+		return &FieldError{"id", fmt.Sprintf("is longer than %d bytes", MaxTimerKey)}
 	}
 	return CheckTimerKey(r.Key)
 }
 
 // Check is like CheckForm, and also holds r against the time and the parameters of its job. Senders and
-// shards both call it.
+// shards both call it. The error is a *FieldError, or job.Problems about single parameters.
 func (r *TimerRequest) Check(declared job.Params, now time.Time) error {
 	if err := r.CheckForm(); err != nil || r.Type == TimerCancel {
 		return err
 	}
 	if r.At.Sub(now) > MaxTimerDelay {
-		return fmt.Errorf("at: the time is more than %d days away, which is the limit", MaxTimerDelay/(24*time.Hour))
+		return &FieldError{"at", fmt.Sprintf("the time is more than %d days away, which is the limit", MaxTimerDelay/(24*time.Hour))}
 	}
 	_, err := declared.Resolve(r.Params)
 	return err

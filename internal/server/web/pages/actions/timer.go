@@ -74,12 +74,9 @@ func (s Pages) sendTimer(ctx context.Context, rd site.Reader, f *timerForm, para
 	if err != nil {
 		return site.Flash{}, site.BadField("at", err.Error()+".")
 	}
-	if at.Sub(rd.Clock.Now) > run.MaxTimerDelay {
-		return site.Flash{}, site.BadField("at", fmt.Sprintf("The time must be at most %d days away.", run.MaxTimerDelay/(24*time.Hour)))
-	}
-	_, err = f.declared.Resolve(params)
-	if wrong, ok := errors.AsType[job.Problems](err); ok {
-		return site.Flash{}, &admin.InvalidError{Problems: wrong}
+	request := run.TimerRequest{Job: f.Job, Type: run.TimerSet, Key: f.Key, At: at.UTC(), Params: params}
+	if err := f.check(request, rd.Clock.Now); err != nil {
+		return site.Flash{}, err
 	}
 	if !f.Keyed {
 		sent, err := s.WriterOf(rd).Trigger(ctx, f.Job, admin.RunOptions{At: at, Params: params})
@@ -88,11 +85,23 @@ func (s Pages) sendTimer(ctx context.Context, rd site.Reader, f *timerForm, para
 		}
 		return site.WithWarnings(site.Flash{Tone: view.Good, Text: timerText(sent.Timer, rd.Clock)}, sent.Warnings), nil
 	}
-	if err := run.CheckTimerKey(f.Key); err != nil {
-		return site.Flash{}, site.BadField("key", view.Capital(err.Error())+".")
-	}
-	result, err := s.changeTimer(ctx, rd, f.Job, run.TimerRequest{Type: run.TimerSet, Key: f.Key, At: at.UTC(), Params: params})
+	result, err := s.changeTimer(ctx, rd, f.Job, request)
 	return site.Flash{Tone: view.Good, Text: timerText(&result, rd.Clock)}, err
+}
+
+// check returns the mistake in a request as an error that the form shows at its field.
+func (f *timerForm) check(request run.TimerRequest, now time.Time) error {
+	if !f.Keyed {
+		request.Key = "any" // Trigger chooses the key
+	}
+	err := request.Check(f.declared, now)
+	if wrong, ok := errors.AsType[*run.FieldError](err); ok {
+		return &admin.InvalidError{Problems: job.Problems{{Field: wrong.Field, Message: wrong.Message}}}
+	}
+	if wrong, ok := errors.AsType[job.Problems](err); ok {
+		return &admin.InvalidError{Problems: wrong}
+	}
+	return err
 }
 
 // changeTimer sends one request. The shard's refusal becomes an error for the form.
