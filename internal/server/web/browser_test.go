@@ -19,6 +19,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// Tests find elements by their role, ID or address, so that styles and sentences can change.
+// A class is only used for what it shows, such as the tone of a message.
+const (
+	submitButton = "button:not([type=button])"
+	dialogSubmit = "#dialog " + submitButton
+)
+
 // browser is a headless Chromium.
 type browser struct {
 	t   testing.TB
@@ -324,7 +331,7 @@ func TestManyAreAskedBack(t *testing.T) {
 
 	p.click("button[value=pause]")
 	p.until(`document.querySelector("#dialog").open`)
-	p.click("#dialog button.primary")
+	p.click(dialogSubmit)
 	p.waitFor("#toast .ok")
 	asked := live.requests(t)
 	require.Len(t, asked, 2)
@@ -344,12 +351,12 @@ func TestAnEditThatIsTooLate(t *testing.T) {
 	require.Contains(t, value[string](p, `document.querySelector("#preview").innerText`), "removed")
 
 	live.putByAnother(t, "etl/partners")
-	p.click("form.card button.primary")
+	p.click("#save")
 	p.waitFor("#conflict")
 	p.forgive("409")
 	p.waitFor("#conflict .diff .add")
 	require.Contains(t, value[string](p, `document.querySelector("#text").value`), "15 4 * * mon-fri", "what was typed is not lost")
-	p.click("form.card button.primary")
+	p.click("#save")
 	p.waitFor("#toast .ok")
 	require.Equal(t, "15 4 * * mon-fri", live.current(t, "etl/partners").Schedule)
 }
@@ -396,7 +403,7 @@ func TestALogIsLive(t *testing.T) {
 
 	live.ends(t)
 	p.until(`document.querySelector("#log").dataset.ended === "1"`)
-	p.until(`document.querySelector(".head .state").innerText === "succeeded"`)
+	p.until(`document.querySelector("#state").innerText === "succeeded"`)
 	require.Equal(t, 62, value[int](p, `document.querySelectorAll("#log > div").length`), "the log stays as it was")
 }
 
@@ -425,6 +432,7 @@ func TestScreenshots(t *testing.T) {
 		{"calendar", "/calendar", look{"light", 1280, 900}},
 		{"day", "/calendar?day=" + live.now.Format(time.DateOnly), look{"light", 1280, 860}},
 		{"hour", "/calendar?hour=" + live.now.AddDate(0, 0, 1).Format(time.DateOnly) + "T02:00:00Z", look{"light", 1280, 760}},
+		{"report", "/report?since=7d&by=team", look{"light", 1280, 860}},
 		{"notices", "/notices", look{"light", 1280, 400}},
 		{"load", "/load", look{"light", 1280, 640}},
 		{"editor", "/edit/etl/partners?schedule=30+2+*+*+*", look{"light", 1280, 860}},

@@ -98,7 +98,7 @@ func BenchmarkPages(b *testing.B) {
 	for _, path := range []string{
 		"jobs", "jobs?view=list", "jobs?sort=next", "jobs?sort=health", "jobs?text=job1", "jobs?folder=team01/", "jobs/crm/sync", "graph/crm/sync",
 		"runs", "runs?sort=-took", "runs?job=area3", "runs?state=unstarted", "runs/" + deadRun(w), "dead", "notices", "audit", "members", "load", "edit/crm/sync",
-		"calendar", "calendar?month=2026-12", "calendar?day=2026-11-26", "calendar?hour=2026-11-26T02:00:00Z",
+		"calendar", "calendar?month=2026-12", "calendar?day=2026-11-26", "calendar?hour=2026-11-26T02:00:00Z", "report", "report?by=team",
 	} {
 		measure(path, "/"+path, func() {})
 	}

@@ -19,7 +19,8 @@ func TestMistakeIsExplainedAtItsField(t *testing.T) {
 		{"/act", "action=mute&job=etl/partners&confirm=1&until=2020-01-01", "until", "in the past"},
 		{"/act", "action=pause&job=crm/sync&job=dwh/vacuum&confirm=2&reason=disk&until=soon", "until", "is not a time"},
 		{"/ask/timer/crm/sync", "at=soon", "at", "is not a time"},
-		{"/ask/timer/crm/sync", "at=2099-01-01", "at", "at most 366 days"},
+		{"/ask/timer/crm/sync", "at=2099-01-01", "at", "more than 366 days"},
+		{"/ask/timer/crm/sync", "at=in+2h&key=", "key", "is missing"},
 		{"/ask/backfill/crm/sync", "from=yesterday&to=soon&parallel=1", "to", "is not a time"},
 		{"/ask/backfill/crm/sync", "from=yesterday&to=today&parallel=many", "parallel", "must be a number"},
 		{"/ask/repair/crm/sync", "since=soon", "since", "is not a time"},
@@ -45,7 +46,7 @@ func TestMistakeKeepsTheDialogInABrowser(t *testing.T) {
 	p.click("button[value=pause]")
 	p.waitFor("#dialog[open]")
 	p.do(chromedp.SendKeys("#dialog [name=reason]", "a new disk", chromedp.ByQuery), chromedp.SendKeys("#dialog [name=until]", "in 2", chromedp.ByQuery))
-	p.click("#dialog button.primary")
+	p.click(dialogSubmit)
 	p.waitFor("#dialog[open] #mistake-until")
 	p.forgive("status of 422")
 	require.Equal(t, "until", value[string](p, "document.activeElement.name"))
@@ -53,7 +54,7 @@ func TestMistakeKeepsTheDialogInABrowser(t *testing.T) {
 	require.Empty(t, p.axe())
 
 	value[string](p, `document.activeElement.value = "in 2h"`)
-	p.click("#dialog button.primary")
+	p.click(dialogSubmit)
 	p.waitFor("#toast .ok")
 	require.Equal(t, []string{"crm/sync"}, l.requestsOf(t, run.RequestPause))
 }

@@ -78,7 +78,7 @@ func TestEditorInABrowser(t *testing.T) {
 			require.LessOrEqual(t, value[int](p, "document.documentElement.scrollWidth"), int(l.width))
 
 			p.do(chromedp.KeyEvent(kb.Escape + kb.Tab))
-			require.Equal(t, "Save", value[string](p, "document.activeElement.textContent"))
+			require.Equal(t, "save", value[string](p, "document.activeElement.id"))
 			p.key("Enter")
 			p.until(`location.pathname === "/jobs/` + l.String() + `"`)
 			p.forgive("404") // the history may not have the job yet
@@ -102,7 +102,7 @@ func TestEditorInABrowserKeepsUnsavedText(t *testing.T) {
 	const wrong = "jobs: [{name: crm/sync, kept: 1}]"
 	stay := func() {
 		t.Helper()
-		p.click("form.card a.button")
+		p.click("#cancel")
 		select {
 		case kind := <-warned:
 			require.Equal(t, cdppage.DialogTypeBeforeunload, kind)
@@ -112,7 +112,7 @@ func TestEditorInABrowserKeepsUnsavedText(t *testing.T) {
 		require.Equal(t, wrong, value[string](p, `document.querySelector("#text").value`))
 	}
 	p.to("/edit/crm/sync")
-	p.click("form.card a.button")
+	p.click("#cancel")
 	p.until(`location.pathname === "/jobs/crm/sync"`)
 
 	p.to("/edit/crm/sync")
@@ -136,7 +136,7 @@ func TestAPIPageInABrowser(t *testing.T) {
 		t.Run(l.String(), func(t *testing.T) {
 			p := b.open(t, "", l)
 			p.to(auth.OneTimeURL(proxy.URL+mountedAt, key, time.Now().Add(time.Minute)))
-			p.click(`.foot a[href$="/api/v1/"]`)
+			p.click(`footer a[href$="/api/v1/"]`)
 			const put = "#operations-Jobs-put-job"
 			p.click(put + " .opblock-summary-control")
 			p.until(`document.querySelector("` + put + ` .responses-table")`)

@@ -237,7 +237,7 @@ func TestDeleteOutputInABrowser(t *testing.T) {
 	require.Empty(t, p.axe())
 	require.True(t, value[bool](p, `document.documentElement.scrollWidth <= innerWidth`), "the page fits a phone")
 	p.click("#confirm button")
-	p.until(`document.querySelector("#log")?.textContent.includes("deleted the output of this run")`)
+	p.until(`document.querySelector("#log")?.textContent.includes("alice@example.org")`) // who has deleted it
 	require.NotContains(t, value[string](p, `document.body.textContent`), "no space left")
 }
 

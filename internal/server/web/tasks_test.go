@@ -87,16 +87,16 @@ func TestEverydayTasksInABrowser(t *testing.T) {
 
 	task("why did it fail", func(t *testing.T, p *tab) {
 		require.Contains(t, p.text("#log"), "connection refused by sftp.example.org")
-		require.Contains(t, p.text("main .note"), "exit code 7")
-	}, `[aria-labelledby=h-fail] li:has(a[href="/jobs/etl/partners"]) .words a`)
+		require.Contains(t, p.text("#why"), "exit code 7")
+	}, `[aria-labelledby=h-fail] li:has(a[href="/jobs/etl/partners"]) a[href^="/runs"]`)
 
 	task("why has it not started", func(t *testing.T, p *tab) {
 		require.Contains(t, p.text("#wait"), "for a slot: all 8 on worker-b1 are busy with billing/invoices")
-	}, `[aria-labelledby=h-late] li:has(a[href="/jobs/ml/train"]) .words a`, `[data-page=runs] td.name a`)
+	}, `[aria-labelledby=h-late] li:has(a[href="/jobs/ml/train"]) a[href^="/runs"]`, `[data-page=runs] tbody a[href^="/runs/"]`)
 
 	task("what runs at 02:00", func(t *testing.T, p *tab) {
 		require.Regexp(t, `(?s)^\d{4} jobs due.*02:00\s+backup/postgres.*1–50 of \d{4}`, p.text("[data-page=hour] [aria-labelledby=h-agenda]"))
-	}, `.side a[href="/calendar"]`, fmt.Sprintf(`rect[data-href*="%sT02%%3A00"]`, time.Now().UTC().Format(time.DateOnly)))
+	}, `#pages a[href="/calendar"]`, fmt.Sprintf(`rect[data-href*="%sT02%%3A00"]`, time.Now().UTC().Format(time.DateOnly)))
 
 	paused := func(teams ...string) func(*testing.T, *tab) {
 		return func(t *testing.T, p *tab) {
@@ -108,8 +108,8 @@ func TestEverydayTasksInABrowser(t *testing.T) {
 			require.ElementsMatch(t, want, l.requestsOf(t, run.RequestPause))
 		}
 	}
-	task("pause a team by label", paused("team07"), `a[href="/jobs?label=team%3Dteam07"]`, "#pause-all", "#dialog button.primary")
-	task("pause a team by folder", paused("team07", "team02"), `.side a[href="/jobs"]`, `[form=do-pause-all][value="team02/"]`, "#dialog button.primary")
+	task("pause a team by label", paused("team07"), `a[href="/jobs?label=team%3Dteam07"]`, "#pause-all", dialogSubmit)
+	task("pause a team by folder", paused("team07", "team02"), `#pages a[href="/jobs"]`, `[form=do-pause-all][value="team02/"]`, dialogSubmit)
 
 	task("run again from the failed job", func(t *testing.T, p *tab) {
 		p.waitFor("#toast .ok")
@@ -117,10 +117,10 @@ func TestEverydayTasksInABrowser(t *testing.T) {
 		for _, r := range l.requests(t) {
 			require.True(t, r.Job != "extract" || r.Due.Equal(pipe.last), "the due time for which its dependants wait")
 		}
-	}, `[aria-labelledby=h-fail] li:has(a[href="/jobs/extract"]) .words a`, "#rerun")
+	}, `[aria-labelledby=h-fail] li:has(a[href="/jobs/extract"]) a[href^="/runs"]`, "#rerun")
 
 	task("which worker is full", func(t *testing.T, p *tab) {
-		require.Equal(t, "worker-b1", p.text("tr:has([data-full]) .name a"))
+		require.Equal(t, "worker-b1", p.text(`tr:has([data-full]) a[href^="/hosts/"]`))
 		require.Equal(t, 1, value[int](p, `document.querySelectorAll("[data-full]").length`))
 	}, `[aria-labelledby=h-slots] a[href="/members"]`)
 }
@@ -154,8 +154,8 @@ func TestListsInABrowser(t *testing.T) {
 	phone := b.open(t, l.url, looks()[2])
 	for _, path := range []string{"/calendar", "/audit", "/jobs"} {
 		phone.to(path)
-		require.True(t, value[bool](phone, `((r) => r.left >= 0 && r.right <= innerWidth)(document.querySelector(".side [aria-current]").getBoundingClientRect())`), path)
+		require.True(t, value[bool](phone, `((r) => r.left >= 0 && r.right <= innerWidth)(document.querySelector("#pages [aria-current]").getBoundingClientRect())`), path)
 	}
-	require.Less(t, value[float64](phone, `document.querySelector(".card").getBoundingClientRect().top`), 844.0/2, "the list begins in the upper half")
+	require.Less(t, value[float64](phone, `document.querySelector("table").getBoundingClientRect().top`), 844.0/2, "the list begins in the upper half")
 	require.GreaterOrEqual(t, value[int](phone, `[...document.querySelectorAll("tbody tr")].filter((r) => r.getBoundingClientRect().bottom <= innerHeight).length`), 6, "jobs on the first screen")
 }

@@ -87,7 +87,9 @@ func formOf(form *html.Node) (action string, fields url.Values) {
 func TestTimerForms(t *testing.T) {
 	t.Parallel()
 	u := newUpPages(t, `jobs: [{name: plain, command: "true"}, {name: expire, command: "true", timers: {}, params: {count: {type: integer}}}]`)
-	u.await("/", "All 2 jobs are fine")
+	site.Await(t, patience, "both jobs", func() bool {
+		return len(u.get("/jobs").all("td.name")) == 2 && len(u.get("/").all(".health.ok")) == 1
+	})
 
 	wrong := u.post("/ask/timer/plain", url.Values{"at": {"someday"}})
 	require.Equal(t, http.StatusUnprocessableEntity, wrong.status)

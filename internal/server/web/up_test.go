@@ -37,7 +37,7 @@ jobs:
 	p.to(once)
 	p.until(`location.pathname === "/"`)
 	p.base = value[string](p, "location.origin")
-	p.waitFor(".health.ok") // without a reload
+	p.waitFor("#health.ok") // without a reload
 
 	p.to("/jobs/talk")
 	p.click("button[value=run]")
@@ -45,14 +45,14 @@ jobs:
 	p.until(`document.querySelector("#log")?.innerText.includes("first line")`)
 	require.NotContains(t, value[string](p, `document.querySelector("#log").innerText`), "last line", "it is shown while it runs")
 	require.NoError(t, os.WriteFile(seen, nil, 0o644))
-	p.until(`document.querySelector("#log").innerText.includes("last line") && document.querySelector(".head .state").innerText === "succeeded"`)
+	p.until(`document.querySelector("#log").innerText.includes("last line") && document.querySelector("#state").innerText === "succeeded"`)
 	require.Empty(t, p.axe())
 
 	p.to("/jobs/talk")
 	p.click("button[value=pause]")
 	p.until(`document.querySelector("#dialog").open`)
 	p.do(chromedp.SendKeys("#dialog [name=reason]", "a new disk", chromedp.ByQuery))
-	p.click("#dialog button.primary")
+	p.click(dialogSubmit)
 	p.until(`document.querySelector("#paused")?.innerText.includes("a new disk")`)
 	p.click("button[value=resume]")
 	p.until(`document.querySelector("button[value=pause]")`)
