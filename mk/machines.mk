@@ -16,3 +16,8 @@ test-systemd: build ## Start, restart and upgrade the systemd units in an emulat
 	tools/microvm-parts bin/microvm
 	tools/debian-root bin/systemd
 	$(WITH_BINARY) BELFRY_TEST_SYSTEMD=$(CURDIR)/bin $(GO) test -count=1 -timeout 30m -v ./test/e2e/systemd/
+
+.PHONY: test-vm
+test-vm: build ## Pause a worker's machine and cut the power of up's, 20 times each; VM="-rounds 3 -seed 7" (apt: qemu-system-x86 e2fsprogs).
+	tools/microvm-parts bin/microvm
+	$(WITH_BINARY) BELFRY_TEST_VM=$(CURDIR)/bin/microvm $(GO) test -count=1 -timeout 2h -v ./test/faults/vm/ $(VM)
