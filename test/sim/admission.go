@@ -115,11 +115,11 @@ type AdmissionFault struct {
 	NoBlackouts, LowerLimit, StarveBackfills bool
 }
 
-// AdmissionMutants returns the planted faults that the simulator must find in the worlds of WithAdmission.
-func AdmissionMutants() []Mutant {
+// admissionMutants returns the planted faults that the simulator must find in the worlds of WithAdmission.
+func admissionMutants() []Mutant {
 	return []Mutant{
 		{Name: "no-blackouts", What: "blackouts hold nothing back", Admission: AdmissionFault{Breaks: check.RuleBlackout, NoBlackouts: true}},
-		{Name: "lower-limit", What: "max_unfinished counts a run too many", Admission: AdmissionFault{Breaks: check.RuleRights, LowerLimit: true}},
+		{Name: "lower-limit", What: "max_unfinished counts a run too many", Admission: AdmissionFault{Breaks: check.RuleRights, LowerLimit: true}, In: withFullJobs},
 		{Name: "starve-backfills", What: "a backfill does not get its turn", Admission: AdmissionFault{Breaks: check.RuleStarved, StarveBackfills: true}},
 	}
 }

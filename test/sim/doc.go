@@ -57,6 +57,7 @@
 // # Planted faults
 //
 // A Mutant changes the inputs or effects of a core, as if the core or its shell had a
-// fault. For each mutant, some seed must fail (TestMutantsAreFound). Package check only
+// fault. For each mutant, several of a few seeds must fail (TestMutantsAreFound), so most have
+// a world (mutant_worlds.go) or a trap (trap.go) in which they often matter. Package check only
 // sees the records of a world and does not know about mutants.
 package sim

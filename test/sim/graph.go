@@ -174,20 +174,19 @@ func (w *world) reread(st jobstate.JobState) jobstate.JobState {
 		w.err = fmt.Errorf("reading a state again: %w", err)
 	}
 	w.mutant.Hosts.state(&st)
-	w.mutant.Holds.state(&st)
 	return w.mutant.links(st)
 }
 
-// GraphMutants returns the planted faults that the simulator must find in worlds with a graph.
-func GraphMutants() []Mutant {
+// graphMutants returns the planted faults that the simulator must find in worlds with a graph.
+func graphMutants() []Mutant {
 	return []Mutant{
-		{Name: "lose-result", What: "a take-over forgets the newest success of a job", LoseResult: true, Graph: true},
-		{Name: "lose-signals", What: "a take-over drops the signals that the last owner had not read", LoseSignals: true, Graph: true},
-		{Name: "count-twice", What: "one result counts for two needs", CountTwice: true, Graph: true},
-		{Name: "release-twice", What: "a take-over lets a result release its dependant again", ReleaseTwice: true, Graph: true},
-		{Name: "wrong-due", What: "the result is taken from the due time before", WrongDue: true, Graph: true},
-		{Name: "wrong-outputs", What: "a take-over gives a result the outputs of the due time before", WrongOutputs: true, Graph: true},
-		{Name: "match-latest", What: "match: all looks at the latest due time only", MatchLatest: true, Graph: true},
+		{Name: "lose-result", What: "a take-over forgets the newest success of a job", LoseResult: true, In: withPipelines, Trap: interruptShard},
+		{Name: "lose-signals", What: "a take-over drops the signals that the last owner had not read", LoseSignals: true, In: withPipelines, Trap: interruptShard},
+		{Name: "count-twice", What: "one result counts for two needs", CountTwice: true, In: withPipelines},
+		{Name: "release-twice", What: "a take-over lets a result release its dependant again", ReleaseTwice: true, In: WithGraph},
+		{Name: "wrong-due", What: "the result is taken from the due time before", WrongDue: true, In: WithGraph},
+		{Name: "wrong-outputs", What: "a take-over gives a result the outputs of the due time before", WrongOutputs: true, In: withPipelines, Trap: interruptShard},
+		{Name: "match-latest", What: "match: all looks at the latest due time only", MatchLatest: true, In: withPipelines},
 	}
 }
 

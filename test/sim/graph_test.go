@@ -29,30 +29,6 @@ func TestGraphSeeds(t *testing.T) {
 	require.Greater(t, needs, 20*seeds)
 }
 
-// TestGraphMutantsAreFound is TestMutantsAreFound for the faults that concern needs.
-func TestGraphMutantsAreFound(t *testing.T) {
-	t.Parallel()
-	if testing.Short() {
-		t.Skip("some sixty seeds")
-	}
-	for _, m := range sim.GraphMutants() {
-		t.Run(m.Name, func(t *testing.T) {
-			t.Parallel()
-			for seed := uint64(1); seed <= 1000; seed++ {
-				c := sim.WithGraph(seed)
-				c.Mutant = m
-				r, err := sim.Run(c)
-				require.NoError(t, err)
-				if r.Report.Verdict == check.Fail {
-					t.Logf("%s: seed %d: %s", m.What, seed, r.Report.Violations[0].Rule)
-					return
-				}
-			}
-			require.Fail(t, "not found in 1000 seeds", m.What)
-		})
-	}
-}
-
 // In this world, a job is due every 10 s and its need answers later than that, so one of its runs is always asking.
 func TestBackfillBesideASlowNeedEnds(t *testing.T) {
 	t.Parallel()

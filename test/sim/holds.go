@@ -112,12 +112,12 @@ type HoldFault struct {
 	ForgetSkip, EndlessPause, TellNoWorker bool
 }
 
-// HoldMutants returns the planted faults that the simulator must find in the worlds of WithHolds.
-func HoldMutants() []Mutant {
+// holdMutants returns the planted faults that the simulator must find in the worlds of WithHolds.
+func holdMutants() []Mutant {
 	return []Mutant{
-		{Name: "forget-skip", What: "a take-over forgets the due time to skip", Holds: HoldFault{Breaks: check.RuleHeld, ForgetSkip: true}},
-		{Name: "endless-pause", What: "a take-over forgets the end of a pause", Holds: HoldFault{Breaks: check.RuleExplanation, EndlessPause: true}},
-		{Name: "tell-no-worker", What: "a worker is not told of its drain", Holds: HoldFault{Breaks: check.RuleDrained, TellNoWorker: true}},
+		{Name: "forget-skip", What: "a take-over forgets the due time to skip", Holds: HoldFault{Breaks: check.RuleHeld, ForgetSkip: true}, Trap: skipBeforeTakeOver},
+		{Name: "endless-pause", What: "a take-over forgets the end of a pause", Holds: HoldFault{Breaks: check.RuleExplanation, EndlessPause: true}, Trap: pauseBeforeTakeOver},
+		{Name: "tell-no-worker", What: "a worker is not told of its drain", Holds: HoldFault{Breaks: check.RuleDrained, TellNoWorker: true}, In: withStagedRuns, Trap: drainBusyWorker},
 	}
 }
 

@@ -126,20 +126,20 @@ type HostFault struct {
 	LoseUnknown, KillUnknown                                   bool
 }
 
-// HostMutants returns the planted faults that the simulator must find in the worlds of WithHosts.
-func HostMutants() []Mutant {
+// hostMutants returns the planted faults that the simulator must find in the worlds of WithHosts.
+func hostMutants() []Mutant {
 	return []Mutant{
-		{Name: "any-host", What: "a worker claims the run of another host", Hosts: HostFault{Breaks: check.RuleHost, AnyHost: true}},
-		{Name: "forget-hosts", What: "a take-over forgets the hosts that are down", Hosts: HostFault{Breaks: check.RuleEveryHost, ForgetHosts: true}},
-		{Name: "forget-failures", What: "a take-over forgets on which hosts a run has failed", Hosts: HostFault{Breaks: check.RuleOneResult, ForgetFailures: true}},
-		{Name: "all-at-once", What: "max_parallel does not count hosts", Hosts: HostFault{Breaks: check.RuleOverlap, AllAtOnce: true}},
-		{Name: "never-stop", What: "stop_on_failure is not kept", Hosts: HostFault{Breaks: check.RuleHost, NeverStop: true}},
+		{Name: "any-host", What: "a worker claims the run of another host", Hosts: HostFault{Breaks: check.RuleHost, AnyHost: true}, In: withRollouts, Trap: loseHost},
+		{Name: "forget-hosts", What: "a take-over forgets the hosts that are down", Hosts: HostFault{Breaks: check.RuleEveryHost, ForgetHosts: true}, In: withRollouts, Trap: loseHost},
+		{Name: "forget-failures", What: "a take-over forgets on which hosts a run has failed", Hosts: HostFault{Breaks: check.RuleOneResult, ForgetFailures: true}, In: withRollouts, Trap: interruptShard},
+		{Name: "all-at-once", What: "max_parallel does not count hosts", Hosts: HostFault{Breaks: check.RuleOverlap, AllAtOnce: true}, In: withRollouts},
+		{Name: "never-stop", What: "stop_on_failure is not kept", Hosts: HostFault{Breaks: check.RuleHost, NeverStop: true}, In: withRollouts},
 		{Name: "extra-permit", What: "a lock has one permit too many", Hosts: HostFault{Breaks: check.RulePermits, ExtraPermit: true}},
 		{Name: "keep-permits", What: "a job does not tell a lock that it has no ticket left", Hosts: HostFault{Breaks: check.RuleLockIdle, KeepPermits: true}},
-		{Name: "newest-first", What: "a lock serves the newest ticket first", Hosts: HostFault{Breaks: check.RuleLockOrder, NewestFirst: true}},
-		{Name: "hold-out-of-touch", What: "a worker that is cut off lets the holder of a lock go on", Hosts: HostFault{Breaks: check.RulePermits, HoldOutOfTouch: true}},
-		{Name: "lose-unknown", What: "a shard gives up the started run of a silent host", FirstSeed: silentHostSeed, Hosts: HostFault{Breaks: check.RuleSilentHost, LoseUnknown: true}},
-		{Name: "kill-unknown", What: "a host that is cut off kills its own run", FirstSeed: silentHostSeed, Hosts: HostFault{Breaks: check.RuleSilentHost, KillUnknown: true}},
+		{Name: "newest-first", What: "a lock serves the newest ticket first", Hosts: HostFault{Breaks: check.RuleLockOrder, NewestFirst: true}, In: withLockQueue},
+		{Name: "hold-out-of-touch", What: "a worker that is cut off lets the holder of a lock go on", Hosts: HostFault{Breaks: check.RulePermits, HoldOutOfTouch: true}, In: withCutOffHolder},
+		{Name: "lose-unknown", What: "a shard gives up the started run of a silent host", Hosts: HostFault{Breaks: check.RuleSilentHost, LoseUnknown: true}, In: withSilentHost},
+		{Name: "kill-unknown", What: "a host that is cut off kills its own run", Hosts: HostFault{Breaks: check.RuleSilentHost, KillUnknown: true}, In: withSilentHost},
 	}
 }
 

@@ -2,7 +2,6 @@ package sim_test
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -23,25 +22,6 @@ func TestHostSeeds(t *testing.T) {
 		parents, permits = parents+r.Report.Parents, permits+r.Report.Permits
 	}
 	require.Greater(t, min(parents, permits), 20*seeds)
-}
-
-func TestFeatureMutantsAreFound(t *testing.T) {
-	t.Parallel()
-	for _, m := range slices.Concat(sim.HostMutants(), sim.TimerMutants(), sim.AdmissionMutants(), sim.HoldMutants()) {
-		t.Run(m.Name, func(t *testing.T) {
-			t.Parallel()
-			for seed := max(m.FirstSeed, 1); seed <= m.FirstSeed+30; seed++ {
-				r, err := sim.Run(m.World(seed))
-				require.NoError(t, err)
-				breaks := m.Hosts.Breaks + m.Timers.Breaks + m.Admission.Breaks + m.Holds.Breaks
-				if slices.ContainsFunc(r.Report.Violations, func(v check.Violation) bool { return v.Rule == breaks }) {
-					t.Logf("%s: seed %d", m.What, seed)
-					return
-				}
-			}
-			require.Fail(t, "not found in 30 seeds", m.What)
-		})
-	}
 }
 
 // BenchmarkFleet shows how the cost of a host changes with their number.

@@ -32,6 +32,8 @@ type partition struct {
 	// partition, with their first offset.
 	open    []openAt
 	readers []*reader
+	// unread is the time until which the fetches of its readers hang.
+	unread time.Duration
 }
 
 type openAt struct {
@@ -175,7 +177,7 @@ func (r *reader) notify() {
 }
 
 func (r *reader) fetch() {
-	if !r.n.reaches(r.p) {
+	if !r.n.reaches(r.p) || r.p.unread > r.p.w.now {
 		r.asked = true
 		r.n.after(retryEvery, func() {
 			r.asked = false

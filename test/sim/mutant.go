@@ -19,10 +19,8 @@ type Mutant struct {
 
 	// Trap, if set, causes the faults that reveal this one.
 	Trap Trap
-	// Messages means that finding it needs a world with messages.
-	Messages bool
-	// FirstSeed is where the search begins, if few seeds reveal it. A change of the simulator only makes that search longer.
-	FirstSeed uint64
+	// In, if set, returns worlds in which the fault often matters. World has the defaults.
+	In func(seed uint64) Config
 
 	// Faults of the shells.
 	NoFencing, ReadUncommitted, IgnoreBarrier bool
@@ -52,7 +50,6 @@ type Mutant struct {
 	NoCheck, NoGaps, MissingIsUnstarted, ReplacedIsGone bool
 
 	// Faults that need a world with a graph.
-	Graph                                             bool
 	LoseResult, LoseSignals, CountTwice, ReleaseTwice bool
 	WrongDue, WrongOutputs, MatchLatest               bool
 
@@ -78,99 +75,71 @@ type incarnationClaims struct {
 
 // Mutants returns the planted faults that the simulator must find.
 func Mutants() []Mutant {
+	return slices.Concat(basicMutants(), graphMutants(), hostMutants(), timerMutants(), admissionMutants(), holdMutants(), overloadMutants())
+}
+
+// basicMutants returns the planted faults that concern every job.
+func basicMutants() []Mutant {
 	return []Mutant{
 		{Name: "no-fencing", What: "a new owner does not fence the last one", NoFencing: true},
-		{Name: "read-uncommitted", What: "shards act on reports of aborted claims", ReadUncommitted: true, FirstSeed: 47},
-		{Name: "ignore-barrier", What: "surveys are believed before all events were read", IgnoreBarrier: true},
-		{Name: "start-unacked", What: "a command starts before its starting event is acknowledged", StartUnacked: true},
-		{Name: "no-last-look", What: "the beats are not looked at once more before a start", NoLastLook: true},
+		{Name: "read-uncommitted", What: "shards act on reports of aborted claims", ReadUncommitted: true, In: withFrequentRuns, Trap: loseAnswers},
+		{Name: "ignore-barrier", What: "surveys are believed before all events were read", IgnoreBarrier: true, Trap: delayEvents},
+		{Name: "start-unacked", What: "a command starts before its starting event is acknowledged", StartUnacked: true, Trap: dieAfterAnnouncing},
+		{Name: "no-last-look", What: "the beats are not looked at once more before a start", NoLastLook: true, Trap: freezeBeforeStart},
 		{Name: "no-timeout", What: "timeouts are not kept", NoTimeout: true},
 		{Name: "claim-without-offsets", What: "the offsets are not part of the claim", ClaimWithoutOffsets: true},
-		{Name: "claim-uncommitted", What: "workers claim runs of aborted decisions", ClaimUncommitted: true},
-		{Name: "aborted-is-ours", What: "a claim that was not committed counts as ours", AbortedIsOurs: true},
+		{Name: "claim-uncommitted", What: "workers claim runs of aborted decisions", ClaimUncommitted: true, In: withFrequentRuns, Trap: loseAnswers},
+		{Name: "aborted-is-ours", What: "a claim that was not committed counts as ours", AbortedIsOurs: true, In: withFrequentRuns, Trap: loseAnswers},
 		{Name: "beat-unacked", What: "a worker counts its beats though nobody acknowledges them", HeartbeatUnacked: true, Trap: cutOffWorker},
-		{Name: "hide-held", What: "beats do not list the runs held", HideHeld: true},
-		{Name: "forget-row", What: "a worker's beats leave out the last row of what it holds", ForgetRow: true},
-		{Name: "other-life", What: "a shard reads the rows of a worker's earlier incarnation", OtherIncarnation: true},
-		{Name: "reuse-numbers", What: "the number of a claim comes back after eight others", ReuseNumbers: true, FirstSeed: 198},
+		{Name: "hide-held", What: "beats do not list the runs held", HideHeld: true, In: withStagedRuns, Trap: missRecalls},
+		{Name: "forget-row", What: "a worker's beats leave out the last row of what it holds", ForgetRow: true, In: withStagedRuns, Trap: missRecalls},
+		{Name: "other-life", What: "a shard reads the rows of a worker's earlier incarnation", OtherIncarnation: true, Trap: dieAfterAnnouncing},
+		{Name: "reuse-numbers", What: "the number of a claim comes back after eight others", ReuseNumbers: true, Trap: dieAfterAnnouncing},
 		{Name: "judge-one-lane", What: "a worker is silent that is so in the first lane", JudgeOneLane: true, Trap: leaveOneLane},
 		{Name: "judge-stale", What: "what was read of a lane is taken for all there is", JudgeStale: true, Trap: hideWorker},
 		{Name: "ignore-announced", What: "a shard does not heed what beats announce", IgnoreAnnounced: true, Trap: dieAfterAnnouncing},
 		{Name: "bury-alive", What: "a dead worker's keeper says goodbye while commands go on", BuryAlive: true, Trap: killBusyWorker},
-		{Name: "bury-announced", What: "a dead worker's last beat lacks the starts that only beats have announced", BuryAnnounced: true, Trap: dieAfterAnnouncing},
+		{Name: "bury-announced", What: "a dead worker's last beat lacks the starts that only beats have announced", BuryAnnounced: true, Trap: dieUnread},
 		{Name: "offsets-ahead", What: "events count as read before they were acted on", OffsetsAhead: true},
-		{Name: "forget-state", What: "now and then the state is not in the decision's transaction", ForgetState: true},
-		{Name: "count-beats-five-times", What: "each beat of a scheduler counts five times", CountHeartbeatsTimes: 4},
-		{Name: "control-unread", What: "a worker counts control as read up to now though it is not", ControlUnread: true},
-		{Name: "old-is-new", What: "old runs start without their shard's word", OldIsNew: true},
+		{Name: "forget-state", What: "now and then the state is not in the decision's transaction", ForgetState: true, In: withPipelines, Trap: interruptShard},
+		{Name: "count-beats-five-times", What: "each beat of a scheduler counts five times, and no clock confirms a worker's silence", CountHeartbeatsTimes: 4, In: withLockQueue, Trap: cutOffWorker},
+		{Name: "control-unread", What: "a worker counts control as read up to now though it is not", ControlUnread: true, In: WithPauses},
+		{Name: "old-is-new", What: "old runs start without their shard's word", OldIsNew: true, Trap: forgetOffsets},
 		{Name: "stale-snapshot", What: "a snapshot from before a recall counts as one from after it", StaleSnapshot: true, Trap: wakeDuringRecall},
 		{Name: "wait-before-commit", What: "a recall counts as committed when its transaction begins", WaitBeforeCommit: true, Trap: wakeDuringRecall},
-		{Name: "no-check", What: "a worker does not read control after its announcement", NoCheck: true},
-		{Name: "no-gaps", What: "a worker that cannot read control does not see its pause in the lanes", NoGaps: true},
-		{Name: "missing-is-unstarted", What: "a run whose worker's heartbeats have expired counts as not started", MissingIsUnstarted: true},
-		{Name: "replaced-is-gone", What: "a lock passes on soon after its holder's worker was replaced", ReplacedIsGone: true},
+		{Name: "no-check", What: "a worker does not read control after its announcement", NoCheck: true, In: WithPauses},
+		{Name: "no-gaps", What: "a worker that cannot read control does not see its pause in the lanes", NoGaps: true, In: WithPauses},
+		{Name: "missing-is-unstarted", What: "a run whose worker's heartbeats have expired counts as not started", MissingIsUnstarted: true, In: WithPauses},
+		{Name: "replaced-is-gone", What: "a lock passes on soon after its holder's worker was replaced", ReplacedIsGone: true, In: withLockQueue, Trap: replaceHolder},
 		{Name: "no-replay", What: "a new owner goes by the written states alone", NoReplay: true},
-		{Name: "no-checkpoint", What: "a checkpoint says it wrote the states, and does not", NoCheckpoint: true},
+		{Name: "no-checkpoint", What: "a checkpoint says it wrote the states, and does not", NoCheckpoint: true, In: withStagedRuns, Trap: interruptAfterCheckpoint},
 		{Name: "forget-through", What: "a take-over decides the last two minutes again", ForgetThrough: true},
-		{Name: "skip-to-now", What: "a take-over begins at the clock, not where the last owner stopped", SkipToNow: true},
+		{Name: "skip-to-now", What: "a take-over begins at the clock, not where the last owner stopped", SkipToNow: true, Trap: stopSchedulers},
 		{Name: "forget-fence", What: "fences restart at take-over", ForgetFence: true},
 		{Name: "forget-requests", What: "a request sent twice counts twice", ForgetRequests: true},
 		{Name: "forget-active", What: "a take-over forgets the unfinished runs", ForgetActive: true},
-		{Name: "drop-recall", What: "recalls are not sent", DropRecall: true},
+		{Name: "drop-recall", What: "recalls are not sent", DropRecall: true, In: WithPauses},
 		{Name: "drop-dead", What: "dead letters are not written", DropDead: true},
 		{Name: "drop-notices", What: "now and then notices are not written", DropNotices: true},
-		{Name: "forget-told", What: "a take-over forgets which notices were sent", ForgetNotices: true},
+		{Name: "forget-told", What: "a take-over forgets which notices were sent", ForgetNotices: true, In: Small, Trap: interruptShard},
 		{Name: "drop-skips", What: "skipped due times are not in the ledger", DropSkips: true},
 		{Name: "lie-success", What: "the ledger calls a run that was given up succeeded", LieSuccess: true},
-		{Name: "returned-twice", What: "a returned event that comes twice counts twice", TakeReturnedTwice: true, FirstSeed: 163},
-		{Name: "ignore-fence", What: "reports count whatever their fence", IgnoreFence: true},
-		{Name: "ignore-overlap", What: "the overlap policy is not kept", IgnoreOverlap: true},
-		{Name: "ignore-parallel", What: "max_parallel is not kept", IgnoreParallel: true, FirstSeed: 90},
-		{Name: "heavy-anywhere", What: "heavy runs take the slots of other runs", HeavyAnywhere: true},
+		{Name: "returned-twice", What: "a returned event that comes twice counts twice", TakeReturnedTwice: true, Trap: repeatReturns},
+		{Name: "ignore-fence", What: "reports count whatever their fence", IgnoreFence: true, Trap: repeatReturns},
+		{Name: "ignore-overlap", What: "the overlap policy is not kept", IgnoreOverlap: true, In: busy},
+		{Name: "ignore-parallel", What: "max_parallel is not kept", IgnoreParallel: true, In: withLongRuns},
+		{Name: "heavy-anywhere", What: "heavy runs take the slots of other runs", HeavyAnywhere: true, In: withLongRuns},
 		{Name: "more-retries", What: "one attempt more than the job grants", MoreRetries: true},
 		{Name: "no-backoff", What: "retries do not wait", NoBackoff: true},
-		{Name: "no-deadline", What: "start deadlines are not kept", NoDeadline: true},
+		{Name: "no-deadline", What: "start deadlines are not kept", NoDeadline: true, Trap: stopSchedulers},
 		{Name: "start-early", What: "runs start two seconds before their time", StartEarly: true},
-		{Name: "lose-due", What: "one decision in two hundred is lost", LoseDue: true},
+		{Name: "lose-due", What: "one decision in two hundred is lost", LoseDue: true, In: withFrequentRuns},
 		{Name: "double-enqueue", What: "one run in two hundred is enqueued twice", DoubleEnqueue: true},
 		{Name: "commit-unasked", What: "a message is committed although its worker was out of touch", CommitUnasked: true, Trap: pauseBeforeCommit},
 		{Name: "ask-first", What: "a worker asks whether it may commit before it writes a message", AskFirst: true, Trap: pauseBeforeCommit},
-		{Name: "finished-apart", What: "finished is not in the transaction of its message", FinishedApart: true, Messages: true},
-		{Name: "give-up-message", What: "a message that was not sent counts as failed, not as lost", GiveUpMessage: true, Messages: true},
+		{Name: "finished-apart", What: "finished is not in the transaction of its message", FinishedApart: true, In: withFrequentRuns, Trap: loseAnswers},
+		{Name: "give-up-message", What: "a message that was not sent counts as failed, not as lost", GiveUpMessage: true, In: withFrequentRuns, Trap: loseAnswers},
 	}
-}
-
-// World returns the world of a seed with the fault planted.
-func (m Mutant) World(seed uint64) Config {
-	c := Small(seed)
-	if m.Messages {
-		c = WithMessages(seed)
-	}
-	if m.Hosts.Breaks != "" {
-		c = WithHosts(seed)
-	}
-	if m.Timers.Breaks != "" {
-		c = WithTimers(seed)
-	}
-	if m.Admission.Breaks != "" {
-		c = WithAdmission(seed)
-	}
-	if m.Holds.Breaks != "" {
-		c = WithHolds(seed)
-	}
-	if m.NeedsPauses() {
-		c = WithPauses(seed)
-	}
-	if m.Trap != nil {
-		c = withTrap(seed)
-	}
-	c.Mutant = m
-	return c
-}
-
-// NeedsPauses reports whether only the worlds of WithPauses reveal the fault.
-func (m *Mutant) NeedsPauses() bool {
-	return m.ControlUnread || m.NoCheck || m.NoGaps || m.MissingIsUnstarted || m.ReplacedIsGone
 }
 
 // found returns the result of a search that the core sees.
@@ -294,6 +263,7 @@ func (m *Mutant) renumber(rows []run.Row) []run.Row {
 
 // state returns the state that a new owner reads instead of st.
 func (m *Mutant) state(st jobstate.JobState, now time.Time) jobstate.JobState {
+	m.Holds.state(&st)
 	if m.ForgetThrough {
 		st.Through = st.Through.Add(-2 * time.Minute)
 		st.Recent = nil

@@ -19,6 +19,8 @@ type Overload struct {
 	// Joins has the last worker start in the third minute. Blocked has long runs take all slots
 	// of the first worker.
 	Joins, Blocked bool
+	// JoinDelay lets that worker start so much later.
+	JoinDelay time.Duration
 	// Label is the label by which jobs select the first worker. With host, that worker keeps slots
 	// from the long runs; with any other, they fill it.
 	Label string
@@ -46,6 +48,13 @@ func WithOverload(seed uint64) Config {
 			Label: "host",
 		},
 	}
+}
+
+// WithoutKeptSlots returns a world like WithOverload in which long runs can take every slot of a worker.
+func WithoutKeptSlots(seed uint64) Config {
+	c := WithOverload(seed)
+	c.Overload.Label = "name"
+	return c
 }
 
 // beginOverload sizes the workers, and plans the jobs, the requests and the outage.
@@ -93,7 +102,7 @@ func (w *world) beginOverload(o *Overload) {
 // joinTime returns when a worker is started.
 func (w *world) joinTime(k *worker) time.Duration {
 	if o := w.cfg.Overload; o != nil && o.Joins && k == w.workers[len(w.workers)-1] {
-		return joinAt
+		return joinAt + o.JoinDelay
 	}
 	return 0
 }
@@ -124,21 +133,29 @@ type OverloadFault struct {
 	Breaks check.Rule
 
 	HideFree, HideTurnover, LosePlace, GreedyFirst, BackfillEqual, ClaimFew bool
+	FeignFree, ForgetHops                                                   bool
 }
 
-// OverloadMutants returns the planted faults for the worlds of WithOverload.
-func OverloadMutants() []Mutant {
+// overloadMutants returns the planted faults for the worlds of WithOverload.
+func overloadMutants() []Mutant {
 	return []Mutant{
-		{Name: "hide-free", What: "heartbeats report no free slots", Load: OverloadFault{Breaks: check.RuleIdleSlot, HideFree: true}},
+		{Name: "hide-free", What: "heartbeats report no free slots", Load: OverloadFault{Breaks: check.RuleIdleSlot, HideFree: true}, In: withLateWorker},
+		{Name: "feign-free", What: "full workers report free slots in turn", Load: OverloadFault{Breaks: check.RuleMoves, FeignFree: true}, In: withTwoFullWorkers},
+		{Name: "forget-hops", What: "a worker returns a run however often it has moved", Load: OverloadFault{Breaks: check.RuleMoves, ForgetHops: true}, In: withBlockedWorker},
 		{Name: "lose-place", What: "a run that is dispatched again counts as new", Load: OverloadFault{Breaks: check.RuleOrder, LosePlace: true}},
 		{Name: "greedy-first", What: "a greedy job gets each free slot", Load: OverloadFault{Breaks: check.RuleFairShare, GreedyFirst: true}},
 		{Name: "backfill-equal", What: "backfills displace first runs", Load: OverloadFault{Breaks: check.RuleFairShare, BackfillEqual: true}},
-		{Name: "hide-turnover", What: "runs stay on a worker that starts nothing", Load: OverloadFault{Breaks: check.RuleFairShare, HideTurnover: true}},
-		{Name: "claim-few", What: "a claim takes only as many runs as there are slots", Load: OverloadFault{Breaks: check.RuleRecovery, ClaimFew: true}},
+		{Name: "hide-turnover", What: "runs stay on a worker that starts nothing", Load: OverloadFault{Breaks: check.RuleFairShare, HideTurnover: true}, In: withBlockedWorker},
+		{Name: "claim-few", What: "a claim takes only as many runs as there are slots", Load: OverloadFault{Breaks: check.RuleRecovery, ClaimFew: true}, In: withSlowClaims},
 	}
 }
 
-func (f *OverloadFault) heartbeat(b claim.Heartbeat) claim.Heartbeat {
+func (f *OverloadFault) heartbeat(k *worker, b claim.Heartbeat) claim.Heartbeat {
+	const turnLasts, feignedSlots = 9 * time.Second, 100
+	turn := int(k.w.now/turnLasts) % len(k.w.workers)
+	if f.FeignFree && k.w.workers[turn] == k {
+		b.Slots.Free = feignedSlots
+	}
 	if f.HideFree {
 		b.Slots.Free = 0
 	}
@@ -154,6 +171,8 @@ func (f *OverloadFault) polled(r run.Run) run.Run {
 		r.NotBefore = r.StagedAt
 	case f.GreedyFirst && r.Job != "greedy-0":
 		r.Trigger = run.TriggerBackfill
+	case f.ForgetHops:
+		r.Hops = 0
 	case f.BackfillEqual:
 		r.Trigger = run.TriggerSchedule
 	}

@@ -1,7 +1,6 @@
 package sim_test
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -50,38 +49,11 @@ func TestRareOverloads(t *testing.T) {
 	}
 }
 
-// withoutKeptSlots returns a world in which long runs can take every slot of a worker.
-func withoutKeptSlots(seed uint64) sim.Config {
-	c := sim.WithOverload(seed)
-	c.Overload.Label = "name"
-	return c
-}
-
 func TestOverloadWithoutKeptSlots(t *testing.T) {
 	t.Parallel()
 	for seed := uint64(1); seed <= 12; seed++ {
-		r, err := sim.Run(withoutKeptSlots(seed))
+		r, err := sim.Run(sim.WithoutKeptSlots(seed))
 		require.NoError(t, err)
 		require.Equal(t, check.Pass, r.Report.Verdict, "seed %d\n%s", seed, r.Report)
-	}
-}
-
-func TestOverloadMutantsAreFound(t *testing.T) {
-	t.Parallel()
-	for _, m := range sim.OverloadMutants() {
-		t.Run(m.Name, func(t *testing.T) {
-			t.Parallel()
-			for seed := uint64(1); seed <= 100; seed++ {
-				c := withoutKeptSlots(seed)
-				c.Mutant = m
-				r, err := sim.Run(c)
-				require.NoError(t, err)
-				if slices.ContainsFunc(r.Report.Violations, func(v check.Violation) bool { return v.Rule == m.Load.Breaks }) {
-					t.Logf("%s: seed %d", m.What, seed)
-					return
-				}
-			}
-			require.Fail(t, "not found in 100 seeds", m.What)
-		})
 	}
 }

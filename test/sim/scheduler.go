@@ -104,6 +104,9 @@ func (s *scheduler) reader() member.Reader {
 func (s *scheduler) believed(members []member.Member) []member.Member {
 	reader := s.reader()
 	for i, m := range members {
+		if s.w.mutant.CountHeartbeatsTimes > 0 && m.Role == member.RoleWorker {
+			continue
+		}
 		members[i] = m.Confirmed(reader)
 	}
 	return members

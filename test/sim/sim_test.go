@@ -1,7 +1,6 @@
 package sim_test
 
 import (
-	"errors"
 	"runtime"
 	"slices"
 	"sync"
@@ -116,56 +115,14 @@ func TestSameSeedSameTrace(t *testing.T) {
 	}
 }
 
-// TestMutantsAreFound plants one fault at a time and requires that the
-// simulator finds it.
-func TestMutantsAreFound(t *testing.T) {
-	t.Parallel()
-	if testing.Short() {
-		t.Skip("some two hundred seeds")
-	}
-	found := make(chan uint64, len(sim.Mutants()))
-	t.Cleanup(func() {
-		close(found)
-		n, most := 0, uint64(0)
-		for seed := range found {
-			n, most = n+1, max(most, seed)
-		}
-		t.Logf("figure: %d planted faults, each found within %d seeds", n, most)
-	})
-	for _, m := range sim.Mutants() {
-		t.Run(m.Name, func(t *testing.T) {
-			t.Parallel()
-			for i := range uint64(1000) {
-				seed := (max(m.FirstSeed, 1)-1+i)%1000 + 1
-				r, err := sim.Run(m.World(seed))
-				if errors.Is(err, sim.ErrLostAlive) {
-					r.Report, err = check.Report{Verdict: check.Fail, Violations: []check.Violation{{Rule: check.RuleZombie}}}, nil
-				}
-				require.NoError(t, err)
-				if r.Report.Verdict == check.Fail {
-					t.Logf("%s: seed %d: %s", m.What, seed, r.Report.Violations[0].Rule)
-					found <- seed
-					if m.Trap != nil {
-						r, err = sim.Run(sim.Mutant{Trap: m.Trap}.World(seed))
-						require.NoError(t, err)
-						require.Equal(t, check.Pass, r.Report.Verdict, "the trap alone must break nothing: %s", r.Report)
-					}
-					return
-				}
-			}
-			require.Fail(t, "not found in 1000 seeds", m.What)
-		})
-	}
-}
-
 // TestStoryOfAViolation checks that a violation is shown with everything about
 // its run and with the faults at that time.
 func TestStoryOfAViolation(t *testing.T) {
 	mutants := sim.Mutants()
 	blind := mutants[slices.IndexFunc(mutants, func(m sim.Mutant) bool { return m.Name == "no-last-look" })]
 	for seed := uint64(1); seed <= 100; seed++ {
-		c := sim.Small(seed)
-		c.Mutant, c.Trace = blind, true
+		c := blind.World(seed)
+		c.Trace = true
 		r, err := sim.Run(c)
 		require.NoError(t, err)
 		if r.Report.Verdict != check.Fail {

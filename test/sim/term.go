@@ -2,6 +2,7 @@ package sim
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -97,6 +98,8 @@ type term struct {
 	busy   bool
 	closed bool
 	wakeAt time.Duration
+	// spins counts the steps in a row that decided nothing, and asked for the next one at once.
+	spins int
 	// askedAt is when the shard asked for its turn, or zero.
 	askedAt time.Duration
 	fences  map[run.ID]int64 // the latest fence of each run; only mutants use it
@@ -330,6 +333,7 @@ func (t *term) step(inputs []shard.Input, then func()) {
 	effects := t.core.Step(t.w.mutant.inputs(t, inputs), now)
 	t.w.mutant.effects(t, &effects)
 	decided := !effects.Empty()
+	t.noteSpin(decided, now)
 	finish := func() {
 		wake, ok := t.core.Wake()
 		if ok && !wake.After(now) && decided {
@@ -357,6 +361,24 @@ func (t *term) step(inputs []shard.Input, then func()) {
 		t.intake.Committed(&effects, t.w.mutant.commitTime(t, t.w.now))
 		finish()
 	})
+}
+
+// ErrSpins is the result of a world in which noteSpin has stopped a shard.
+var ErrSpins = errors.New("a shard keeps stepping without a decision")
+
+// noteSpin stops a shard that does not come to rest. It would step each microsecond, and its world would take hours.
+func (t *term) noteSpin(decided bool, now time.Time) {
+	const mostSpins = 10_000
+	wake, ok := t.core.Wake()
+	if decided || !ok || wake.After(now) {
+		t.spins = 0
+		return
+	}
+	t.spins++
+	if t.spins == mostSpins {
+		t.w.err = fmt.Errorf("%w: shard %d wakes at %s", ErrSpins, t.shard, clock(wake))
+		t.close()
+	}
 }
 
 // batches converts effects into records, by partition.

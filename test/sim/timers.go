@@ -197,8 +197,8 @@ type TimerFault struct {
 	Early                                                                              time.Duration
 }
 
-// TimerMutants returns the planted faults that the simulator must find in the worlds of WithTimers.
-func TimerMutants() []Mutant {
+// timerMutants returns the planted faults that the simulator must find in the worlds of WithTimers.
+func timerMutants() []Mutant {
 	return []Mutant{
 		{Name: "lose-timers", What: "a take-over loads no timers", Timers: TimerFault{Breaks: check.RuleTimerLost, LoseTimers: true}},
 		{Name: "skip-requests", What: "a take-over reads the requests from their end", Timers: TimerFault{Breaks: check.RuleTimerLost, SkipRequests: true}},

@@ -5,21 +5,15 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/claim"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
+	"github.com/belfry-cron/belfry/test/sim/check"
 )
 
 // A Trap reveals a planted fault that random faults rarely do. It sees what a shard has just
 // decided, and may cause faults. It returns how long it then wants to rest.
 type Trap func(m *Mutant, f *shard.Effects) time.Duration
-
-// withTrap returns a busy world without faults of its own.
-func withTrap(seed uint64) Config {
-	c := WithMessages(seed)
-	c.Workers, c.Clusters, c.Partitions, c.Lanes, c.Jobs, c.Slots, c.Survivors = 2, 1, 4, 3, 24, 16, 1
-	c.FaultEvery, c.ChangeEvery, c.Clocks, c.Lead = 0, 0, 0, []time.Duration{5 * time.Second, 30 * time.Second}[seed%2]
-	return c
-}
 
 // spring calls the trap, unless it rests or the world is about to settle.
 func (m *Mutant) spring(f *shard.Effects) {
@@ -28,16 +22,29 @@ func (m *Mutant) spring(f *shard.Effects) {
 	}
 }
 
-// hideWorker lets a worker miss a few heartbeats. Its next ones reach only a lane that a scheduler
+// hideWorker lets a worker miss a few heartbeats. Its next ones reach only lanes that the schedulers
 // cannot read.
 func hideWorker(m *Mutant, _ *shard.Effects) time.Duration {
+	const silent, hidden = 2 * time.Second, 15 * time.Second
 	w := m.w
-	for _, k := range w.workers {
-		k.mute = w.now + 2*time.Second
+	w.workers[0].mute = w.now + silent
+	w.recordFault("mute", silent)
+	w.after(silent, func() {
+		leaveOneLane(m, nil)
+		w.stallReaders("members", hidden)
+		w.partition("members", 0).unread = 0
+	})
+	return 2 * hidden
+}
+
+// stallReaders lets the fetches from a topic hang. Writes go on.
+func (w *world) stallReaders(topic string, long time.Duration) {
+	for _, p := range w.order {
+		if p.topic == topic {
+			p.unread = w.now + long
+		}
 	}
-	w.recordFault("mute", 2*time.Second)
-	w.after(2*time.Second, func() { w.crossCut(10 * time.Second) })
-	return 15 * time.Second
+	w.recordFault("unread "+topic, long)
 }
 
 // ErrLostAlive is the result of a world in which killBusyWorker finds a violation. The judge cannot
@@ -88,6 +95,7 @@ func wakeDuringRecall(m *Mutant, _ *shard.Effects) time.Duration {
 	w, k := m.w, m.w.workers[0]
 	k.pause(paused)
 	k.eventsLost, w.recallStall = w.now+2*paused, 5*time.Second
+	w.after(3*paused, func() { w.recallStall = 0 })
 	return 4 * paused
 }
 
@@ -103,4 +111,153 @@ func cutOffWorker(m *Mutant, _ *shard.Effects) time.Duration {
 	m.w.workers[0].cut = m.w.now + long
 	m.w.recordFault("cut", long)
 	return 2 * long
+}
+
+// repeatReturns loses the heartbeats of all workers until they return their runs. Kafka does not acknowledge
+// those reports, so the workers repeat them after the runs have been dispatched again.
+func repeatReturns(m *Mutant, _ *shard.Effects) time.Duration {
+	const silent, repeats = 5 * time.Second, 15 * time.Second
+	w := m.w
+	for _, k := range w.workers {
+		k.mute, k.acksLost = w.now+silent, w.now+repeats
+	}
+	w.recordFault("lost answers", repeats)
+	return 2 * repeats
+}
+
+// interruptShard makes the owner of the first shard read it again, as after a failed commit.
+// The other shards go on, so they have no reason to repeat their signals.
+func interruptShard(m *Mutant, _ *shard.Effects) time.Duration {
+	const within = 5 * time.Second
+	w := m.w
+	w.after(w.upTo(within), func() {
+		for _, s := range w.schedulers {
+			l := s.loops[0]
+			if l != nil && l.term != nil && !l.term.busy {
+				w.recordFault("take-over", lastRetry)
+				l.retry(errUnknown)
+			}
+		}
+	})
+	return within
+}
+
+// skipBeforeTakeOver skips the next due time of each job, and then interrupts a shard.
+func skipBeforeTakeOver(m *Mutant, f *shard.Effects) time.Duration {
+	for _, name := range m.w.users.names {
+		m.w.users.skip(name)
+	}
+	interruptShard(m, f)
+	return 40 * time.Second
+}
+
+// pauseBeforeTakeOver pauses each job for a while, and then interrupts a shard.
+func pauseBeforeTakeOver(m *Mutant, f *shard.Effects) time.Duration {
+	w := m.w
+	for _, name := range w.users.names {
+		w.users.request(run.Request{Type: run.RequestPause, Job: name, Until: w.real(w.now + 20*time.Second)})
+	}
+	interruptShard(m, f)
+	return w.cfg.Span
+}
+
+// interruptAfterCheckpoint interrupts a shard whose next owner will not replay the earlier events.
+func interruptAfterCheckpoint(m *Mutant, f *shard.Effects) time.Duration {
+	if !f.Checkpoint {
+		return 0
+	}
+	return interruptShard(m, f)
+}
+
+// drainBusyWorker drains a worker that holds runs. Shards give it no further ones, even if it does not know of its drain.
+func drainBusyWorker(m *Mutant, _ *shard.Effects) time.Duration {
+	w, k := m.w, m.w.workers[0]
+	if w.now <= recovery { // until then, the judge lets a worker take longer than the lead to hear of it
+		return 0
+	}
+	w.users.request(run.Request{Type: run.RequestDrain, Job: run.WorkerKey(k.name), Cluster: k.cluster})
+	w.recordFault(check.FaultDrain, w.end())
+	return w.cfg.Span
+}
+
+// delayEvents keeps the shards from reading that runs have ended, while heartbeats no longer list those.
+func delayEvents(m *Mutant, _ *shard.Effects) time.Duration {
+	const long = 20 * time.Second
+	m.w.stallReaders("events", long)
+	return 2 * long
+}
+
+// dieUnread is like dieAfterAnnouncing, but the schedulers read the announcements together with the last heartbeat.
+func dieUnread(m *Mutant, f *shard.Effects) time.Duration {
+	m.w.stallReaders("members", 8*time.Second)
+	return dieAfterAnnouncing(m, f)
+}
+
+// freezeBeforeStart freezes a worker that has decided to start a command, until the attempt is lost.
+func freezeBeforeStart(m *Mutant, _ *shard.Effects) time.Duration {
+	m.w.freezeNext = 40 * time.Second
+	return m.w.cfg.Span
+}
+
+// loseAnswers loses some requests and answers, so that transactions time out.
+func loseAnswers(m *Mutant, _ *shard.Effects) time.Duration {
+	const long = 10 * time.Second
+	m.w.lossy = m.w.now + long
+	m.w.recordFault("lossy", long)
+	return 3 * long
+}
+
+// missRecalls keeps control from a worker. It still starts the runs that it holds, because no shard may
+// take those from a worker whose heartbeats list them.
+func missRecalls(m *Mutant, _ *shard.Effects) time.Duration {
+	const long = 25 * time.Second
+	m.w.deafen(long)
+	return long + 10*time.Second
+}
+
+// stopSchedulers kills all schedulers for longer than any lead.
+func stopSchedulers(m *Mutant, _ *shard.Effects) time.Duration {
+	const off = 45 * time.Second
+	w := m.w
+	for _, s := range w.schedulers {
+		w.after(0, func() { w.stopNode(s.node, "crash", off) })
+	}
+	return w.cfg.Span
+}
+
+// forgetOffsets lets the workers read their queues from the beginning.
+func forgetOffsets(m *Mutant, _ *shard.Effects) time.Duration {
+	m.w.forgetGroups()
+	return m.w.cfg.Span
+}
+
+// loseHost kills a worker as a run is dispatched to it. Other workers get its partitions, and its shard changes hands.
+func loseHost(m *Mutant, f *shard.Effects) time.Duration {
+	w, k := m.w, m.w.workers[0]
+	if k.bootID > 1 || !k.alive {
+		return interruptShard(m, f)
+	}
+	for _, q := range f.Enqueue {
+		if q.Run.Host == k.name {
+			w.stopNode(k.node, "restart", 70*time.Second)
+		}
+	}
+	return 0
+}
+
+// replaceHolder replaces the worker of a lock's holder whose command ends just before that worker would kill it.
+// The judge does not learn when a worker that is cut off for good has killed a command.
+func replaceHolder(m *Mutant, _ *shard.Effects) time.Duration {
+	w := m.w
+	for i, k := range w.workers {
+		for _, p := range k.running {
+			length, _ := w.behaviour(&p.r)
+			left := p.started + length - w.now
+			if left > claim.HeartbeatLost-4*time.Second {
+				w.replace(i)
+				return 30 * time.Second
+			}
+		}
+	}
+	return 0
 }

@@ -58,6 +58,9 @@ func newUsers(w *world) *users {
 	if w.cfg.Admission {
 		p.drawAdmission()
 	}
+	if w.cfg.adjust != nil {
+		p.adjustJobs()
+	}
 	if w.cfg.Timers {
 		p.beginTimers()
 	}
@@ -68,6 +71,14 @@ func newUsers(w *world) *users {
 		w.after(10*time.Second, p.change)
 	}
 	return p
+}
+
+func (p *users) adjustJobs() {
+	for _, name := range p.names {
+		j := p.jobs[name]
+		p.w.cfg.adjust(p, &j)
+		p.jobs[name] = j.WithDefaults()
+	}
 }
 
 func pick[T any](w *world, of ...T) T { return of[w.rng.IntN(len(of))] }

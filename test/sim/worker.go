@@ -32,6 +32,7 @@ type worker struct {
 	rate           float64       // of that clock; zero means 1
 	wallLag        time.Duration // how long its wall clock has stood still
 	eventsLost     time.Duration // until then, its events are lost
+	acksLost       time.Duration // until then, its events are written but not acknowledged
 	inTouch        time.Duration // when it started, or its last silence ended
 	seq            int64
 	contact        claim.HeartbeatAcks
@@ -317,7 +318,7 @@ func (k *worker) describe() member.Heartbeat {
 	for _, c := range k.claimers {
 		c.checkLimit()
 	}
-	said := k.w.mutant.Load.heartbeat(k.st.Heartbeat(k.now()))
+	said := k.w.mutant.Load.heartbeat(k, k.st.Heartbeat(k.now()))
 	k.seq, k.said = said.Number, said.Claims
 	b := member.Heartbeat{
 		Lanes: k.w.cfg.Lanes, ID: k.name, Role: member.RoleWorker, Incarnation: k.incarnation, Seq: k.seq, Cluster: k.cluster,
@@ -439,7 +440,11 @@ func (k *worker) report(ev run.Event, shard int32, done func(error)) {
 		k.after(produceWait, func() { done(errUnknown) })
 		return
 	}
-	k.w.produce(k.node, k.w.partition("events", shard), record{key: ev.Job, value: ev}, done)
+	answered := done
+	if k.acksLost > k.w.now {
+		answered = func(error) { k.after(produceWait, func() { done(errUnknown) }) }
+	}
+	k.w.produce(k.node, k.w.partition("events", shard), record{key: ev.Job, value: ev}, answered)
 }
 
 // reportFinal writes the last event about a run until it is in the log.

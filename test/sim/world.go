@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -62,6 +63,9 @@ type Config struct {
 	Mutant   Mutant
 	// Trace keeps the trace for the story of violations. Whole shows all of it.
 	Trace, Whole bool
+
+	// adjust, if set, changes each random job before it is first applied.
+	adjust func(*users, *job.Job)
 }
 
 // world contains the whole simulation.

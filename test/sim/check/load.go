@@ -71,7 +71,7 @@ func (a *attempt) sameShare(b *attempt) bool { return a.h.job == b.h.job && a.ba
 // sameStep is how far apart the events of one decision of a worker may be.
 const sameStep = 20 * time.Millisecond
 
-// judgeLoad judges the four rules for overload.
+// judgeLoad judges the rules for overload.
 func (j *judge) judgeLoad() {
 	if j.e.Load == nil {
 		return
@@ -86,6 +86,9 @@ func (j *judge) judgeLoad() {
 			j.judgePassedOver(w, w.slots(pool(p)), own, all)
 		}
 		j.judgeOrder(all)
+		for _, a := range all {
+			j.judgeMoves(a)
+		}
 	}
 	j.judgeRecovery(pools[poolRuns])
 }
@@ -216,7 +219,7 @@ func (j *judge) wasArriving(a, winner *attempt) bool {
 
 // judgeOrder requires that a job's runs start in order on each worker. A worker that has only
 // later runs starts those, but must not keep doing so while much earlier ones wait elsewhere and none of them moves.
-// How long all moves take has no bound: a run may move again, and waits twice as long before each move.
+// judgeMoves bounds those moves.
 func (j *judge) judgeOrder(all []*attempt) {
 	limit := j.e.Load.Overtake
 	for i, a := range all {

@@ -58,6 +58,7 @@ const (
 	RuleMessage     Rule = "one message"            // none or several for a run that sends one
 	RuleIdleSlot    Rule = "idle slot"              // free while a run that fits it was due
 	RuleOrder       Rule = "lost its place"         // later due times of the job started first
+	RuleMoves       Rule = "endless moves"          // a waiting run went from worker to worker
 	RuleFairShare   Rule = "fair share"             // a slot went to the wrong job
 	RuleRecovery    Rule = "slow recovery"          // runs were late long after an overload
 	RuleHost        Rule = "wrong host"             // a child ran where, or when, it must not

@@ -48,33 +48,31 @@ func run() int {
 		return 2
 	}
 	config := func(s uint64) sim.Config {
-		c := sim.Small(s)
+		c := planted.World(s)
 		switch {
-		case planted.Trap != nil:
-			c = planted.World(s)
-		case *load || planted.Load.Breaks != "":
+		case *load:
 			c = sim.WithOverload(s)
-		case *timers || planted.Timers.Breaks != "":
+		case *timers:
 			c = sim.WithTimers(s)
-		case *mixed || planted.Admission.Breaks != "":
+		case *mixed:
 			c = sim.WithAdmission(s)
-		case *holds || planted.Holds.Breaks != "":
+		case *holds:
 			c = sim.WithHolds(s)
 		case *slow:
 			c = sim.WithSlowCommits(s)
-		case *pauses || planted.NeedsPauses():
+		case *pauses:
 			c = sim.WithPauses(s)
 		case *repeat:
 			c = sim.WithRepeatedClaims(s)
 		case *day:
 			c = sim.Day(s)
-		case *message || planted.Messages:
+		case *message:
 			c = sim.WithMessages(s)
 		}
-		if *hosts || planted.Hosts.Breaks != "" {
+		if *hosts {
 			c = sim.WithHosts(s)
 		}
-		if *graph || planted.Graph {
+		if *graph {
 			c = sim.WithGraph(s)
 		}
 		c.Mutant = planted
@@ -108,7 +106,7 @@ func worldFlags() (s string) {
 }
 
 func find(name string) (sim.Mutant, bool) {
-	for _, m := range slices.Concat(sim.Mutants(), sim.GraphMutants(), sim.HostMutants(), sim.TimerMutants(), sim.AdmissionMutants(), sim.HoldMutants(), sim.OverloadMutants()) {
+	for _, m := range sim.Mutants() {
 		if m.Name == name {
 			return m, true
 		}
