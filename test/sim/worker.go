@@ -51,7 +51,7 @@ type worker struct {
 	began, drained bool       // it has begun to send heartbeats; its claimers have left because of a drain
 	said           run.Claims // in its latest heartbeat
 	awaitingStep   []func()
-	incarnations   []member.Announcement // all that it has had; only mutants use them
+	incarnations   []member.Announcement // all that it has had on this machine
 	previous       []member.Announcement
 	sending        []bool // which transactional IDs for messages are in use
 }
@@ -325,6 +325,7 @@ func (k *worker) describe() member.Heartbeat {
 		Claims: k.w.mutant.claims(said.Claims), Unlisted: said.Runs, Reads: job.NewestVersion,
 		Runs: said.Slots, Retries: said.RetrySlots, Heavy: said.HeavySlots, Labels: k.labels,
 		Drained: said.Drained, Stopping: said.Stopping, Previous: k.previous,
+		EndedFrom: k.incarnations[0].Incarnation,
 	}
 	if k.callSlots() > 0 {
 		b.Offer([]job.Kind{job.KindExec, job.KindKafka})
