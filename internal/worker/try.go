@@ -10,7 +10,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
@@ -34,11 +36,16 @@ func (t *Trial) Run(ctx context.Context, r *run.Run, out executor.Output) (o run
 	if err := t.refusal(r); err != nil {
 		return o, err
 	}
-	e, err := t.open(ctx, r)
+	host := t.host()
+	e, err := t.open(ctx, r, host)
 	if err != nil {
 		return o, err
 	}
-	defer func() { err = errors.Join(err, executor.Table{r.Kind(): e}.Close()) }()
+	opened := executor.Table{r.Kind(): e}
+	defer func() { err = errors.Join(err, opened.Close()) }()
+	if err := t.addKeeper(ctx, opened, host); err != nil {
+		return o, err
+	}
 	secrets, missing := t.Commands.Secrets.Resolve(ctx, r.SecretNames())
 	if missing != nil {
 		return executor.NotStarted(missing), nil
@@ -89,11 +96,8 @@ func (t *Trial) refusal(r *run.Run) error {
 	return nil
 }
 
-// open returns the executor of r.
-func (t *Trial) open(ctx context.Context, r *run.Run) (executor.Executor, error) {
-	if r.Kind().Transactional() {
-		return nil, errors.New("a Kafka message can only be sent by an installation. Add --dry-run to print the message")
-	}
+// host returns what the executors of one trial know about their worker.
+func (t *Trial) host() executor.Host {
 	// An executor ends what an earlier one of its name has left, which must not be another trial's command.
 	var id [4]byte
 	_, _ = rand.Read(id[:]) // never fails
@@ -104,9 +108,39 @@ func (t *Trial) open(ctx context.Context, r *run.Run) (executor.Executor, error)
 	host.Policy = t.Commands.Rules.Policy
 	host.Registry = prometheus.NewRegistry()
 	host.Settings.Exec = t.Commands.execSettings()
+	return host
+}
+
+// open returns the executor of r.
+func (t *Trial) open(ctx context.Context, r *run.Run, host executor.Host) (executor.Executor, error) {
+	if r.Kind().Transactional() {
+		return nil, errors.New("a Kafka message can only be sent by an installation. Add --dry-run to print the message")
+	}
 	e, err := t.Drivers[r.Kind()].Open(ctx, host)
 	if e == nil && err == nil {
 		return nil, fmt.Errorf("a job of the kind %s needs %s, as on a worker. With --dry-run, it needs nothing", r.Kind(), r.Kind().Properties().WorkerNeeds)
 	}
 	return e, err
+}
+
+// addKeeper adds the executor of commands if its keeper must clean up after another one. Without
+// it, the container of a killed trial would run on, and no later trial would remove it.
+func (t *Trial) addKeeper(ctx context.Context, opened executor.Table, host executor.Host) error {
+	cleanups := cleanupArguments(opened)
+	if len(cleanups) == 0 {
+		return nil
+	}
+	message, err := topic.Marshal(deathMessage{Cleanups: cleanups})
+	if err != nil {
+		return err
+	}
+	e, err := t.Drivers[job.KindExec].Open(ctx, host)
+	if err != nil {
+		return err
+	}
+	opened[job.KindExec] = e
+	if reporter, ok := e.(executor.DeathReporter); ok {
+		reporter.SetDeathMessage(message)
+	}
+	return nil
 }

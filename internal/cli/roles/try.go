@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"maps"
 	"path"
 	"slices"
@@ -156,7 +157,11 @@ func (c *TryCmd) trial(s *cmdutil.Session) (*worker.Trial, error) {
 	if settings.Container, err = c.containers(&commands); err != nil {
 		return nil, err
 	}
-	host := executor.Host{Keeper: []string{"belfry", cmdutil.KeeperWord}, Settings: settings, Log: s.Log}
+	log := s.Log
+	if s.Level == slog.LevelInfo { // what a worker logs at its start would be mixed with the job's output
+		log = render.NewLogger(s.Err, slog.LevelWarn, s.JSONLog)
+	}
+	host := executor.Host{Keeper: []string{"belfry", cmdutil.KeeperWord}, Settings: settings, Log: log}
 	return &worker.Trial{Drivers: s.Drivers, Host: host, Commands: commands}, nil
 }
 

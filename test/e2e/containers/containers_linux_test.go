@@ -225,3 +225,16 @@ func TestKilledUp(t *testing.T) {
 	up.Kill()
 	w.await("the keepers to remove it", func() bool { return len(w.docker.Containers()) == 0 })
 }
+
+func TestTryLeavesNoContainer(t *testing.T) {
+	w := newWorld(t)
+	jobs := w.write("jobs.yaml", w.jobs("name: long", `name: secret, command: "echo token $TOKEN", env: {TOKEN: {secret: token}}`))
+	require.Contains(t, w.run("try", "secret", "-f", jobs), "token ***\n")
+	require.Empty(t, w.docker.Containers())
+
+	try, err := w.Try("long", "-f", jobs)
+	require.NoError(t, err)
+	w.await("the container", func() bool { return len(w.starts("long")) == 1 })
+	try.Kill()
+	w.await("the keeper to remove it", func() bool { return len(w.docker.Containers()) == 0 })
+}

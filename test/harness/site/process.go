@@ -74,6 +74,11 @@ func (s *Site) Up(args ...string) (*Process, error) {
 	return s.launch("up", append([]string{"up"}, args...))
 }
 
+// Try starts `belfry try` in the same way, with its output in try.log.
+func (s *Site) Try(args ...string) (*Process, error) {
+	return s.launch("try", append([]string{"try"}, args...))
+}
+
 func (s *Site) launch(name string, args []string) (*Process, error) {
 	logs, err := os.OpenFile(filepath.Join(s.Dir, name+".log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
 	if err != nil {
