@@ -7,9 +7,22 @@ import (
 	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
 
+// The icons are SVG paths in a square of 24 units.
+const (
+	overviewIcon = "M3 12h4l3-8 4 16 3-8h4"
+	jobsIcon     = "M9 6h12M9 12h12M9 18h12M4 6h.01M4 12h.01M4 18h.01"
+	runsIcon     = "M7 4.5v15l12-7.5z"
+	calendarIcon = "M4 6h16v14H4zM4 11h16M8 3v5M16 3v5"
+	noticesIcon  = "M6 17v-6a6 6 0 0 1 12 0v6M4 17h16M10 21h4"
+	workersIcon  = "M4 4h16v7H4zM4 13h16v7H4zM8 7.5h.01M8 16.5h.01"
+	auditIcon    = "M6 3h8l5 5v13H6zM10 12h5M10 16h5"
+	keyIcon      = "M11 12a4 4 0 1 1-8 0 4 4 0 0 1 8 0h10v4M17 12v3"
+	manualIcon   = "M12 7v13M12 7C10 5 7 4.5 3 5v13c4-.5 7 0 9 2 2-2 5-2.5 9-2V5c-4-.5-7 0-9 2"
+)
+
 // entry is a line of the menu. It leads to its first page, and its other pages are tabs beside that.
 type entry struct {
-	icon  string // as the template "icon" names it
+	icon  string
 	pages []menuPage
 }
 
@@ -25,27 +38,27 @@ type menuPage struct {
 func menu() []entry {
 	unscoped := func(rd Reader) bool { return rd.Who.Scope.Whole() }
 	return []entry{
-		{"overview", []menuPage{{word: "Overview", path: "/", labelled: true}}},
-		{"jobs", []menuPage{{word: "Jobs", path: "/jobs", labelled: true}}},
-		{"runs", []menuPage{
+		{overviewIcon, []menuPage{{word: "Overview", path: "/", labelled: true}}},
+		{jobsIcon, []menuPage{{word: "Jobs", path: "/jobs", labelled: true}}},
+		{runsIcon, []menuPage{
 			{word: "Runs", path: "/runs", labelled: true},
 			{word: "Dead letters", path: "/dead", labelled: true},
 			{word: "Report", path: "/report", labelled: true},
 		}},
-		{"calendar", []menuPage{
+		{calendarIcon, []menuPage{
 			{word: "Calendar", path: "/calendar", labelled: true},
 			{word: "Timeline", path: "/timeline", labelled: true},
 			{word: "Load", path: "/load", labelled: true},
 		}},
-		{"notices", []menuPage{{word: "Notices", path: "/notices"}}},
-		{"workers", []menuPage{
+		{noticesIcon, []menuPage{{word: "Notices", path: "/notices"}}},
+		{workersIcon, []menuPage{
 			{word: "Workers", path: "/members"},
 			{word: "Hosts", path: "/hosts", shownTo: Reader.Administers},
 			{word: "Kafka", path: "/kafka", shownTo: unscoped},
 		}},
-		{"audit", []menuPage{{word: "Audit log", path: "/audit"}}},
-		{"tokens", []menuPage{{word: "Tokens", path: "/tokens", shownTo: Reader.Administers}}},
-		{"manual", []menuPage{{word: "Manual", path: "/docs/"}}},
+		{auditIcon, []menuPage{{word: "Audit log", path: "/audit"}}},
+		{keyIcon, []menuPage{{word: "Tokens", path: "/tokens", shownTo: Reader.Administers}}},
+		{manualIcon, []menuPage{{word: "Manual", path: "/docs/"}}},
 	}
 }
 
