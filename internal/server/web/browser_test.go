@@ -432,12 +432,12 @@ func TestScreenshots(t *testing.T) {
 		{"calendar", "/calendar", look{"light", 1280, 900}},
 		{"day", "/calendar?day=" + live.now.Format(time.DateOnly), look{"light", 1280, 860}},
 		{"hour", "/calendar?hour=" + live.now.AddDate(0, 0, 1).Format(time.DateOnly) + "T02:00:00Z", look{"light", 1280, 760}},
-		{"report", "/report?since=7d&by=team", look{"light", 1280, 860}},
 		{"notices", "/notices", look{"light", 1280, 400}},
 		{"load", "/load", look{"light", 1280, 640}},
 		{"editor", "/edit/etl/partners?schedule=30+2+*+*+*", look{"light", 1280, 860}},
 		{"dead-letters", "/dead", look{"light", 1280, 500}},
 		{"members", "/members", look{"dark", 1280, 480}},
+		{"report", "/report?since=7d&label=team%3Ddata", look{"light", 1280, 860}}, // last, because the tabs share the label
 	} {
 		t.Run(s.name, func(t *testing.T) {
 			p := b.open(t, live.url, s.look)
@@ -447,7 +447,7 @@ func TestScreenshots(t *testing.T) {
 	}
 	t.Run("graph", func(t *testing.T) {
 		l, _ := livePipeline(t)
-		picture(b.open(t, l.url, look{"light", 1280, 1080}), "/graph/load", folder+"/graph.png")
+		picture(b.open(t, l.url, look{"light", 1280, 1080}), "/graph/load?label=", folder+"/graph.png")
 	})
 }
 

@@ -21,7 +21,7 @@ func Days(days []admin.ReportDay) Columns {
 	}
 	top := roundTop(highestOf(cols))
 	chart := columnsOf(cols, top, 120, fmt.Sprintf("Due times of each day: %d in all, %d failed, %d missed.", due, failed, missed))
-	chart.Unit = "due times per day, from the bottom: failed, missed, succeeded, others"
+	chart.Unit = "due times per day"
 	chart.Scale = []string{view.Grouped(int(top)), view.Grouped(int(top / 2)), "0"}
 	chart.Ticks = []string{days[0].Date, days[len(days)-1].Date}
 	return chart
