@@ -19,6 +19,8 @@ type wait struct {
 	h *history
 	// end is nil while it waits, and enqueued unless it was dispatched.
 	first, end, enqueued *run.Event
+	// justMet says that the latest event reported a need as met.
+	justMet bool
 }
 
 func (w *wait) until(j *judge) time.Time {
@@ -44,6 +46,7 @@ func (j *judge) trackWait(b *jobRecord, h *history, ev *run.Event) {
 	unstarted := h.attempt == 0 || h.attempt == 1 && h.freed
 	newNeed := h.wait != nil && ev.Reason == run.ReasonNeeds && unstarted && j.gotNeed(h.wait, ev)
 	if newNeed {
+		h.wait.end = cmp.Or(h.wait.end, ev)
 		h.attempt, h.deferred = 0, false
 		delete(b.open, h.id)
 	}
@@ -51,6 +54,7 @@ func (j *judge) trackWait(b *jobRecord, h *history, ev *run.Event) {
 		h.wait = &wait{h: h, first: ev}
 		j.waits = append(j.waits, h.wait)
 	}
+	h.wait.justMet = ev.Need != nil && ev.Need.Verdict == run.VerdictMet
 	if ev.Reason != run.ReasonNeeds {
 		h.wait.end = cmp.Or(h.wait.end, ev)
 	}
@@ -64,7 +68,9 @@ func (j *judge) gotNeed(w *wait, ev *run.Event) bool {
 	if w.first.Reason != run.ReasonNeeds {
 		return true
 	}
-	if ev.Need != nil || w.end == nil {
+	// If one step reads the last answer and the edit, no event ends the first wait.
+	mayHaveEnded := w.end != nil || w.justMet
+	if ev.Need != nil || !mayHaveEnded {
 		return false
 	}
 	during := j.definitionsDuring(&wait{h: w.h, first: w.first, end: ev})
