@@ -22,7 +22,7 @@
 //     status for every reader, and package diagnosis lists what keeps jobs from running.
 //   - Timeline tells the story of a run, PhaseOf turns states into everyday words, and FollowChain
 //     explains a wait for needs.
-//   - PauseOf takes from the audit log who has paused a job.
+//   - JobBuilder says when a job runs next and who has paused it. Backends only supply JobSources and WaitSources.
 //   - ParseBound reads all times that people type, DueIn says what is due in a period, and a Selector
 //     matches names, patterns and labels.
 package admin

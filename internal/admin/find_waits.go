@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 // Waits has the waits of the runs that have not started.
@@ -35,7 +36,7 @@ func (w Waits) With(runs []ledger.Run) []WaitingRun {
 // FindWaits returns what the runs wait for. It asks the reader only if one of them is overdue or has started.
 func FindWaits(ctx context.Context, from Reader, runs []ledger.Run, now time.Time) (Waits, error) {
 	var failed error
-	s, waits := ReadSituation(ctx, from, now, &failed), Waits{}
+	s, waits := WaitSourcesOf(ctx, from, now).Situation(now, &failed), Waits{}
 	for i := range runs {
 		if w := s.WaitOf(&runs[i]); w != nil {
 			waits[runs[i].ID] = w
@@ -47,46 +48,51 @@ func FindWaits(ctx context.Context, from Reader, runs []ledger.Run, now time.Tim
 // singleJobs is how many definitions a Situation reads one by one, before it reads all.
 const singleJobs = 20
 
-// ReadSituation returns a Situation that asks the reader for each part when it first needs it.
-// It stores the first error in failed.
-func ReadSituation(ctx context.Context, from Reader, now time.Time, failed *error) *Situation {
-	jobs, complete := map[string]*job.Job{}, false
-	return &Situation{
-		Now: now,
-		Members: sync.OnceValue(func() []member.Listed {
-			roster, err := from.Members(ctx, MemberFilter{})
-			*failed = cmp.Or(*failed, err)
-			return roster.Members
-		}),
-		Locks: sync.OnceValue(func() []Lock {
-			status, err := from.Status(ctx)
-			*failed = cmp.Or(*failed, err)
-			return status.Locks
-		}),
-		Running: sync.OnceValue(func() []ledger.Run {
+// WaitSourcesOf returns sources that ask a reader.
+func WaitSourcesOf(ctx context.Context, from Reader, now time.Time) WaitSources {
+	asked := 0
+	allJobs := sync.OnceValues(func() ([]JobStatus, error) { return from.Jobs(ctx, JobFilter{}) })
+	return WaitSources{
+		Members: func() (member.Roster, error) { return from.Members(ctx, MemberFilter{}) },
+		Locks:   func() ([]Lock, error) { return readLocks(ctx, from) },
+		Running: func() ([]ledger.Run, error) {
 			list, err := from.Runs(ctx, RunFilter{States: []run.State{run.StateStarted}, Since: now, Host: AllHosts, Brief: true})
-			*failed = cmp.Or(*failed, err)
-			return slices.SortedFunc(slices.Values(list.Runs), OldestFirst)
-		}),
-		Job: func(name string) *job.Job {
-			if j, known := jobs[name]; known || complete {
-				return j
+			return list.Runs, err
+		},
+		Job: func(name string) (*job.Job, error) {
+			asked++
+			if asked <= singleJobs {
+				return JobOrNil(from.Job(ctx, name))
 			}
-			if complete = len(jobs) == singleJobs; complete {
-				all, err := from.Jobs(ctx, JobFilter{})
-				*failed = cmp.Or(*failed, err)
-				for i := range all {
-					jobs[all[i].Job.Job.Name] = &all[i].Job.Job
-				}
-				return jobs[name]
+			all, err := allJobs()
+			i, found := slices.BinarySearchFunc(all, name, func(j JobStatus, name string) int { return cmp.Compare(j.Job.Job.Name, name) })
+			if !found {
+				return nil, err
 			}
-			j, err := from.Job(ctx, name)
-			if jobs[name] = nil; err == nil {
-				jobs[name] = &j.Job
-			} else if !errors.As(err, new(*NoJobError)) {
-				*failed = cmp.Or(*failed, err)
-			}
-			return jobs[name]
+			return &all[i].Job.Job, err
 		},
 	}
+}
+
+// readLocks asks only for the locks if the reader can do that. From Kafka, a status may take the events of a whole day.
+func readLocks(ctx context.Context, from Reader) ([]Lock, error) {
+	direct, ok := from.(interface {
+		Locks(ctx context.Context) ([]Lock, error)
+	})
+	if ok {
+		return direct.Locks(ctx)
+	}
+	status, err := from.Status(ctx)
+	return status.Locks, err
+}
+
+// JobOrNil returns the definition in a result of Reader.Job. A missing job is nil, and not an error.
+func JobOrNil(j topic.Job, err error) (*job.Job, error) {
+	switch {
+	case errors.As(err, new(*NoJobError)):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	}
+	return &j.Job, nil
 }

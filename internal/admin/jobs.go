@@ -54,8 +54,8 @@ func NewJobStatus(c *job.Compiler, j topic.Job, paused bool, aside string, now t
 	return s
 }
 
-// ApplyHolds adds the holds of the job's state to a result of NewJobStatus. holdsOf returns those of a job that it follows.
-func (j *JobStatus) ApplyHolds(c *job.Compiler, h jobstate.Holds, holdsOf func(name string) jobstate.Holds, now time.Time) {
+// applyHolds adds the holds of the job's state to a result of NewJobStatus. holdsOf returns those of a job that it follows.
+func (j *JobStatus) applyHolds(c *job.Compiler, h jobstate.Holds, holdsOf func(name string) jobstate.Holds, now time.Time) {
 	def := &j.Job.Job
 	if !h.Skip.IsZero() {
 		due, _ := c.Due(def, h.Skip.Add(-time.Nanosecond))
@@ -74,11 +74,6 @@ func (j *JobStatus) ApplyHolds(c *job.Compiler, h jobstate.Holds, holdsOf func(n
 	}
 	j.Held = HoldsOf(c, def, byJob)
 	j.Next = j.nextWith(c, j.Held, now)
-}
-
-// NextIgnoringSkip returns the next due time that would run if none were skipped on request, or zero.
-func (j *JobStatus) NextIgnoringSkip(c *job.Compiler, now time.Time) time.Time {
-	return j.nextWith(c, Holds{{PausedUntil: j.Holds.PausedUntil}}, now)
 }
 
 // nextWith returns the next due time that runs despite these holds, or zero.

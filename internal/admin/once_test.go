@@ -31,6 +31,11 @@ func TestLostRunCanBeCancelledWhileItsCommandIsListed(t *testing.T) {
 		"run " + short + " was lost, but its command is still running on worker w1. Later runs that would overlap it wait, or are skipped. " +
 			`"belfry cancel ` + short + `" stops it`,
 	}, jobs[0].LostCommandNotes())
+	problems := answer(b, func(r admin.Reader) ([]admin.Problem, error) {
+		status, err := r.Status(t.Context())
+		return status.Problems, err
+	})
+	require.Equal(t, "run "+short+" of a was lost, but its command is still running on worker w1", problems[len(problems)-1].Problem)
 
 	_, page := b.send(http.MethodGet, "/runs/"+string(lost.ID), "")
 	require.Contains(t, page, `value="cancel"`)

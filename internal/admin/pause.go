@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"strings"
 	"time"
 
@@ -25,15 +26,15 @@ type Pause struct {
 	AfterFailures int       `json:"after_failures,omitzero" doc:"The number of failed runs in a row, if pause_after_failures has paused the job."`
 }
 
-// PauseOf returns the Pause of a paused job. last is the job's latest audit record for which
-// PausesOrResumes is true, or zero.
-func PauseOf(j *topic.Job, holds jobstate.Holds, last *audit.Record) *Pause {
+// pauseOf returns the Pause of a paused job. lastPause is as in JobSources.
+func pauseOf(j *topic.Job, holds jobstate.Holds, lastPause func(name string) audit.Record) *Pause {
 	if j.Job.Paused {
 		return &Pause{By: j.AppliedBy, At: j.AppliedAt.UTC().Truncate(time.Microsecond), InDefinition: true}
 	}
 	if holds.PausedAfterFailures > 0 {
 		return &Pause{At: holds.PausedAt, AfterFailures: holds.PausedAfterFailures}
 	}
+	last := lastPause(j.Job.Name)
 	if last.Action != audit.JobPause {
 		return &Pause{Until: holds.PausedUntil}
 	}
@@ -45,9 +46,14 @@ func PauseOf(j *topic.Job, holds jobstate.Holds, last *audit.Record) *Pause {
 	return &Pause{By: last.By, At: last.At.UTC(), Reason: strings.ToValidUTF8(reason, ""), Until: holds.PausedUntil}
 }
 
-// PausesOrResumes reports whether an audit record is about a requested pause or its end.
-func PausesOrResumes(r *audit.Record) bool {
-	return r.Action == audit.JobPause || r.Action == audit.JobResume
+// DecodePause decodes an audit record if it is about a requested pause or its end.
+func DecodePause(value []byte) (r audit.Record, ok bool) {
+	if !bytes.Contains(value, []byte(audit.JobPause)) && !bytes.Contains(value, []byte(audit.JobResume)) { // much faster than decoding
+		return r, false
+	}
+	r, err := topic.DecodeAudit(value)
+	aboutPause := r.Action == audit.JobPause || r.Action == audit.JobResume
+	return r, err == nil && aboutPause
 }
 
 // Text returns p as one line, such as "paused by ann at 09:30: the disk is replaced", or "" if p is

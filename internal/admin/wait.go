@@ -177,9 +177,13 @@ func (s *Situation) OldestWait(runs []ledger.Run) *Wait {
 	return nil
 }
 
-// WaitOfJob returns the one wait that lists show for a job: that of its runs, or else that of its due timers.
-func (s *Situation) WaitOfJob(runs []ledger.Run, timers run.Reason) *Wait {
-	w := s.OldestWait(runs)
+// WaitOfJob returns the one wait that lists show for a job: that of its started runs if all are unknown, or else
+// that of its unstarted runs or its due timers. started may include any other runs, and unstarted others of the job.
+func (s *Situation) WaitOfJob(name string, started, unstarted []ledger.Run, timers run.Reason) *Wait {
+	if unknown := s.AllUnknown(started, name); unknown != nil {
+		return unknown
+	}
+	w := s.OldestWait(unstarted)
 	if w == nil || w.For == run.WaitBackoff {
 		return cmp.Or(WaitOfTimers(timers), w)
 	}

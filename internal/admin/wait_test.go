@@ -321,3 +321,31 @@ func TestJobOnHost(t *testing.T) {
 		require.Equal(t, want, j.OnHost(name).Phase(waitNoon()), name)
 	}
 }
+
+func TestHoldsInEveryBackend(t *testing.T) {
+	b := newBackends(t)
+	next := b.now.Truncate(time.Hour).Add(time.Hour)
+	for _, st := range []jobstate.JobState{
+		{Job: "edited", Holds: jobstate.Holds{Skip: next.Add(time.Minute)}},
+		{Job: "failed", Paused: true, Holds: jobstate.Holds{PausedAt: b.now, PausedAfterFailures: 3}},
+		{Job: "skips", Holds: jobstate.Holds{Skip: next}},
+		{Job: "timed", Paused: true, Holds: jobstate.Holds{PausedUntil: next.Add(90 * time.Minute)}},
+	} {
+		b.define(hourly(st.Job, "east"))
+		value, err := topic.EncodeState(st)
+		b.put(b.kafka.Names.State(), st.Job, value, err)
+	}
+	b.define(follower("with-timed", "timed"))
+
+	jobs := answer(b, func(r admin.Reader) ([]admin.JobStatus, error) { return r.Jobs(t.Context(), admin.JobFilter{}) })
+	require.Zero(t, jobs[0].Holds.Skip, "that time is not due any more")
+	for i, want := range []time.Time{next, {}, next.Add(time.Hour), next.Add(2 * time.Hour), next.Add(2 * time.Hour)} {
+		name := jobs[i].Job.Job.Name
+		require.Equal(t, want, jobs[i].Next.UTC(), name)
+		for _, from := range []admin.Inspector{b.kafka, b.client} {
+			one, err := from.JobStatus(t.Context(), name)
+			require.NoError(t, err)
+			require.JSONEq(t, b.json(jobs[i]), b.json(one.JobStatus), name)
+		}
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -238,6 +239,9 @@ func (c *Client) request(ctx context.Context, method, path string, body any) (*h
 	r.Header.Set("User-Agent", c.o.Agent)
 	if admin.CollectedRecalls(ctx) != nil {
 		r.Header.Set("Prefer", "respond-async")
+	}
+	if age, inBatch := admin.BatchAge(ctx); inBatch && method == http.MethodPost {
+		r.Header.Set(admin.BatchAgeHeader, strconv.FormatInt(age.Milliseconds(), 10))
 	}
 	if c.o.Token != "" {
 		r.Header.Set("Authorization", "Bearer "+c.o.Token)

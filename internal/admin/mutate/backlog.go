@@ -3,7 +3,6 @@ package mutate
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/google/uuid"
 
@@ -11,22 +10,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
-
-// countWait is how long counting the runs may delay a pause.
-const countWait = 3 * time.Second
-
-// countPausable returns how many waiting runs a pause stops, or 0 if it cannot tell.
-func (s *Mutator) countPausable(ctx context.Context, name string) (n int) {
-	ctx, cancel := context.WithTimeout(ctx, countWait)
-	defer cancel()
-	st, _ := s.state(ctx, name) // the pause matters more than the number
-	for _, r := range st.Backlog(st.ReadAt) {
-		if r.Pausable {
-			n++
-		}
-	}
-	return n
-}
 
 // CancelBacklog implements admin.Writer. It sends an ordinary request for each run, so schedulers
 // of all releases understand it, and the audit log names each run.

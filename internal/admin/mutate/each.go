@@ -54,11 +54,11 @@ func (s *Mutator) checkHosts(ctx context.Context, r *run.Request, j *job.Job) er
 	if j.Each == "" {
 		return invalid("", "hosts", j.Name+" runs once on any worker, so you cannot choose a host", `add "each: worker" to run it on every host, or use runs_on to choose its workers`)
 	}
-	states, err := s.topics.States(ctx, j.Name)
+	st, err := s.topics.State(ctx, j.Name)
 	if err != nil {
 		return err
 	}
-	known, hint := states.Jobs[j.Name].Roster.Expected(), "no worker matches it yet; belfry members lists the workers"
+	known, hint := st.Roster.Expected(), "no worker matches it yet; belfry members lists the workers"
 	if len(known) > 0 {
 		hint = "it has " + ledger.HostList(known)
 	}

@@ -1,7 +1,6 @@
 package mutate
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -17,6 +16,9 @@ import (
 
 // maxHoldDays limits how far ahead a pause or a mute may end.
 const maxHoldDays = 366
+
+// countWait is how long counting the runs may delay a pause.
+const countWait = 3 * time.Second
 
 // Pause implements admin.Writer.
 func (s *writer) Pause(ctx context.Context, name, reason string) (admin.Receipt, error) {
@@ -36,18 +38,31 @@ func (s *writer) PauseUntil(ctx context.Context, name, reason string, until time
 	if err := s.checkUntil(until); err != nil && !until.IsZero() {
 		return admin.Receipt{}, err
 	}
-	replaced := s.replacedPause(ctx, name, until)
-	sent, err := s.send(ctx, q)
-	if err == nil && replaced != "" && !sent.Again {
+	return s.send(ctx, q)
+}
+
+// describePause adds to the receipt of a pause how many waiting runs it stops, and which pause it replaces.
+func (s *writer) describePause(ctx context.Context, r *run.Request, sent *admin.Receipt) {
+	limited, cancel := context.WithTimeout(ctx, countWait)
+	defer cancel()
+	st, _ := s.state(limited, r.Job) // the pause matters more than its description
+	for _, waiting := range st.Backlog(st.ReadAt) {
+		if waiting.Pausable {
+			sent.Stopped++
+		}
+	}
+	if !st.Paused || st.Holds.PausedUntil.Equal(r.Until) {
+		return
+	}
+	if replaced := s.replacedPause(ctx, r.Job); replaced != "" {
 		sent.Warnings = append(sent.Warnings, replaced)
 	}
-	return sent, err
 }
 
 // replacedPause says which other pause a request replaces, or returns "".
-func (s *writer) replacedPause(ctx context.Context, name string, until time.Time) string {
-	j, err := admin.AdvisoryRead(ctx, s.statusForHold, name)
-	if err != nil || j.Pause == nil || j.Pause.InDefinition || j.Holds.PausedUntil.Equal(until) {
+func (s *writer) replacedPause(ctx context.Context, name string) string {
+	j, err := admin.AdvisoryRead(ctx, s.topics.JobStatus, name)
+	if err != nil || j.Pause == nil || j.Pause.InDefinition {
 		return ""
 	}
 	earlier := j.Pause.Text(func(at time.Time) string { return at.UTC().Format(time.RFC3339) })
@@ -64,21 +79,15 @@ func (s *writer) Resume(ctx context.Context, name string) (admin.Receipt, error)
 
 // Skip implements admin.Writer. Until that due time has passed, repeating it skips no further one.
 func (s *writer) Skip(ctx context.Context, name string) (admin.Receipt, error) {
-	j, err := s.statusForHold(ctx, name)
-	if err != nil {
+	if _, err := s.allowed(ctx, name); err != nil {
 		return admin.Receipt{}, err
 	}
-	st, err := s.state(ctx, name)
-	if err != nil {
-		return admin.Receipt{}, err
-	}
-	now := s.now()
-	compiler := job.NewCompiler().Among(admin.ReadSituation(ctx, s.topics, now, &err).Job)
-	due := cmp.Or(st.JitteredDue(now), j.NextIgnoringSkip(compiler, now))
+	next, err := s.topics.NextToSkip(ctx, name)
+	due, backlog, now := next.Due, next.Backlog, s.now()
 	switch {
 	case err != nil:
 		return admin.Receipt{}, err
-	case due.IsZero() && j.Paused:
+	case due.IsZero() && next.Paused:
 		return admin.Receipt{}, invalid("", "", "job "+name+" is paused, so all its due times are skipped already", "")
 	case due.IsZero():
 		return admin.Receipt{}, invalid("", "", "job "+name+" has no next due time to skip", "")
@@ -86,7 +95,6 @@ func (s *writer) Skip(ctx context.Context, name string) (admin.Receipt, error) {
 	q := draft{action: audit.JobSkip, request: run.Request{Type: run.RequestSkip, Job: name, Due: due.UTC()}}
 	q.fields = map[string]any{"due": due.UTC()}
 	sent, err := s.send(ctx, q)
-	backlog := st.Backlog(now)
 	if i := slices.IndexFunc(backlog, func(r jobstate.Unstarted) bool { return r.Pausable }); i >= 0 && err == nil && due.After(now) {
 		sent.Warnings = append(sent.Warnings, fmt.Sprintf(`an earlier run of %s is still waiting, and is not skipped. "belfry cancel %.8s" stops it`, name, backlog[i].ID))
 	}
@@ -95,7 +103,10 @@ func (s *writer) Skip(ctx context.Context, name string) (admin.Receipt, error) {
 
 // Unskip implements admin.Writer.
 func (s *writer) Unskip(ctx context.Context, name string) (admin.Receipt, error) {
-	j, err := s.statusForHold(ctx, name)
+	if _, err := s.allowed(ctx, name); err != nil {
+		return admin.Receipt{}, err
+	}
+	j, err := s.topics.JobStatus(ctx, name)
 	if err != nil {
 		return admin.Receipt{}, err
 	}
@@ -105,14 +116,6 @@ func (s *writer) Unskip(ctx context.Context, name string) (admin.Receipt, error)
 		sent.Skip = j.Holds.Skip
 	}
 	return sent, err
-}
-
-// statusForHold returns the status of a job that the principal may change.
-func (s *writer) statusForHold(ctx context.Context, name string) (admin.JobState, error) {
-	if _, err := s.allowed(ctx, name); err != nil {
-		return admin.JobState{}, err
-	}
-	return s.topics.JobStatus(ctx, name)
 }
 
 // Mute implements admin.Writer.

@@ -70,9 +70,11 @@ func (s *Mutator) unreadable(ctx context.Context, changes []admin.Change) (map[s
 }
 
 func (s *Mutator) liveMembers(ctx context.Context) (member.Roster, error) {
-	roster, err := s.topics.Members(ctx, admin.MemberFilter{})
+	roster, err := admin.ShareRead(ctx, "members", 1, func(ctx context.Context) (member.Roster, error) {
+		return s.topics.Members(ctx, admin.MemberFilter{})
+	})
 	// Without a scheduler, a dead member stays silent for ever.
-	roster.Members = slices.DeleteFunc(roster.Members, func(m member.Listed) bool {
+	roster.Members = slices.DeleteFunc(slices.Clone(roster.Members), func(m member.Listed) bool {
 		return m.Status != member.StatusLive && s.now().Sub(m.At) > member.QuietAfter
 	})
 	return roster, err

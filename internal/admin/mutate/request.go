@@ -104,8 +104,8 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 		return sent, err
 	}
 	r := &q.request
-	if r.Type == run.RequestPause {
-		sent.Stopped = s.countPausable(ctx, r.Job)
+	if r.Type == run.RequestPause && !admin.IsDryRun(ctx) {
+		s.describePause(ctx, r, &sent)
 	}
 	if err := s.writeRequests(ctx, q); err != nil {
 		return admin.Receipt{}, err

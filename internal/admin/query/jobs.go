@@ -1,7 +1,6 @@
 package query
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -18,46 +17,47 @@ import (
 // Definitions returns all jobs by name. It ignores unreadable records, which applying
 // the job again repairs, and records in the wrong partition.
 func (t *Topics) Definitions(ctx context.Context) (map[string]topic.Job, error) {
-	jobs := map[string]topic.Job{}
-	err := t.readAll(ctx, t.Names.Jobs(), nil, func(r *kgo.Record) error {
-		if r.Partition != topic.Partition(string(r.Key), t.Shards) {
-			return nil
-		}
-		delete(jobs, string(r.Key))
-		if r.Value == nil {
-			return nil
-		}
-		if j, err := topic.DecodeJob(r.Value); err == nil {
-			jobs[string(r.Key)] = *j
-		}
-		return nil
-	})
+	jobs, err := t.definitionsOf(ctx, nil, func(string) bool { return true })
 	if err != nil {
 		return nil, fmt.Errorf("reading the jobs: %w", err)
 	}
 	return jobs, nil
 }
 
-// Job implements admin.Reader.
-func (t *Topics) Job(ctx context.Context, name string) (topic.Job, error) {
-	var found *topic.Job
-	err := t.readAll(ctx, t.Names.Jobs(), t.shardOf(name), func(r *kgo.Record) error {
-		if string(r.Key) != name {
+func (t *Topics) definitionsOf(ctx context.Context, partitions []int32, wanted func(string) bool) (map[string]topic.Job, error) {
+	jobs := map[string]topic.Job{}
+	return jobs, t.readAll(ctx, t.Names.Jobs(), partitions, func(r *kgo.Record) error {
+		name := string(r.Key)
+		if !wanted(name) || r.Partition != topic.Partition(name, t.Shards) {
 			return nil
 		}
-		found = nil
-		if j, err := topic.DecodeJob(r.Value); r.Value != nil && err == nil {
-			found = j
+		delete(jobs, name)
+		if r.Value == nil {
+			return nil
+		}
+		if j, err := topic.DecodeJob(r.Value); err == nil {
+			jobs[name] = *j
 		}
 		return nil
 	})
+}
+
+// Job implements admin.Reader.
+func (t *Topics) Job(ctx context.Context, name string) (topic.Job, error) {
+	jobs, err := t.definitionsOf(ctx, t.shardOf(name), func(other string) bool { return other == name })
+	return jobAmong(jobs, name, err)
+}
+
+// jobAmong returns one job of a result of definitionsOf.
+func jobAmong(jobs map[string]topic.Job, name string, err error) (topic.Job, error) {
 	if err != nil {
 		return topic.Job{}, fmt.Errorf("looking for job %s: %w", name, err)
 	}
-	if found == nil {
-		return topic.Job{}, &admin.NoJobError{Job: name}
+	j, found := jobs[name]
+	if !found {
+		return j, &admin.NoJobError{Job: name}
 	}
-	return *found, nil
+	return j, nil
 }
 
 // Jobs implements admin.Reader.
@@ -91,29 +91,25 @@ func (t *Topics) jobStates(ctx context.Context, f admin.JobFilter, waits bool) (
 		return admin.JobStates{}, err
 	}
 	all := admin.JobStates{Jobs: []admin.JobState{}, Unlisted: states.Unlisted, Locks: states.Locks}
-	definition := func(name string) *job.Job {
-		if j, ok := jobs[name]; ok {
-			return &j.Job
-		}
-		return nil
-	}
-	now, compiler := t.now(), job.NewCompiler().Among(definition)
+	sources := t.jobSources(ctx)
+	sources.Job = func(name string) (*job.Job, error) { return admin.JobOrNil(jobAmong(jobs, name, nil)) }
+	sources.Holds = func(name string) (jobstate.Holds, error) { return states.Jobs[name].Holds, nil }
+	builder := sources.Builder(t.now(), &err)
 	for _, name := range slices.Sorted(maps.Keys(jobs)) {
 		j, st := jobs[name], states.Jobs[name]
 		if f.Cluster != "" && j.Job.Cluster != f.Cluster {
 			continue
 		}
-		s := admin.JobState{JobStatus: admin.NewJobStatus(compiler, j, st.Paused, st.Aside, now), Active: st.Active}
+		s := builder.State(j, &st)
+		s.Active = st.Active
 		if n := len(st.Recent); n > 0 {
 			s.Last = &st.Recent[n-1]
 		}
-		s.ApplyHolds(compiler, st.Holds, func(upstream string) jobstate.Holds { return states.Jobs[upstream].Holds }, now)
-		s.Judge(compiler, &st, now)
 		s.CountUnlisted(&st)
 		all.Jobs = append(all.Jobs, s)
 	}
-	if waits {
-		err = t.addWaits(ctx, all.Jobs, states, definition)
+	if waits && err == nil {
+		err = t.addWaits(ctx, all.Jobs, states, sources.Job)
 	}
-	return all, cmp.Or(err, t.addPauses(ctx, all.Jobs))
+	return all, err
 }

@@ -32,6 +32,7 @@ type States struct {
 	Gaps map[int32]run.Gaps
 	// complete has the shards of which Jobs has every unfinished run: they have had a scheduler, and no job is set aside.
 	complete map[int32]bool
+	readAt   time.Time
 }
 
 // States returns the state of a job, or of all jobs (""). It starts from the
@@ -47,6 +48,12 @@ func (t *Topics) StatesOf(ctx context.Context, jobNames iter.Seq[string]) (State
 		wanted[name], shards[topic.Partition(name, t.Shards)] = true, true
 	}
 	return t.statesOf(ctx, slices.Sorted(maps.Keys(shards)), func(name string) bool { return wanted[name] })
+}
+
+// Locks returns the locks that are held.
+func (t *Topics) Locks(ctx context.Context) ([]admin.Lock, error) {
+	states, err := t.statesOf(ctx, nil, func(key string) bool { _, isLock := run.LockOf(key); return isLock })
+	return states.Locks, err
 }
 
 func (t *Topics) statesOf(ctx context.Context, partitions []int32, wanted func(string) bool) (States, error) {
@@ -99,6 +106,7 @@ func (t *Topics) statesOf(ctx context.Context, partitions []int32, wanted func(s
 		}
 	}
 	states.Locks = admin.LocksOf(queues, func(string) bool { return true })
+	states.readAt = t.now()
 	return states, nil
 }
 

@@ -1,7 +1,6 @@
 package query
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -12,43 +11,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
-
-// upstreamWait limits the time for reading the states of the jobs that a job follows.
-const upstreamWait = 5 * time.Second
-
-// JobStatus implements admin.Inspector.
-func (t *Topics) JobStatus(ctx context.Context, name string) (admin.JobState, error) {
-	j, err := t.Job(ctx, name)
-	if err != nil {
-		return admin.JobState{}, err
-	}
-	states, err := t.States(ctx, name)
-	if err != nil {
-		return admin.JobState{}, err
-	}
-	st, now := states.Jobs[name], t.now()
-	compiler := job.NewCompiler().Among(admin.ReadSituation(ctx, t, now, &err).Job)
-	one := []admin.JobState{{JobStatus: admin.NewJobStatus(compiler, j, st.Paused, st.Aside, now)}}
-	upstreamDeadline := time.Now().Add(upstreamWait)
-	one[0].ApplyHolds(compiler, st.Holds, func(upstream string) jobstate.Holds {
-		// The other job's shard may be offline, which must not keep this one from being shown or changed.
-		ctx, cancel := context.WithDeadline(ctx, upstreamDeadline)
-		defer cancel()
-		theirs, unread := t.States(ctx, upstream)
-		if unread != nil {
-			one[0].UnreadUpstream = append(one[0].UnreadUpstream, upstream)
-		}
-		return theirs.Jobs[upstream].Holds
-	}, now)
-	one[0].Judge(compiler, &st, now)
-	one[0].Wait = admin.WaitOfTimers(st.Timers.WhyDueWait()) // those of runs take the states of all jobs
-	err = cmp.Or(err, t.addPauses(ctx, one))
-	return one[0], err
-}
 
 // Status implements admin.Reader.
 func (t *Topics) Status(ctx context.Context) (admin.Status, error) {
@@ -56,8 +21,8 @@ func (t *Topics) Status(ctx context.Context) (admin.Status, error) {
 	if err != nil {
 		return admin.Status{}, err
 	}
-	v := status.Survey{Jobs: states.Jobs}
-	v.Facts.Now, v.Locks = t.now(), states.Locks
+	v := status.Survey{Facts: diagnosis.Facts{Now: t.now()}, Locks: states.Locks}
+	v.SetJobs(states.Jobs)
 	letters, err := t.DeadLetters(ctx, admin.DeadFilter{Since: v.Facts.Now.Add(-24 * time.Hour), Waiting: true, Page: admin.Page{Limit: 1}})
 	if err != nil {
 		return admin.Status{}, err
@@ -71,31 +36,29 @@ func (t *Topics) Status(ctx context.Context) (admin.Status, error) {
 	}
 	v.Facts.Delivery, _ = t.Delivery(ctx) // a group without a coordinator must not hide the jobs; doctor reports it
 	v.Facts.Standby, _ = t.Standby(ctx)   // without it, the passive mark is still reported
-	survey(&v)
+	countJobs(&v, states.Jobs)
 	return status.Of(ctx, t, &v)
 }
 
-// survey adds the jobs of v to its counts and its facts.
-func survey(v *status.Survey) {
+// countJobs adds all jobs to the counts and the graph of v.
+func countJobs(v *status.Survey, jobs []admin.JobState) {
 	served := map[string]bool{}
 	for i := range v.Facts.Members.Members {
 		if m := &v.Facts.Members.Members[i]; m.Role == member.RoleWorker && m.Status == member.StatusLive {
 			served[m.Cluster] = true
 		}
 	}
-	c, definitions, words := &v.Counts, make([]*job.Job, len(v.Jobs)), map[string]int{}
-	for i := range v.Jobs {
-		j := &v.Jobs[i]
+	c, definitions, words := &v.Counts, make([]*job.Job, len(jobs)), map[string]int{}
+	for i := range jobs {
+		j := &jobs[i]
 		for _, word := range j.Health().Words() {
 			words[word]++
 		}
-		one := diagnosis.JobOf(&j.Job.Job, j.Paused)
-		one.Hosts, one.Starved, one.Unknown = j.Hosts, j.Starved, diagnosis.UnknownRuns(j.Active)
-		one.SetAttempts(j.Active)
-		one.Aside, one.Late = j.Aside, j.Late && j.Wait.ForWorker()
-		v.Facts.Jobs, definitions[i], c.Running = append(v.Facts.Jobs, one), &j.Job.Job, c.Running+j.Running()
-		if !j.Paused && !served[one.Cluster] && !slices.Contains(c.Unserved, one.Cluster) {
-			c.Unserved = append(c.Unserved, one.Cluster)
+		definitions[i] = &j.Job.Job
+		c.Running += j.Running()
+		cluster := j.Job.Job.Cluster
+		if !j.Paused && !served[cluster] && !slices.Contains(c.Unserved, cluster) {
+			c.Unserved = append(c.Unserved, cluster)
 		}
 	}
 	c.Failing, c.Blocked, c.Late, c.Paused, c.Aside = words["failing"], words["blocked"], words["late"], words["paused"], c.Aside+words["suspended"]

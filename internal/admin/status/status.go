@@ -12,27 +12,15 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
-// Survey is what a reader knows about the jobs that the caller may see.
-type Survey struct {
-	// Facts lacks Kafka.
-	Counts admin.Counts
-	Facts  diagnosis.Facts
-	// Kafka is what keeps Kafka from taking records, and hosts from connecting.
-	Kafka []admin.Problem
-	Locks []admin.Lock
-	// Jobs has at least the first admin.MaxTroubled jobs of each condition, by name.
-	Jobs []admin.JobState
-}
-
 // Of returns the status.
 func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error) {
 	s := admin.Status{Counts: v.Counts, Problems: []admin.Problem{}, Jobs: []admin.JobTrouble{}}
 	for _, c := range []admin.Condition{admin.ConditionFailing, admin.ConditionBlocked, admin.ConditionLate, admin.ConditionUnmet} {
-		for i, n := 0, 0; i < len(v.Jobs) && n < admin.MaxTroubled; i++ {
-			if !v.Jobs[i].Health().Is(string(c)) {
+		for i, n := 0, 0; i < len(v.jobs) && n < admin.MaxTroubled; i++ {
+			if !v.jobs[i].Health().Is(string(c)) {
 				continue
 			}
-			t, err := troubleOf(ctx, from, &v.Jobs[i], c)
+			t, err := troubleOf(ctx, from, &v.jobs[i], c)
 			if err != nil {
 				return admin.Status{}, err
 			}
@@ -82,6 +70,7 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 	afterKafka := min(len(v.Facts.Kafka), len(s.Problems))
 	s.Problems = slices.Insert(s.Problems, afterKafka, aboutAccess...)
 	s.Level, s.Sentence = s.Counts.Summary(stopped)
+	s.Problems = append(s.Problems, lostCommands(v.jobs)...)
 	addDoubleStarts(ctx, from, v.Facts.Members.LateStarts, &s)
 	if ready := v.Facts.StandbyReady(); ready != "" && !stopped {
 		s.Level, s.Sentence = admin.LevelOK, ready

@@ -45,9 +45,9 @@ func (c *BackendFlags) OpenWith(ctx context.Context, s *Session, connect func(co
 			return nil, err
 		}
 		stalled := func(cause string) { s.Note("waiting up to %s for Kafka: %s", txn.MaxStall, cause) }
-		b := &kafkaBackend{Topics: &k.Topics, listed: map[string]topic.Job{}, states: query.NewStateCache(&k.Topics)}
+		b := &kafkaBackend{Topics: &k.Topics, listed: map[string]topic.Job{}}
 		b.Writer = mutate.New(mutate.Options{
-			Topics: b.Topics, Job: b.listedJob, State: b.listedState, OnStall: stalled, OnPassive: s.Warn, Moved: b.CachedFolderMoved(),
+			Topics: b.Topics, Job: b.listedJob, OnStall: stalled, OnPassive: s.Warn, Moved: b.CachedFolderMoved(),
 		}).As(LocalPrincipal())
 		return b, nil
 	}
@@ -84,7 +84,6 @@ type kafkaBackend struct {
 	*query.Topics
 	admin.Writer
 	listed map[string]topic.Job
-	states *query.StateCache
 }
 
 // Jobs implements admin.Reader. It remembers the definitions, so that requests about many of the jobs
@@ -102,13 +101,6 @@ func (b *kafkaBackend) listedJob(ctx context.Context, name string) (topic.Job, e
 		return j, nil
 	}
 	return b.Job(ctx, name)
-}
-
-func (b *kafkaBackend) listedState(ctx context.Context, name string) (query.StateAt, error) {
-	if _, ok := b.listed[name]; ok {
-		return b.states.State(ctx, name)
-	}
-	return b.State(ctx, name)
 }
 
 // WaitingSchedulers returns the schedulers that wait on a passive Kafka, if the backend can tell.

@@ -260,6 +260,9 @@ func warnOfRefusal(s *Session, verb, name string, err error) (warnings []string,
 
 // Context returns the context for the requests of Each and Act. With --dry-run, they then only make their checks.
 func (c *JobTargets) Context(ctx context.Context) context.Context {
+	if !c.Single() {
+		ctx = admin.WithBatch(ctx)
+	}
 	if c.DryRun {
 		return admin.WithDryRun(ctx)
 	}

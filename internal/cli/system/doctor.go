@@ -13,6 +13,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
@@ -224,15 +225,12 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 }
 
 func jobFacts(s *admin.JobState, now time.Time) diagnosis.Job {
-	j := &s.Job.Job
 	overdue := slices.ContainsFunc(s.Active, func(a jobstate.Active) bool {
 		dispatched := a.Phase == phase.Dispatched || a.Phase == phase.Claimed
 		return dispatched && now.Sub(a.NotBefore) > overdueAfter
 	})
-	facts := diagnosis.JobOf(j, s.Paused)
-	facts.Hosts, facts.Starved, facts.Unknown = s.Hosts, s.Starved, diagnosis.UnknownRuns(s.Active)
-	facts.Aside, facts.Late, facts.Blocked = s.Aside, overdue, s.Health().Blocked
-	facts.SetAttempts(s.Active)
+	facts := status.FactsOf(s)
+	facts.Late, facts.Blocked = overdue, s.Health().Blocked
 	return facts
 }
 

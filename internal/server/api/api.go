@@ -61,6 +61,8 @@ type server struct {
 	huma huma.API
 	mux  *http.ServeMux
 	sets [setSlots]chan struct{} // each contains a token while a large set is handled
+
+	batches admin.SharedReads
 }
 
 // Handler serves the API and its OpenAPI document.

@@ -93,7 +93,7 @@ func holdOperation(verb, summary, about string) operation {
 func (s *server) holds() {
 	withoutBody := func(op operation, send func(admin.Writer, context.Context, string) (admin.Receipt, error)) {
 		route(s, op, func(ctx context.Context, who access.Principal, in *resumeInput) (*receiptOutput, error) {
-			return receiptResponse(send(s.Writer(who), admin.WithKey(in.checking(ctx), in.Key), in.Job))
+			return receiptResponse(send(s.Writer(who), admin.WithKey(s.contextFor(ctx, in.Checked), in.Key), in.Job))
 		})
 	}
 
@@ -105,14 +105,14 @@ func (s *server) holds() {
 		if err != nil {
 			return nil, err
 		}
-		return receiptResponse(s.Writer(who).PauseUntil(admin.WithKey(in.context(in.checking(ctx)), in.Key), in.Job, body.Reason, until))
+		return receiptResponse(s.Writer(who).PauseUntil(admin.WithKey(in.context(s.contextFor(ctx, in.Checked)), in.Key), in.Job, body.Reason, until))
 	})
 	withoutBody(holdOperation("resume", "Resume a paused job", ""), admin.Writer.Resume)
 
 	skip := holdOperation("skip", "Skip the next due time of a job",
 		"The response has that time. Until it has passed, repeating the request does not skip another run.")
 	route(s, skip, func(ctx context.Context, who access.Principal, in *skipInput) (*receiptOutput, error) {
-		return receiptResponse(s.Writer(who).Skip(admin.WithKey(in.context(in.checking(ctx)), in.Key), in.Job))
+		return receiptResponse(s.Writer(who).Skip(admin.WithKey(in.context(s.contextFor(ctx, in.Checked)), in.Key), in.Job))
 	})
 	withoutBody(holdOperation("unskip", "Undo the skip of a job's next run", ""), admin.Writer.Unskip)
 
@@ -123,7 +123,7 @@ func (s *server) holds() {
 		if err != nil {
 			return nil, err
 		}
-		return receiptResponse(s.Writer(who).Mute(admin.WithKey(in.checking(ctx), in.Key), in.Job, until))
+		return receiptResponse(s.Writer(who).Mute(admin.WithKey(s.contextFor(ctx, in.Checked), in.Key), in.Job, until))
 	})
 	withoutBody(holdOperation("unmute", "Unmute a job", ""), admin.Writer.Unmute)
 }

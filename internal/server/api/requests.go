@@ -29,9 +29,15 @@ func receiptResponse(a admin.Receipt, err error) (*receiptOutput, error) {
 // Checked is part of the requests that have a dry run.
 type Checked struct {
 	DryRun bool `query:"dry_run" doc:"Only make the checks. If they pass, the receipt is empty."`
+
+	BatchAge int32 `header:"Belfry-Batch-Age" minimum:"0" doc:"If you send this request for many jobs in a row, the milliseconds since you began. The server then reuses the states of jobs that it has read since, for up to a minute."`
 }
 
-func (c *Checked) checking(ctx context.Context) context.Context {
+// contextFor returns the context for the change that a request asks for.
+func (s *server) contextFor(ctx context.Context, c Checked) context.Context {
+	if c.BatchAge > 0 {
+		ctx = s.batches.JoinBatch(ctx, time.Duration(c.BatchAge)*time.Millisecond)
+	}
 	if c.DryRun {
 		return admin.WithDryRun(ctx)
 	}
@@ -76,7 +82,7 @@ func (s *server) requests() {
 		if err := s.checkEmptyHosts(ctx, who, in.Job, o.Hosts); err != nil {
 			return nil, err
 		}
-		sent, err := s.Writer(who).Trigger(in.checking(ctx), in.Job, o)
+		sent, err := s.Writer(who).Trigger(s.contextFor(ctx, in.Checked), in.Job, o)
 		if sent.Timer != nil {
 			set := run.TimerRequest{Type: run.TimerSet, Key: sent.Timer.Key, ID: sent.Request, At: o.At, Params: o.Params}
 			s.warnOfReusedID(ctx, in.Job, &set, time.Time{}, sent.Timer)

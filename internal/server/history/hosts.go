@@ -3,6 +3,7 @@ package history
 import (
 	"cmp"
 	"context"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -56,6 +57,16 @@ func decodeLostCommands(body []byte) (admin.LostCommands, error) {
 	var roster rosterRow
 	err := topic.Unmarshal(body, &roster)
 	return roster.Lost, err
+}
+
+// jobsWithLostCommands returns the names of the jobs, also hidden ones, that have a lost command which is running.
+func (d *DB) jobsWithLostCommands(ctx context.Context) (names []string, err error) {
+	err = d.view(ctx, func(q *snapshot) error {
+		rows, err := bodiesByName[rosterRow](q, `SELECT name, body FROM rosters WHERE instr(body, '"running":true') > 0`)
+		names = slices.Collect(maps.Keys(rows))
+		return err
+	})
+	return names, err
 }
 
 func (b *batch) storeLock(ctx context.Context, name string, state *jobstate.LockState) error {

@@ -313,31 +313,17 @@ func (q *snapshot) jobs(stands summaries, where *conditions, limit int, now time
 	if err != nil {
 		return nil, err
 	}
-	return rows, cmp.Or(q.addDueTimes(rows, now), q.addPauses(rows))
+	return rows, q.addStatuses(rows, now)
 }
 
-// addDueTimes completes the rows with their admin.JobStatus. A job has the due times of the job that
-// it follows, even if that one is hidden.
-func (q *snapshot) addDueTimes(rows []JobRow, now time.Time) (failed error) {
-	known := map[string]*job.Job{}
-	compiler := job.NewCompiler().Among(func(name string) *job.Job {
-		if _, asked := known[name]; !asked && failed == nil {
-			known[name], failed = q.currentDefinition(name)
-		}
-		return known[name]
-	})
-	held := map[string]jobstate.Holds{}
-	holdsOf := func(name string) jobstate.Holds {
-		if _, asked := held[name]; !asked && failed == nil {
-			held[name], failed = q.currentHolds(name)
-		}
-		return held[name]
-	}
+// addStatuses completes the rows with their admin.JobStatus.
+func (q *snapshot) addStatuses(rows []JobRow, now time.Time) (failed error) {
+	builder := admin.JobSources{Job: q.currentDefinition, Holds: q.currentHolds, LastPause: q.lastPause}.Builder(now, &failed)
 	for i := range rows {
 		r := &rows[i]
-		status := admin.NewJobStatus(compiler, r.Job, r.Paused, r.Aside, now)
-		status.ApplyHolds(compiler, r.Holds, holdsOf, now)
-		r.Paused, r.Next, r.Inherited, r.Held = status.Paused, status.Next, status.Inherited, status.Held
+		s := builder.Status(r.Job, &jobstate.JobState{Paused: r.Paused, Aside: r.Aside, Holds: r.Holds})
+		r.Paused, r.Pause, r.Holds, r.Held = s.Paused, s.Pause, s.Holds, s.Held
+		r.Next, r.Inherited = s.Next, s.Inherited
 	}
 	return failed
 }

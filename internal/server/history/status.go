@@ -13,7 +13,10 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -72,6 +75,13 @@ func (d *DB) Delivery(ctx context.Context) *diagnosis.Delivery {
 // say where to look.
 func (d *DB) surveyTroubled(ctx context.Context, v *status.Survey) error {
 	var searches []JobSearch
+	lost, err := d.jobsWithLostCommands(ctx)
+	if err != nil {
+		return err
+	}
+	if len(lost) > 0 {
+		searches = append(searches, JobSearch{Names: lost, Limit: admin.MaxTroubled})
+	}
 	look := func(count int, h Health, limit int) {
 		if count > 0 {
 			searches = append(searches, JobSearch{Health: h, Limit: limit})
@@ -97,56 +107,46 @@ func (d *DB) surveyTroubled(ctx context.Context, v *status.Survey) error {
 			rows[page.Jobs[i].Job.Job.Name] = &page.Jobs[i]
 		}
 	}
+	var jobs []admin.JobState
 	for _, name := range slices.Sorted(maps.Keys(rows)) {
-		row := rows[name]
-		j := diagnosis.JobOf(&row.Job.Job, row.Paused)
-		j.Aside, j.Late = row.Aside, row.Late && row.Wait.ForWorker()
-		v.Jobs, v.Facts.Jobs = append(v.Jobs, row.state()), append(v.Facts.Jobs, j)
+		jobs = append(jobs, rows[name].state())
 	}
-	if c.Late == 0 {
-		return nil
+	if c.Late > 0 {
+		err = d.view(ctx, func(q *snapshot) error { return q.addAttempts(jobs) })
 	}
-	return d.view(ctx, func(q *snapshot) error { return q.addAttempts(v.Facts.Jobs) })
+	v.SetJobs(jobs)
+	return err
 }
 
-// addAttempts sets Running of the jobs, and Next of the late ones.
-func (q *snapshot) addAttempts(jobs []diagnosis.Job) error {
-	where := &conditions{}
-	where.and("r.state = ? AND r.state <> 5", stateColumn(run.StateStarted)) // as in Holdings
-	started, err := q.runs(where, "r.due", diagnosedRuns)
+// addAttempts sets Active of the jobs to their started runs, and for late ones the dispatched run that should start first.
+func (q *snapshot) addAttempts(jobs []admin.JobState) error {
+	started, err := q.startedRuns(diagnosedRuns)
 	if err != nil {
 		return err
 	}
-	running := map[string][]diagnosis.Attempt{}
-	for i := range started {
-		r := &started[i]
-		last, _ := r.Last()
-		running[r.Job] = append(running[r.Job], diagnosis.Attempt{Worker: last.Worker, Retry: last.Number > 1})
+	active := map[string][]jobstate.Active{}
+	add := func(runs []ledger.Run, p phase.Phase) {
+		for i := range runs {
+			r := &runs[i]
+			last, _ := r.Last()
+			active[r.Job] = append(active[r.Job], jobstate.Active{Phase: p, Attempt: last.Number, Holder: last.Worker, Host: r.Host})
+		}
 	}
+	add(started, phase.Running)
 	for i := range jobs {
-		j := &jobs[i]
-		j.Running = running[j.Name]
-		if !j.Late {
-			continue
+		name := jobs[i].Job.Job.Name
+		if jobs[i].Late {
+			where := &conditions{}
+			where.and("j.name = ? AND r.waits IS NOT NULL AND r.state IN (?, ?)", name, stateColumn(run.StateQueued), stateColumn(run.StateClaimed))
+			next, err := q.runs(where, "r.waits", 1)
+			if err != nil {
+				return err
+			}
+			add(next, phase.Dispatched)
 		}
-		j.Next, err = q.nextAttempt(j.Name)
-		if err != nil {
-			return err
-		}
+		jobs[i].Active = active[name]
 	}
 	return nil
-}
-
-// nextAttempt returns the dispatched attempt of a job that should start first.
-func (q *snapshot) nextAttempt(name string) (diagnosis.Attempt, error) {
-	where := &conditions{}
-	where.and("j.name = ? AND r.waits IS NOT NULL AND r.state IN (?, ?)", name, stateColumn(run.StateQueued), stateColumn(run.StateClaimed))
-	runs, err := q.runs(where, "r.waits", 1)
-	if len(runs) == 0 {
-		return diagnosis.Attempt{}, err
-	}
-	last, _ := runs[0].Last()
-	return diagnosis.Attempt{Worker: runs[0].Host, Retry: last.Number > 1}, err
 }
 
 // surveyDemanding adds the jobs that not every worker can run, that every worker must, or that need targets.

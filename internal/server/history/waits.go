@@ -1,9 +1,6 @@
 package history
 
 import (
-	"cmp"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -12,45 +9,36 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 // maxWaitRuns is how many started runs are searched for the jobs that keep slots busy, and how
 // many unstarted runs of a job for the one that has waited longest.
 const maxWaitRuns = 1000
 
-// situation returns an admin.Situation that reads each part when it first needs it. It stores the
-// first error in failed.
+// situation returns the admin.Situation in the snapshot. It stores the first error in failed.
 func (q *snapshot) situation(now time.Time, failed *error) *admin.Situation {
-	jobs := map[string]*job.Job{}
-	return &admin.Situation{
-		Now: now,
-		Members: sync.OnceValue(func() []member.Listed {
+	return admin.WaitSources{
+		Members: func() (member.Roster, error) {
 			q.d.members.mu.Lock()
 			defer q.d.members.mu.Unlock()
-			return q.d.members.view.Roster(0, false, now).Members
-		}),
-		Locks: sync.OnceValue(func() []admin.Lock {
-			locks, err := q.locks()
-			*failed = cmp.Or(*failed, err)
-			return locks
-		}),
-		Running: sync.OnceValue(func() []ledger.Run {
-			where := &conditions{}
-			where.and("r.state = ? AND r.state <> 5", stateColumn(run.StateStarted)) // as in Holdings
-			runs, err := q.runs(where, "r.due", maxWaitRuns)
-			*failed = cmp.Or(*failed, err)
-			return slices.SortedFunc(slices.Values(runs), admin.OldestFirst)
-		}),
-		Job: func(name string) *job.Job {
-			if _, known := jobs[name]; !known && q.visibility.Job(name) {
-				var err error
-				jobs[name], err = q.currentDefinition(name)
-				*failed = cmp.Or(*failed, err)
-			}
-			return jobs[name]
+			return q.d.members.view.Roster(0, false, now), nil
 		},
-	}
+		Locks:   q.locks,
+		Running: func() ([]ledger.Run, error) { return q.startedRuns(maxWaitRuns) },
+		Job: func(name string) (*job.Job, error) {
+			if !q.visibility.Job(name) {
+				return nil, nil
+			}
+			return q.currentDefinition(name)
+		},
+	}.Situation(now, failed)
+}
+
+// startedRuns returns the started runs that were due first.
+func (q *snapshot) startedRuns(limit int) ([]ledger.Run, error) {
+	where := &conditions{}
+	where.and("r.state = ? AND r.state <> 5", stateColumn(run.StateStarted)) // as in Holdings
+	return q.runs(where, "r.due", limit)
 }
 
 // currentDefinition returns the definition of a job even if it is hidden, or nil.
@@ -72,25 +60,27 @@ func (q *snapshot) addWaits(rows []JobRow, now time.Time) (failed error) {
 		return err
 	}
 	for i := range rows {
-		rows[i].Wait = admin.WaitOfTimers(timers[rows[i].Job.Job.Name])
+		name := rows[i].Job.Job.Name
+		rows[i].Wait = admin.WaitOfTimers(timers[name])
 		if rows[i].Queued == 0 && (rows[i].Running == 0 || rows[i].Job.Job.Each == "" && len(rows[i].Job.Job.RunsOn) == 0) {
 			continue
 		}
 		where := &conditions{}
-		where.and("j.name = ? AND r.waits IS NOT NULL", rows[i].Job.Job.Name)
+		where.and("j.name = ? AND r.waits IS NOT NULL", name)
 		runs, err := q.runs(where, "r.waits", maxWaitRuns)
 		if err != nil {
 			return err
 		}
-		rows[i].Wait = s.WaitOfJob(runs, timers[rows[i].Job.Job.Name])
+		var started []ledger.Run
 		if rows[i].Running > 0 {
-			rows[i].Wait = cmp.Or(s.AllUnknown(s.Running(), rows[i].Job.Job.Name), rows[i].Wait)
+			started = s.Running()
 		}
+		rows[i].Wait = s.WaitOfJob(name, started, runs, timers[name])
 		if rows[i].Job.Job.Each == "" {
 			continue
 		}
 		for _, r := range s.Running() {
-			if r.Job == rows[i].Job.Job.Name && admin.PhaseRunning.Given(s.WaitOf(&r)) == admin.PhaseWaiting { // a parent whose hosts all wait
+			if r.Job == name && admin.PhaseRunning.Given(s.WaitOf(&r)) == admin.PhaseWaiting { // a parent whose hosts all wait
 				rows[i].Running--
 				rows[i].Queued++
 			}
@@ -99,34 +89,23 @@ func (q *snapshot) addWaits(rows []JobRow, now time.Time) (failed error) {
 	return failed
 }
 
-// addPauses sets the Pause of the paused rows.
-func (q *snapshot) addPauses(rows []JobRow) error {
-	for i := range rows {
-		r := &rows[i]
-		if !r.Paused {
-			continue
-		}
-		var last audit.Record
-		err := q.each(`SELECT body FROM entries INDEXED BY entries_job WHERE kind = ? AND job = ? AND (instr(body, ?) > 0 OR instr(body, ?) > 0)
-			ORDER BY at DESC, id DESC`, []any{string(KindAudit), r.Job.Job.Name, []byte(audit.JobPause), []byte(audit.JobResume)},
-			func(scan func(...any) error) error {
-				var body []byte
-				if err := scan(&body); err != nil {
-					return err
-				}
-				a, unreadable := topic.DecodeAudit(body)
-				if unreadable == nil && admin.PausesOrResumes(&a) {
-					if q.visibility.At(a.Job, a.At) {
-						last = a
-					}
-					return errEnough
-				}
-				return nil
-			})
-		if err != nil {
+// lastPause is admin.JobSources.LastPause. It returns zero if that record is hidden.
+func (q *snapshot) lastPause(name string) (last audit.Record, err error) {
+	const query = `SELECT body FROM entries INDEXED BY entries_job WHERE kind = ? AND job = ? AND (instr(body, ?) > 0 OR instr(body, ?) > 0)
+		ORDER BY at DESC, id DESC`
+	err = q.each(query, []any{string(KindAudit), name, []byte(audit.JobPause), []byte(audit.JobResume)}, func(scan func(...any) error) error {
+		var body []byte
+		if err := scan(&body); err != nil {
 			return err
 		}
-		r.Pause = admin.PauseOf(&r.Job, r.Holds, &last)
-	}
-	return nil
+		a, ok := admin.DecodePause(body)
+		if !ok {
+			return nil
+		}
+		if q.visibility.At(a.Job, a.At) {
+			last = a
+		}
+		return errEnough
+	})
+	return last, err
 }

@@ -317,6 +317,9 @@ func confirmOf(f *form) confirmBody {
 // do applies the action to each target and continues after errors. It returns the
 // ID of the last run that the action created.
 func (s Pages) do(ctx context.Context, rd site.Reader, f *form) (run.ID, []error) {
+	if len(f.targets) > 1 && f.action.Noun == "job" {
+		ctx = admin.WithBatch(ctx)
+	}
 	collecting, recalls := admin.CollectRecalls(ctx)
 	results, err := s.send(collecting, s.WriterOf(rd), f)
 	f.warnings = append(f.warnings, recalls.Warnings(ctx)...)

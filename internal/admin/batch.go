@@ -1,0 +1,98 @@
+package admin
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// A command such as "belfry pause 'etl/*'" sends a batch of requests, one for each job. Each of them needs the state
+// of its job, and reading one state from Kafka costs almost as much as reading all states of the shard.
+// So the requests of a batch share their reads. They only use reads that began after the batch did,
+// and therefore see all changes that were made before the command.
+
+// BatchAgeHeader tells a server how many milliseconds ago the batch of a request began.
+const BatchAgeHeader = "Belfry-Batch-Age"
+
+// The result of a read is used for minReuse, or up to maxReuse if reading is slow.
+const minReuse, maxReuse = 5 * time.Second, time.Minute
+
+// SharedReads keeps the results of recent reads. The zero value is ready for concurrent use.
+type SharedReads struct {
+	byKey sync.Map // of *sharedRead
+}
+
+type sharedRead struct {
+	busy   chan struct{} // contains a token during a look-up or a read
+	latest atomic.Pointer[readResult]
+	expiry *time.Timer
+}
+
+type readResult struct {
+	value any
+	began time.Time
+}
+
+type batch struct {
+	began time.Time
+	reads *SharedReads
+}
+
+type batchInContext struct{}
+
+// WithBatch returns the context for the requests of a batch that begins now.
+func WithBatch(ctx context.Context) context.Context { return new(SharedReads).JoinBatch(ctx, 0) }
+
+// JoinBatch returns the context for a request of a client's batch that has the given age.
+func (s *SharedReads) JoinBatch(ctx context.Context, age time.Duration) context.Context {
+	return context.WithValue(ctx, batchInContext{}, batch{began: time.Now().Add(-age), reads: s})
+}
+
+// BatchAge returns how long ago the batch of ctx began.
+func BatchAge(ctx context.Context) (age time.Duration, inBatch bool) {
+	b, inBatch := ctx.Value(batchInContext{}).(batch)
+	return time.Since(b.began), inBatch
+}
+
+// InBatch reports whether ctx belongs to a batch.
+func InBatch(ctx context.Context) bool { return ctx.Value(batchInContext{}) != nil }
+
+// ShareRead returns the result of read, or in a batch that of a recent read with the same key. The result must not
+// be changed, and must not depend on the principal or decide its rights.
+//
+// A batch takes turns among similar reads, such as one for each shard. In an overload, the first result
+// would expire before the last is there, so it is kept for twice as long as all of them take.
+func ShareRead[T any](ctx context.Context, key string, similar int, read func(context.Context) (T, error)) (value T, err error) {
+	b, inBatch := ctx.Value(batchInContext{}).(batch)
+	if !inBatch {
+		return read(ctx)
+	}
+	entry, _ := b.reads.byKey.LoadOrStore(key, &sharedRead{busy: make(chan struct{}, 1)})
+	shared, _ := entry.(*sharedRead)
+	select {
+	case shared.busy <- struct{}{}:
+		defer func() { <-shared.busy }()
+	case <-ctx.Done():
+		return value, ctx.Err()
+	}
+	if latest := shared.latest.Load(); latest != nil && !latest.began.Before(b.began) {
+		value, _ = latest.value.(T)
+		return value, nil
+	}
+	began := time.Now()
+	value, err = read(ctx)
+	if err == nil {
+		reuse := 2 * time.Duration(similar) * time.Since(began)
+		shared.keep(&readResult{value, began}, min(max(reuse, minReuse), maxReuse))
+	}
+	return value, err
+}
+
+func (s *sharedRead) keep(result *readResult, reuse time.Duration) {
+	if s.expiry != nil {
+		s.expiry.Stop()
+	}
+	s.latest.Store(result)
+	s.expiry = time.AfterFunc(reuse, func() { s.latest.Store(nil) })
+}

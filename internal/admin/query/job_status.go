@@ -1,0 +1,98 @@
+package query
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
+)
+
+// upstreamWait limits the time for reading the states of the jobs that a job follows.
+const upstreamWait = 5 * time.Second
+
+// JobStatus implements admin.Inspector.
+func (t *Topics) JobStatus(ctx context.Context, name string) (admin.JobState, error) {
+	j, st, err := t.jobWithState(ctx, name)
+	if err != nil {
+		return admin.JobState{}, err
+	}
+	// The other job's shard may be offline, which must not keep this one from being shown or changed.
+	limited, cancel := context.WithTimeout(ctx, upstreamWait)
+	defer cancel()
+	var unread []string
+	sources := t.jobSources(ctx)
+	sources.Holds = func(upstream string) (jobstate.Holds, error) {
+		theirs, err := t.State(limited, upstream)
+		if err != nil {
+			unread = append(unread, upstream)
+		}
+		return theirs.Holds, nil
+	}
+	s := sources.Builder(t.now(), &err).State(j, &st.JobState)
+	s.UnreadUpstream = unread
+	s.Wait = admin.WaitOfTimers(st.Timers.WhyDueWait()) // those of runs take the states of all jobs
+	return s, err
+}
+
+// Skippable is what a request to skip needs to know about a job.
+type Skippable struct {
+	Due     time.Time // zero if there is nothing to skip
+	Paused  bool
+	Backlog []jobstate.Unstarted
+}
+
+// NextToSkip returns which due time of a job a request would skip now.
+func (t *Topics) NextToSkip(ctx context.Context, name string) (Skippable, error) {
+	j, st, err := t.jobWithState(ctx, name)
+	if err != nil {
+		return Skippable{}, err
+	}
+	due := t.jobSources(ctx).Builder(t.now(), &err).NextToSkip(j, &st.JobState)
+	return Skippable{Due: due, Paused: st.Paused || j.Job.Paused, Backlog: st.Backlog(st.ReadAt)}, err
+}
+
+func (t *Topics) jobWithState(ctx context.Context, name string) (topic.Job, StateAt, error) {
+	j, err := t.sharedJob(ctx, name)
+	if err != nil {
+		return j, StateAt{}, err
+	}
+	st, err := t.State(ctx, name)
+	return j, st, err
+}
+
+// jobSources returns sources without Holds.
+func (t *Topics) jobSources(ctx context.Context) admin.JobSources {
+	pauses := sync.OnceValues(func() (map[string]audit.Record, error) { return admin.ShareRead(ctx, "pauses", 1, t.pauses) })
+	return admin.JobSources{
+		Job: func(name string) (*job.Job, error) { return admin.JobOrNil(t.sharedJob(ctx, name)) },
+		LastPause: func(name string) (audit.Record, error) {
+			latest, err := pauses()
+			return latest[name], err
+		},
+	}
+}
+
+// pauses returns the latest audit record about a pause or its end for each job. It returns
+// none if the audit log is missing or may not be read.
+func (t *Topics) pauses(ctx context.Context) (map[string]audit.Record, error) {
+	latest := map[string]audit.Record{}
+	err := t.readAll(ctx, t.Names.Audit(), nil, func(r *kgo.Record) error {
+		if a, ok := admin.DecodePause(r.Value); ok && !a.At.Before(latest[a.Job].At) {
+			latest[a.Job] = a
+		}
+		return nil
+	})
+	if err != nil && !kafka.Denied(err) && kafka.Classify(err) != kafka.ClassTopicGone {
+		return nil, fmt.Errorf("reading who paused the jobs: %w", err)
+	}
+	return latest, nil
+}

@@ -1,0 +1,106 @@
+package admin
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+// Backends only say how they read each fact. The types in this file read a fact when it is first needed, and
+// build the answers. They store the first error in failed, and are not safe for concurrent use.
+
+// WaitSources read the parts of a Situation. Running may have any order.
+type WaitSources struct {
+	Members func() (member.Roster, error)
+	Running func() ([]ledger.Run, error)
+	Job     func(name string) (*job.Job, error)
+	Locks   func() ([]Lock, error)
+}
+
+// Situation returns the situation at now.
+func (s WaitSources) Situation(now time.Time, failed *error) *Situation {
+	roster, running := readOnce(s.Members, failed), readOnce(s.Running, failed)
+	return &Situation{
+		Now:     now,
+		Members: func() []member.Listed { return roster().Members },
+		Running: sync.OnceValue(func() []ledger.Run { return slices.SortedFunc(slices.Values(running()), OldestFirst) }),
+		Job:     readOncePerJob(s.Job, failed),
+		Locks:   readOnce(s.Locks, failed),
+	}
+}
+
+// JobSources read what the status of a job needs besides its own definition and state.
+type JobSources struct {
+	// Job and Holds are called for the jobs that it follows, even for hidden ones. Job returns nil for an unknown job.
+	Job   func(name string) (*job.Job, error)
+	Holds func(name string) (jobstate.Holds, error)
+	// LastPause returns the latest audit record of a job that DecodePause accepts, or zero.
+	LastPause func(name string) (audit.Record, error)
+}
+
+// JobBuilder builds the statuses of jobs at one time.
+type JobBuilder struct {
+	now       time.Time
+	compiler  *job.Compiler
+	holds     func(name string) jobstate.Holds
+	lastPause func(name string) audit.Record
+}
+
+// Builder returns the builder for now.
+func (s JobSources) Builder(now time.Time, failed *error) *JobBuilder {
+	return &JobBuilder{
+		now:       now,
+		compiler:  job.NewCompiler().Among(readOncePerJob(s.Job, failed)),
+		holds:     readOncePerJob(s.Holds, failed),
+		lastPause: readOncePerJob(s.LastPause, failed),
+	}
+}
+
+// Status says whether and when a job runs. It only uses Paused, Aside and Holds of st.
+func (b *JobBuilder) Status(j topic.Job, st *jobstate.JobState) JobStatus {
+	s := NewJobStatus(b.compiler, j, st.Paused, st.Aside, b.now)
+	s.applyHolds(b.compiler, st.Holds, b.holds, b.now)
+	if s.Paused {
+		s.Pause = pauseOf(&j, s.Holds, b.lastPause)
+	}
+	return s
+}
+
+// State is like Status, and adds the job's health from the whole of st.
+func (b *JobBuilder) State(j topic.Job, st *jobstate.JobState) JobState {
+	s := JobState{JobStatus: b.Status(j, st)}
+	s.Judge(b.compiler, st, b.now)
+	return s
+}
+
+// NextToSkip returns the next due time that would run if none were skipped on request, or zero.
+func (b *JobBuilder) NextToSkip(j topic.Job, st *jobstate.JobState) time.Time {
+	s := JobStatus{Job: j, Paused: st.Paused, Aside: st.Aside, Holds: st.Holds}
+	return cmp.Or(st.JitteredDue(b.now), s.nextWith(b.compiler, Holds{{PausedUntil: st.Holds.PausedUntil}}, b.now))
+}
+
+func readOnce[T any](read func() (T, error), failed *error) func() T {
+	return sync.OnceValue(func() T {
+		value, err := read()
+		*failed = cmp.Or(*failed, err)
+		return value
+	})
+}
+
+func readOncePerJob[T any](read func(name string) (T, error), failed *error) func(name string) T {
+	known := map[string]T{}
+	return func(name string) T {
+		if _, asked := known[name]; !asked && *failed == nil {
+			known[name], *failed = read(name)
+		}
+		return known[name]
+	}
+}

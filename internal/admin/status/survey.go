@@ -1,0 +1,36 @@
+package status
+
+import (
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+)
+
+// Survey is what a reader knows about the jobs that the caller may see.
+type Survey struct {
+	Counts admin.Counts
+	// Facts lacks Kafka.
+	Facts diagnosis.Facts
+	// Kafka is what keeps Kafka from taking records, and hosts from connecting.
+	Kafka []admin.Problem
+	Locks []admin.Lock
+
+	jobs []admin.JobState
+}
+
+// SetJobs sets the jobs, in the order of their names. They must include the first admin.MaxTroubled jobs
+// of each condition, and the first ones with a lost command that is running.
+func (v *Survey) SetJobs(jobs []admin.JobState) {
+	v.jobs = jobs
+	for i := range jobs {
+		v.Facts.Jobs = append(v.Facts.Jobs, FactsOf(&jobs[i]))
+	}
+}
+
+// FactsOf returns what package diagnosis needs to know about a job.
+func FactsOf(j *admin.JobState) diagnosis.Job {
+	facts := diagnosis.JobOf(&j.Job.Job, j.Paused)
+	facts.Hosts, facts.Starved, facts.Unknown = j.Hosts, j.Starved, diagnosis.UnknownRuns(j.Active)
+	facts.Aside, facts.Late = j.Aside, j.Late && j.Wait.ForWorker()
+	facts.SetAttempts(j.Active)
+	return facts
+}
