@@ -107,6 +107,8 @@ type JobState struct {
 	// UnreadUpstream names the jobs that it follows whose skips and pauses could not be read, so that
 	// Next may be too early. A server always knows them.
 	UnreadUpstream []string `json:"-"`
+	// EndedBefore says that all runs with an earlier due time have ended. It is zero if that is not known.
+	EndedBefore time.Time `json:"-"`
 }
 
 // Phase returns the phase of the job's most advanced unfinished run, or "" if it has none. With each, a job is

@@ -23,12 +23,14 @@ func readForJob[T any](ctx context.Context, t *Topics, what, name string, read f
 type StateAt struct {
 	jobstate.JobState
 	ReadAt time.Time
+	// complete is as in States.
+	complete bool
 }
 
 // State returns the state of one job. The requests of a batch share it, so it must not be changed.
 func (t *Topics) State(ctx context.Context, name string) (StateAt, error) {
 	states, err := readForJob(ctx, t, "states", name, t.statesOf)
-	return StateAt{states.Jobs[name], states.readAt}, err
+	return StateAt{states.Jobs[name], states.readAt, states.complete[topic.Partition(name, t.Shards)]}, err
 }
 
 // sharedJob is like Job, but may be a few seconds old in a batch. Job never is, because scopes are checked against it.

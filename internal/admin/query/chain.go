@@ -60,7 +60,7 @@ func (t *Topics) readResults(ctx context.Context, f *chain.Facts, reads chain.Re
 	}
 	runs := map[run.ID]bool{}
 	ofWantedJob := func(e topic.EventHead) bool { return wanted(string(e.Job)) }
-	return t.eachEvent(ctx, t.shardsOfJobs(maps.Keys(reads)), since, ofWantedJob, func(e run.Event) error {
+	return t.eachEvent(ctx, t.shardsOfJobs(maps.Keys(reads)), since, "", ofWantedJob, func(e run.Event) error {
 		if e.Run == "" || runs[e.Run] || reads[e.Job].Contains(e.Due) {
 			runs[e.Run] = true
 			f.Fold(e)

@@ -32,7 +32,7 @@ func (t *Topics) mark(ctx context.Context, letters []*letterRef) error {
 	}
 	since = since.Add(-beforeDue)
 	shards := t.shardsOfJobs(maps.Keys(s.jobs))
-	if err := t.readSince(ctx, t.Names.Events(), shards, since, s.take); err != nil {
+	if err := t.searchSince(ctx, t.Names.Events(), shards, since, s.mayConcern, s.take); err != nil {
 		return fmt.Errorf("reading what became of the dead runs: %w", err)
 	}
 	cut, err := t.truncated(ctx, shards, since)
@@ -84,13 +84,22 @@ func (s *settlements) take(r *kgo.Record) error {
 
 // mayConcern reports whether an event is worth decoding. A discarded event has the state dead.
 func (s *settlements) mayConcern(value []byte) bool {
-	head, unreadable := topic.PeekEvent(value)
-	routine := head.Is(run.EventClaimed) || head.Is(run.EventStarting) || head.Is(run.EventFinished)
-	if unreadable != nil || routine || !s.jobs[string(head.Job)] {
+	words := []string{string(run.StateDead), string(run.TriggerRequeue), string(run.TriggerReplay), string(run.EventMarked), `repairs"`}
+	mentions := func(word string) bool { return bytes.Contains(value, []byte(word)) }
+	if beginsAsReport(value) || !slices.ContainsFunc(words, mentions) {
 		return false
 	}
-	words := []string{string(run.StateDead), string(run.TriggerRequeue), string(run.TriggerReplay), string(run.EventMarked), `"repairs"`}
-	return slices.ContainsFunc(words, func(word string) bool { return bytes.Contains(value, []byte(word)) })
+	head, unreadable := topic.PeekEvent(value)
+	isReport := head.Is(run.EventClaimed) || head.Is(run.EventStarting) || head.Is(run.EventFinished)
+	return unreadable == nil && !isReport && s.jobs[string(head.Job)]
+}
+
+// beginsAsReport recognises the usual reports of workers, which are three of four events, faster than topic.PeekEvent.
+func beginsAsReport(value []byte) bool {
+	const start = `{"v":1,"type":"`
+	return bytes.HasPrefix(value, []byte(start+run.EventClaimed+`"`)) ||
+		bytes.HasPrefix(value, []byte(start+run.EventStarting+`"`)) ||
+		bytes.HasPrefix(value, []byte(start+run.EventFinished+`"`))
 }
 
 func (s *settlements) fold(e *run.Event) {

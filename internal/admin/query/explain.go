@@ -124,7 +124,7 @@ func (t *Topics) Explain(ctx context.Context, name string, s admin.Span) (admin.
 // hasEvents says whether the job has any of these, or later runs.
 func (t *Topics) ledgerOfSpan(ctx context.Context, name string, s admin.Span) (l *ledger.Ledger, hasEvents bool, err error) {
 	l = ledger.New(ledger.Options{PerJob: admin.MaxRunsPerJob})
-	err = t.fold(ctx, l, name, s.From, func(e topic.EventHead) bool {
+	err = t.fold(ctx, l, name, s.From, name, func(e topic.EventHead) bool {
 		if string(e.Job) != name {
 			return false
 		}

@@ -38,9 +38,23 @@ func (t *Topics) JobStatus(ctx context.Context, name string) (admin.JobState, er
 		return theirs.Holds, nil
 	}
 	s := sources.Builder(t.now(), &err).State(j, &st.JobState)
-	s.UnreadUpstream = unread
+	s.UnreadUpstream, s.EndedBefore = unread, endedBefore(&st)
 	s.Wait = admin.WaitOfTimers(st.Timers.WhyDueWait()) // those of runs take the states of all jobs
 	return s, err
+}
+
+// endedBefore returns admin.JobState.EndedBefore. Retries and requeues of timers may wait outside of the state.
+func endedBefore(st *StateAt) time.Time {
+	if !st.complete || st.Timers != nil {
+		return time.Time{}
+	}
+	earliest := st.ReadAt
+	for _, r := range admin.Unfinished(&st.JobState) {
+		if r.Due.Before(earliest) {
+			earliest = r.Due
+		}
+	}
+	return earliest
 }
 
 // Skippable is what a request to skip needs to know about a job.

@@ -39,9 +39,9 @@ func (t *Topics) Runs(ctx context.Context, f admin.RunFilter) (admin.RunList, er
 }
 
 // eachEvent calls each for the events of some shards (nil: all) that runs due since the given time can have.
-// It decodes only those whose head is wanted.
-func (t *Topics) eachEvent(ctx context.Context, shards []int32, since time.Time, wanted func(topic.EventHead) bool, each func(run.Event) error) error {
-	if err := t.readSince(ctx, t.Names.Events(), shards, since.Add(-beforeDue), decodeWanted(wanted, each)); err != nil {
+// It decodes only those whose head is wanted. All of those contain text, which may be empty.
+func (t *Topics) eachEvent(ctx context.Context, shards []int32, since time.Time, text string, wanted func(topic.EventHead) bool, each func(run.Event) error) error {
+	if err := t.searchSince(ctx, t.Names.Events(), shards, since.Add(-beforeDue), containing(text), decodeWanted(wanted, each)); err != nil {
 		return fmt.Errorf("reading the ledger: %w", err)
 	}
 	return nil
@@ -60,8 +60,8 @@ func decodeWanted(wanted func(topic.EventHead) bool, each func(run.Event) error)
 }
 
 // fold adds to l the wanted events in the shard of a job, or in all shards (""), as eachEvent finds them.
-func (t *Topics) fold(ctx context.Context, l *ledger.Ledger, jobName string, since time.Time, wanted func(topic.EventHead) bool) error {
-	err := t.eachEvent(ctx, t.shardOf(jobName), since, wanted, func(e run.Event) error {
+func (t *Topics) fold(ctx context.Context, l *ledger.Ledger, jobName string, since time.Time, text string, wanted func(topic.EventHead) bool) error {
+	err := t.eachEvent(ctx, t.shardOf(jobName), since, text, wanted, func(e run.Event) error {
 		l.Fold(e)
 		return nil
 	})
@@ -75,7 +75,7 @@ func (t *Topics) fold(ctx context.Context, l *ledger.Ledger, jobName string, sin
 // less than Run.
 func (t *Topics) RunOf(ctx context.Context, ref admin.RunRef) (ledger.Run, error) {
 	l := ledger.New(ledger.Options{})
-	if err := t.fold(ctx, l, ref.Job, ref.Due, func(e topic.EventHead) bool { return string(e.Run) == string(ref.ID) }); err != nil {
+	if err := t.fold(ctx, l, ref.Job, ref.Due, string(ref.ID), func(e topic.EventHead) bool { return string(e.Run) == string(ref.ID) }); err != nil {
 		return ledger.Run{}, err
 	}
 	if r, ok := l.Run(ref.ID); ok {
@@ -87,7 +87,7 @@ func (t *Topics) RunOf(ctx context.Context, ref admin.RunRef) (ledger.Run, error
 // LedgerOf returns a ledger with all runs of some due times of a job. due must be sorted, and not empty.
 func (t *Topics) LedgerOf(ctx context.Context, jobName string, due []time.Time) (*ledger.Ledger, error) {
 	l, wanted := ledger.New(ledger.Options{}), map[string]bool{}
-	return l, t.fold(ctx, l, jobName, due[0], func(e topic.EventHead) bool {
+	return l, t.fold(ctx, l, jobName, due[0], jobName, func(e topic.EventHead) bool {
 		if string(e.Job) != jobName || len(e.Run) == 0 {
 			return false
 		}
@@ -120,7 +120,7 @@ func (t *Topics) Run(ctx context.Context, prefix string) (ledger.Run, error) {
 		within = runs[0]
 	}
 	l := ledger.New(ledger.Options{})
-	if err := t.fold(ctx, l, within.Job, within.Due, firstWithPrefix([]byte(lower))); err != nil {
+	if err := t.fold(ctx, l, within.Job, within.Due, lower, firstWithPrefix([]byte(lower))); err != nil {
 		return ledger.Run{}, err
 	}
 	return admin.OnlyRun(prefix, append(l.Runs(), runs...))

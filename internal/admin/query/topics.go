@@ -71,11 +71,30 @@ func (t *Topics) readAll(ctx context.Context, name string, partitions []int32, e
 
 // readSince reads the records of partitions that were written since the given time.
 func (t *Topics) readSince(ctx context.Context, name string, partitions []int32, since time.Time, each func(*kgo.Record) error) error {
+	return t.searchSince(ctx, name, partitions, since, nil, each)
+}
+
+// searchSince is like readSince, but leaves out most of the records that a filter does not want.
+func (t *Topics) searchSince(ctx context.Context, name string, partitions []int32, since time.Time, filter fetch.Filter, each func(*kgo.Record) error) error {
 	from, err := t.offsetsAt(ctx, name, partitions, since)
-	if err == nil {
-		_, err = fetch.ReadFrom(ctx, t.Kafka, name, from, fetch.ReadCommitted, t.counted(name, each))
+	if err != nil {
+		return err
 	}
+	cl, err := t.Kafka.Client()
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	_, err = fetch.ReadRange(ctx, cl, name, fetch.Range{From: from, Filter: filter}, t.counted(name, each))
 	return err
+}
+
+// containing returns the filter for the records with a text in one of their strings. It is nil if the text is empty.
+func containing(text string) fetch.Filter {
+	if text == "" {
+		return nil
+	}
+	return func(value []byte) bool { return topic.MayContain(value, text) }
 }
 
 // counted returns each, reporting to OnTopic and OnRecord.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -64,7 +65,7 @@ func (c *ShowCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	for _, upstream := range j.UnreadUpstream {
 		s.Note("cannot read from Kafka whether %s is paused or skips a run, so the next run of %s may be later than shown", upstream, c.Job)
 	}
-	runs, err := cmdutil.RecentRuns(ctx, k, admin.RunFilter{Job: c.Job, Brief: c.Output != "json"}, hasResult)
+	runs, err := c.readRuns(ctx, k, &j)
 	if err != nil {
 		return err
 	}
@@ -101,6 +102,31 @@ func (c *ShowCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return s.PrintJSON(a)
 	}
 	return a.print(s, now)
+}
+
+// firstLook is how many of the latest runs usually include all that have not ended.
+const firstLook = 20
+
+// readRuns returns the latest runs of a job, with the unfinished ones and its last failure. If the latest few
+// have all of those, it does not read the whole day, which is half a million events in a busy shard.
+func (c *ShowCmd) readRuns(ctx context.Context, from admin.Reader, j *admin.JobState) ([]ledger.Run, error) {
+	f := admin.RunFilter{Job: c.Job, Brief: c.Output != "json"}
+	if j.EndedBefore.IsZero() || j.Failing() {
+		return cmdutil.RecentRuns(ctx, from, f, hasResult)
+	}
+	f.Since, f.Limit = time.Now().Add(-24*time.Hour), max(c.Limit, firstLook)
+	latest, err := from.Runs(ctx, f)
+	if err != nil {
+		return nil, err
+	}
+	runs := latest.Runs
+	wholeDay := len(runs) < f.Limit
+	withResult := slices.ContainsFunc(runs, func(r ledger.Run) bool { return hasResult(&r) })
+	withUnfinished := wholeDay || runs[len(runs)-1].Due.Before(j.EndedBefore)
+	if withResult && withUnfinished {
+		return runs, nil
+	}
+	return cmdutil.RecentRuns(ctx, from, f, hasResult)
 }
 
 // explainsMore reports whether r should be shown instead of a newer waiting run. For a late job,

@@ -102,12 +102,18 @@ type Range struct {
 	From map[int32]int64
 	// Until has the offset after the last one. A partition without one is read to its current end.
 	Until map[int32]int64
+	// Filter may be nil.
+	Filter Filter
 }
 
 // ReadRange is like a read-committed ReadFrom, but uses the connections of a client that does not fetch
 // otherwise meanwhile.
 func ReadRange(ctx context.Context, cl *kgo.Client, topic string, part Range, each func(*kgo.Record) error) (map[int32]int64, error) {
-	return read(ctx, cl, reader{topic: topic, from: part.From, limits: part.Until, isolation: ReadCommitted}, each)
+	r := reader{topic: topic, from: part.From, limits: part.Until, isolation: ReadCommitted}
+	if part.Filter != nil {
+		r.filter = newBatchFilter(part.Filter)
+	}
+	return read(ctx, cl, r, each)
 }
 
 // ReadWith is for a caller that goes on to follow the topic from the returned offsets, and must get
@@ -150,6 +156,7 @@ type reader struct {
 	topic     string
 	from      map[int32]int64
 	limits    map[int32]int64 // where partitions end at the latest; may be nil
+	filter    *batchFilter    // may be nil
 	topicID   kadm.TopicID    // the topic to which from belongs, or zero if that is not known
 	isolation Isolation
 	follow    bool
@@ -361,6 +368,9 @@ func (r *reader) fetchFrom(ctx context.Context, leader int32, req *kmsg.FetchReq
 }
 
 func (r *reader) decode(p *kmsg.FetchResponseTopicPartition) (partitionFetch, error) {
+	if r.filter != nil {
+		p.RecordBatches = r.filter.apply(p.RecordBatches, r.next[p.Partition])
+	}
 	fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
 		Offset:         r.next[p.Partition],
 		IsolationLevel: r.isolation.level(),
