@@ -18,6 +18,9 @@ const BatchAgeHeader = "Belfry-Batch-Age"
 // The result of a read is used for minReuse, or up to maxReuse if reading is slow.
 const minReuse, maxReuse = 5 * time.Second, time.Minute
 
+// reuseFactor keeps a batch from spending more than a tenth of its time on reading something again.
+const reuseFactor = 10
+
 // SharedReads keeps the results of recent reads. The zero value is ready for concurrent use.
 type SharedReads struct {
 	byKey sync.Map // of *sharedRead
@@ -62,7 +65,7 @@ func InBatch(ctx context.Context) bool { return ctx.Value(batchInContext{}) != n
 // be changed, and must not depend on the principal or decide its rights.
 //
 // A batch takes turns among similar reads, such as one for each shard. In an overload, the first result
-// would expire before the last is there, so it is kept for twice as long as all of them take.
+// would expire before the last is there, so it is kept for reuseFactor times as long as all of them take.
 func ShareRead[T any](ctx context.Context, key string, similar int, read func(context.Context) (T, error)) (value T, err error) {
 	b, inBatch := ctx.Value(batchInContext{}).(batch)
 	if !inBatch {
@@ -83,7 +86,7 @@ func ShareRead[T any](ctx context.Context, key string, similar int, read func(co
 	began := time.Now()
 	value, err = read(ctx)
 	if err == nil {
-		reuse := 2 * time.Duration(similar) * time.Since(began)
+		reuse := reuseFactor * time.Duration(similar) * time.Since(began)
 		shared.keep(&readResult{value, began}, min(max(reuse, minReuse), maxReuse))
 	}
 	return value, err

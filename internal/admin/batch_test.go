@@ -11,7 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -89,4 +92,21 @@ func TestBatchOnlyUsesRecentReadsThatBeganAfterIt(t *testing.T) {
 		pass(8 * takes)
 		require.Equal(t, 4, read(first), "the other shards were as slow")
 	})
+}
+
+func TestLongBatchDoesNotTakeItsSchedulerForSilent(t *testing.T) {
+	b := newBroker(t)
+	b.define(hourly("a", "east"))
+	w := mutate.New(mutate.Options{Topics: b.kafka, Now: b.kafka.Now}).As(ann())
+	ctx, _ := admin.CollectRecalls(admin.WithBatch(t.Context()))
+	for seq := range int64(2) {
+		b.now = b.now.Add(30 * time.Second)
+		value, err := topic.EncodeHeartbeat(member.Heartbeat{
+			ID: "s", Role: member.RoleScheduler, Incarnation: 1, Seq: seq + 1, At: b.now, Reads: job.Version8, Shards: []int32{0, 1},
+		})
+		b.put(b.kafka.Names.Members(), "s", value, err)
+		sent, err := w.Skip(ctx, "a")
+		require.NoError(t, err)
+		require.Empty(t, sent.Warnings)
+	}
 }

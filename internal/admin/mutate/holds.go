@@ -144,8 +144,8 @@ func (s *writer) holdWarnings(ctx context.Context, r *run.Request, j *job.Job) (
 	if j.DependsOnPast {
 		warnings = append(warnings, j.Name+" has depends_on_past, so its later runs are blocked until you repair what is skipped")
 	}
-	roster, err := s.liveMembers(ctx)
-	warning := admin.NoSchedulerWarning(&roster, s.now())
+	live, err := s.liveMembersAt(ctx)
+	warning := admin.NoSchedulerWarning(&live.roster, live.at)
 	if err == nil && warning != "" {
 		warnings = append(warnings, warning)
 	}

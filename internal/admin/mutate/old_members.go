@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -70,14 +71,27 @@ func (s *Mutator) unreadable(ctx context.Context, changes []admin.Change) (map[s
 }
 
 func (s *Mutator) liveMembers(ctx context.Context) (member.Roster, error) {
-	roster, err := admin.ShareRead(ctx, "members", 1, func(ctx context.Context) (member.Roster, error) {
-		return s.topics.Members(ctx, admin.MemberFilter{})
+	live, err := s.liveMembersAt(ctx)
+	return live.roster, err
+}
+
+// rosterAt is a roster with the time at which its read began. Judged by a later time, the
+// schedulers would seem to fall silent during a long batch.
+type rosterAt struct {
+	roster member.Roster
+	at     time.Time
+}
+
+func (s *Mutator) liveMembersAt(ctx context.Context) (rosterAt, error) {
+	return admin.ShareRead(ctx, "members", 1, func(ctx context.Context) (rosterAt, error) {
+		at := s.now()
+		roster, err := s.topics.Members(ctx, admin.MemberFilter{})
+		// Without a scheduler, a dead member stays silent for ever.
+		roster.Members = slices.DeleteFunc(roster.Members, func(m member.Listed) bool {
+			return m.Status != member.StatusLive && at.Sub(m.At) > member.QuietAfter
+		})
+		return rosterAt{roster, at}, err
 	})
-	// Without a scheduler, a dead member stays silent for ever.
-	roster.Members = slices.DeleteFunc(slices.Clone(roster.Members), func(m member.Listed) bool {
-		return m.Status != member.StatusLive && s.now().Sub(m.At) > member.QuietAfter
-	})
-	return roster, err
 }
 
 // refuseOldSchedulers returns an error if a live scheduler cannot read r. It would make a dead letter of the request.

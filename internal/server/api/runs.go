@@ -113,7 +113,7 @@ func (s *server) runs() {
 		if err != nil {
 			return nil, err
 		}
-		return receiptResponse(s.Writer(who).Requeue(in.checking(ctx), r, in.options()))
+		return receiptResponse(s.Writer(who).Requeue(s.contextFor(ctx, in.Checked), r, in.options()))
 	})
 	route(s, operation{
 		id: "replay-run", method: http.MethodPost, path: "/runs/{run}/replay", tag: tag, role: access.Operator, status: http.StatusAccepted,
@@ -133,7 +133,7 @@ type discardInput struct {
 }
 
 func (s *server) discardRun(ctx context.Context, who access.Principal, in *discardInput) (*receiptOutput, error) {
-	ctx = in.checking(ctx)
+	ctx = s.contextFor(ctx, in.Checked)
 	l, err := s.deadRun(ctx, in.Run)
 	if err == nil {
 		return receiptResponse(s.Writer(who).Discard(ctx, l.Ref()))
@@ -212,5 +212,5 @@ func (s *server) replay(ctx context.Context, who access.Principal, in *replayInp
 	if d.Definition == nil {
 		return nil, huma.Error409Conflict("the definition of " + string(d.Run.ID) + " is no longer known; requeue it to use the current definition of its job")
 	}
-	return receiptResponse(s.Writer(who).Replay(in.checking(ctx), admin.RefOf(&d.Run), d.Definition.Job.Job, in.options()))
+	return receiptResponse(s.Writer(who).Replay(s.contextFor(ctx, in.Checked), admin.RefOf(&d.Run), d.Definition.Job.Job, in.options()))
 }
