@@ -120,10 +120,9 @@ func (c *ShowCmd) readRuns(ctx context.Context, from admin.Reader, j *admin.JobS
 		return nil, err
 	}
 	runs := latest.Runs
-	wholeDay := len(runs) < f.Limit
-	withResult := slices.ContainsFunc(runs, func(r ledger.Run) bool { return hasResult(&r) })
-	withUnfinished := wholeDay || runs[len(runs)-1].Due.Before(j.EndedBefore)
-	if withResult && withUnfinished {
+	wholeDayWithResult := len(runs) < f.Limit && slices.ContainsFunc(runs, func(r ledger.Run) bool { return hasResult(&r) })
+	restHasEnded := len(runs) == f.Limit && runs[len(runs)-1].Due.Before(j.EndedBefore)
+	if wholeDayWithResult || restHasEnded {
 		return runs, nil
 	}
 	return cmdutil.RecentRuns(ctx, from, f, hasResult)
