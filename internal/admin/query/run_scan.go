@@ -157,7 +157,6 @@ func (s *runScan) run(ctx context.Context) (admin.RunList, error) {
 		if len(part.From) == 0 {
 			break
 		}
-		part.Filter = containing(s.f.Job)
 		if _, err := fetch.ReadRange(ctx, cl, s.t.Names.Events(), part, collect); err != nil {
 			return admin.RunList{}, err
 		}

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -13,11 +12,9 @@ import (
 // Filter reports whether a reader may want the record with a value. It is called from another goroutine
 // than the reader's, and must not keep the value.
 //
-// A filter only saves work. The reader still gets some other records, which tell it how far it has come:
-// the first of each batch, and then one for every sampleEvery of their timestamps.
+// A filter only saves work. The reader still gets some other records, including the first of each batch,
+// so it learns where the log begins.
 type Filter func(value []byte) bool
-
-const sampleEvery = 10 * time.Second
 
 // The layout of a record batch (https://kafka.apache.org/documentation/#recordbatch).
 const (
@@ -94,7 +91,6 @@ func (f *batchFilter) wantedRecords(b *kmsg.RecordBatch, from int64) (wanted []b
 		f.unpacked = rest
 	}
 	var r kmsg.Record
-	var nextSample int64
 	for range b.NumRecords {
 		length, n := binary.Varint(rest)
 		if n <= 0 || length < 0 || length > int64(len(rest)-n) {
@@ -108,11 +104,7 @@ func (f *batchFilter) wantedRecords(b *kmsg.RecordBatch, from int64) (wanted []b
 		if b.FirstOffset+int64(r.OffsetDelta) < from {
 			continue
 		}
-		isSample := count == 0 || r.TimestampDelta64 >= nextSample
-		if isSample {
-			nextSample = r.TimestampDelta64 + sampleEvery.Milliseconds()
-		}
-		if isSample || f.wants(r.Value) {
+		if count == 0 || f.wants(r.Value) {
 			wanted = append(wanted, record...)
 			count++
 		}

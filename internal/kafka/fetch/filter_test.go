@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -16,11 +15,10 @@ import (
 	"github.com/belfry-cron/belfry/test/harness/kafkatest"
 )
 
-func TestFilterKeepsWantedRecordsAndSamples(t *testing.T) {
+func TestFilterKeepsWantedRecordsAndTheFirst(t *testing.T) {
 	kafkatest.Conform(t, func(t *testing.T, o kafka.Options, names topic.Names) {
 		plain, _ := kafkatest.WithTopics(t, o, names)
 		const perTransaction = 200
-		at := time.Now().Add(-time.Hour)
 		for _, codec := range []string{"none", "gzip", "snappy", "lz4", "zstd"} {
 			o.Compression = codec
 			cl, err := txn.NewClient(o, names.Prefix+codec)
@@ -28,8 +26,7 @@ func TestFilterKeepsWantedRecordsAndSamples(t *testing.T) {
 			for _, end := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
 				var records []*kgo.Record
 				for i := range perTransaction {
-					at = at.Add(time.Second)
-					records = append(records, &kgo.Record{Topic: names.Events(), Value: fmt.Append(nil, codec, end, i), Timestamp: at})
+					records = append(records, &kgo.Record{Topic: names.Events(), Value: fmt.Append(nil, codec, end, i)})
 				}
 				kafkatest.Transact(t, cl, end, records...)
 			}
@@ -57,10 +54,6 @@ func TestFilterKeepsWantedRecordsAndSamples(t *testing.T) {
 			require.Equal(t, wantNext, next)
 			require.Equal(t, all[0].Offset, some[0].Offset)
 			require.Less(t, len(some), len(all))
-
-			part.Filter = func([]byte) bool { return false }
-			samples, _, _ := read(part)
-			require.WithinDuration(t, all[len(all)-1].Timestamp, samples[len(samples)-1].Timestamp, 10*time.Second)
 		}
 	})
 }
