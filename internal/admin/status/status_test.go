@@ -32,7 +32,9 @@ func TestOutageOfKafkaIsNotBlamedOnMembers(t *testing.T) {
 func TestLateJobInAnOutageOfKafkaIsNotBlamedOnTheScheduler(t *testing.T) {
 	whyLate := func(problems ...admin.Problem) string {
 		late := admin.JobState{Late: true, Wait: &admin.Wait{Text: "waiting for a scheduler: none is running"}}
-		s, err := status.Of(t.Context(), nil, &status.Survey{Jobs: []admin.JobState{late}, Kafka: problems})
+		v := status.Survey{Kafka: problems}
+		v.SetJobs([]admin.JobState{late})
+		s, err := status.Of(t.Context(), nil, &v)
 		require.NoError(t, err)
 		require.Len(t, s.Jobs, 1)
 		return s.Jobs[0].Why
