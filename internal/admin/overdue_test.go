@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -21,12 +20,9 @@ func TestOnlyARequestedPauseExcusesAMissedDeadline(t *testing.T) {
 	}
 
 	for name, reader := range b.readers() {
-		jobs, err := reader.Jobs(t.Context(), admin.JobFilter{})
+		status, err := reader.Status(t.Context())
 		require.NoError(t, err)
-		overdue := map[string]bool{}
-		for i := range jobs {
-			overdue[jobs[i].Job.Name] = jobs[i].NotInTime
-		}
-		require.Equal(t, map[string]bool{"after-failures": true, "requested": false}, overdue, name)
+		require.Equal(t, 2, status.Counts.Paused, name)
+		require.Equal(t, 1, status.Counts.Unmet, name)
 	}
 }
