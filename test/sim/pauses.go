@@ -1,9 +1,13 @@
 package sim
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // WithPauses returns a world in which silence and time prove nothing: machines are paused with their clocks, clocks
@@ -102,9 +106,10 @@ func (w *world) expireAnnouncement(k *worker) {
 	})
 }
 
-// replace cuts a worker off for good, and starts another under its name. The old host is switched off later.
+// replace cuts a worker off for good, and starts another under its name. The old host is switched off later, and
+// a person cancels the runs whose locks wait for it.
 func (w *world) replace(i int) {
-	const switchedOffAfter = 25 * time.Second
+	const switchedOffAfter = 45 * time.Second
 	old := w.workers[i]
 	old.cut = w.now + 24*time.Hour
 	next := &worker{
@@ -120,5 +125,26 @@ func (w *world) replace(i int) {
 			p.over = true
 		}
 		old.crash()
+		w.cancelUnknownHolders(old)
 	})
+}
+
+// cancelUnknownHolders cancels the runs of a replaced worker as soon as a state shows that they are unknown and hold a lock.
+func (w *world) cancelUnknownHolders(old *worker) {
+	states := map[string]jobstate.JobState{}
+	for shard := range w.cfg.Shards {
+		log := w.partition("state", shard)
+		log.between(0, log.stable(), true, func(r *record) { states[r.key], _ = r.value.(jobstate.JobState) })
+	}
+	for _, name := range slices.Sorted(maps.Keys(states)) {
+		for _, a := range states[name].Active {
+			ofOld := a.Holder == old.name && a.Incarnation <= old.incarnation
+			if ofOld && a.Permit != nil && !a.Silent.IsZero() {
+				w.users.request(run.Request{Type: run.RequestCancel, Job: name, Run: a.ID})
+			}
+		}
+	}
+	if w.now < w.end() {
+		w.after(15*time.Second, func() { w.cancelUnknownHolders(old) })
+	}
 }
