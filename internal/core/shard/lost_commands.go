@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/dispatch"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -66,6 +67,18 @@ func (s *Shard) noteEndOfLost(j *shardJob, ev *run.Event) {
 	if c != nil && c.Fence == ev.Fence && ev.Type == run.EventFinished {
 		s.write(j)
 		j.st.ForgetLostCommand(ev.Run)
+	}
+}
+
+// cancelIfSuperseded tells the worker of a lost attempt to end it, if its retry or the next holder of its lock may start.
+// A worker that is cut off does so by itself. But the clock of a paused machine stops, so its worker never notices the silence.
+func (s *Shard) cancelIfSuperseded(j *shardJob, a *jobstate.Active, now time.Time) {
+	retriedElsewhere := j.def != nil && j.rulesFor(a).OnLost == job.LostRetry && !j.pinned(a)
+	superseded := retriedElsewhere || a.Permit != nil
+	if superseded && a.Cancel == "" {
+		s.out.Control = append(s.out.Control, run.Control{
+			Type: run.ControlCancel, At: now.UTC(), Cluster: a.Cluster, Run: a.ID, Fence: a.Fence, Reason: run.ReasonWorkerLost,
+		})
 	}
 }
 

@@ -148,6 +148,9 @@ func (s *Shard) loseStarted(j *shardJob, a *jobstate.Active, v *dispatch.Verdict
 	if handedOver {
 		return
 	}
+	if v.MayContinue {
+		s.cancelIfSuperseded(j, a, now)
+	}
 	lost := *a
 	s.retryLost(j, a, &run.Outcome{State: run.StateLost, ExitCode: -1, Reason: v.Reason}, now)
 	// A worker that is cut off kills the commands whose runs are retried.
