@@ -110,3 +110,13 @@ func TestLongBatchDoesNotTakeItsSchedulerForSilent(t *testing.T) {
 		require.Empty(t, sent.Warnings)
 	}
 }
+
+func TestServerPassesOnThatAPauseKeepsALongerOne(t *testing.T) {
+	b := newBackends(t)
+	b.define(hourly("a", "east"))
+	b.readers()
+	ctx, _ := admin.CollectRecalls(admin.KeepLongerPause(t.Context()))
+	_, err := b.client.PauseUntil(ctx, "a", "", b.ago(-60))
+	require.NoError(t, err)
+	require.True(t, b.requests("a")[0].KeepLonger)
+}

@@ -28,6 +28,7 @@ func (s *writer) Pause(ctx context.Context, name, reason string) (admin.Receipt,
 // PauseUntil implements admin.Writer.
 func (s *writer) PauseUntil(ctx context.Context, name, reason string, until time.Time) (admin.Receipt, error) {
 	q := draft{action: audit.JobPause, request: run.Request{Type: run.RequestPause, Job: name, Until: until.UTC()}}
+	q.request.KeepLonger = admin.KeepsLongerPause(ctx) && !until.IsZero()
 	reason = strings.ToValidUTF8(strings.TrimSpace(reason), "\uFFFD")
 	if len(reason) > admin.MaxPauseReason {
 		return admin.Receipt{}, invalid("", "reason", fmt.Sprintf("has %d bytes", len(reason)), fmt.Sprintf("at most %d", admin.MaxPauseReason))
@@ -51,7 +52,8 @@ func (s *writer) describePause(ctx context.Context, r *run.Request, sent *admin.
 			sent.Stopped++
 		}
 	}
-	if !st.Paused || st.Holds.PausedUntil.Equal(r.Until) {
+	keeps := r.KeepLonger && st.PausedThrough(r.Until)
+	if keeps || !st.Paused || st.Holds.PausedUntil.Equal(r.Until) {
 		return
 	}
 	if replaced := s.replacedPause(ctx, r.Job); replaced != "" {

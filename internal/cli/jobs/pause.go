@@ -34,7 +34,9 @@ func (c *PauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	ctx, _ = admin.CollectRecalls(c.Context(ctx)) // Act waits for them
 	return c.Act(ctx, s, "pause", func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
+		request := ctx
 		if !until.IsZero() && !slices.Contains(c.Jobs, j.Job.Job.Name) {
+			request = admin.KeepLongerPause(ctx)
 			longer, err := c.longerPause(ctx, k, j, until)
 			if err != nil {
 				return cmdutil.JobResult{}, err
@@ -49,7 +51,7 @@ func (c *PauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		if reason == "" && j.Pause != nil {
 			reason = j.Pause.Reason
 		}
-		sent, err := k.PauseUntil(ctx, name, reason, until)
+		sent, err := k.PauseUntil(request, name, reason, until)
 		s.NoteAll(sent.Warnings)
 		r := cmdutil.JobResult{Result: "paused", Stopped: sent.Stopped, Warnings: sent.Warnings, Text: name + " is paused"}
 		switch {

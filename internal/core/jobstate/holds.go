@@ -41,6 +41,9 @@ func (st *JobState) PausedThrough(at time.Time) bool {
 func (st *JobState) ApplyHold(r *run.Request) {
 	switch r.Type {
 	case run.RequestPause:
+		if r.KeepLonger && !r.Until.IsZero() && st.PausedThrough(r.Until) {
+			return
+		}
 		st.SetPaused(true)
 		st.Holds.PausedUntil = r.Until.UTC()
 	case run.RequestResume:

@@ -78,6 +78,8 @@ type Request struct {
 
 	// Until is when a pause or a mute ends by itself.
 	Until time.Time `json:"until,omitzero"`
+	// KeepLonger says that a pause with Until does not shorten one that the job already has.
+	KeepLonger bool `json:"keep_longer,omitzero"`
 	// Undo and the worker's Cluster belong to RequestDrain.
 	Undo    bool   `json:"undo,omitzero"`
 	Cluster string `json:"cluster,omitempty"`

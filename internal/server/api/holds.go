@@ -98,12 +98,16 @@ func (s *server) holds() {
 	}
 
 	pause := holdOperation("pause", "Pause a job: skip its due times until it is resumed",
-		"Scheduled runs that wait to start are skipped too. Started runs, their retries, requested runs and backfills continue.")
+		"Scheduled runs that wait to start are skipped too. Started runs, their retries, requested runs and backfills continue. "+
+			"With the header Prefer: keep-longer, an end time does not shorten an existing pause.")
 	route(s, pause, func(ctx context.Context, who access.Principal, in *pauseInput) (*receiptOutput, error) {
 		body := cmp.Or(in.Body, &pauseBody{})
 		until, err := body.at(s.Now())
 		if err != nil {
 			return nil, err
+		}
+		if strings.Contains(in.Prefer, admin.PreferLongerPause) {
+			ctx = admin.KeepLongerPause(ctx)
 		}
 		return receiptResponse(s.Writer(who).PauseUntil(admin.WithKey(in.context(s.contextFor(ctx, in.Checked)), in.Key), in.Job, body.Reason, until))
 	})

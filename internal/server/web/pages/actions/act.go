@@ -86,8 +86,8 @@ func (s Pages) Act(w http.ResponseWriter, r *http.Request) {
 		s.Show(w, r, rd, http.StatusOK, s.confirmPage(r, rd, &f))
 		return
 	}
-	s.keepLongerPauses(r.Context(), rd, &f)
-	at, failures := s.do(r.Context(), rd, &f)
+	ctx := s.keepLongerPauses(r.Context(), rd, &f)
+	at, failures := s.do(ctx, rd, &f)
 	nothingDone := len(failures) > 0 && len(failures) == len(f.targets)
 	if nothingDone && forms.MistakesOf(failures[0], "until", "reason") != nil {
 		forms.ShowAgain(s.Env, w, r, rd, failures[0], s.confirmPage(r, rd, &f), "until", "reason")

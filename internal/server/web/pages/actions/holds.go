@@ -73,10 +73,10 @@ func (f *form) readUntil(text string, c view.Clock) error {
 }
 
 // keepLongerPauses takes the jobs out of a timed pause of several whose own pause lasts longer. Somebody may have
-// stopped them for a reason that a maintenance window does not end.
-func (s Pages) keepLongerPauses(ctx context.Context, rd site.Reader, f *form) {
+// stopped them for a reason that a maintenance window does not end. It returns the context for the other jobs' requests.
+func (s Pages) keepLongerPauses(ctx context.Context, rd site.Reader, f *form) context.Context {
 	if f.action.Name != "pause" || f.until.IsZero() || len(f.targets) < 2 {
-		return
+		return ctx
 	}
 	f.targets = slices.DeleteFunc(f.targets, func(t target) bool {
 		row, err := s.History.JobRow(ctx, t.job, rd.Clock.Now)
@@ -86,4 +86,5 @@ func (s Pages) keepLongerPauses(ctx context.Context, rd site.Reader, f *form) {
 		}
 		return keeps
 	})
+	return admin.KeepLongerPause(ctx)
 }
