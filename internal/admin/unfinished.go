@@ -33,7 +33,7 @@ func activeRun(st *jobstate.JobState, a *jobstate.Active) ledger.Run {
 		NotBefore: cmp.Or(a.HeldUntil, a.NotBefore),
 		Trigger:   a.Trigger, TimerKey: st.Root(a).Override.Timer(),
 		Parent: a.Parent, Host: a.Host,
-		Attempts: []ledger.Attempt{{Number: a.Attempt, State: a.State(), Worker: a.Holder}},
+		Attempts: []ledger.Attempt{{Number: a.Attempt, State: a.State(), Worker: a.Holder, StartedAt: a.Started}},
 	}
 	if a.Phase == phase.Displaced {
 		r.Reason = run.ReasonOverlap

@@ -115,16 +115,34 @@ func (s *Situation) AllUnknown(runs []ledger.Run, name string) *Wait {
 			continue
 		}
 		isLive := func(m member.Listed) bool { return m.ID == last.Worker && m.Status == member.StatusLive }
-		if !s.belongsToHost(r) || slices.ContainsFunc(s.Members(), isLive) {
+		if !s.belongsToHost(r) {
 			return nil
 		}
-		silent = append(silent, last.Worker)
+		switch live := slices.IndexFunc(s.Members(), isLive); {
+		case live < 0:
+			silent = append(silent, last.Worker)
+		case s.replacesHolder(&s.Members()[live].Heartbeat, r):
+			silent = append(silent, last.Worker+" (replaced)")
+		default:
+			return nil
+		}
 	}
 	if len(silent) == 0 {
 		return nil
 	}
 	slices.Sort(silent)
 	return silentHosts(slices.Compact(silent)...)
+}
+
+// replacesHolder reports whether r holds a lock, and w has taken its worker's name since its start. Runs do not
+// record their worker's incarnation, but that is the time at which the process began.
+func (s *Situation) replacesHolder(w *member.Heartbeat, r *ledger.Run) bool {
+	last, _ := r.Last()
+	if last.StartedAt.IsZero() || !last.StartedAt.Before(time.Unix(0, w.EndedFrom)) {
+		return false
+	}
+	j := s.Job(r.Job)
+	return j != nil && j.Lock != ""
 }
 
 func silentHosts(names ...string) *Wait {

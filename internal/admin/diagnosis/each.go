@@ -124,7 +124,7 @@ func (f *Facts) unknown() []problem {
 		for _, r := range f.Jobs[i].Unknown {
 			p := problem{"host " + r.Host + " is not responding, so the state of these runs is unknown", f.advise("bring the host back, or if you are sure that the command has ended: %s", advice.Cancel{})}
 			if f.replaced(r) {
-				p = problem{"another worker has replaced host " + r.Host + ", so the state of these runs is unknown", f.advise("stop the old worker, or if you are sure that the command has ended: %s", advice.Cancel{})}
+				p = problem{"another worker has replaced host " + r.Host + ", so the state of these runs is unknown", f.advise("make sure that the command has ended on the old worker, and then: %s", advice.Cancel{})}
 			}
 			if r.Lock != "" {
 				p.what += ", and they still hold the lock " + r.Lock

@@ -229,7 +229,8 @@ func noSuccess(n *Notice, clock func(time.Time) string) string {
 func unknown(n *Notice, due string) string {
 	text := "the result of the run due at " + due + " is unknown, because its host " + n.Host + " is not responding"
 	if lock, holds := strings.CutPrefix(n.Reason, ReasonLock+": "); holds {
-		text += ". The run keeps the lock " + lock + " until the host is back, the run times out or you cancel it"
+		text += ". The run keeps the lock " + lock + " until the host is back, the run times out or you cancel it. " +
+			"Another machine under the host's name does not release it"
 	}
 	return text
 }

@@ -33,6 +33,7 @@ jobs:
 			out, _ := status.Output() // it fails when it finds a problem
 			return strings.Contains(string(out), "replaced host db1")
 		})
+		require.Contains(w.t, w.belfry("show", "dump"), "no heartbeat from db1 (replaced)")
 
 		frozen.signal(syscall.SIGCONT)
 		w.await("the lock to pass on", func() bool { return w.count("start", "optimize") == 1 })
