@@ -276,5 +276,13 @@ func (c *tokenRevokeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	s.Printf("token %s is revoked\n", t.ID)
+	// A rotation may have finished since the name was looked up.
+	after, _ := k.Tokens(ctx) // fails if the caller has just revoked its own token
+	for _, other := range after {
+		isNew := !slices.ContainsFunc(all, func(known admin.Token) bool { return known.ID == other.ID })
+		if isNew && other.Name == t.Name {
+			s.Note("warning: token %s was created under the same name meanwhile, and is not revoked", other.ID)
+		}
+	}
 	return nil
 }
