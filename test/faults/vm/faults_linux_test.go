@@ -15,10 +15,13 @@ import (
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
-var (
-	rounds = flag.Int("rounds", 20, "how often a machine is paused, and how often it loses power")
-	seed   = flag.Uint64("seed", 1, "chooses the moments of the faults and the lengths of the pauses")
-)
+func TestMain(m *testing.M) {
+	flag.Uint64("rounds", 20, "how often a machine is paused, and how often it loses power")
+	flag.Uint64("seed", 1, "chooses the moments of the faults and the lengths of the pauses")
+	m.Run()
+}
+
+func option(name string) uint64 { return flag.Lookup(name).Value.(flag.Getter).Get().(uint64) }
 
 const listDead = "dead list -o json"
 
@@ -27,14 +30,14 @@ func upTo(rng *rand.Rand, most time.Duration) time.Duration {
 }
 
 func TestPausedWorker(t *testing.T) {
-	m, rng := newMachine(t), rand.New(rand.NewPCG(*seed, 0))
+	m, rng := newMachine(t), rand.New(rand.NewPCG(option("seed"), 0))
 	belfry := onKafka(m)
 	bootWorker(m, belfry)
 	require.NoError(t, belfry.Apply(t.Context(), "jobs.yaml", m.jobFile()))
 	m.awaitStart(onHost)
 	first := m.awaitStart(inGuest)
 
-	for round := range *rounds {
+	for round := range option("rounds") {
 		site.Until(t, time.Now().Add(upTo(rng, 2*period)))
 		// A worker counts as silent after 5 s, and as gone after 30 s.
 		long := 3*time.Second + upTo(rng, 9*time.Second)
@@ -56,7 +59,7 @@ func TestPausedWorker(t *testing.T) {
 }
 
 func TestPowerCutOfUp(t *testing.T) {
-	m, rng := newMachine(t), rand.New(rand.NewPCG(*seed, 0))
+	m, rng := newMachine(t), rand.New(rand.NewPCG(option("seed"), 0))
 	const up = "ip link set lo up; belfry up --dir /data --clusters cluster-a --jobs /jobs.yaml --listen 127.0.0.1:9092 --http '' >/dev/null &"
 	m.virtualTime = true
 	m.boot()
@@ -65,7 +68,7 @@ func TestPowerCutOfUp(t *testing.T) {
 	m.shell(up)
 	first := m.awaitStart(inGuest).Add(period)
 
-	for round := range *rounds {
+	for round := range option("rounds") {
 		backAt := m.now().Add(4 * period)
 		site.Until(t, time.Now().Add(upTo(rng, 3*period)))
 		t.Logf("power cut %d after %d starts", round+1, len(m.starts()))

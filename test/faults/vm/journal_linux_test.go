@@ -90,7 +90,9 @@ func (m *machine) requireEachDueTime(first time.Time, deadLetters func() string)
 		}
 	}
 	var notStarted, missing []run.ID
-	defer func() { m.t.Logf("of %d due times, %d did not start. Without a dead letter: %v", len(all), len(notStarted), missing) }()
+	defer func() {
+		m.t.Logf("of %d due times, %d did not start. Without a dead letter: %v", len(all), len(notStarted), missing)
+	}()
 	site.Await(m.t, patience, "a start or a dead letter for each due time", func() bool {
 		dead, started := deadLetters(), m.requireAtMostOnce()
 		notStarted = slices.DeleteFunc(slices.Clone(all), func(id run.ID) bool { return started[id] })
