@@ -671,6 +671,8 @@ spec:
               value: runs
             - name: BELFRY_DRAIN
               value: 30s
+            - name: XDG_STATE_HOME
+              value: /tmp/state
             - name: BELFRY_TRUSTED_KEYS
               value: /rules/deploy.key.pub
             - name: BELFRY_SECRETS_DIR
@@ -820,6 +822,8 @@ spec:
               value: retries
             - name: BELFRY_DRAIN
               value: 30s
+            - name: XDG_STATE_HOME
+              value: /tmp/state
           ports:
             - {name: metrics, containerPort: 9393}
           startupProbe:

@@ -494,6 +494,8 @@ spec:
               value: runs
             - name: BELFRY_DRAIN
               value: 30s
+            - name: XDG_STATE_HOME
+              value: /tmp/state
           ports:
             - {name: metrics, containerPort: 9393}
           startupProbe:
@@ -607,6 +609,8 @@ spec:
               value: retries
             - name: BELFRY_DRAIN
               value: 30s
+            - name: XDG_STATE_HOME
+              value: /tmp/state
           ports:
             - {name: metrics, containerPort: 9393}
           startupProbe:
