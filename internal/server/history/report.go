@@ -188,9 +188,11 @@ func (r *reporter) selects(j *reportedJob, day int64) bool {
 
 // addDay adds the rows of a day.
 func (r *reporter) addDay(day int64) error {
+	// Two months of 20,000 jobs are over a million rows, so they share their variables.
+	var name, cluster, body sql.RawBytes
+	columns := []any{&name, &cluster, &body}
 	return r.each("SELECT job, cluster, body FROM totals WHERE day = ?", []any{day}, func(scan func(...any) error) error {
-		var name, cluster, body sql.RawBytes
-		if err := scan(&name, &cluster, &body); err != nil {
+		if err := scan(columns...); err != nil {
 			return err
 		}
 		return r.addRow(r.job(name), day, cluster, body)
