@@ -87,6 +87,7 @@ type Broker struct {
 	secret  string
 	lock    *lock
 	journal *journal
+	commits *commitLog // nil unless only durable writes are synced
 	space   *space
 	synced  synced
 	stop    context.CancelFunc
@@ -117,6 +118,9 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
+	}
+	if o.Bulk == nil {
+		o.Bulk = func(string) bool { return false }
 	}
 	b := &Broker{o: o, idle: idleProducers{since: map[int64]time.Time{}}}
 	if err := b.start(ctx); err != nil {
@@ -158,10 +162,15 @@ func (b *Broker) start(ctx context.Context) error {
 		return fmt.Errorf("starting the embedded broker on %s: %w", b.o.Listen, err)
 	}
 	b.cluster, b.addrs = cluster, cluster.ListenAddrs()
-	b.guard()
 	if b.o.Dir != "" && b.o.Durable != nil && !b.o.SyncWrites {
 		b.front.durability = newDurability(b)
+		b.commits, err = newCommitLog(b.data(), b.positions)
+		if err != nil {
+			cluster.Close()
+			return fmt.Errorf("preparing %s: %w", b.data(), err)
+		}
 	}
+	b.guard()
 	if err := b.front.serve(); err != nil {
 		cluster.Close()
 		return fmt.Errorf("starting the embedded broker on %s: %w", b.o.Listen, err)
@@ -264,13 +273,13 @@ func (b *Broker) open() error {
 		return err
 	}
 	begin := time.Now()
-	repaired, err := repair(b.data(), time.Now())
+	repaired, err := repair(b.data(), found.checkpoint, time.Now())
 	if err != nil {
 		return fmt.Errorf("repairing %s: %w", b.data(), err)
 	}
 	if repaired.any() {
 		b.o.Log.Warn("the broker was not shut down properly; its data has been repaired", "committed", repaired.committed,
-			"aborted", repaired.aborted, "bytes_cut", repaired.cut, "took", time.Since(begin))
+			"aborted", repaired.aborted, "bytes_cut", repaired.cut, "partitions_rolled_back", repaired.rolledBack, "took", time.Since(begin))
 	}
 	// Otherwise the broker would use the previous secret.
 	if err := removeIfExists(filepath.Join(b.data(), "sasl.json")); err != nil {
@@ -290,6 +299,9 @@ func (b *Broker) open() error {
 // prepareLogs keeps the memory low with which kfake loads the repaired partitions.
 func (b *Broker) prepareLogs() error {
 	if err := b.synced.update(b.data(), syncPath); err != nil {
+		return err
+	}
+	if err := removeIfExists(filepath.Join(b.data(), commitLogFile)); err != nil {
 		return err
 	}
 	if err := compact(b.data(), time.Now(), b.o.Log); err != nil {
@@ -324,16 +336,16 @@ func (b *Broker) guard() {
 	observe(kmsg.CreateTopics, b.space.createTopics)
 	observe(kmsg.DescribeLogDirs, b.space.describeLogDirs)
 	observe(kmsg.TxnOffsetCommit, b.journal.offsets)
-	observe(kmsg.EndTxn, func(req kmsg.Request) kmsg.Response {
-		resp, err := b.journal.end(req, time.Now())
-		if err != nil {
-			b.unjournaled.begin(time.Now())
-			b.o.Log.Error("cannot write to the data folder, so transactions do not finish and runs do not start. Check its disk", "error", err)
-		} else {
-			b.unjournaled.end()
-		}
-		return resp
-	})
+	observe(kmsg.EndTxn, b.prepareEnd)
+	if b.commits == nil {
+		return
+	}
+	for _, key := range []kmsg.Key{kmsg.OffsetCommit, kmsg.OffsetDelete, kmsg.DeleteGroups, kmsg.DeleteRecords} {
+		observe(key, func(req kmsg.Request) kmsg.Response {
+			_ = b.commits.append(entryFor(req)) // deleting must work on a full disk; the next commit reports the error
+			return nil
+		})
+	}
 }
 
 // Addrs returns the addresses to connect to.

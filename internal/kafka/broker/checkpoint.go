@@ -28,6 +28,9 @@ const checkpointFile, cleanFile = "belfry-checkpoint", "belfry-clean"
 type checkpoint struct {
 	Topics []byte           `json:"topics"` // a copy of topicsFile
 	Ends   map[string]int64 `json:"ends"`   // the next offset, by partitionName
+
+	// CommitLog means that the process writes a commit log. Releases up to 0.7 leave that file as they find it.
+	CommitLog bool `json:"commit_log,omitempty"`
 }
 
 // manifest is the content of cleanFile, the mark of a proper shutdown: the CRC of
@@ -93,7 +96,7 @@ func (b *Broker) nextCheckpoint() (checkpoint, error) {
 	if err != nil {
 		return checkpoint{}, err
 	}
-	c := checkpoint{Topics: raw, Ends: map[string]int64{}}
+	c := checkpoint{Topics: raw, Ends: map[string]int64{}, CommitLog: b.commits != nil}
 	for _, t := range topics {
 		for _, p := range b.cluster.PartitionInfos(t.Name) {
 			if p.HighWatermark > p.LogStartOffset {
@@ -107,6 +110,10 @@ func (b *Broker) nextCheckpoint() (checkpoint, error) {
 // writeCheckpoint syncs the files that have changed, and then records how far the
 // partitions went before that.
 func (b *Broker) writeCheckpoint() error {
+	var commits commitLogEnd
+	if b.commits != nil {
+		commits = b.commits.currentEnd()
+	}
 	c, err := b.nextCheckpoint()
 	if err != nil {
 		return err
@@ -118,6 +125,9 @@ func (b *Broker) writeCheckpoint() error {
 		return err
 	}
 	b.lastCheckpoint.Store(&c)
+	if commits.size > maxCommitLog {
+		return b.commits.shorten(commits)
+	}
 	return nil
 }
 

@@ -45,6 +45,8 @@
 //     may be a marker. Without it, kfake would restart the offsets at 0.
 //   - Durable writes are only acknowledged when they are on disk, together with
 //     everything before them (durable.go, sync.go).
+//   - A start undoes the transactions of which a power cut has left only a part
+//     (commit_log.go, rollback.go).
 //   - If the disk is nearly full, the broker accepts no more records, but
 //     open transactions can still be committed (space.go).
 //
@@ -59,8 +61,7 @@
 //   - The folder can exceed its limit by what is written in two minutes, and by
 //     what may not be deleted.
 //   - A power cut may lose what followed the last durable write, up to 30 seconds,
-//     unless SyncWrites is set. It may keep a part of a transaction of that time.
-//     A crash of the process loses nothing.
+//     unless SyncWrites is set. A crash of the process loses nothing.
 //   - After a crash, a state log that was shortened looks like a torn one, and
 //     JSON files other than the topics are only checked for their syntax.
 //   - Every join restarts a group's rebalance timer, so members must not come

@@ -32,9 +32,6 @@ type durability struct {
 
 func newDurability(b *Broker) *durability {
 	s := &syncer{data: b.data(), log: b.o.Log, ends: b.logEnds, skip: b.o.Bulk, syncFile: b.o.syncFile}
-	if s.skip == nil {
-		s.skip = func(string) bool { return false }
-	}
 	if s.syncFile == nil {
 		s.syncFile = fsync
 	}

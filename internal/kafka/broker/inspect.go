@@ -90,6 +90,9 @@ func inspect(dir, to string, defaults func(found []string) []Topic) (*inspection
 	in.readMarks()
 	in.checkStateLog(producersFile, used)
 	in.checkStateLog(groupsFile, used)
+	if in.checkpoint.CommitLog {
+		in.checkStateLog(commitLogFile, false)
+	}
 	if raw, ok := in.read(journalFile, false); ok && journalDamaged(raw) {
 		in.report(journalFile, "fails its checksum")
 	} else if ok && !in.reported(journalFile) {

@@ -98,23 +98,37 @@ func (j *journal) offsets(request kmsg.Request) kmsg.Response {
 	return nil
 }
 
-// end writes the journal before the broker ends the transaction. If that fails,
-// end returns an error that makes clients retry.
-func (j *journal) end(request kmsg.Request, now time.Time) (kmsg.Response, error) {
+// prepareEnd writes the journal and the commit log before the broker ends a transaction.
+// If that fails, it returns an answer that makes clients retry.
+func (b *Broker) prepareEnd(request kmsg.Request) kmsg.Response {
 	req := request.(*kmsg.EndTxnRequest)
+	p := b.journal.prepare(req, time.Now())
+	err := b.journal.write(p)
+	if err == nil && p.Commit && b.commits != nil {
+		err = b.commits.append(commitEntry{Commit: &p})
+	}
+	if err == nil {
+		delete(b.journal.open, req.TransactionalID)
+		b.unjournaled.end()
+		return nil
+	}
+	if !errors.Is(err, errStopped) {
+		b.unjournaled.begin(time.Now())
+		b.o.Log.Error("cannot write to the data folder, so transactions do not finish and runs do not start. Check its disk", "error", err)
+	}
+	resp := req.ResponseKind().(*kmsg.EndTxnResponse)
+	resp.ErrorCode = kerr.CoordinatorNotAvailable.Code
+	return resp
+}
+
+// prepare describes the transaction that req ends.
+func (j *journal) prepare(req *kmsg.EndTxnRequest, now time.Time) prepared {
 	p := prepared{ProducerID: req.ProducerID, Epoch: req.ProducerEpoch, Commit: req.Commit, At: now.UnixMilli()}
-	if open := j.open[req.TransactionalID]; open != nil {
-		delete(j.open, req.TransactionalID)
-		if open.pid == req.ProducerID && open.epoch == req.ProducerEpoch && req.Commit {
-			p.Offsets = open.offsets
-		}
+	open := j.open[req.TransactionalID]
+	if open != nil && open.pid == req.ProducerID && open.epoch == req.ProducerEpoch && req.Commit {
+		p.Offsets = open.offsets
 	}
-	if err := j.write(p); err != nil {
-		resp := req.ResponseKind().(*kmsg.EndTxnResponse)
-		resp.ErrorCode = kerr.CoordinatorNotAvailable.Code
-		return resp, err
-	}
-	return nil, nil
+	return p
 }
 
 // write replaces the prepared transaction by p, as [length][CRC][JSON]. If a

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"encoding/hex"
 	"errors"
 	"io"
 	"math"
@@ -247,4 +248,34 @@ func (b *Broker) logEnds() (ends logEnds) {
 		}
 	})
 	return ends
+}
+
+// positions returns how far the partitions and the groups are. It may be called while the broker stops, and then returns nil.
+func (b *Broker) positions() (all positions) {
+	b.unlessStopped(func(cluster reflect.Value) {
+		all = positions{}
+		ids := map[string]string{}
+		for name, id := range field(cluster, "data", "t2id").Seq2() {
+			raw := id.Convert(reflect.TypeFor[[16]byte]()).Interface().([16]byte)
+			ids[name.String()] = hex.EncodeToString(raw[:])
+		}
+		for name, partitions := range field(cluster, "data", "tps").Seq2() {
+			bulk := b.o.Bulk(name.String())
+			for number, data := range partitions.Seq2() {
+				if field(data, "segments").Len() > 0 {
+					key := positionKey{TopicID: ids[name.String()], Partition: int32(number.Int())}
+					all[key] = position{positionKey: key, Offset: field(data, "highWatermark").Int(), Bulk: bulk}
+				}
+			}
+		}
+		for group, state := range field(cluster, "groups", "gs").Seq2() {
+			for name, partitions := range field(state, "commits").Seq2() {
+				for number, commit := range partitions.Seq2() {
+					key := positionKey{group.String(), ids[name.String()], int32(number.Int())}
+					all.setOffset(key, field(commit, "offset").Int(), field(commit, "metadata").Interface().(*string))
+				}
+			}
+		}
+	})
+	return all
 }

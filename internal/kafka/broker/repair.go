@@ -20,6 +20,7 @@ const windowAge = time.Hour
 type repairs struct {
 	committed, aborted int   // transactions
 	cut                int64 // bytes of torn batches
+	rolledBack         int   // partitions
 }
 
 func (r repairs) any() bool { return r != repairs{} }
@@ -31,6 +32,12 @@ type transaction struct {
 	epoch int16
 }
 
+// writer is a producer in one partition.
+type writer struct {
+	p   *partition
+	pid int64
+}
+
 // crash is the state of all partitions after a crash.
 type crash struct {
 	data    string
@@ -38,8 +45,11 @@ type crash struct {
 	open    map[transaction][]*partition // the partitions with records but without a marker
 	ends    map[*partition]batch         // the last batch of each partition
 	commits map[transaction]int64        // time of the last commit marker
+	written map[writer]int64             // the offset after the last transactional record
 	windows []sequenceWindow
 	done    repairs
+
+	rollback *rollback // nil without a commit log
 }
 
 // repair prepares data after a crash, so that the broker can load it. It
@@ -47,7 +57,7 @@ type crash struct {
 // After a proper shutdown it does nothing. It can be repeated if it is
 // interrupted itself. inspect must have found no damage, because repair cuts
 // each file at the first byte that it cannot read.
-func repair(data string, now time.Time) (repairs, error) {
+func repair(data string, onDisk checkpoint, now time.Time) (repairs, error) {
 	clean, err := wasClean(data)
 	if err != nil || clean {
 		return repairs{}, err
@@ -66,7 +76,10 @@ func repair(data string, now time.Time) (repairs, error) {
 	if err != nil {
 		return repairs{}, err
 	}
-	c := &crash{data: data, now: now, open: map[transaction][]*partition{}, ends: map[*partition]batch{}, commits: map[transaction]int64{}}
+	c := &crash{data: data, now: now, open: map[transaction][]*partition{}, ends: map[*partition]batch{}, commits: map[transaction]int64{}, written: map[writer]int64{}}
+	if err := c.rollBack(onDisk); err != nil {
+		return repairs{}, fmt.Errorf("undoing incomplete commits: %w", err)
+	}
 	logs, err := partitions(data)
 	if err != nil {
 		return repairs{}, err
@@ -86,6 +99,16 @@ func repair(data string, now time.Time) (repairs, error) {
 		return c.done, err
 	}
 	return c.done, c.writeWindows()
+}
+
+func (c *crash) rollBack(onDisk checkpoint) error {
+	r, err := planRollback(c.data, onDisk)
+	if r == nil {
+		return err
+	}
+	c.rollback = r
+	c.done.rolledBack = len(r.cuts)
+	return r.apply(c.now.UnixMilli())
 }
 
 // wasClean reports whether the broker was shut down properly, and removes the
@@ -145,6 +168,7 @@ func (c *crash) scan(p *partition) error {
 				}
 			case b.transactional():
 				open[b.pid()] = b.epoch()
+				c.written[writer{p, b.pid()}] = b.nextOffset()
 			}
 			windows.add(b)
 		}
@@ -180,23 +204,34 @@ func (c *crash) markerWritten(last *prepared) bool {
 
 // finish ends every open transaction on every partition without a marker.
 func (c *crash) finish(last *prepared) error {
-	reached := c.markerWritten(last)
 	for t, unmarked := range c.open {
-		commit := reached && t == transaction{last.ProducerID, last.Epoch}
+		commit := false
 		for _, p := range unmarked {
+			commit = c.wasCommitting(t, p, last)
 			if err := c.mark(p, t, commit); err != nil {
 				return fmt.Errorf("ending a transaction on topic %s, partition %d: %w", p.topic, p.number, err)
 			}
 		}
-		if !commit {
+		if commit {
+			c.done.committed++
+		} else {
 			c.done.aborted++
 		}
 	}
-	if !reached {
+	if c.rollback != nil || !c.markerWritten(last) {
 		return nil
 	}
-	c.done.committed++
+	c.done.committed = 1 // even if only its offsets were missing
 	return commitOffsets(c.data, last.Offsets, c.now.UnixMilli())
+}
+
+// wasCommitting reports whether the commit of a transaction that is open in p had begun.
+// After a power cut, the journal may be older or newer than the partitions, so the commit log comes first.
+func (c *crash) wasCommitting(t transaction, p *partition, last *prepared) bool {
+	if r := c.rollback; r != nil {
+		return r.committed && r.isOfEntry(p, t.pid, c.written[writer{p, t.pid}])
+	}
+	return c.markerWritten(last) && t == transaction{last.ProducerID, last.Epoch}
 }
 
 func (c *crash) mark(p *partition, t transaction, commit bool) error {

@@ -25,7 +25,7 @@ type producerEntry struct {
 	Commit  *bool  `json:"commit,omitempty"`
 }
 
-// groupEntry is a "commit" entry of kfake's groups.log.
+// groupEntry is a "commit" or "delete" entry of kfake's groups.log.
 type groupEntry struct {
 	Type       string  `json:"type"`
 	Group      string  `json:"g"`

@@ -131,7 +131,7 @@ func (s *syncer) syncChanges() error {
 // changed. The folder itself changes when kfake replaces the list of topics, or compacts a state log.
 func (s *syncer) changedFiles() (now synced, changed []string, err error) {
 	now = synced{}
-	for _, name := range []string{producersFile, groupsFile, journalFile, "."} {
+	for _, name := range []string{producersFile, groupsFile, journalFile, commitLogFile, "."} {
 		info, err := os.Stat(filepath.Join(s.data, name))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
