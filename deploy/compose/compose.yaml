@@ -71,6 +71,7 @@ x-brokers: &brokers
 x-worker-settings: &worker-settings
   <<: *brokers
   BELFRY_LOG_OUTPUT: "${LOG_OUTPUT:-false}"
+  XDG_STATE_HOME: /tmp/belfry-65532/state # on the volume, so that a restart releases the worker's locks
 
 services:
   kafka-1:
