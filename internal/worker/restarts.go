@@ -26,23 +26,27 @@ func (w *worker) recordRestart() {
 	if w.o.Temporary || w.o.Successor {
 		return
 	}
-	name := url.PathEscape(w.o.Name + "-" + w.partitions.installation + ".restarts")
-	path := filepath.Join(w.o.StateDir, name)
-	restarts := member.RestartsOf(w.incarnation, readEndedRestarts(path), &w.previous)
+	restarts, err := w.updateRestartsFile()
 	w.endedFrom = restarts.First
-
-	err := errors.New("there is no folder for it. Set XDG_STATE_HOME")
-	if w.o.StateDir != "" {
-		w.restartsFile, err = writeLockedRestarts(path, restarts)
+	if err != nil {
+		w.o.Log.Info("cannot save the file by which this worker recognizes its own restart. After a crash, locks of its runs may stay held", "error", err)
 	}
 	previousMayRun := w.previous.Running() > 0 && w.previous.Incarnation < restarts.First
-	if !previousMayRun {
-		return
+	if previousMayRun {
+		w.o.Log.Warn("the previous worker of this name may still be running commands. Run belfry status to see whether they hold a lock", "host", w.previous.Host)
 	}
-	w.o.Log.Warn("the previous worker of this name may still be running commands. Run belfry status to see whether they hold a lock", "host", w.previous.Host)
-	if err != nil {
-		w.o.Log.Warn("cannot save the file by which this worker recognizes its own restart", "error", err)
+}
+
+// updateRestartsFile returns the restarts of this worker, even if it cannot store them.
+func (w *worker) updateRestartsFile() (restarts member.Restarts, err error) {
+	if w.o.StateDir == "" {
+		return member.RestartsOf(w.incarnation, member.Restarts{}, &w.previous), errors.New("there is no folder for it. Set XDG_STATE_HOME")
 	}
+	name := url.PathEscape(w.o.Name + "-" + w.partitions.installation + ".restarts")
+	path := filepath.Join(w.o.StateDir, name)
+	restarts = member.RestartsOf(w.incarnation, readEndedRestarts(path), &w.previous)
+	w.restartsFile, err = writeLockedRestarts(path, restarts)
+	return restarts, err
 }
 
 // readEndedRestarts returns the content of the file if its writer has ended. Otherwise, and after any error, it returns zero.
