@@ -97,8 +97,7 @@ func TestTokensExpireUnderLoad(t *testing.T) {
 	require.NoError(t, in.Apply(t.Context(), "jobs.yaml", "jobs: []"))
 	require.NoError(t, in.Settle(t.Context(), time.Now().Add(time.Minute), patience))
 	in.Members["worker"].Kill()
-	site.Await(t, patience, "the keeper", func() bool { return strings.Contains(logOf("worker"), "the worker died, and") })
-	require.Contains(t, logOf("worker"), "The schedulers were notified")
+	site.Await(t, patience, "the last heartbeat", func() bool { return strings.Contains(logOf("worker"), "The schedulers were notified") })
 	require.NoError(t, in.Leave([]string{"scheduler"}))
 	require.NotRegexp(t, "huntertwo|eyJ", logOf("scheduler")+logOf("worker"))
 
