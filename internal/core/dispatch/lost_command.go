@@ -13,8 +13,11 @@ type CommandState uint8
 
 // The states of such a command.
 const (
-	// CommandUnknown means that its worker is still silent.
+	// CommandUnknown means that its worker is gone.
 	CommandUnknown CommandState = iota
+	// CommandUnchanged means that what was known still holds. Its worker is silent, but not yet gone. To a scheduler
+	// that has just started, a worker that has been dead for minutes looks the same.
+	CommandUnchanged
 	CommandRunning
 	// CommandEnded means that it has ended, or that no worker will report on it any more.
 	CommandEnded
@@ -27,10 +30,14 @@ func (t *Tracker) JudgeLost(key run.Key, h Holder) CommandState {
 		return CommandUnknown
 	case w.Incarnation > h.Incarnation || w.Died || w.Status == member.StatusLeft:
 		return CommandEnded
-	case w.Status == member.StatusGone || w.Unheard:
+	case w.Status == member.StatusGone:
 		return CommandUnknown
+	case w.Unheard:
+		return CommandUnchanged
 	case t.lacks(w, key, h.Claim):
 		return CommandEnded
+	case w.Status == member.StatusSilent:
+		return CommandUnchanged
 	}
 	return CommandRunning
 }

@@ -166,7 +166,8 @@ func (t *Tracker) loseStarted(r *Run, w *watch, reason string, now time.Time) Ve
 	case !t.readSinceRecall(r, w):
 		return awaitRecall(r)
 	}
-	return Verdict{Do: Lose, Reason: reason, MayContinue: t.JudgeLost(r.Key, r.Holder) == CommandUnknown}
+	command := t.JudgeLost(r.Key, r.Holder)
+	return Verdict{Do: Lose, Reason: reason, MayContinue: command == CommandUnknown || command == CommandUnchanged}
 }
 
 // awaitRecall returns the verdict on a run that cannot be taken from its holder yet.

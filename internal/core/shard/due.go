@@ -39,6 +39,7 @@ func (s *Shard) decidable(j *shardJob, due time.Time) time.Time {
 	if j.def.AtOnce() == 0 { // backfills do not count for max_unfinished
 		unfinished = j.st.Others() + len(j.st.Deferred)
 	}
+	unfinished += len(j.runningLost())
 	if awaitsNeeds || takesTurns || j.skips(due) != "" || !rules.Uncontended(unfinished+1) {
 		return due
 	}

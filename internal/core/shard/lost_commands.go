@@ -36,6 +36,9 @@ func (s *Shard) followLostCommand(j *shardJob, id run.ID, now time.Time) {
 	c := j.st.FindLostCommand(id)
 	state := s.tracker.JudgeLost(c.Key(), dispatch.Holder{Worker: c.Holder, Incarnation: c.Incarnation, Claim: c.Claim})
 	running := state == dispatch.CommandRunning
+	if state == dispatch.CommandUnchanged {
+		running = c.Running
+	}
 	expired := !running && now.Sub(c.LostAt) > forgetLostAfter
 	switch {
 	case state == dispatch.CommandEnded || expired:
