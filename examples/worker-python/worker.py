@@ -345,6 +345,8 @@ class Worker:
             return
         if c.get("cluster") not in (None, "", self.s.cluster):
             return
+        if c.get("type") == "confirm" and c.get("incarnation", 0) not in (0, self.incarnation):
+            return
         with self.changed:
             if c.get("type") != "replaced":
                 self.runs.controlled(c)

@@ -65,7 +65,7 @@ func (w *worker) takeControl(r *kgo.Record) {
 		w.stopIfReplaced(c)
 		return
 	default:
-		w.send(claim.Controlled{Control: c})
+		w.send(claim.Controlled{Control: c, Incarnation: w.incarnation})
 		return
 	}
 	w.metrics.unreadable.WithLabelValues(ofControl).Inc()

@@ -68,7 +68,7 @@ func newWorld(t *testing.T, c *kfake.Cluster, o kafka.Options) *world {
 		w.events = append(w.events, ev)
 		if ev.Confirm && !w.mute.Load() {
 			w.roles.Go(func() {
-				w.control(run.Control{Type: run.ControlConfirm, Run: ev.Run, Fence: ev.Fence, Member: ev.By})
+				w.control(run.Control{Type: run.ControlConfirm, Run: ev.Run, Fence: ev.Fence, Member: ev.By, Incarnation: ev.Incarnation})
 			})
 		}
 		return err

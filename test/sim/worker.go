@@ -152,7 +152,7 @@ func (k *worker) catchUp() {
 	}
 	for _, m := range k.missed {
 		for i := range m.records {
-			k.step(claim.Controlled{Control: m.records[i].value.(run.Control)})
+			k.step(claim.Controlled{Control: m.records[i].value.(run.Control), Incarnation: k.incarnation})
 		}
 		k.handleControl(k.hearing.Read(m.next))
 		k.step(claim.ControlFetched{})

@@ -65,7 +65,7 @@ func (m *recallLog) reasonFor(k run.Key) (string, bool) {
 
 // controlled takes a control record. One that names another worker answers a claim of
 // that worker, and does not concern a run that we hold.
-func (s *State) controlled(c run.Control, now Now, out *effects) {
+func (s *State) controlled(c run.Control, incarnation int64, now Now, out *effects) {
 	if c.Member != "" && c.Member != s.cfg.Name {
 		return
 	}
@@ -80,7 +80,12 @@ func (s *State) controlled(c run.Control, now Now, out *effects) {
 		}
 	case run.ControlCalls: // for workers that poll only as many runs as they have slots
 	case run.ControlConfirm:
-		s.confirmed(c)
+		// After an outage, the answer to the claim of a crashed process can reach its successor, which has
+		// claimed the same record again. The shard would not count the successor's result, and repeat the run.
+		forOtherProcess := c.Incarnation != 0 && c.Incarnation != incarnation
+		if !forOtherProcess {
+			s.confirmed(c)
+		}
 	case run.ControlRecall:
 		s.recalls.add(c, c.Reason, now)
 		s.each(c, func(h *held) { s.recall(h, c.Reason, out) })

@@ -45,8 +45,11 @@ type (
 	// SendDropped is in the log.
 	Settled struct{ Key run.Key }
 
-	// Controlled passes on a record of the control topic.
-	Controlled struct{ Control run.Control }
+	// Controlled passes on a record of the control topic. Incarnation is that of this process.
+	Controlled struct {
+		Control     run.Control
+		Incarnation int64
+	}
 
 	// HeartbeatAcked says that a lane has the heartbeat of that Number, which was sent at Sent
 	// by the monotonic clock. Offset is its place in the lane.

@@ -193,7 +193,8 @@ func (p *player) playInput(d *datadriven.TestData) {
 		c := run.Control{Type: run.ControlType(d.Cmd), At: p.now().Wall, Run: k.ID, Fence: k.Fence}
 		d.MaybeScanArgs(p.t, "reason", &c.Reason)
 		d.MaybeScanArgs(p.t, "member", &c.Member)
-		p.step(claim.Controlled{Control: c})
+		d.MaybeScanArgs(p.t, "life", &c.Incarnation)
+		p.step(claim.Controlled{Control: c, Incarnation: 2})
 	case "free":
 		c := run.Control{Type: run.ControlType(d.Cmd), Cluster: "cluster-a"}
 		if d.HasArg("dated") {

@@ -177,7 +177,7 @@ func (s *State) apply(in Input, now Now, out *effects) {
 			s.forget(h)
 		}
 	case Controlled:
-		s.controlled(in.Control, now, out)
+		s.controlled(in.Control, in.Incarnation, now, out)
 	case HeartbeatAcked:
 		s.heartbeatAcked(in, now)
 	case ControlRead:

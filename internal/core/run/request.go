@@ -229,8 +229,8 @@ type Control struct {
 	FreeCallSlots  int `json:"free_call_slots,omitzero"`
 
 	// Member and Incarnation are set on ControlReplaced: all earlier
-	// incarnations of that worker must end. On ControlConfirm, Member is the
-	// worker whose claim is answered, and on ControlDrain and ControlUndrain the one that is meant.
+	// incarnations of that worker must end. On ControlConfirm, they name the
+	// process whose claim is answered. On ControlDrain and ControlUndrain, Member is the worker that is meant.
 	Member      string `json:"member,omitempty"`
 	Incarnation int64  `json:"incarnation,omitzero"`
 

@@ -127,7 +127,7 @@ func (s *Shard) answerClaim(j *shardJob, a *jobstate.Active, ev *run.Event, now 
 		s.recall(j, a, run.ReasonUnclaimed, now)
 		return
 	case ev.Confirm && a.Phase == phase.Claimed: // one that has started must not start again
-		c.Type, c.Member = run.ControlConfirm, ev.By
+		c.Type, c.Member, c.Incarnation = run.ControlConfirm, ev.By, ev.Incarnation
 	default:
 		return
 	}
