@@ -46,6 +46,12 @@ func (s *State) check(q *queue, h *held, now Now) {
 		return
 	}
 	readControl := s.control.at >= h.writtenAt
+	// The worker may have been paused since an old look-up, for so long that the run was called lost.
+	outdated := readControl && now.Mono-s.control.at > ControlFresh
+	if outdated && h.stage == ready {
+		s.beginCheck(h, s.heartbeats+1, now)
+		return
+	}
 	noGap := s.mayFallBack(h) && s.gaps.provedUpTo() >= h.provedBy
 	if !readControl && !noGap {
 		return

@@ -51,6 +51,9 @@ func (p *player) print(effects shard.Effects) {
 		if c.Member != "" {
 			whom = " to " + c.Member
 		}
+		if c.Type == run.ControlConfirm && c.Incarnation != 1 {
+			whom += fmt.Sprint(" life=", c.Incarnation)
+		}
 		p.say("tell      %s %s fence=%d (%s)%s", c.Type, p.name(c.Run), c.Fence-firstFence(), c.Reason, whom)
 	}
 	for _, d := range effects.Dead {
