@@ -1,6 +1,7 @@
 package claim
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -131,7 +132,9 @@ func (s *State) startingAcked(h *held, now Now, out *effects) {
 		return // a heartbeat has announced it already
 	}
 	h.stage = ready
-	s.beginCheck(h, s.heartbeats+1, now)
+	// On a slow Kafka, a heartbeat that announces the run is on its way by now. Waiting for
+	// another one would keep the slot twice as long, and runs would pile up.
+	s.beginCheck(h, cmp.Or(h.listed, s.heartbeats+1), now)
 }
 
 // heartbeatAcked notes that a lane has acknowledged a heartbeat. The runs that the heartbeat

@@ -28,7 +28,7 @@ type checks struct {
 	lastFree Now
 }
 
-// beginCheck notes that a record about h is in the log. Heartbeats from that number on do not precede it.
+// beginCheck notes that a record about h is in the log. Heartbeats from that number on announce h, or follow the record.
 func (s *State) beginCheck(h *held, heartbeat int64, now Now) {
 	h.unchecked, h.writtenAt, h.provedBy = true, now.Mono, heartbeat
 	s.checks.lookUp = true
