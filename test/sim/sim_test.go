@@ -17,16 +17,19 @@ import (
 // TestSeeds runs as many seeds as an ordinary test run has time for. `make sim
 // SEEDS=10000` runs more.
 func TestSeeds(t *testing.T) {
-	seeds := uint64(300)
-	if repo.InSample() {
-		seeds = 60
-	}
-	var next atomic.Uint64
+	const all, sample = 300, 60
+	var next, ran atomic.Uint64
 	var starts, dues, faults, adopted, invalid atomic.Int64
+	// Few worlds restart a worker while a command outlives it, so the sample goes on until one has.
+	wanted := func(seed uint64) bool {
+		sampleDone := repo.InSample() && seed > sample && adopted.Load() > 0
+		return seed <= all && !sampleDone
+	}
 	var group sync.WaitGroup
 	for range runtime.GOMAXPROCS(0) {
 		group.Go(func() {
-			for seed := next.Add(1); seed <= seeds && !t.Failed(); seed = next.Add(1) {
+			for seed := next.Add(1); wanted(seed) && !t.Failed(); seed = next.Add(1) {
+				ran.Add(1)
 				r, err := sim.Run(sim.Small(seed))
 				switch {
 				case err != nil:
@@ -47,6 +50,7 @@ func TestSeeds(t *testing.T) {
 	if t.Failed() {
 		return
 	}
+	seeds := ran.Load()
 	t.Logf("%d seeds: %d due times, %d starts, %d faults, %d commands taken over, %d seeds without load",
 		seeds, dues.Load(), starts.Load(), faults.Load(), adopted.Load(), invalid.Load())
 	// Without enough due times, passing would prove little.
