@@ -163,12 +163,12 @@ func (b *Broker) start(ctx context.Context) error {
 	}
 	b.cluster, b.addrs = cluster, cluster.ListenAddrs()
 	if b.o.Dir != "" && b.o.Durable != nil && !b.o.SyncWrites {
-		b.front.durability = newDurability(b)
 		b.commits, err = newCommitLog(b.data(), b.positions)
 		if err != nil {
 			cluster.Close()
 			return fmt.Errorf("preparing %s: %w", b.data(), err)
 		}
+		b.front.durability = newDurability(b)
 	}
 	b.guard()
 	if err := b.front.serve(); err != nil {
@@ -301,8 +301,10 @@ func (b *Broker) prepareLogs() error {
 	if err := b.synced.update(b.data(), syncPath); err != nil {
 		return err
 	}
-	if err := removeIfExists(filepath.Join(b.data(), commitLogFile)); err != nil {
-		return err
+	for _, name := range []string{commitLogFile, syncedEntryFile} {
+		if err := removeIfExists(filepath.Join(b.data(), name)); err != nil {
+			return err
+		}
 	}
 	if err := compact(b.data(), time.Now(), b.o.Log); err != nil {
 		return err

@@ -17,6 +17,10 @@ import (
 // commitLogFile has entries in the format of a state log.
 const commitLogFile = "belfry-commits.log"
 
+// syncedEntryFile has the number of an entry that is known to be on disk. Without it, a log that
+// was cut short by damage would look like a power cut, and finished runs would be undone and start again.
+const syncedEntryFile = "belfry-commits.synced"
+
 // maxCommitLog is the size from which a checkpoint shortens the commit log.
 const maxCommitLog = 256 << 10
 
@@ -41,8 +45,9 @@ type positions map[positionKey]position
 
 // commitEntry has the positions before a request, as a change to those of the previous entry.
 type commitEntry struct {
-	Set   []position    `json:"set,omitempty"`
-	Unset []positionKey `json:"unset,omitempty"`
+	Number int64         `json:"n"`
+	Set    []position    `json:"set,omitempty"`
+	Unset  []positionKey `json:"unset,omitempty"`
 
 	// Commit is the transaction that the request commits, if any.
 	Commit *prepared `json:"commit,omitempty"`
@@ -113,7 +118,7 @@ type commitLogEnd struct {
 // newCommitLog begins a log. Everything in data must be on disk, and the log of the last process removed.
 func newCommitLog(data string, now func() positions) (*commitLog, error) {
 	l := &commitLog{path: filepath.Join(data, commitLogFile), positions: now}
-	return l, l.append(commitEntry{})
+	return l, errors.Join(l.append(commitEntry{}), l.noteSynced(0))
 }
 
 // append adds an entry. It must be called before the broker handles the entry's request.
@@ -124,6 +129,7 @@ func (l *commitLog) append(e commitEntry) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	e.Number = l.end.entry.Number + 1
 	raw, err := e.encode(l.end.positions, now)
 	if err != nil {
 		return err
@@ -143,6 +149,27 @@ func (l *commitLog) currentEnd() commitLogEnd {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.end
+}
+
+// noteSynced writes syncedEntryFile. That needs no sync, because an older number remains true.
+func (l *commitLog) noteSynced(number int64) error {
+	raw, err := stateEntry(number) // never shorter than the one that it overwrites
+	if err != nil {
+		return err
+	}
+	f, err := os.OpenFile(filepath.Join(filepath.Dir(l.path), syncedEntryFile), os.O_CREATE|os.O_WRONLY|unix.O_NOFOLLOW, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(raw)
+	return errors.Join(err, f.Close())
+}
+
+// syncedEntry returns the number in syncedEntryFile, or 0 if there is none.
+func syncedEntry(data string) (number int64) {
+	raw, _ := os.ReadFile(filepath.Join(data, syncedEntryFile))
+	readEntry(raw, &number)
+	return number
 }
 
 // shorten merges the entries up to synced into one. All that was written before that entry must be on disk.

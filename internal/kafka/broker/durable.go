@@ -31,7 +31,7 @@ type durability struct {
 }
 
 func newDurability(b *Broker) *durability {
-	s := &syncer{data: b.data(), log: b.o.Log, ends: b.logEnds, skip: b.o.Bulk, syncFile: b.o.syncFile}
+	s := &syncer{data: b.data(), log: b.o.Log, ends: b.logEnds, skip: b.o.Bulk, syncFile: b.o.syncFile, commits: b.commits}
 	if s.syncFile == nil {
 		s.syncFile = fsync
 	}

@@ -66,7 +66,7 @@ func planRollback(data string, onDisk checkpoint) (*rollback, error) {
 	}
 	// No power cut explains this. The commit log was shortened, or copied long before the partitions.
 	losesSynced := slices.ContainsFunc(r.cuts, func(c cut) bool { return c.offset < onDisk.Ends[partitionName(c.p.topic, c.p.number)] })
-	if losesSynced {
+	if losesSynced || r.entry.Number < syncedEntry(data) {
 		return nil, nil
 	}
 	return r, nil

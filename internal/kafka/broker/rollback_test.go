@@ -113,6 +113,12 @@ func TestCrashIsNotTakenForPowerCut(t *testing.T) {
 			b.checkpoint()
 			require.NoError(t, os.Truncate(b.commits.path, size))
 		},
+		"the commit log has lost entries from before a durable write": func(t *testing.T, b *Broker, cl *kgo.Client) {
+			size := b.commits.currentEnd().size
+			commit(t, b, 3)
+			produce(t, cl, "y", "b=durable")
+			require.NoError(t, os.Truncate(b.commits.path, size))
+		},
 		"a release without the commit log has used the folder": func(t *testing.T, b *Broker, _ *kgo.Client) {
 			size := b.commits.currentEnd().size
 			theirs := *b.lastCheckpoint.Load()

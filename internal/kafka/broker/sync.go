@@ -40,6 +40,7 @@ type syncer struct {
 	ends     func() logEnds
 	skip     func(topic string) bool
 	syncFile func(path string) error
+	commits  *commitLog
 	failing  failureTime
 
 	mu   sync.Mutex
@@ -97,6 +98,7 @@ var errStopped = errors.New("the broker has stopped")
 
 // syncChanges syncs what has changed since the last round that succeeded.
 func (s *syncer) syncChanges() error {
+	lastEntry := s.commits.currentEnd().entry.Number
 	logs := s.ends()
 	if logs == nil {
 		return errStopped
@@ -124,7 +126,7 @@ func (s *syncer) syncChanges() error {
 		}
 	}
 	s.logs, s.files = logs, files
-	return nil
+	return s.commits.noteSynced(lastEntry)
 }
 
 // changedFiles returns the state of the files beside the partitions, and the names of those that have
