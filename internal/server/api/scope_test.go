@@ -162,7 +162,17 @@ func (w *world) seenBy(who access.Principal, p probe) string {
 // jobs and to one without. A principal with a scope must get the same answers from both. It takes
 // the routes from the handlers, so it includes new ones.
 func TestHiddenLooksLikeMissingOnEveryRoute(t *testing.T) {
-	now := time.Now().UTC().Truncate(30 * time.Minute).Add(-10 * time.Minute) // then the hidden skip is of a due time
+	// Ten minutes before a half hour, the hidden skip is of a due time. At 03:50, a backfill reaches into the day before.
+	for _, clock := range []time.Duration{3*time.Hour + 50*time.Minute, 12*time.Hour + 20*time.Minute} {
+		now := time.Now().UTC().Add(-clock).Truncate(24 * time.Hour).Add(clock)
+		t.Run(now.Format("15:04"), func(t *testing.T) {
+			t.Parallel()
+			testHiddenLooksLikeMissing(t, now)
+		})
+	}
+}
+
+func testHiddenLooksLikeMissing(t *testing.T, now time.Time) {
 	for name, c := range scopeCases() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

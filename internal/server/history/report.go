@@ -206,7 +206,7 @@ func (r *reporter) addRow(j *reportedJob, day int64, cluster, body []byte) error
 	switch r.visibility.day(j.name, day) {
 	case hiddenDay:
 		return nil
-	case mixedDay:
+	case mixedDay, backfilledDay:
 		return r.addVisibleRuns(j, day)
 	case visibleDay:
 	}
@@ -236,6 +236,9 @@ func (r *reporter) addVisibleRuns(j *reportedJob, day int64) error {
 		if err := r.addBody(j, day, []byte(k.cluster), t.pack()); err != nil {
 			return err
 		}
+	}
+	if r.visibility.day(j.name, day) == backfilledDay { // a gap would reveal the runs of the hidden job
+		return nil
 	}
 	return r.prunedGap(&r.gaps, j.name, from, to.Add(-time.Millisecond))
 }
@@ -367,6 +370,8 @@ type dayVisibility int
 
 const (
 	hiddenDay dayVisibility = iota
+	// backfilledDay means that the job was hidden, but a later, visible definition may have backfilled the day.
+	backfilledDay
 	mixedDay
 	visibleDay
 )
@@ -385,9 +390,10 @@ func (v *Visibility) day(name string, day int64) dayVisibility {
 	if to <= t.revisions[0].at { // only a backfill can be visible
 		return mixedDay
 	}
-	var covered, uncovered bool
+	var covered, uncovered, coveredLater bool
 	for _, r := range slices.Backward(t.revisions) {
 		if r.at >= to {
+			coveredLater = coveredLater || r.covered
 			continue
 		}
 		covered, uncovered = covered || r.covered, uncovered || !r.covered
@@ -396,6 +402,8 @@ func (v *Visibility) day(name string, day int64) dayVisibility {
 		}
 	}
 	switch {
+	case !covered && coveredLater:
+		return backfilledDay
 	case !covered:
 		return hiddenDay
 	case uncovered:
