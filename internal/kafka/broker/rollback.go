@@ -26,7 +26,7 @@ type rollback struct {
 	logSize   int64     // of the commit log up to that entry
 	cuts      []cut
 
-	// committed means that the commit of the entry had begun, so that somebody may have seen it.
+	// committed means that the commit of the entry had begun, so a client may have read its records.
 	committed bool
 }
 
@@ -122,8 +122,9 @@ func (r *rollback) reaches(ends map[positionKey]int64, wanted positions, e commi
 			continue
 		}
 		topic := r.topicOf(key)
-		deleted := topic == "" || slices.Contains(e.Topics, topic) && ends[key] == 0
-		if !deleted {
+		topicDeleted := topic == ""
+		recordsDeleted := slices.Contains(e.Topics, topic) && ends[key] == 0
+		if !topicDeleted && !recordsDeleted {
 			return false
 		}
 	}
