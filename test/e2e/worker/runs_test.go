@@ -318,9 +318,6 @@ func TestARecalledRunIsDropped(t *testing.T) {
 	require.False(t, lists(last.Held, last.Claims.Held, claim))
 }
 
-// TestAnOldRunIsStartedOnlyOnceItIsConfirmed puts a run on the queue that was
-// staged more than a minute ago. Such a run may have ended long ago, so the
-// worker must ask its shard. In this test, the shard does not know the run.
 // The worker is frozen too briefly to notice, and finds its runs due. It may announce them before it reads their
 // recalls, but must not start them.
 func TestARecallCountsUntilTheStart(t *testing.T) {
@@ -335,10 +332,7 @@ func TestARecallCountsUntilTheStart(t *testing.T) {
 
 	w.until(due.Add(-500 * time.Millisecond))
 	require.NoError(t, p.Freeze())
-	recall := run.Control{Type: run.ControlRecall, At: time.Now(), Cluster: claim.Cluster, Run: claim.Run, Fence: claim.Fence, Reason: run.ReasonEdited}
-	value, err := topic.EncodeControl(recall)
-	require.NoError(t, err)
-	w.produce(w.names.Control(), topic.ControlPartition(claim.Cluster, topic.ControlPartitions), string(claim.Run), string(value))
+	w.answer(claim, run.Control{Type: run.ControlRecall, Reason: run.ReasonEdited})
 	w.until(due.Add(100 * time.Millisecond))
 	require.NoError(t, p.Thaw())
 
@@ -348,10 +342,38 @@ func TestARecallCountsUntilTheStart(t *testing.T) {
 	}
 }
 
+// TestAnOldRunIsStartedOnlyOnceItIsConfirmed puts a run on the queue that was
+// staged more than a minute ago. Such a run may have ended long ago, so the
+// worker must ask its shard. In this test, the shard does not know the run.
 func TestAnOldRunIsStartedOnlyOnceItIsConfirmed(t *testing.T) {
 	w := newWorld(t, 5*time.Second)
 	w.worker("w")
 	w.apply("  - {name: old, command: '" + site.Note + "note start'}\n")
+	claim := w.claimOfOldRun()
+	dropped := w.awaitEvent(claim.Run, run.EventDropped)
+	require.Empty(t, w.eventsOf("old", run.EventStarting), dropped.Reason)
+	require.NoFileExists(t, w.journalPath()+".old")
+}
+
+// The previous process of the worker may have read the same confirm, and started the run before it crashed.
+func TestAConfirmForAnotherIncarnationIsIgnored(t *testing.T) {
+	w := newWorld(t, 5*time.Second)
+	w.worker("w")
+	require.NoError(t, w.processes["scheduler"].Freeze()) // the test answers in its place
+	claim := w.claimOfOldRun()
+	incarnation := w.latest("w").Incarnation
+
+	w.answer(claim, run.Control{Type: run.ControlConfirm, Member: w.id("w"), Incarnation: incarnation - 1})
+	w.until(time.Now().Add(2 * time.Second))
+	require.Empty(t, w.eventsOf("old", run.EventStarting))
+
+	w.answer(claim, run.Control{Type: run.ControlConfirm, Member: w.id("w"), Incarnation: incarnation})
+	w.awaitEvent(claim.Run, run.EventStarting)
+}
+
+// claimOfOldRun queues a run that was staged two minutes ago, and waits until a worker asks about it.
+func (w *world) claimOfOldRun() written {
+	w.t.Helper()
 	old := time.Now().Add(-2 * time.Minute)
 	id := run.NewID("old", old, "")
 	value, err := topic.EncodeRun(run.Run{
@@ -359,13 +381,20 @@ func TestAnOldRunIsStartedOnlyOnceItIsConfirmed(t *testing.T) {
 		Trigger: run.TriggerSchedule, Shard: topic.Partition("old", shards), OnLost: "retry",
 		Action: job.Action{Command: []string{"/bin/sh", "-c", "echo >> " + w.journalPath() + ".old"}},
 	})
-	require.NoError(t, err)
+	require.NoError(w.t, err)
 	w.produce(w.names.Runs(cluster), 1, string(id), string(value))
 	claim := w.awaitEvent(id, run.EventClaimed)
-	require.True(t, claim.Confirm)
-	dropped := w.awaitEvent(id, run.EventDropped)
-	require.Empty(t, slices.DeleteFunc(w.eventsOf("old"), func(e written) bool { return e.Type != run.EventStarting }), dropped.Reason)
-	require.NoFileExists(t, w.journalPath()+".old")
+	require.True(w.t, claim.Confirm)
+	return claim
+}
+
+// answer sends a control message about a claim, as its shard would.
+func (w *world) answer(claim written, c run.Control) {
+	w.t.Helper()
+	c.At, c.Cluster, c.Run, c.Fence = time.Now(), claim.Cluster, claim.Run, claim.Fence
+	value, err := topic.EncodeControl(c)
+	require.NoError(w.t, err)
+	w.produce(w.names.Control(), topic.ControlPartition(claim.Cluster, topic.ControlPartitions), string(claim.Run), string(value))
 }
 
 func (w *world) produce(name string, partition int32, key, value string) kgo.Record {
