@@ -105,7 +105,10 @@ func (st *JobState) FailsBy(due time.Time) bool {
 		return false
 	}
 	scheduled := run.NewID(st.Job, due, "") // an earlier backfill that has failed does not count
-	return slices.ContainsFunc(st.Recent, func(r Summary) bool { return r.State == run.StateDead && r.ID == scheduled })
+	return slices.ContainsFunc(st.Recent, func(r Summary) bool {
+		sinceLastSuccess := !r.EndedAt.Before(st.Watch.Success)
+		return r.ID == scheduled && r.State == run.StateDead && sinceLastSuccess
+	})
 }
 
 // ended handles the end of a run that belongs to no backfill.
