@@ -66,6 +66,7 @@ func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
 	s.resumeHostsAndLocks(j, now)
 	if changed {
 		j.applyNewNeeds(before)
+		j.applyNewDeadline(before.def)
 		s.publishTiming(j, since, now)
 		if j.def.Paused {
 			s.recallAll(j, run.ReasonPaused, now)

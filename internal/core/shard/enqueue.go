@@ -132,6 +132,29 @@ func (s *Shard) delay(j *shardJob, a *jobstate.Active, start time.Time) {
 	a.NotBefore = start.UTC()
 }
 
+// applyNewDeadline follows an edit. Without a start deadline, delay has not kept how long the runs
+// have waited, and a deadline that the edit adds would count from the end of that wait.
+func (j *shardJob) applyNewDeadline(old *job.Job) {
+	added := old != nil && old.StartDeadline == 0 && j.def.StartDeadline > 0
+	if !added {
+		return
+	}
+	for i := range j.st.Active {
+		a := &j.st.Active[i]
+		root := j.st.Root(a)
+		origin := j.st.OriginOf(root)
+		if a.IsRetry() || !origin.Rights().Expires {
+			continue
+		}
+		planned := instant.Latest(a.Due, root.Ready)
+		if origin == admission.Scheduled {
+			planned = planned.Add(jitter(old.Jitter, a.ID))
+		}
+		waited := max(0, a.NotBefore.Sub(planned))
+		a.Waited = min(waited, job.MaxDuration).Truncate(time.Millisecond)
+	}
+}
+
 // enqueuedEvent returns the event about the dispatch of a as r.
 func (s *Shard) enqueuedEvent(j *shardJob, a *jobstate.Active, r *run.Run, envNames []string) run.Event {
 	ev := s.eventOn(j, a, run.EventEnqueued)
