@@ -85,11 +85,30 @@ func (w *world) read(name string, each func(*kgo.Record) error) error {
 // settle waits until all runs with a planned start up to until have ended.
 func (w *world) settle(until time.Time) {
 	w.t.Helper()
+	var open []run.ID
+	defer func() {
+		for _, id := range open[:min(len(open), 3)] {
+			w.logRecordsOf(id)
+		}
+	}()
 	w.await("all runs to end", func() bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		return w.ledger.Open(until) == 0
+		open = w.ledger.OpenRuns(until)
+		return len(open) == 0
 	})
+}
+
+// logRecordsOf shows what was written about a run, by Belfry and by the attacker.
+func (w *world) logRecordsOf(id run.ID) {
+	for _, name := range []string{w.names.Events(), w.names.Control()} {
+		require.NoError(w.t, site.Read(w.t.Context(), w.kafka)(name, func(r *kgo.Record) error {
+			if strings.Contains(string(r.Value), string(id)) {
+				w.t.Logf("%s/%d, planted %t: %.500s", name, r.Partition, planted(r), r.Value)
+			}
+			return nil
+		}))
+	}
 }
 
 // judge checks the promises for the good jobs. All members must have left.

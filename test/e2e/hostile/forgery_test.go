@@ -128,6 +128,11 @@ func (w *world) strangers() []poison {
 	if w.dice.IntN(2) == 0 {
 		ev.Outcome.State, ev.Outcome.ExitCode = run.StateSucceeded, 0
 	}
+	// A claim and then a start from one process are a valid second claim, which takes the run over (package dispatch).
+	// Only ACLs keep that from being forged.
+	if ev.Type == run.EventStarting {
+		ev.Incarnation++
+	}
 	p := w.aim("stranger "+string(ev.Type), w.names.Events(), encoded(w, topic.EncodeEvent, ev))
 	p.Key, p.Partition = []byte(ev.Job), topic.Partition(ev.Job, shards)
 	return []poison{p}

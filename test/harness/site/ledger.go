@@ -53,12 +53,14 @@ func plannedStart(ev *run.Event) time.Time {
 }
 
 // Open returns the number of unfinished runs with a planned start up to at.
-func (l *Ledger) Open(at time.Time) int {
-	n := 0
-	for _, wanted := range l.open {
+func (l *Ledger) Open(at time.Time) int { return len(l.OpenRuns(at)) }
+
+// OpenRuns returns the runs that Open counts.
+func (l *Ledger) OpenRuns(at time.Time) (ids []run.ID) {
+	for id, wanted := range l.open {
 		if !wanted.After(at) {
-			n++
+			ids = append(ids, id)
 		}
 	}
-	return n
+	return ids
 }
