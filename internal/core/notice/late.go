@@ -86,6 +86,26 @@ func (j Job) nextLateAfter(than time.Duration) (next time.Duration) {
 	return next
 }
 
+// notYetLateFor returns the targets whose rules in def let a run wait for longer than it has. If an edit
+// shortens their late_after, they know at most of an earlier run. def may be nil.
+func notYetLateFor(def *job.Job, waited time.Duration) []string {
+	if def == nil {
+		return nil
+	}
+	var all, reached []string
+	for i := range def.Notify {
+		rule := &def.Notify[i]
+		if !slices.Contains(rule.When, job.WhenLate) {
+			continue
+		}
+		all = append(all, rule.To...)
+		if lateAfter(rule) <= waited {
+			reached = append(reached, rule.To...)
+		}
+	}
+	return without(all, reached)
+}
+
 // nextLateAt returns when w will next be reported as late, or zero.
 func (j Job) nextLateAt(w waiter) time.Time {
 	after := j.nextLateAfter(*w.reported)

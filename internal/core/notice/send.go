@@ -79,6 +79,9 @@ func (s *sender) applyNewRules(old *job.Job) {
 		}
 		c.key = s.keyOfRepeat(&c, "edited")
 		told := without(slices.Clone(s.told(c.When)), owed[c.When])
+		if c.When == job.WhenLate {
+			told = without(told, notYetLateFor(old, s.now.Sub(c.Since)))
+		}
 		sent := len(s.Notices)
 		s.sendToAllBut(told, c.occasion, isNew)
 		for _, n := range s.Notices[sent:] {
@@ -89,6 +92,7 @@ func (s *sender) applyNewRules(old *job.Job) {
 
 // sendConditionsAfterMute sends each target at most one notice of each kind, whatever every says.
 func (s *sender) sendConditionsAfterMute(until time.Time) {
+	s.watchRemainingHosts()
 	sent := map[job.When][]string{}
 	for _, c := range s.conditions(s.now) {
 		if failedAfterMute := c.alwaysRepeated && s.failedSince(until); failedAfterMute {
