@@ -53,6 +53,9 @@ func (j Job) Advance(now time.Time) Result {
 		}
 		if s.reached(j.nextLongAt(a)) {
 			long, _ := j.long(a)
+			if a.FanOut != nil { // an earlier notice about it may have been muted
+				long.key += " " + keyOf(now)
+			}
 			a.Long, s.StateChanged = true, true
 			s.send(long)
 		}
@@ -136,9 +139,6 @@ func (j Job) long(a *jobstate.Active) (o occasion, ok bool) {
 	o = aboutRun(job.WhenLong, a, a.State())
 	o.Host, o.Since, o.Until = part.Host, part.Started.UTC(), limit.UTC()
 	o.key += " " + strconv.FormatInt(a.Fence, 10)
-	if a.FanOut != nil { // a notice about another host may have been muted
-		o.key += " " + keyOf(limit)
-	}
 	return o, true
 }
 
