@@ -248,7 +248,8 @@ func (j *modelJob) ended(id run.ID, ev *run.Event, now time.Time) {
 		}
 	case r.trigger == run.TriggerBackfill:
 		recent := slices.Contains(j.lastEnded, run.NewID(j.def.Name, r.due, ""))
-		madeUpForFailure := recent && slices.ContainsFunc(j.failedDues, r.due.Equal) && !r.due.Before(j.successDue)
+		lastFailure := len(j.failedDues) > 0 && j.failedDues[len(j.failedDues)-1].Equal(r.due) // however many skips have followed
+		madeUpForFailure := (recent || lastFailure) && slices.ContainsFunc(j.failedDues, r.due.Equal) && !r.due.Before(j.successDue)
 		if ev.State == run.StateSucceeded && madeUpForFailure {
 			j.succeeded(r, ev, now)
 		}
