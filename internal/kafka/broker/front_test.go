@@ -112,6 +112,8 @@ func TestStrangersMayOnlyAuthenticate(t *testing.T) {
 // written before the broker sees a request.
 func TestStrangerLeavesNoTraceInTheJournal(t *testing.T) {
 	b := start(t, Options{Dir: t.TempDir()})
+	before, err := os.ReadFile(journalPath(b.data()))
+	require.NoError(t, err)
 	c := dial(t, b)
 	req := kmsg.NewPtrEndTxnRequest()
 	req.TransactionalID, req.ProducerID, req.Commit = "shard", 1, true
@@ -120,7 +122,7 @@ func TestStrangerLeavesNoTraceInTheJournal(t *testing.T) {
 	member(t, b).ask(kmsg.NewPtrListGroupsRequest()) // the answer shows that the broker has handled the earlier request
 	content, err := os.ReadFile(journalPath(b.data()))
 	require.NoError(t, err)
-	require.Empty(t, content)
+	require.Equal(t, before, content)
 }
 
 func TestWrongSecretIsToldWhereTheRightOneIs(t *testing.T) {

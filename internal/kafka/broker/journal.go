@@ -31,6 +31,13 @@ type prepared struct {
 // Producers, above, is the length of the producers' log. That log grows in the
 // last step of ending a transaction.
 
+// journalEntry is the content of the journal.
+type journalEntry struct {
+	prepared
+	// KnowsCommitLog is false for releases up to 0.7.
+	KnowsCommitLog bool `json:"knows_commit_log,omitempty"`
+}
+
 // pending is an offset that a transaction commits.
 type pending struct {
 	Group     string  `json:"group"`
@@ -73,7 +80,12 @@ func openJournal(data string, sync bool) (*journal, error) {
 	if err != nil {
 		return nil, fmt.Errorf("opening the transaction journal: %w", err)
 	}
-	return &journal{file: f, producers: producersPath(data), sync: sync, open: map[string]*openOffsets{}}, nil
+	j := &journal{file: f, producers: producersPath(data), sync: sync, open: map[string]*openOffsets{}}
+	// This entry is for usedByEarlierRelease. No log has that length, so every release takes it for completed.
+	if err := j.store(prepared{Producers: -1}); err != nil {
+		return nil, errors.Join(fmt.Errorf("writing the transaction journal: %w", err), f.Close())
+	}
+	return j, nil
 }
 
 func (j *journal) close() error { return j.file.Close() }
@@ -142,7 +154,11 @@ func (j *journal) write(p prepared) error {
 	if err == nil {
 		p.Producers = info.Size()
 	}
-	body, err := json.Marshal(p)
+	return j.store(p)
+}
+
+func (j *journal) store(p prepared) error {
+	body, err := json.Marshal(journalEntry{prepared: p, KnowsCommitLog: true})
 	if err != nil {
 		return err
 	}
@@ -176,6 +192,29 @@ func journalDamaged(raw []byte) bool {
 // readJournal returns the last prepared transaction if a crash may have
 // interrupted it, or nil.
 func readJournal(data string, producers int64) (*prepared, error) {
+	e, err := readJournalEntry(data)
+	if e == nil {
+		return nil, err
+	}
+	if e.Producers != producers {
+		return nil, nil // the log has grown since then, so the transaction was completed
+	}
+	return &e.prepared, nil
+}
+
+// usedByEarlierRelease reports whether the last process did not know the commit log, which then lacks its commits.
+// The oldest releases leave the checkpoint as it is, but every release empties the journal when it starts.
+func usedByEarlierRelease(data string) (bool, error) {
+	info, err := os.Stat(journalPath(data))
+	if err == nil && info.Size() == 0 {
+		return true, nil
+	}
+	e, err := readJournalEntry(data)
+	return e != nil && !e.KnowsCommitLog, err
+}
+
+// readJournalEntry returns nil if the journal is empty, or a crash has interrupted its write.
+func readJournalEntry(data string) (*journalEntry, error) {
 	raw, err := os.ReadFile(journalPath(data))
 	if errors.Is(err, os.ErrNotExist) || err == nil && len(raw) < 8 {
 		return nil, nil
@@ -191,12 +230,9 @@ func readJournal(data string, producers int64) (*prepared, error) {
 	if crc32.ChecksumIEEE(body) != binary.LittleEndian.Uint32(raw[4:]) {
 		return nil, nil
 	}
-	var p prepared
-	if err := json.Unmarshal(body, &p); err != nil {
+	var e journalEntry
+	if err := json.Unmarshal(body, &e); err != nil {
 		return nil, fmt.Errorf("reading the transaction journal: %w", err)
 	}
-	if p.Producers != producers {
-		return nil, nil // the log has grown since then, so the transaction was completed
-	}
-	return &p, nil
+	return &e, nil
 }

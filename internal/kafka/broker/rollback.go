@@ -43,6 +43,10 @@ func planRollback(data string, onDisk checkpoint) (*rollback, error) {
 	if !onDisk.CommitLog {
 		return nil, nil
 	}
+	outdated, err := usedByEarlierRelease(data)
+	if err != nil || outdated {
+		return nil, err
+	}
 	topics, err := readTopics(data)
 	if err != nil {
 		return nil, err

@@ -119,6 +119,12 @@ func TestCrashIsNotTakenForPowerCut(t *testing.T) {
 			produce(t, cl, "y", "b=durable")
 			require.NoError(t, os.Truncate(b.commits.path, size))
 		},
+		"a release without checkpoints has committed, and was killed after a restart": func(t *testing.T, b *Broker, _ *kgo.Client) {
+			size := b.commits.currentEnd().size
+			commit(t, b, 3)
+			require.NoError(t, os.Truncate(b.commits.path, size))
+			require.NoError(t, os.Truncate(journalPath(b.data()), 0))
+		},
 		"a release without the commit log has used the folder": func(t *testing.T, b *Broker, _ *kgo.Client) {
 			size := b.commits.currentEnd().size
 			theirs := *b.lastCheckpoint.Load()
