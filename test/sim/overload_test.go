@@ -39,6 +39,7 @@ func TestRareOverloads(t *testing.T) {
 		"a run moves twice while later ones start":                    385628734,
 		"a backfill's run waits after the backlog has ended":          135470762,
 		"a run is dispatched just before another worker has a slot":   947554658,
+		"a run is recalled after it has got a slot":                   308838747,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -274,6 +274,32 @@ type standing struct {
 	since   time.Time
 }
 
+func (s standing) before(o standing) bool {
+	return cmp.Or(cmp.Compare(s.running, o.running), s.since.Compare(o.since)) < 0
+}
+
+// slotsGivenBack counts the runs of the job of a that had a slot on its worker at an instant, and never started
+// there. The worker announced them, and then read their recall.
+func (j *judge) slotsGivenBack(a *attempt, at time.Time) (n int) {
+	for _, h := range j.order {
+		if h.job != a.h.job {
+			continue
+		}
+		var announced int64 // the fence
+		for _, ev := range h.events {
+			givesBack := ev.Type == run.EventReturned || ev.Type == run.EventDropped
+			switch {
+			case ev.By != a.worker:
+			case ev.Type == run.EventStarting && !ev.At.After(at):
+				announced = ev.Fence
+			case givesBack && ev.Fence == announced && ev.At.After(at):
+				n++
+			}
+		}
+	}
+	return n
+}
+
 // standingOf returns that of the job of a at an instant. Starts and ends within margin of it count against
 // the job, or for it if margin is negative.
 func standingOf(a *attempt, own []*attempt, at time.Time, margin time.Duration) standing {
@@ -316,7 +342,10 @@ func (j *judge) judgeShares(own []*attempt, slots int) {
 			}
 			rivals = append(rivals, a)
 			lost := standingOf(a, own, winner.start, sameStep)
-			cameFirst := a.backfill != winner.backfill || cmp.Or(cmp.Compare(lost.running, won.running), lost.since.Compare(won.since)) < 0
+			if lost.before(won) {
+				lost.running += j.slotsGivenBack(a, winner.start)
+			}
+			cameFirst := a.backfill != winner.backfill || lost.before(won)
 			if !cameFirst {
 				continue
 			}
