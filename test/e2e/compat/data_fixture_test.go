@@ -2,6 +2,7 @@ package compat
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // fixtureJobs are the jobs that every release can run. A failing run of "dead"
@@ -197,7 +199,12 @@ func (f *fixture) expireAudit() {
 	ends.Each(func(end kadm.ListedOffset) {
 		before.AddOffset(end.Topic, end.Partition, max(0, end.Offset-2), -1) // the embedded broker needs a last record
 	})
-	deleted, err := admin.DeleteRecords(f.t.Context(), before)
+	// Kafka can let this request time out although all replicas have deleted the records at once.
+	var deleted kadm.DeleteRecordsResponses
+	f.await("the deletion of the audit records", func() bool {
+		deleted, err = admin.DeleteRecords(f.t.Context(), before)
+		return !errors.Is(deleted.Error(), kerr.RequestTimedOut)
+	})
 	require.NoError(f.t, err)
 	require.NoError(f.t, deleted.Error())
 }
