@@ -2,6 +2,7 @@ package member_test
 
 import (
 	"fmt"
+	"math"
 	"testing"
 	"time"
 
@@ -348,6 +349,8 @@ func TestRepeatedAnnouncements(t *testing.T) {
 	require.Equal(t, both, repeatedAfter(second, member.Heartbeat{Incarnation: 1, Seq: 6}), "a lane is behind")
 	require.Empty(t, repeatedAfter(second, member.Heartbeat{Incarnation: 1, Seq: 8})[1].Starts, "events have the starts")
 	require.Equal(t, both, repeatedAfter(member.Heartbeat{Incarnation: 3, Seq: 1}, second)[1:], "the third has missed that lane")
+	last := member.Heartbeat{Incarnation: 1, Seq: math.MaxInt64}
+	require.Equal(t, int64(1<<53), repeatedAfter(last)[0].Seq, "old releases repeat the number as a float")
 
 	for number := range int64(10_000) {
 		second.Claims.Announced = append(second.Claims.Announced, run.Row{2*number + 1, 2*number + 1})

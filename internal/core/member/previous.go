@@ -29,7 +29,9 @@ type Announcement struct {
 
 // announcement returns the starts that b itself announces.
 func (b *Heartbeat) announcement() Announcement {
-	const maxCount = 1 << 62 // a last heartbeat has a higher number than other fields may have
+	// A last heartbeat has a higher number than this field may have. The limit is exact as a float, because
+	// old releases round the numbers of unknown fields when they repeat a heartbeat.
+	const maxCount = 1 << 53
 	return Announcement{Incarnation: b.Incarnation, Seq: min(b.Seq, maxCount), Starts: b.Claims.Announced}
 }
 
