@@ -32,6 +32,9 @@ type Watch struct {
 	Skips     int       `json:"skips,omitzero"`
 	SkipsFrom time.Time `json:"skips_from,omitzero"`
 
+	// FailingSince is when the first of Failures ended. It is zero if a release up to 0.7 has counted that.
+	FailingSince time.Time `json:"failing_since,omitzero"`
+
 	// FailuresBeforeResume is how many of Failures do not count for pause_after_failures any more.
 	FailuresBeforeResume int `json:"failures_before_resume,omitzero"`
 
@@ -63,6 +66,19 @@ type Incident struct {
 	Since time.Time `json:"since"`
 	// To contains the targets that got a notice.
 	To []string `json:"to"`
+	// Sent has the latest notices, oldest first. It is never changed in place. Releases up to 0.7 drop it.
+	Sent []SentNotice `json:"sent,omitempty"`
+}
+
+// MaxSent limits Incident.Sent. A notice that is forgotten may be repeated after a mute or an edit.
+const MaxSent = 10
+
+// SentNotice says what a notice was about, and who got it. One incident can cover many runs or deadlines.
+type SentNotice struct {
+	// About names the run or the deadline. LateAfter is the limit that a late run has exceeded.
+	About     string        `json:"about"`
+	LateAfter time.Duration `json:"late_after_ms,omitzero"`
+	To        []string      `json:"to"`
 }
 
 // Throttle is when a rule of the job's notify last sent a notice for an
@@ -105,9 +121,9 @@ func (st *JobState) FailsBy(due time.Time) bool {
 		return false
 	}
 	scheduled := run.NewID(st.Job, due, "") // an earlier backfill that has failed does not count
+	since := instant.Latest(st.Watch.Success, st.Watch.FailingSince)
 	return slices.ContainsFunc(st.Recent, func(r Summary) bool {
-		sinceLastSuccess := !r.EndedAt.Before(st.Watch.Success)
-		return r.ID == scheduled && r.State == run.StateDead && sinceLastSuccess
+		return r.ID == scheduled && r.State == run.StateDead && !r.EndedAt.Before(since)
 	})
 }
 
@@ -117,6 +133,9 @@ func (w *Watch) ended(sum Summary) {
 	case run.StateSucceeded:
 		w.NoteSuccess(sum.Due, sum.EndedAt)
 	case run.StateDead:
+		if w.Failures == 0 || sum.EndedAt.Before(w.FailingSince) {
+			w.FailingSince = sum.EndedAt
+		}
 		w.Failures++
 	case run.StateQueued, run.StateClaimed, run.StateStarted, run.StateWaiting, run.StateFailed, run.StateTimedOut,
 		run.StateCancelled, run.StateLost, run.StateSkipped:
@@ -127,7 +146,7 @@ func (w *Watch) ended(sum Summary) {
 func (w *Watch) NoteSuccess(due, endedAt time.Time) {
 	w.Success, w.SuccessDue = instant.Latest(w.Success, endedAt), instant.Latest(w.SuccessDue, due)
 	w.Failures, w.Skips, w.SkipsFrom, w.Open = 0, 0, time.Time{}, nil
-	w.FailuresBeforeResume = 0
+	w.FailuresBeforeResume, w.FailingSince = 0, time.Time{}
 }
 
 // NoteBegun handles the beginning of a run.

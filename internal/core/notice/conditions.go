@@ -22,8 +22,13 @@ type condition struct {
 // conditions returns what is wrong with j, the newest first. It leaves out the deadlines that Advance has not
 // seen pass yet.
 func (j Job) conditions(now time.Time) []condition {
+	return slices.DeleteFunc(j.reportedConditions(now), func(c condition) bool { return c.began.After(now) })
+}
+
+// reportedConditions also has those that will hold again: an edit has moved their limit, or their run has moved on
+// to another host.
+func (j Job) reportedConditions(now time.Time) []condition {
 	all := slices.Concat(j.noSuccessConditions(), j.notDoneConditions(now), j.lateConditions(), j.runConditions(), j.skipConditions())
-	all = slices.DeleteFunc(all, func(c condition) bool { return c.began.After(now) }) // an edit has moved its limit
 	slices.SortStableFunc(all, func(a, b condition) int { return b.began.Compare(a.began) })
 	return append(all, j.failureConditions()...)
 }

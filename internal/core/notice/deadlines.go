@@ -53,11 +53,8 @@ func (j Job) Advance(now time.Time) Result {
 		}
 		if s.reached(j.nextLongAt(a)) {
 			long, _ := j.long(a)
-			if a.FanOut != nil { // an earlier notice about it may have been muted
-				long.key += " " + keyOf(now)
-			}
 			a.Long, s.StateChanged = true, true
-			s.send(long)
+			s.sendOncePerRun(long, a)
 		}
 	}
 	if o := j.nextNoSuccess(); s.reached(o.Until) {
@@ -140,22 +137,6 @@ func (j Job) long(a *jobstate.Active) (o occasion, ok bool) {
 	o.Host, o.Since, o.Until = part.Host, part.Started.UTC(), limit.UTC()
 	o.key += " " + strconv.FormatInt(a.Fence, 10)
 	return o, true
-}
-
-// watchRemainingHosts follows the end of a mute. A run on several hosts sends long once. If that notice
-// was muted, and its host has finished since, nobody would hear of the next host that hangs.
-func (s *sender) watchRemainingHosts() {
-	for i := range s.State.Active {
-		a := &s.State.Active[i]
-		if a.FanOut == nil || !a.Long {
-			continue
-		}
-		_, limit := s.longLimit(a)
-		told := s.toldOf(&condition{occasion: aboutRun(job.WhenLong, a, a.State()), began: a.Due})
-		if !s.reached(limit) && len(told) == 0 {
-			a.Long, s.StateChanged = false, true
-		}
-	}
 }
 
 // successDeadlines yields for the job, and for each host that has not succeeded at its last run, when it will

@@ -11,6 +11,7 @@
 // What must be sent? That follows from the job's rules, its mute, and what each target has been told.
 //
 //	send.go        rules and the mute
+//	repeat.go      what targets have missed, after a mute or an edit
 //	throttle.go    every
 //	incident.go    who has been told, and the end of incidents
 //

@@ -99,7 +99,7 @@ func (s *sender) sendFailure(a *jobstate.Active, ev *run.Event, failures int) {
 	s.sendIf(o, func(rule int) bool {
 		return failures == s.Def.Notify[rule].FailuresInARow() || failedOnNewHost || s.owes(rule, o.When)
 	})
-	s.sendToUntold(o, anyRule)
+	s.sendToUntold(o)
 }
 
 func (j Job) failure(when job.When, a *jobstate.Active, ev *run.Event, failures int) occasion {
@@ -206,16 +206,15 @@ func (s *sender) sendSkips(o occasion) {
 	s.sendIf(o, func(rule int) bool { return before < skipsInARow(&s.Def.Notify[rule]) || s.owes(rule, o.When) })
 
 	o.key = keyOf(w.SkipsFrom)
-	s.sendToUntold(o, anyRule)
+	s.sendToUntold(o)
 }
 
 // sendMissed sends the notice about missed due times. A run that was staged before an outage is found
 // missed only when its worker is found gone, and the job may have caught up by then. Such a notice must
 // not leave an incident open. It is left out if the outage has had one, and else resolved at once.
 func (s *sender) sendMissed(o occasion) {
-	w, reason := s.State.Watch, run.Reason(o.Reason)
-	byOutage := reason.Is(run.ReasonMissed, run.ReasonStartDeadline) || reason.LacksWorker()
-	caughtUp := byOutage && o.Count == 1 && w.SuccessDue.After(o.Due) && len(w.Open) == 0
+	w := s.State.Watch
+	caughtUp := missedInOutage(&o.Notice) && o.Count == 1 && w.SuccessDue.After(o.Due) && len(w.Open) == 0
 	if caughtUp && s.ReportedMissed.After(o.Due) {
 		return
 	}
@@ -225,4 +224,14 @@ func (s *sender) sendMissed(o occasion) {
 		s.resolve(w.Open, occasion{Notice: success, key: "after " + keyOf(o.Due)})
 		w.Open = nil
 	}
+}
+
+// ReportsOutage reports whether n tells somebody of due times that an outage has cost. See Job.ReportedMissed.
+func ReportsOutage(n *run.Notice) bool {
+	return n.When == job.WhenMissed && missedInOutage(n) && len(n.To) > 0
+}
+
+func missedInOutage(n *run.Notice) bool {
+	reason := run.Reason(n.Reason)
+	return reason.Is(run.ReasonMissed, run.ReasonStartDeadline) || reason.LacksWorker()
 }

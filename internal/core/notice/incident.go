@@ -17,18 +17,23 @@ func incidentKind(when job.When) job.When {
 	return when
 }
 
-// openIncident adds targets to the open incident for an occasion, or opens one. It returns its ID.
-func (s *sender) openIncident(when job.When, to []string) string {
+// openIncident adds a notice to the open incident of its kind, or opens one. It returns its ID.
+func (s *sender) openIncident(o *occasion) string {
 	const mostTargets = job.MaxNotify * job.MaxTargets // edits can add more than a record holds
-	w, kind := s.State.Watch, incidentKind(when)
-	if open := w.FindIncident(kind); open != nil {
-		open.To = jobstate.Union(slices.Clone(open.To), to)
-		open.To = open.To[max(0, len(open.To)-mostTargets):]
-		return open.ID
+	w, kind := s.State.Watch, incidentKind(o.When)
+	if w.FindIncident(kind) == nil {
+		id := run.NoticeID("incident", s.State.Job, string(kind), strconv.FormatInt(s.now.UnixNano(), 10))
+		w.Open = append(w.Open, jobstate.Incident{ID: id, When: kind, Since: s.now.UTC()})
 	}
-	id := run.NoticeID("incident", s.State.Job, string(kind), strconv.FormatInt(s.now.UnixNano(), 10))
-	w.Open = append(w.Open, jobstate.Incident{ID: id, When: kind, Since: s.now.UTC(), To: slices.Clone(to)})
-	return id
+	open := w.FindIncident(kind)
+	open.To = jobstate.Union(slices.Clone(open.To), o.To)
+	open.To = open.To[max(0, len(open.To)-mostTargets):]
+	if about := o.subject(); about != "" && len(o.To) > 0 {
+		sent := jobstate.SentNotice{About: about, LateAfter: o.lateAfter(), To: slices.Clone(o.To)}
+		open.Sent = append(slices.Clone(open.Sent), sent)
+		open.Sent = open.Sent[max(0, len(open.Sent)-jobstate.MaxSent):]
+	}
+	return open.ID
 }
 
 // told returns the targets that have had a notice of the open incident for an occasion.
@@ -39,14 +44,23 @@ func (j Job) told(when job.When) []string {
 	return nil
 }
 
-// toldOf returns the targets that are known to have had a notice of c. The targets of an older incident may
-// only know of yesterday's deadline, or of another run.
-func (j Job) toldOf(c *condition) []string {
-	open := j.State.Watch.FindIncident(incidentKind(c.When))
-	if open == nil || c.alwaysRepeated || open.Since.Before(c.began) {
+// toldOf returns the targets that have had a notice of o, and not of its end. The other targets of its
+// incident may only know of yesterday's deadline, or of another run.
+func (j Job) toldOf(o *occasion) (targets []string) {
+	open := j.State.Watch.FindIncident(incidentKind(o.When))
+	if open == nil {
 		return nil
 	}
-	return open.To
+	about := o.subject()
+	if about == "" {
+		return open.To
+	}
+	for _, sent := range open.Sent {
+		if sent.About == about && sent.LateAfter >= o.lateAfter() {
+			targets = jobstate.Union(targets, sent.To)
+		}
+	}
+	return targets
 }
 
 // isFirstFor reports whether a notice would be the first of its incident for some of these targets. While the

@@ -82,6 +82,7 @@ func (j Job) Changed(old *job.Job, was Pause, now time.Time) Result {
 	case j.State.Watch == nil:
 		j.State.Watch = &jobstate.Watch{Since: now.UTC()}
 		s.StateChanged = true
+		s.applyNewRules(nil) // a run may have become late under rules that were removed since
 	default:
 		s.adjustCounts(old, was)
 		s.applyNewRules(old)

@@ -60,6 +60,10 @@ func (j Job) canBeLate(a *jobstate.Active) bool {
 // lateFrom returns when a should have started. If it has waited for its needs and then for an earlier run,
 // its planned start is the end of both waits, but the second one counts.
 func (j Job) lateFrom(a *jobstate.Active) time.Time {
+	if takesTurns := a.IsChild() && j.Def.MaxParallel > 0; takesTurns {
+		// Its worker may restart while it waits for its turn. The wait before that was on purpose.
+		return instant.Latest(a.PlannedStart(), a.Stranded)
+	}
 	waitedForNeeds := len(j.Def.Needs) > 0 && !a.Ready.IsZero() && !a.IsChild() && !a.Trigger.Manual()
 	if !waitedForNeeds {
 		return a.PlannedStart()
@@ -86,24 +90,13 @@ func (j Job) nextLateAfter(than time.Duration) (next time.Duration) {
 	return next
 }
 
-// notYetLateFor returns the targets whose rules in def let a run wait for longer than it has. If an edit
-// shortens their late_after, they know at most of an earlier run. def may be nil.
-func notYetLateFor(def *job.Job, waited time.Duration) []string {
-	if def == nil {
-		return nil
+// delayOf returns how late a is now, in whole seconds.
+func (j Job) delayOf(a *jobstate.Active, now time.Time) time.Duration {
+	part := j.State.WatchedPart(a, j.canBeLate)
+	if part == nil {
+		return 0
 	}
-	var all, reached []string
-	for i := range def.Notify {
-		rule := &def.Notify[i]
-		if !slices.Contains(rule.When, job.WhenLate) {
-			continue
-		}
-		all = append(all, rule.To...)
-		if lateAfter(rule) <= waited {
-			reached = append(reached, rule.To...)
-		}
-	}
-	return without(all, reached)
+	return max(0, now.Sub(j.lateFrom(part))).Truncate(time.Second)
 }
 
 // nextLateAt returns when w will next be reported as late, or zero.
@@ -119,7 +112,7 @@ func (j Job) nextLateAt(w waiter) time.Time {
 func (s *sender) sendLate(w waiter) {
 	for s.reached(s.nextLateAt(w)) {
 		*w.reported, s.StateChanged = s.nextLateAfter(*w.reported), true
-		s.send(s.late(w, *w.reported))
+		s.sendOncePerRun(s.late(w, *w.reported), w.run)
 	}
 }
 
@@ -142,13 +135,17 @@ func (j Job) late(w waiter, after time.Duration) occasion {
 func (j Job) TimersWait(reason run.Reason, firstKey string, now time.Time) Result {
 	s := j.sender(now)
 	timers := j.State.Timers
-	noRunIsLate := reason.LacksWorker() || reason == run.ReasonQueueFull // otherwise the run before them is reported
-	if !j.watched() || timers == nil || timers.Next.IsZero() || !noRunIsLate {
+	if !j.watched() || timers == nil || timers.Next.IsZero() {
 		return s.Result
 	}
 	after := j.nextLateAfter(timers.Late)
 	if after == 0 || !s.reached(timers.Next.Add(after)) {
 		return s.Result
+	}
+	behindRunning := reason == run.ReasonOverlap && j.allRunningSince(now.Add(-after))
+	noRunIsLate := reason.LacksWorker() || reason == run.ReasonQueueFull || behindRunning
+	if !noRunIsLate {
+		return s.Result // the run before them is reported
 	}
 	j.State.Timers = new(*timers)
 	j.State.Timers.Late, s.StateChanged = after, true
@@ -156,6 +153,19 @@ func (j Job) TimersWait(reason run.Reason, firstKey string, now time.Time) Resul
 	o.TimerKey = firstKey
 	s.send(o)
 	return s.Result
+}
+
+// allRunningSince reports whether j has runs, and all have been running since then. The timers that queue
+// up during a blackout are long overdue, but are not reported while they follow each other quickly.
+func (j Job) allRunningSince(at time.Time) bool {
+	for i := range j.State.Active {
+		a := &j.State.Active[i]
+		runsSince := a.Running() && !a.Started.After(at)
+		if a.FanOut == nil && !runsSince {
+			return false
+		}
+	}
+	return len(j.State.Active) > 0
 }
 
 func lateTimers(due time.Time, reason run.Reason, after time.Duration) occasion {

@@ -3,6 +3,7 @@ package notice
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -18,6 +19,37 @@ type occasion struct {
 	// likeFailures is set if no rule can name the occasion, such as a pause after failures. It then
 	// goes to the targets of that many failures in a row.
 	likeFailures int
+	// knownTo has the targets that have had a notice about its subject, and need no other.
+	knownTo []string
+}
+
+// subject names the run or the deadline that o is about. It is empty if all notices of an incident
+// report the same problem, as those of failures do.
+func (o *occasion) subject() string {
+	switch o.When { //nolint:exhaustive // the others have no subject
+	case job.WhenLate:
+		return cmp.Or(string(o.Run), keyOf(o.Due)) // waiting timers have no run
+	case job.WhenLong, run.WhenUnknown:
+		return string(o.Run) + " " + strconv.Itoa(o.Attempt)
+	case job.WhenSkipped:
+		return keyOf(o.Since)
+	case job.WhenNoSuccess, job.WhenNotDone:
+		return keyOf(o.Until)
+	}
+	return ""
+}
+
+// lateAfter returns the limit that a late run has exceeded. It is zero for other occasions.
+func (o *occasion) lateAfter() time.Duration {
+	if o.When != job.WhenLate {
+		return 0
+	}
+	return o.Until.Sub(o.Since)
+}
+
+// newTo returns those of the targets that know neither of o nor of its cause.
+func (o *occasion) newTo(targets []string) []string {
+	return without(slices.Clone(targets), slices.Concat(o.knownTo, toldOfCause(&o.Notice)))
 }
 
 // wantedBy reports whether a rule asks for o.
@@ -32,7 +64,7 @@ func (o *occasion) wantedBy(rule *job.Notify) bool {
 	case o.When == job.WhenSkipped:
 		return o.Count >= skipsInARow(rule)
 	case o.When == job.WhenLate:
-		return o.Until.Sub(o.Since) == lateAfter(rule)
+		return o.lateAfter() == lateAfter(rule)
 	}
 	return true
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 )
@@ -52,55 +53,52 @@ func (j Job) findThrottle(rule int, when job.When) *jobstate.Throttle {
 	return nil
 }
 
-// dropThrottles forgets what the changed rules of old have sent. It returns the targets from which they have held
-// back a late or long run. Those know only of an earlier run, whose success may resolve their incident.
-func (s *sender) dropThrottles(old *job.Job, changed func(rule int) bool) (owed map[job.When][]string) {
+// dropThrottles forgets what the changed rules have sent.
+func (s *sender) dropThrottles(changed func(rule int) bool) {
 	w := s.State.Watch
-	owed = map[job.When][]string{}
-	for _, t := range w.Held {
-		aboutRun := t.When == job.WhenLate || t.When == job.WhenLong
-		hadRule := old != nil && t.Rule < len(old.Notify)
-		if changed(t.Rule) && hadRule && aboutRun && t.Count > 0 {
-			owed[t.When] = jobstate.Union(owed[t.When], old.Notify[t.Rule].To)
-		}
-		s.StateChanged = s.StateChanged || changed(t.Rule)
-	}
+	before := len(w.Held)
 	w.Held = slices.DeleteFunc(w.Held, func(t jobstate.Throttle) bool { return changed(t.Rule) })
-	return owed
+	s.StateChanged = s.StateChanged || len(w.Held) < before
 }
 
 // heldCondition returns a condition that the every of a rule has kept from some of its targets. That happens if the
 // job recovers and goes wrong again. They take it for resolved, and the next occasion may never come.
-func (j Job) heldCondition(t *jobstate.Throttle, now time.Time) (o occasion, held bool) {
+// It is the newest that holds now, or else the next that will.
+func (j Job) heldCondition(t *jobstate.Throttle, now time.Time) (found condition, held bool) {
 	if t.Count == 0 || t.Rule >= len(j.Def.Notify) || !t.When.Lasts() || j.mutedAt(now) {
-		return o, false
+		return found, false
 	}
 	rule := &j.Def.Notify[t.Rule]
 	untold := without(slices.Clone(rule.To), j.told(t.When))
 	if len(untold) == 0 {
-		return o, false
+		return found, false
 	}
-	for _, c := range j.conditions(now) {
+	for _, c := range j.reportedConditions(now) {
 		if incidentKind(c.When) != incidentKind(t.When) {
 			continue
 		}
 		if c.When == job.WhenFailing {
 			c.When, c.likeFailures = t.When, 0
 		}
-		c.To = without(slices.Clone(untold), toldOfCause(&c.Notice))
-		if c.wantedBy(rule) && len(c.To) > 0 {
-			return c.occasion, true
+		c.To = c.newTo(untold)
+		if !c.wantedBy(rule) || len(c.To) == 0 {
+			continue
+		}
+		found, held = c, true
+		if !c.began.After(now) {
+			break
 		}
 	}
-	return o, false
+	return found, held
 }
 
 // heldUntil returns when a rule must send a condition that it has held back, or zero.
 func (j Job) heldUntil(t *jobstate.Throttle, now time.Time) time.Time {
-	if _, held := j.heldCondition(t, now); !held {
+	c, held := j.heldCondition(t, now)
+	if !held {
 		return time.Time{}
 	}
-	return t.At.Add(j.Def.Notify[t.Rule].Every)
+	return instant.Latest(c.began, t.At.Add(j.Def.Notify[t.Rule].Every))
 }
 
 // sendHeld sends the conditions that every no longer holds back.
@@ -110,7 +108,8 @@ func (s *sender) sendHeld() {
 		if !s.reached(s.heldUntil(t, s.now)) {
 			continue
 		}
-		o, _ := s.heldCondition(t, s.now)
+		c, _ := s.heldCondition(t, s.now)
+		o := c.occasion
 		o.Held = t.Count - 1 // this is the last of them
 		o.key += " held " + keyOf(s.now) + " to " + o.To[0]
 		t.At, t.Count = s.now.UTC(), 0

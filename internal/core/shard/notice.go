@@ -3,7 +3,6 @@ package shard
 import (
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/notice"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -25,7 +24,7 @@ func (s *Shard) notify(j *shardJob, r notice.Result) {
 		n := &r.Notices[i]
 		n.By = s.cfg.By
 		s.out.Notices = append(s.out.Notices, *n)
-		if n.When == job.WhenMissed {
+		if notice.ReportsOutage(n) {
 			s.outage.noteReported(j.name, n.At)
 		}
 	}

@@ -45,10 +45,7 @@ func pack(st *jobstate.JobState) packedState {
 		p.int(r.Took.Milliseconds())
 	}
 	p.watch(st.Watch)
-	p.int(int64(len(st.Requests)))
-	for _, r := range st.Requests {
-		p.text(r)
-	}
+	p.texts(st.Requests)
 	p.int(int64(len(st.Seen)))
 	for _, r := range st.Seen {
 		p.text(r.ID)
@@ -75,12 +72,7 @@ func (packed packedState) unpack(name string) *jobstate.JobState {
 		}
 	}
 	st.Watch = u.watch()
-	if n := u.int(); n > 0 {
-		st.Requests = make([]string, n)
-		for i := range st.Requests {
-			st.Requests[i] = u.text()
-		}
-	}
+	st.Requests = u.texts()
 	if n := u.int(); n > 0 {
 		st.Seen = make([]jobstate.Seen, n)
 		for i := range st.Seen {
@@ -113,6 +105,13 @@ func (p *packer) bool(v bool) {
 func (p *packer) text(s string) {
 	p.int(int64(len(s)))
 	p.b = append(p.b, s...)
+}
+
+func (p *packer) texts(all []string) {
+	p.int(int64(len(all)))
+	for _, s := range all {
+		p.text(s)
+	}
 }
 
 // time packs an instant without its zone. The zero time takes the place of an
@@ -183,6 +182,13 @@ func (u *unpacker) take(n int64) []byte {
 
 func (u *unpacker) text() string { return string(u.take(u.int())) }
 
+func (u *unpacker) texts() (all []string) {
+	for range u.int() {
+		all = append(all, u.text())
+	}
+	return all
+}
+
 func (u *unpacker) time() time.Time {
 	sec := u.int()
 	return time.Unix(sec, u.int()).UTC()
@@ -225,14 +231,18 @@ func (p *packer) watch(w *jobstate.Watch) {
 	p.time(w.NotDone)
 	p.time(w.NoSuccess)
 	p.time(w.NothingOwed)
+	p.time(w.FailingSince)
 	p.int(int64(len(w.Open)))
 	for _, o := range w.Open {
 		p.text(o.ID)
 		p.text(string(o.When))
 		p.time(o.Since)
-		p.int(int64(len(o.To)))
-		for _, target := range o.To {
-			p.text(target)
+		p.texts(o.To)
+		p.int(int64(len(o.Sent)))
+		for _, sent := range o.Sent {
+			p.text(sent.About)
+			p.int(int64(sent.LateAfter))
+			p.texts(sent.To)
 		}
 	}
 	p.int(int64(len(w.Held)))
@@ -251,13 +261,14 @@ func (u *unpacker) watch() *jobstate.Watch {
 	w := &jobstate.Watch{
 		Since: u.time(), Success: u.time(), SuccessDue: u.time(), Failures: int(u.int()), FailuresBeforeResume: int(u.int()),
 		Skips: int(u.int()), SkipsFrom: u.time(), NotDone: u.time(), NoSuccess: u.time(), NothingOwed: u.time(),
+		FailingSince: u.time(),
 	}
 	if n := u.int(); n > 0 {
 		w.Open = make([]jobstate.Incident, n)
 		for i := range w.Open {
-			o := jobstate.Incident{ID: u.text(), When: job.When(u.text()), Since: u.time()}
+			o := jobstate.Incident{ID: u.text(), When: job.When(u.text()), Since: u.time(), To: u.texts()}
 			for range u.int() {
-				o.To = append(o.To, u.text())
+				o.Sent = append(o.Sent, jobstate.SentNotice{About: u.text(), LateAfter: time.Duration(u.int()), To: u.texts()})
 			}
 			w.Open[i] = o
 		}

@@ -70,12 +70,13 @@ func drawState(t *rapid.T) jobstate.JobState {
 		st.Watch = &jobstate.Watch{
 			Since: at.Draw(t, "since"), Success: at.Draw(t, "success"), SuccessDue: at.Draw(t, "success due"),
 			Failures: rapid.Int().Draw(t, "failures"), Skips: rapid.Int().Draw(t, "skips"), SkipsFrom: at.Draw(t, "skips from"),
-			NotDone: at.Draw(t, "not done"), NoSuccess: at.Draw(t, "no success"),
+			NotDone: at.Draw(t, "not done"), NoSuccess: at.Draw(t, "no success"), FailingSince: at.Draw(t, "failing since"),
 		}
 		for range rapid.IntRange(0, 2).Draw(t, "open") {
 			st.Watch.Open = append(st.Watch.Open, jobstate.Incident{
 				ID: rapid.String().Draw(t, "incident"), When: job.WhenFailing, Since: at.Draw(t, "open since"),
-				To: rapid.SliceOfN(rapid.String(), 1, 3).Draw(t, "to"),
+				To:   rapid.SliceOfN(rapid.String(), 1, 3).Draw(t, "to"),
+				Sent: []jobstate.SentNotice{{About: rapid.String().Draw(t, "about"), LateAfter: time.Minute, To: []string{"chat"}}},
 			})
 		}
 		for range rapid.IntRange(0, 2).Draw(t, "held") {

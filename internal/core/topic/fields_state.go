@@ -163,6 +163,7 @@ func (b *bounds) watch(w *jobstate.Watch) {
 	b.instant("watch.success_due", w.SuccessDue)
 	b.count("watch.failures", int64(w.Failures))
 	b.count("watch.failures_before_resume", int64(w.FailuresBeforeResume))
+	b.instant("watch.failing_since", w.FailingSince)
 	b.count("watch.skips", int64(w.Skips))
 	b.instant("watch.skips_from", w.SkipsFrom)
 	b.instant("watch.not_done", w.NotDone)
@@ -179,6 +180,12 @@ func (b *bounds) watch(w *jobstate.Watch) {
 		b.word("watch.open.when", string(w.Open[i].When))
 		b.instant("watch.open.since", w.Open[i].Since)
 		b.targets("watch.open.to", w.Open[i].To)
+		b.length("watch.open.sent", len(w.Open[i].Sent), maxNotify)
+		for _, sent := range w.Open[i].Sent {
+			b.text("watch.open.sent.about", sent.About, maxReason)
+			b.duration("watch.open.sent.late_after_ms", sent.LateAfter)
+			b.targets("watch.open.sent.to", sent.To)
+		}
 	}
 	b.length("watch.held", len(w.Held), maxNotify)
 	for i := range w.Held {

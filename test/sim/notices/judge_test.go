@@ -205,8 +205,9 @@ func (w *world) mustKnow(j *modelJob, rule *job.Notify, began time.Time, kinds .
 		return
 	}
 	target := rule.To[0]
-	// An edit only tells the targets that have no such incident open.
-	byEdit := !j.edited.Before(began) && j.hasIncident(target, kinds[0])
+	// After an edit, the notice of an earlier failure or skip is enough while its incident is open.
+	ofSeries := kinds[0] == job.WhenFailing || kinds[0] == job.WhenSkipped
+	byEdit := ofSeries && !j.edited.Before(began) && j.hasIncident(target, kinds[0])
 	// every may delay a notice. After that time, it only spares the targets that have such an incident open.
 	stillOpen := slices.ContainsFunc(kinds, func(kind job.When) bool { return j.hasIncident(target, kind) })
 	heldBack := j.got(target, began.Add(-rule.Every), kinds...) && (stillOpen || j.got(target, w.now.Add(-rule.Every), kinds...))

@@ -58,9 +58,6 @@ type modelRun struct {
 	hostFailed   time.Time // when it first failed on a host
 	hostRetried  bool      // long is sent once for all hosts
 	failureSent  bool
-	// failedAt is when its worker last reported a failure, and overtaken says that a success followed in that step.
-	failedAt  time.Time
-	overtaken bool
 }
 
 // event is something that each of its rules must send once.
@@ -168,8 +165,6 @@ func (j *modelJob) reported(ev *run.Event, now time.Time) {
 		}
 		if ev.Outcome.State == run.StateSucceeded {
 			j.ended(ev.Run, &run.Event{State: run.StateSucceeded}, now)
-		} else {
-			r.failedAt, r.overtaken = now, false
 		}
 	}
 }
@@ -258,9 +253,6 @@ func (j *modelJob) ended(id run.ID, ev *run.Event, now time.Time) {
 		j.happened(event{when: job.WhenSucceeded, run: id})
 	case ev.State == run.StateDead:
 		j.failed(r, now)
-		if r.overtaken && j.success.Equal(now) {
-			j.failedDues, j.failuresSinceResume = nil, 0
-		}
 		if !r.failureSent {
 			j.happened(event{when: job.WhenFailed, run: id})
 		}
@@ -272,9 +264,6 @@ func (j *modelJob) ended(id run.ID, ev *run.Event, now time.Time) {
 func (j *modelJob) succeeded(r *modelRun, ev *run.Event, now time.Time) {
 	j.success, j.successDue, j.succeededNow = now, latest(j.successDue, r.due), now
 	j.failedDues, j.failuresSinceResume, j.skips = nil, 0, 0
-	for _, other := range j.runs {
-		other.overtaken = other.failedAt.Equal(now)
-	}
 	j.incomplete = ev.Reason != "" && r.trigger != run.TriggerBackfill
 	if j.incomplete {
 		j.missedNow = now

@@ -138,13 +138,10 @@ func (w *world) step() {
 	for _, j := range w.jobs {
 		j.endHolds(w.now)
 	}
-	for i := range reports {
-		w.job(reports[i].Event.Job).reported(&reports[i].Event, w.now)
-	}
+	w.follow(reports, f.Events)
 	for _, ev := range f.Events {
 		w.append(ev)
 		w.say("  %s %s %.4s due %s %s %s %s %s", ev.Type, ev.Job, ev.Run, stamp(ev.Due), ev.Host, ev.Trigger, ev.State, ev.Reason)
-		w.job(ev.Job).decided(&ev, w.now)
 	}
 	for _, signal := range f.Signals {
 		w.append(signal)
@@ -159,6 +156,25 @@ func (w *world) step() {
 	}
 	for _, q := range f.Enqueue {
 		w.claim(q)
+	}
+}
+
+// follow passes the events of one step to the model. A run that is given up counts where its worker has
+// reported the failure, because the success of another run may follow in the same step.
+func (w *world) follow(reports []run.Logged, decisions []run.Event) {
+	decisions = slices.Clone(decisions)
+	for i := range reports {
+		report := &reports[i].Event
+		j := w.job(report.Job)
+		j.reported(report, w.now)
+		end := slices.IndexFunc(decisions, func(ev run.Event) bool { return ev.Run == report.Run && ev.State == run.StateDead })
+		if report.Type == run.EventFinished && end >= 0 {
+			j.decided(&decisions[end], w.now)
+			decisions = slices.Delete(decisions, end, end+1)
+		}
+	}
+	for i := range decisions {
+		w.job(decisions[i].Job).decided(&decisions[i], w.now)
 	}
 }
 
