@@ -226,7 +226,7 @@ func (s *sender) sendMissed(o occasion) {
 	}
 }
 
-// ReportsOutage reports whether n tells somebody of due times that an outage has cost. See Job.ReportedMissed.
+// ReportsOutage reports whether n tells a target of due times that were missed in an outage. See Job.ReportedMissed.
 func ReportsOutage(n *run.Notice) bool {
 	return n.When == job.WhenMissed && missedInOutage(n) && len(n.To) > 0
 }
