@@ -41,6 +41,8 @@ type Release struct {
 	EnvFiles bool
 	// Holds says that it has timed pauses, skips and mutes, and with them drains, the deletion of output and the last use of tokens.
 	Holds bool
+	// Reports says that it has daily totals, and with them revocations, the commit log and the sent notices of an incident.
+	Reports bool
 }
 
 // Releases returns all releases, oldest first. Add each new one here.
@@ -53,6 +55,7 @@ func Releases() []Release {
 		{Commit: "18a2ff0", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true},
 		{Commit: "207085a3", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true},
 		{Commit: "011813e8", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true},
+		{Commit: "9735c4ed", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true},
 	}
 }
 

@@ -66,6 +66,7 @@ func scenarioFacts(b *sandbox) kinds {
 	s.hosts()
 	s.hooks()
 	s.holds()
+	s.reports()
 	s.jobFiles()
 	s.kinds["exit-codes"].add("up, ended by SIGTERM", strconv.Itoa(stop()))
 	return s.kinds
