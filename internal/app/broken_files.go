@@ -3,7 +3,6 @@ package app
 import (
 	"bytes"
 	"errors"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -64,14 +63,14 @@ func fallBack(used, good map[string]jobfile.File, problems job.Problems) (change
 }
 
 // brokenFiles returns the status for problems: the first position in each file.
-func brokenFiles(problems job.Problems, partial bool) member.JobFiles {
+func brokenFiles(paths []string, problems job.Problems, partial bool) member.JobFiles {
 	status := member.JobFiles{Reason: member.FilesBroken, Partial: partial}
 	listed := map[string]bool{}
 	for _, p := range problems {
 		switch {
 		case listed[p.File]:
 		case len(status.Errors) < member.MaxFileErrors:
-			status.Errors = append(status.Errors, member.FileError{File: shortPath(filepath.Base(p.File)), Line: p.Line, Column: p.Column})
+			status.Errors = append(status.Errors, member.FileError{File: shortPath(NameWithin(paths, p.File)), Line: p.Line, Column: p.Column})
 		default:
 			status.More++
 		}

@@ -2,10 +2,7 @@ package app
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,7 +10,6 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
-	"github.com/belfry-cron/belfry/internal/kafka/broker"
 )
 
 // maxSkipped limits how many skipped entries of folders are named.
@@ -35,11 +31,20 @@ type Files struct {
 // Skipped is an entry of a folder that is not read, with the reason.
 type Skipped struct{ Name, Why string }
 
-// ReadFiles reads the job files at paths. Of a folder it reads the job files directly in it,
+// Depth says how much of a folder is read.
+type Depth bool
+
+// The values of Depth.
+const (
+	TopLevel  Depth = false
+	Recursive Depth = true
+)
+
+// ReadFiles reads the job files at paths. Of a folder it reads the job files down to depth,
 // sorted by name. There may be at most jobfile.MaxFiles files, with jobfile.MaxFile bytes each and
 // jobfile.MaxBytes in all.
-func ReadFiles(ctx context.Context, paths ...string) (Files, error) {
-	f, err := scanFiles(ctx, paths...)
+func ReadFiles(ctx context.Context, depth Depth, paths ...string) (Files, error) {
+	f, err := scanFiles(ctx, depth, paths...)
 	if err == nil && len(f.unreadable) > 0 {
 		err = fmt.Errorf("reading jobs: %s", f.unreadable[0].Message)
 	}
@@ -47,9 +52,9 @@ func ReadFiles(ctx context.Context, paths ...string) (Files, error) {
 }
 
 // scanFiles is like ReadFiles, but goes on after a file that cannot be read.
-func scanFiles(ctx context.Context, paths ...string) (Files, error) {
+func scanFiles(ctx context.Context, depth Depth, paths ...string) (Files, error) {
 	var f Files
-	names, err := f.list(paths)
+	names, err := f.list(paths, depth)
 	if err != nil {
 		return f, fmt.Errorf("reading jobs: %w", err)
 	}
@@ -87,16 +92,19 @@ func scanFiles(ctx context.Context, paths ...string) (Files, error) {
 
 // list returns the names of the job files at paths. It checks their number and their size
 // before any of them is read.
-func (f *Files) list(paths []string) ([]string, error) {
+func (f *Files) list(paths []string, depth Depth) ([]string, error) {
 	var names []string
 	for _, path := range paths {
-		found, err := f.jobFilesAt(filepath.Clean(path))
+		found, err := f.jobFilesAt(filepath.Clean(path), depth)
 		if err != nil {
 			return nil, err
 		}
 		if names = append(names, found...); len(names) > jobfile.MaxFiles {
 			return nil, fmt.Errorf("with %s there are more than the maximum of %d files", path, jobfile.MaxFiles)
 		}
+	}
+	if depth == Recursive { // one path may lie within another
+		names = slices.Compact(slices.Sorted(slices.Values(names)))
 	}
 	var size int64
 	for _, name := range names {
@@ -116,64 +124,6 @@ func tooMuch(name string) error {
 
 func noJobFile(folder string) error {
 	return fmt.Errorf("folder %s contains no job file (%s)", folder, strings.Join(jobfile.FileEndings(), ", "))
-}
-
-// jobFilesAt returns the names of the job files at a path, which may be a
-// folder.
-func (f *Files) jobFilesAt(path string) ([]string, error) {
-	info, err := os.Stat(path)
-	if err != nil || !info.IsDir() {
-		return []string{path}, err
-	}
-	folder, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = folder.Close() }()
-	const some = 1000 // limits the memory for a folder with many other files
-	var names []string
-	for len(names) <= jobfile.MaxFiles {
-		entries, err := folder.ReadDir(some)
-		for _, e := range entries {
-			switch read, why := classify(e); {
-			case read:
-				names = append(names, filepath.Join(path, e.Name()))
-			case why == "", e.IsDir() && broker.IsDataFolder(filepath.Join(path, e.Name())):
-			case len(f.Skipped) < maxSkipped:
-				f.Skipped = append(f.Skipped, Skipped{filepath.Join(path, e.Name()), why})
-			default:
-				f.MoreSkipped++
-			}
-		}
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	if len(names) == 0 {
-		return nil, noJobFile(path)
-	}
-	slices.Sort(names)
-	return names, nil
-}
-
-// classify reports whether an entry of a folder is read, and else why not. There is no reason for
-// hidden entries that belong to tools, such as .git or the ..data of a ConfigMap.
-func classify(e fs.DirEntry) (read bool, why string) {
-	ending := jobfile.IsFileName(e.Name())
-	switch hidden := strings.HasPrefix(e.Name(), "."); {
-	case hidden && !ending:
-		return false, ""
-	case hidden:
-		return false, "hidden files are not read"
-	case e.IsDir():
-		return false, "subfolders are not read"
-	case !ending:
-		return false, "job files end in " + strings.Join(jobfile.FileEndings(), ", ")
-	}
-	return true, ""
 }
 
 // Locate makes the sources of jobs absolute. Two projects may both have a jobs.yaml, and

@@ -19,7 +19,7 @@ func TestReadFiles(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(name), 0o600))
 	}
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "sub.yaml"), 0o700))
-	files, err := ReadFiles(t.Context(), dir+"/")
+	files, err := ReadFiles(t.Context(), TopLevel, dir+"/")
 	require.NoError(t, err)
 	var names []string
 	for _, f := range files.Read {
@@ -28,13 +28,13 @@ func TestReadFiles(t *testing.T) {
 	}
 	require.Equal(t, []string{"a.cron", "b.yaml", "c.crontab", "d.yml"}, names)
 
-	files, err = ReadFiles(t.Context(), filepath.Join(dir, "notes.txt"))
+	files, err = ReadFiles(t.Context(), TopLevel, filepath.Join(dir, "notes.txt"))
 	require.NoError(t, err, "a file that is named is read whatever it is called")
 	require.Len(t, files.Read, 1)
 
-	_, err = ReadFiles(t.Context(), filepath.Join(dir, "sub.yaml"))
+	_, err = ReadFiles(t.Context(), TopLevel, filepath.Join(dir, "sub.yaml"))
 	require.ErrorContains(t, err, "contains no job file")
-	_, err = ReadFiles(t.Context(), filepath.Join(dir, "absent"))
+	_, err = ReadFiles(t.Context(), TopLevel, filepath.Join(dir, "absent"))
 	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
@@ -50,7 +50,7 @@ func TestReadFilesBeside(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "sub"), 0o700))
-	files, err := ReadFiles(t.Context(), dir)
+	files, err := ReadFiles(t.Context(), TopLevel, dir)
 	require.NoError(t, err)
 	require.Len(t, files.Read, 3)
 	require.Equal(t, filepath.Join(dir, "days.ics"), files.Read[2].Name)
@@ -76,7 +76,7 @@ func TestReadFilesRefuses(t *testing.T) {
 		link: "link.yaml is a device",
 		dir:  "link.yaml is a device",
 	} {
-		_, err := ReadFiles(t.Context(), path)
+		_, err := ReadFiles(t.Context(), TopLevel, path)
 		require.ErrorContains(t, err, want)
 	}
 
@@ -86,18 +86,18 @@ func TestReadFilesRefuses(t *testing.T) {
 		require.NoError(t, os.WriteFile(path, []byte("jobs: []\n"), 0o600))
 		require.NoError(t, os.Truncate(path, jobfile.MaxFile))
 	}
-	_, err := ReadFiles(t.Context(), many)
+	_, err := ReadFiles(t.Context(), TopLevel, many)
 	require.ErrorContains(t, err, "4.yaml the files exceed 64 MiB")
 
 	ended, end := context.WithCancel(t.Context())
 	end()
-	_, err = ReadFiles(ended, filepath.Join(many, "0.yaml"))
+	_, err = ReadFiles(ended, TopLevel, filepath.Join(many, "0.yaml"))
 	require.ErrorIs(t, err, context.Canceled)
 
 	target := filepath.Join(many, "link.yaml")
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "real"), []byte("jobs: []\n"), 0o600))
 	require.NoError(t, os.Symlink(filepath.Join(dir, "real"), target))
-	files, err := ReadFiles(t.Context(), target)
+	files, err := ReadFiles(t.Context(), TopLevel, target)
 	require.NoError(t, err, "a link to a regular file is read")
 	require.Len(t, files.Read, 1)
 }
@@ -111,7 +111,7 @@ func TestReadFilesBoundsTheirNumber(t *testing.T) {
 	for i := range jobfile.MaxFiles {
 		require.NoError(t, os.Symlink(first, filepath.Join(dir, fmt.Sprintf("l%d.yaml", i))))
 	}
-	_, err := ReadFiles(t.Context(), dir)
+	_, err := ReadFiles(t.Context(), TopLevel, dir)
 	require.ErrorContains(t, err, "more than the maximum of 20000 files")
 }
 
@@ -125,7 +125,7 @@ func TestReadFilesNamesSkippedEntries(t *testing.T) {
 		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
-	files, err := ReadFiles(t.Context(), dir, filepath.Join(dir, "given"))
+	files, err := ReadFiles(t.Context(), TopLevel, dir, filepath.Join(dir, "given"))
 	require.NoError(t, err)
 	var read, skipped []string
 	for _, f := range files.Read {
@@ -143,7 +143,7 @@ func TestReadFilesNamesSkippedEntries(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "given", fmt.Sprint(i, ".txt")), nil, 0o600))
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "given", "README"), nil, 0o600))
-	files, err = ReadFiles(t.Context(), filepath.Join(dir, "given"))
+	files, err = ReadFiles(t.Context(), TopLevel, filepath.Join(dir, "given"))
 	require.NoError(t, err)
 	require.Len(t, files.Skipped, maxSkipped)
 	require.Equal(t, 1, files.MoreSkipped)

@@ -199,9 +199,9 @@ func (n *process) warnSetting(text string) {
 
 // watch starts a source for the job files at paths. It calls prepare with the
 // clusters in the files before it writes their jobs.
-func (n *process) watch(ctx context.Context, paths []string, prepare func(context.Context, []string) error) {
+func (n *process) watch(ctx context.Context, paths []string, depth Depth, prepare func(context.Context, []string) error) {
 	s := &source{
-		paths: paths, by: n.Name, topics: n.topics, prepare: prepare,
+		paths: paths, depth: depth, by: n.Name, topics: n.topics, prepare: prepare,
 		log: n.Log, metrics: newSourceMetrics(n.Registry), status: &n.jobFiles, settled: &n.filesSettled,
 	}
 	n.roles.start(ctx, "job files", s.run)

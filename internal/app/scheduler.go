@@ -17,6 +17,7 @@ type SchedulerOptions struct {
 
 	// Jobs are the job files and folders whose jobs are kept current.
 	Jobs     []string
+	Depth    Depth
 	Clusters []string
 	Lead     time.Duration
 	// MaxQueuePartitions is the size up to which queues grow with their workers.
@@ -41,7 +42,7 @@ func Scheduler(ctx context.Context, o SchedulerOptions) (err error) {
 	n.roles.start(ctx, "watching for the passive mark", n.failWhenPassive)
 	n.startScheduler(ctx, o)
 	if len(o.Jobs) > 0 {
-		n.watch(ctx, o.Jobs, n.ensure)
+		n.watch(ctx, o.Jobs, o.Depth, n.ensure)
 	}
 	n.started()
 	return n.roles.wait(ctx)

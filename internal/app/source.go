@@ -62,6 +62,7 @@ const (
 // its own files change, and writes only jobs that differ from the topic.
 type source struct {
 	paths []string
+	depth Depth
 	by    string
 	// prepare creates the topics of the clusters.
 	topics  *query.Topics
@@ -148,7 +149,7 @@ func (s *source) run(ctx context.Context) error {
 // poll reads the files and applies them if they have stopped changing. If that
 // fails for a reason outside the files, the next look tries again.
 func (s *source) poll(ctx context.Context) {
-	files, err := scanFiles(ctx, s.paths...)
+	files, err := scanFiles(ctx, s.depth, s.paths...)
 	if ctx.Err() != nil {
 		return
 	}
@@ -190,7 +191,7 @@ func (s *source) update(ctx context.Context, files *Files, settled bool) {
 		if len(refused) > 0 { // jobs outside the files can put that right, so later looks try again
 			if s.waiting != member.FilesBroken {
 				s.waiting, problems = member.FilesBroken, append(problems, placed(refused, used)...)
-				s.failed(brokenFiles(problems, true), problems)
+				s.failed(brokenFiles(s.paths, problems, true), problems)
 			}
 			return
 		}
@@ -198,7 +199,7 @@ func (s *source) update(ctx context.Context, files *Files, settled bool) {
 	s.restful, s.waiting = true, ""
 	if len(problems) > 0 {
 		s.held = false
-		s.failed(brokenFiles(problems, used != nil), problems)
+		s.failed(brokenFiles(s.paths, problems, used != nil), problems)
 		return
 	}
 	s.status.Store(nil)
@@ -299,8 +300,12 @@ func (s *source) apply(ctx context.Context, set jobfile.Set, skipped []Skipped, 
 	for i := range set.Jobs {
 		origins[set.Jobs[i].Name] = mutate.OriginOf(set.Jobs[i])
 	}
+	isOwn := mutate.FromPaths(s.depth.Owned(own)...)
 	wanted := s.changes(have, overrides, set.Jobs, origins, func(j job.Job) bool {
-		return mutate.FromPaths(own...)(j) && !slices.ContainsFunc(skipped, func(e Skipped) bool { return filepath.Base(e.Name) == filepath.Base(j.Source) })
+		return isOwn(j) && !slices.ContainsFunc(skipped, func(e Skipped) bool {
+			entry, err := filepath.Abs(e.Name)
+			return err != nil || IsSkipped(j, entry, own)
+		})
 	})
 	changes, refused, missing := wanted, checkNeeds(have, wanted), countKinds(wanted)[admin.Removed]
 	if s.held = missing > 0 && !remove && len(refused) == 0; s.held {
@@ -416,7 +421,7 @@ func (s *source) renew(ctx context.Context) {
 		own = nil // a job that is missing from the files may be in a broken one
 	}
 	if err == nil {
-		err = s.mutator().RenewOverrides(ctx, own, s.applied)
+		err = s.mutator().RenewOverrides(ctx, s.depth.Owned(own), s.applied)
 	}
 	s.renewAt = s.stood + renewEvery
 	if err != nil && ctx.Err() == nil {

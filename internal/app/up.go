@@ -47,7 +47,8 @@ type UpOptions struct {
 	SecretFolders []string
 
 	// Jobs are the job files and folders whose jobs are kept current.
-	Jobs []string
+	Jobs  []string
+	Depth Depth
 
 	// Clusters are the clusters that get a worker. If it is empty, these are
 	// the clusters in the job files and those with jobs.
@@ -161,7 +162,7 @@ func (o *UpOptions) runActive(ctx context.Context, n *process, b *broker.Broker,
 	w.warnExcluded(used...)
 	n.roles.start(ctx, "clusters of new jobs", func(ctx context.Context) error { return w.follow(ctx, after) })
 	if len(o.Jobs) > 0 {
-		n.watch(ctx, o.Jobs, w.ensure)
+		n.watch(ctx, o.Jobs, o.Depth, w.ensure)
 	}
 	if o.HTTP.Addr != "" {
 		if err := o.serve(ctx, n, b, w.ensure); err != nil {
@@ -292,7 +293,7 @@ func (o *UpOptions) firstClusters(ctx context.Context) []string {
 		return o.Clusters
 	}
 	if len(o.Jobs) > 0 {
-		if files, err := ReadFiles(ctx, o.Jobs...); err == nil {
+		if files, err := ReadFiles(ctx, o.Depth, o.Jobs...); err == nil {
 			if set, err := jobfile.Parse(files.Read); err == nil {
 				return set.Clusters
 			}

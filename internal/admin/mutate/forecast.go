@@ -151,9 +151,18 @@ func FromPaths(paths ...string) func(job.Job) bool {
 	}
 }
 
-// cameFrom reports whether source is path or a file directly in it. Files in subfolders are
-// not read with a folder, so their jobs are not its own.
+const belowSuffix = "/..."
+
+// Below returns a path for FromPaths that stands for a folder with its subfolders.
+func Below(folder string) string { return folder + belowSuffix }
+
+// cameFrom reports whether source is path or a file that is read with it. Subfolders are
+// only read with a path from Below, and hidden ones never.
 func cameFrom(source, path string) bool {
 	path = filepath.Clean(path)
+	folder, recursive := strings.CutSuffix(path, belowSuffix)
+	if recursive {
+		return strings.HasPrefix(source, folder+"/") && !strings.Contains(source[len(folder):], "/.")
+	}
 	return source == path || source != "" && filepath.Dir(source) == path
 }

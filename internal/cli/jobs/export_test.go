@@ -32,7 +32,7 @@ func exported(t require.TestingT, jobs []job.Job, format string) ([]job.Job, str
 // TestExportIsReadBack changes the example jobs, which use every field, at random. Package job has the
 // property for each field of a single job.
 func TestExportIsReadBack(t *testing.T) {
-	files, err := app.ReadFiles(t.Context(), repo.Path(t, "examples/jobs.yaml"))
+	files, err := app.ReadFiles(t.Context(), app.TopLevel, repo.Path(t, "examples/jobs.yaml"))
 	require.NoError(t, err)
 	examples, err := jobfile.Parse(files.Read)
 	require.NoError(t, err)

@@ -21,6 +21,7 @@ type GraphCmd struct {
 	Output string   `short:"o" enum:"table,wide,text,mermaid,json" default:"table" env:"BELFRY_OUTPUT" help:"Output format: ${enum}; text is the same as table."`
 	Files  []string `short:"f" name:"file" placeholder:"FILE|DIR" predictor:"file" help:"Read the jobs from these files or folders instead of the installation."`
 	Job    string   `arg:"" optional:"" help:"Only this job, its upstream and downstream jobs, and the other dependencies of those downstream."`
+	cmdutil.RecursiveFlag
 }
 
 func (GraphCmd) Help() string {
@@ -81,7 +82,7 @@ func (c *GraphCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 
 func (c *GraphCmd) graph(ctx context.Context, s *cmdutil.Session) (*job.Graph, error) {
 	if len(c.Files) > 0 {
-		set, err := ReadSet(ctx, s, c.Files)
+		set, err := ReadSet(ctx, s, c.Depth(), c.Files)
 		return job.GraphOf(set.Jobs), err
 	}
 	k, err := c.Open(ctx, s)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/mutate"
@@ -24,6 +25,7 @@ type jobSetFlags struct {
 	Files []string `short:"f" name:"file" required:"" placeholder:"FILE|DIR" predictor:"file" help:"Job files, or folders of them; - reads YAML or JSON from the standard input."`
 	Set   *string  `placeholder:"NAME" help:"A name for this set of jobs, such as your project's. --prune then finds the earlier jobs by that name instead of their file paths. Use it in CI."`
 	Prune bool     `help:"Delete jobs that are no longer in the files. It covers the jobs that were applied from the same paths, or with the same --set."`
+	cmdutil.RecursiveFlag
 
 	// skipped are the entries of the folders that read has left out.
 	skipped []app.Skipped
@@ -39,7 +41,7 @@ func (f *jobSetFlags) read(ctx context.Context, s *cmdutil.Session) (admin.JobSe
 	if err != nil {
 		return admin.JobSet{}, nil, cmdutil.UsageError(err)
 	}
-	found, err := readFiles(ctx, s, f.Files)
+	found, err := readFiles(ctx, s, f.Depth(), f.Files)
 	if err != nil {
 		return admin.JobSet{}, nil, err
 	}
@@ -48,20 +50,28 @@ func (f *jobSetFlags) read(ctx context.Context, s *cmdutil.Session) (admin.JobSe
 	f.parsed = parsed
 	f.noteEmptyLimits(s, &parsed)
 	set := admin.JobSet{Jobs: parsed.Jobs, Clusters: parsed.Clusters}
-	if f.Prune {
-		set.Prune = owned
+	switch {
+	case f.Prune && f.Set != nil: // a set includes its subfolders, however it is read
+		set.Prune = app.Recursive.Owned(owned)
+	case f.Prune:
+		set.Prune = f.Depth().Owned(owned)
 	}
 	for i := 0; i < len(set.Jobs) && err == nil; i++ {
-		switch j := &set.Jobs[i]; {
-		case f.Set != nil:
-			j.Source = owned[0] + "/" + filepath.Base(j.Source)
-		case j.Source == stdinName:
-			j.Source = ""
-		default:
-			err = app.Locate(set.Jobs[i : i+1])
-		}
+		set.Jobs[i].Source, err = f.sourceOf(set.Jobs[i].Source)
 	}
 	return set, found.Read, err
+}
+
+// sourceOf returns the source that is stored for the jobs of a file.
+func (f *jobSetFlags) sourceOf(file string) (string, error) {
+	switch {
+	case f.Set != nil:
+		folder, err := job.SetFolder(*f.Set)
+		return folder + "/" + app.NameWithin(f.Files, file), err
+	case file == stdinName:
+		return "", nil
+	}
+	return filepath.Abs(file)
 }
 
 // keepLegacyWindows applies admin.KeepLegacyWindows to the jobs that read has returned.
@@ -105,15 +115,32 @@ func (f *jobSetFlags) checkPrune(ctx context.Context, s *cmdutil.Session, from a
 	if !f.Prune || len(f.skipped) == 0 {
 		return nil
 	}
+	paths, err := f.owned()
+	if err != nil {
+		return err
+	}
 	jobs, _, err := cmdutil.ListForChange(ctx, s, from)
-	for i := range jobs {
-		j := &jobs[i].Job.Job
-		at := slices.IndexFunc(f.skipped, func(e app.Skipped) bool { return filepath.Base(e.Name) == filepath.Base(j.Source) })
-		if at >= 0 && mutate.FromPaths(set.Prune...)(*j) && !slices.ContainsFunc(set.Jobs, func(kept job.Job) bool { return kept.Name == j.Name }) {
-			return cmdutil.UsageError(fmt.Errorf("nothing was done, because --prune would delete the job %q. Its file %s is skipped: %s. Correct or remove that file", j.Name, f.skipped[at].Name, f.skipped[at].Why))
+	if err != nil {
+		return err
+	}
+	for _, e := range f.skipped {
+		entry, err := f.sourceOf(e.Name)
+		if err != nil {
+			return err
+		}
+		for i := range jobs {
+			j := &jobs[i].Job.Job
+			atRisk := app.IsSkipped(*j, entry, paths) && mutate.FromPaths(set.Prune...)(*j)
+			switch {
+			case !atRisk, slices.ContainsFunc(set.Jobs, func(kept job.Job) bool { return kept.Name == j.Name }):
+			case j.Source == entry:
+				return cmdutil.UsageError(fmt.Errorf("nothing was done, because --prune would delete the job %q. Its file %s is skipped: %s. Correct or remove that file", j.Name, e.Name, e.Why))
+			default:
+				return cmdutil.UsageError(fmt.Errorf("nothing was done, because --prune would delete the job %q. Its folder %s is skipped: %s", j.Name, e.Name, e.Why))
+			}
 		}
 	}
-	return err
+	return nil
 }
 
 // warnOfPaths says so if the paths decide what is pruned.
@@ -128,7 +155,8 @@ func (f *jobSetFlags) warnOfPaths(s *cmdutil.Session) {
 func ownerWords(o *admin.Owner) string {
 	words := "the job with the same name from " + o.Source
 	if set := job.SetOf(o.Source); set != "" {
-		words = fmt.Sprintf("the job with the same name from %s in the job set %q", filepath.Base(o.Source), set)
+		_, file, _ := strings.Cut(o.Source, "/")
+		words = fmt.Sprintf("the job with the same name from %s in the job set %q", file, set)
 	} else if o.Source == "" {
 		words = "a job with the same name that was not created from a file"
 	}

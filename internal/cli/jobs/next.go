@@ -36,6 +36,7 @@ type NextCmd struct {
 	cmdutil.LabelFlag
 	Calendar string `enum:"none,month,year" default:"none" help:"Draw the number of due times per hour of a month or per day of a year: ${enum}."`
 	All      bool   `help:"Also show timers, retries, backfills and waiting runs, and leave out times that are skipped or paused. This is the default for tables on a terminal."`
+	cmdutil.RecursiveFlag
 
 	now  time.Time
 	span plan.Window
@@ -231,7 +232,7 @@ func utcLayout(d dueTime) string {
 // that name or a job with that schedule. known also has the jobs that they follow.
 func (c *NextCmd) jobs(ctx context.Context, s *cmdutil.Session) (jobs, known []job.Job, err error) {
 	if _, err := os.Stat(c.What); err == nil {
-		set, err := ReadSet(ctx, s, []string{c.What})
+		set, err := ReadSet(ctx, s, c.Depth(), []string{c.What})
 		if err != nil || len(c.Job) == 0 {
 			return set.Jobs, set.Jobs, err
 		}

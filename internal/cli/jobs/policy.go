@@ -17,6 +17,7 @@ type policyCheckCmd struct {
 	cmdutil.OutputFlag
 	Policy string   `arg:"" predictor:"file" help:"File with the policy of a worker."`
 	Files  []string `arg:"" name:"file" predictor:"file" help:"Job files or folders of job files."`
+	cmdutil.RecursiveFlag
 }
 
 func (policyCheckCmd) Help() string {
@@ -36,7 +37,7 @@ func (c *policyCheckCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return cmdutil.UsageError(err)
 	}
-	set, err := ReadSet(ctx, s, c.Files)
+	set, err := ReadSet(ctx, s, c.Depth(), c.Files)
 	if err != nil {
 		return err
 	}

@@ -24,6 +24,7 @@ type ValidateCmd struct {
 	At       cmdutil.TimeFlag `placeholder:"TIME" help:"Check as of this local time instead of now, such as 2026-03-29."`
 	External []string         `placeholder:"NAME" help:"Jobs defined elsewhere that these files may depend on. * matches any text."`
 	Files    []string         `arg:"" name:"file" predictor:"file" help:"Job files or folders of job files. They are checked together."`
+	cmdutil.RecursiveFlag
 }
 
 func (ValidateCmd) Help() string {
@@ -43,7 +44,7 @@ const heapGrowth = 30
 // Run validates job files.
 func (c *ValidateCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	defer debug.SetGCPercent(debug.SetGCPercent(heapGrowth))
-	found, err := readFiles(ctx, s, c.Files)
+	found, err := readFiles(ctx, s, c.Depth(), c.Files)
 	files := found.Read
 	if err != nil {
 		return err
@@ -142,8 +143,8 @@ func (c *ValidateCmd) show(s *cmdutil.Session, answers []cmdutil.FindingAnswer) 
 }
 
 // readFiles reads files and folders, and names the entries that it skips.
-func readFiles(ctx context.Context, s *cmdutil.Session, paths []string) (app.Files, error) {
-	files, err := app.ReadFiles(ctx, slices.DeleteFunc(slices.Clone(paths), isStdin)...)
+func readFiles(ctx context.Context, s *cmdutil.Session, depth app.Depth, paths []string) (app.Files, error) {
+	files, err := app.ReadFiles(ctx, depth, slices.DeleteFunc(slices.Clone(paths), isStdin)...)
 	if err == nil && slices.ContainsFunc(paths, isStdin) {
 		var piped []jobfile.File
 		piped, err = readStdin(ctx)
@@ -162,8 +163,8 @@ func readFiles(ctx context.Context, s *cmdutil.Session, paths []string) (app.Fil
 }
 
 // ReadSet reads files and folders into one set of jobs.
-func ReadSet(ctx context.Context, s *cmdutil.Session, paths []string) (jobfile.Set, error) {
-	files, err := readFiles(ctx, s, paths)
+func ReadSet(ctx context.Context, s *cmdutil.Session, depth app.Depth, paths []string) (jobfile.Set, error) {
+	files, err := readFiles(ctx, s, depth, paths)
 	if err != nil {
 		return jobfile.Set{}, err
 	}

@@ -5,7 +5,9 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
 	"strings"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
@@ -28,6 +30,9 @@ func (c *UpCmd) banner(brokers, url string) string {
 	if c.HostsListen != "" {
 		fmt.Fprintf(&b, "  Hosts   %s\n", render.OneLine(c.HostsListen))
 	}
+	if zone := otherZone(); zone != "" {
+		fmt.Fprintf(&b, "\nJobs without a timezone are scheduled in UTC, not in %s.\n%s.\n", render.OneLine(zone), zoneRemedy)
+	}
 	if url != "" {
 		fmt.Fprintf(&b, "\nOpen the web interface (the URL works once; \"belfry open\" prints another):\n%s\n", url)
 	}
@@ -40,4 +45,24 @@ func (c *UpCmd) noteStop(ctx context.Context, s *cmdutil.Session) (stop func() b
 	return context.AfterFunc(ctx, func() {
 		s.Printf("\nStopping. Running commands get up to %s; Ctrl-C again stops at once.\n", c.Drain)
 	})
+}
+
+const zoneRemedy = "For local time, set timezone in the job or under defaults in its file, or CRON_TZ in a crontab"
+
+// logZone says that schedules do not follow TZ or the host's time zone, as those of cron do.
+func logZone(log *slog.Logger) {
+	if zone := otherZone(); zone != "" {
+		log.Info("jobs without a timezone are scheduled in UTC, not in the local time zone. "+zoneRemedy, "local_zone", zone)
+	}
+}
+
+// otherZone returns the name of the local time zone, or "" if it agrees with UTC in summer and in winter.
+func otherZone() string {
+	for months := range 12 {
+		name, offset := time.Now().AddDate(0, months, 0).Zone()
+		if offset != 0 {
+			return cmp.Or(os.Getenv("TZ"), name)
+		}
+	}
+	return ""
 }

@@ -26,6 +26,7 @@ type SchedulerCmd struct {
 	growthFlag
 	Jobs     jobPaths `sep:"none" placeholder:"FILE|DIR" predictor:"file" env:"BELFRY_JOBS" help:"Apply the jobs of this file or folder, and apply changes within 3 s; can be repeated."`
 	Clusters []string `placeholder:"NAME" default:"cluster-a,cluster-b" env:"BELFRY_CLUSTERS" help:"Clusters to create topics for, in addition to those in job files."`
+	cmdutil.RecursiveFlag
 }
 
 func (SchedulerCmd) Help() string {
@@ -51,7 +52,7 @@ func (c *SchedulerCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		debug.SetGCPercent(schedulerGCPercent)
 	}
 	return app.Scheduler(ctx, app.SchedulerOptions{
-		Node: node, Jobs: c.Jobs, Clusters: c.Clusters, Lead: c.Lead, MaxQueuePartitions: int(c.MaxQueuePartitions),
+		Node: node, Jobs: c.Jobs, Depth: c.Depth(), Clusters: c.Clusters, Lead: c.Lead, MaxQueuePartitions: int(c.MaxQueuePartitions),
 		OnEvent: newLines(s, c.Quiet).scheduled,
 	})
 }

@@ -38,6 +38,7 @@ type TryCmd struct {
 	containerFlags
 	kubernetesFlags
 	cmdutil.MachineFlags
+	cmdutil.RecursiveFlag
 }
 
 func (TryCmd) Help() string {
@@ -49,7 +50,7 @@ func (TryCmd) Help() string {
 
 // Run runs or describes one attempt.
 func (c *TryCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	set, err := jobs.ReadSet(ctx, s, c.Files)
+	set, err := jobs.ReadSet(ctx, s, c.Depth(), c.Files)
 	if err != nil {
 		return err
 	}

@@ -34,6 +34,7 @@ type UpCmd struct {
 	HTTP        string     `name:"http" default:"${http}" placeholder:"HOST:PORT" env:"BELFRY_HTTP" help:"Address of the web interface and the API; \"\" turns them off. If the default port is in use, Belfry chooses another one."`
 	Quiet       bool       `short:"q" env:"BELFRY_QUIET" help:"Do not log each run."`
 	Verbose     bool       `short:"v" env:"BELFRY_VERBOSE" help:"Show the log and each run on a terminal too."`
+	cmdutil.RecursiveFlag
 	webFlags
 	hostsFlags
 	cmdutil.Targets
@@ -79,6 +80,7 @@ func (c *UpCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		s.Log = render.NewLogger(s.Err, max(s.Level, slog.LevelWarn), false)
 		defer c.noteStop(ctx, s)()
 	}
+	logZone(s.Log)
 	r := role{Name: host.UpName, CreateTopics: true, MetricsAddr: c.MetricsAddr}
 	node, err := r.node(s, &cmdutil.Connection{Connection: settings.Connection{Brokers: []string{c.Listen}, Prefix: c.Prefix, Wait: upWait}}, "up-"+c.Listen)
 	if err != nil {
@@ -114,7 +116,7 @@ func (c *UpCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	var brokers, pages string
 	err = app.Up(ctx, app.UpOptions{
 		Node: node, Hosts: c.hosts(),
-		Dir: c.Dir, MaxSize: int64(c.MaxSize), Listen: c.Listen, Jobs: c.Jobs, Clusters: c.Clusters, NoWorkers: c.NoWorkers, SecretFolders: cmdutil.SecretFolders(),
+		Dir: c.Dir, MaxSize: int64(c.MaxSize), Listen: c.Listen, Jobs: c.Jobs, Depth: c.Depth(), Clusters: c.Clusters, NoWorkers: c.NoWorkers, SecretFolders: cmdutil.SecretFolders(),
 		Slots: c.Slots, RetrySlots: c.RetrySlots, HeavySlots: c.HeavySlots, CallSlots: c.CallSlots,
 		Labels: c.labels, Lead: c.Lead, Drain: c.Drain, Commands: commands, MaxQueuePartitions: int(c.MaxQueuePartitions),
 		OnListen: func(addrs []string) {

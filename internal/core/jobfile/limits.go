@@ -15,6 +15,8 @@ const (
 	MaxFiles = 20_000
 	MaxBytes = 64 << 20
 	MaxJobs  = 250_000
+	// MaxSubfolders limits the folders below one that is read recursively, at all levels.
+	MaxSubfolders = 5_000
 
 	// maxLines limits the lines of a file, each of which takes 16 bytes.
 	maxLines = 2_000_000

@@ -1,0 +1,193 @@
+package app
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobfile"
+	"github.com/belfry-cron/belfry/internal/kafka/broker"
+)
+
+// folderWalk lists the job files of one folder.
+type folderWalk struct {
+	files *Files // gets the skipped entries
+	depth Depth
+
+	names      []string
+	subfolders []string // all that were found, in the order in which they are read
+}
+
+// jobFilesAt returns the names of the job files at a path, which may be a folder.
+// It stops soon after jobfile.MaxFiles.
+func (f *Files) jobFilesAt(path string, depth Depth) ([]string, error) {
+	info, err := os.Stat(path)
+	if err != nil || !info.IsDir() {
+		return []string{path}, err
+	}
+	w := folderWalk{files: f, depth: depth}
+	if err := w.read(path); err != nil {
+		return nil, err
+	}
+	if len(w.subfolders) > 0 {
+		if err := w.readSubfolders(path); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case len(w.names) > 0:
+		return slices.Sorted(slices.Values(w.names)), nil
+	case slices.ContainsFunc(f.Skipped, func(e Skipped) bool { return e.Why == notRecursive }):
+		return nil, fmt.Errorf("%w. Add --recursive to read its subfolders", noJobFile(path))
+	}
+	return nil, noJobFile(path)
+}
+
+// readSubfolders reads everything below top. It follows links within top, because each subfolder
+// of a ConfigMap is one.
+func (w *folderWalk) readSubfolders(top string) error {
+	root, err := resolve(top)
+	if err != nil {
+		return err
+	}
+	visited := map[string]bool{root: true}
+	for i := 0; i < len(w.subfolders); i++ { // the list grows
+		path := w.subfolders[i]
+		target, err := resolve(path)
+		switch {
+		case err != nil:
+		case visited[target]:
+		case !strings.HasPrefix(target, root+"/"):
+			w.files.skip(path, "links to folders outside "+top+" are not followed")
+		default:
+			visited[target] = true
+			err = w.read(path)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func resolve(path string) (string, error) {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return "", err
+	}
+	return filepath.EvalSymlinks(path)
+}
+
+// read adds the entries of one folder.
+func (w *folderWalk) read(path string) error {
+	folder, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = folder.Close() }()
+	const some = 1000 // limits the memory for a folder with many other files
+	earlier := len(w.subfolders)
+	for len(w.names) <= jobfile.MaxFiles {
+		entries, err := folder.ReadDir(some)
+		for _, e := range entries {
+			w.add(filepath.Join(path, e.Name()), e)
+		}
+		if len(w.subfolders) > jobfile.MaxSubfolders {
+			return fmt.Errorf("with %s there are more than the maximum of %d subfolders", path, jobfile.MaxSubfolders)
+		}
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return err
+		}
+	}
+	slices.Sort(w.subfolders[earlier:]) // all schedulers must choose the same of two names for a folder
+	return nil
+}
+
+const notRecursive = "subfolders are not read without --recursive"
+
+// add takes an entry as a job file or a subfolder, or skips it. It does not mention entries
+// that belong to tools, such as .git or the ..data of a ConfigMap.
+func (w *folderWalk) add(path string, e fs.DirEntry) {
+	hasEnding := jobfile.IsFileName(e.Name())
+	hidden := strings.HasPrefix(e.Name(), ".")
+	folder := isFolder(path, e)
+	switch {
+	case hidden && !hasEnding:
+	case hidden:
+		w.files.skip(path, "hidden files are not read")
+	case folder && broker.IsDataFolder(path):
+	case folder && e.Name() == "lost+found": // at the top of a volume, and only root can read it
+	case folder && w.depth == Recursive:
+		w.subfolders = append(w.subfolders, path)
+	case folder:
+		w.files.skip(path, notRecursive)
+	case hasEnding:
+		w.names = append(w.names, path)
+	default:
+		w.files.skip(path, "job files end in "+strings.Join(jobfile.FileEndings(), ", "))
+	}
+}
+
+// isFolder reports whether an entry is a folder, or a link to one that is not named like a job file.
+func isFolder(path string, e fs.DirEntry) bool {
+	if e.Type() != fs.ModeSymlink || jobfile.IsFileName(e.Name()) {
+		return e.IsDir()
+	}
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+func (f *Files) skip(path, why string) {
+	if len(f.Skipped) >= maxSkipped {
+		f.MoreSkipped++
+		return
+	}
+	f.Skipped = append(f.Skipped, Skipped{path, why})
+}
+
+// Owned returns what mutate.FromPaths needs to find the jobs that are read from absolute paths.
+func (d Depth) Owned(paths []string) []string {
+	owned := slices.Clone(paths)
+	if d == Recursive {
+		for _, path := range paths {
+			owned = append(owned, mutate.Below(path))
+		}
+	}
+	return owned
+}
+
+// IsSkipped reports whether a job comes from a skipped entry, so that it only seems to be missing.
+// The entry and the paths that were read have the form of a job's source.
+func IsSkipped(j job.Job, entry string, paths []string) bool {
+	if j.Source == entry {
+		return true
+	}
+	// A file in a skipped folder is read all the same if one of the paths names it.
+	return strings.HasPrefix(j.Source, entry+"/") && !mutate.FromPaths(paths...)(j)
+}
+
+// NameWithin returns the name of a file relative to the nearest of paths that contains it, such as
+// shop/jobs.yaml. For any other file, it returns the last element.
+func NameWithin(paths []string, file string) string {
+	var names []string
+	for _, path := range paths {
+		name, err := filepath.Rel(path, file)
+		if err == nil && filepath.IsLocal(name) {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 || slices.Contains(names, ".") {
+		return filepath.Base(file)
+	}
+	return slices.MinFunc(names, func(a, b string) int { return len(a) - len(b) })
+}

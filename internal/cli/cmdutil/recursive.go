@@ -1,0 +1,11 @@
+package cmdutil
+
+import "github.com/belfry-cron/belfry/internal/app"
+
+// RecursiveFlag is shared by the commands that read folders of job files.
+type RecursiveFlag struct {
+	Recursive bool `short:"R" env:"BELFRY_RECURSIVE" help:"Also read the job files in subfolders."`
+}
+
+// Depth returns how much of a folder is read.
+func (f RecursiveFlag) Depth() app.Depth { return app.Depth(f.Recursive) }
