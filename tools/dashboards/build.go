@@ -3,6 +3,8 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/grafana/grafana-foundation-sdk/go/common"
 	"github.com/grafana/grafana-foundation-sdk/go/dashboard"
@@ -21,7 +23,8 @@ type board struct {
 type panel struct {
 	title, unit, query, legend, says string
 	// now shows the latest value instead of a curve.
-	now bool
+	now     bool
+	colours colours
 	// zookeeper marks panels that only have data in clusters with ZooKeeper,
 	// and kraft those that only have data without it.
 	zookeeper, kraft bool
@@ -40,9 +43,27 @@ func source() common.DataSourceRef {
 	return common.DataSourceRef{Type: &kind, Uid: &uid}
 }
 
+// allClusters is the value of $cluster unless somebody selects clusters.
+const allClusters = ".*"
+
+func clusterVariable() *dashboard.QueryVariableBuilder {
+	all := dashboard.VariableOption{
+		Text:  dashboard.StringOrArrayOfString{String: new("All")},
+		Value: dashboard.StringOrArrayOfString{String: new("$__all")},
+	}
+	return dashboard.NewQueryVariableBuilder("cluster").Label("Cluster").Datasource(source()).
+		Description("Applies to the panels whose metrics have a cluster.").
+		Query(dashboard.StringOrMap{String: new("label_values(belfry_scheduler_workers, cluster)")}).
+		Refresh(dashboard.VariableRefreshOnTimeRangeChanged).Multi(true).IncludeAll(true).AllValue(allClusters).Current(all)
+}
+
 func (b board) json() ([]byte, error) {
 	d := dashboard.NewDashboardBuilder(b.title).Uid(b.uid).Tags([]string{"belfry"}).
 		Time("now-1h", "now").Refresh("10s").Timezone("browser").Tooltip(dashboard.DashboardCursorSyncCrosshair)
+	d.Link(dashboard.NewDashboardLinkBuilder("Belfry").Type(dashboard.DashboardLinkTypeDashboards).Tags([]string{"belfry"}).IncludeVars(true).KeepTime(true))
+	if slices.ContainsFunc(b.panels, func(p panel) bool { return strings.Contains(p.query, "$cluster") }) {
+		d.WithVariable(clusterVariable())
+	}
 	var x, y, height uint32
 	for i, p := range b.panels {
 		w, h := uint32(curveWidth), uint32(curveHeight)
@@ -58,7 +79,8 @@ func (b board) json() ([]byte, error) {
 		query := prometheus.NewDataqueryBuilder().Expr(p.query).LegendFormat(p.legend).RefId("A").Datasource(source())
 		if p.now {
 			d.WithPanel(stat.NewPanelBuilder().Id(uint32(i + 1)).Title(p.title).Description(p.says).Unit(p.unit).
-				Datasource(source()).GridPos(at).WithTarget(query.Instant()))
+				Datasource(source()).GridPos(at).WithTarget(query.Instant()).Mappings(neutralWithoutData()).
+				Thresholds(dashboard.NewThresholdsConfigBuilder().Mode(dashboard.ThresholdsModeAbsolute).Steps(p.colours)))
 			continue
 		}
 		d.WithPanel(timeseries.NewPanelBuilder().Id(uint32(i + 1)).Title(p.title).Description(p.says).Unit(p.unit).

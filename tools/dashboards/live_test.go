@@ -96,7 +96,7 @@ func TestPanelsHaveData(t *testing.T) {
 					continue
 				}
 				panels++
-				found, err := stack.Query(t.Context(), p.query)
+				found, err := stack.Query(t.Context(), forAllClusters(p.query))
 				require.NoError(t, err, "%s: %s", b.title, p.title)
 				if len(found) == 0 || found[0].Value == "NaN" {
 					empty = append(empty, fmt.Sprintf("%s: %s: %s", b.title, p.title, p.query))

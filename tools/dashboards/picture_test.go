@@ -81,7 +81,7 @@ func scale(t *testing.T, unit string) (suffix string, factor float64) {
 
 func number(t *testing.T, s *observe.Stack, p panel) string {
 	t.Helper()
-	found, err := s.Query(t.Context(), p.query)
+	found, err := s.Query(t.Context(), forAllClusters(p.query))
 	require.NoError(t, err, p.title)
 	require.NotEmpty(t, found, p.title)
 	value, err := strconv.ParseFloat(found[0].Value, 64)
@@ -95,7 +95,7 @@ const span = 60
 
 func plotted(t *testing.T, s *observe.Stack, p panel) template.HTML {
 	t.Helper()
-	found, err := s.Query(t.Context(), fmt.Sprintf("(%s)[%ds:5s]", p.query, span))
+	found, err := s.Query(t.Context(), fmt.Sprintf("(%s)[%ds:5s]", forAllClusters(p.query), span))
 	require.NoError(t, err, p.title)
 	suffix, factor := scale(t, p.unit)
 	c := chart.Chart{Width: 460, Height: 230, Seconds: span}
