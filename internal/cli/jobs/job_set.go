@@ -50,8 +50,10 @@ func (f *jobSetFlags) read(ctx context.Context, s *cmdutil.Session) (admin.JobSe
 	f.parsed = parsed
 	f.noteEmptyLimits(s, &parsed)
 	set := admin.JobSet{Jobs: parsed.Jobs, Clusters: parsed.Clusters}
+	// A set includes its subfolders, however it is read. But checkPrune can only protect the skipped ones that are listed.
+	wholeSet := f.Set != nil && found.MoreSkipped == 0
 	switch {
-	case f.Prune && f.Set != nil: // a set includes its subfolders, however it is read
+	case f.Prune && wholeSet:
 		set.Prune = app.Recursive.Owned(owned)
 	case f.Prune:
 		set.Prune = f.Depth().Owned(owned)

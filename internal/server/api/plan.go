@@ -29,6 +29,7 @@ type setBody struct {
 	// Jobs are definitions, as for PUT.
 	Jobs []job.Job `json:"jobs"`
 	// Prune are files, folders or named sets. Their jobs are removed if they are missing in Jobs.
+	// A folder or set that ends in /... includes its subfolders.
 	Prune []string `json:"prune,omitempty"`
 	// Clusters are the clusters to create topics for.
 	Clusters []string `json:"clusters,omitempty"`
