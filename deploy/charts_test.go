@@ -227,7 +227,7 @@ func TestWorkflowsUseNothingUnpinned(t *testing.T) {
 		require.NoError(t, err)
 		require.Contains(t, string(text), "\npermissions: {contents: read}\n", file)
 		for line := range strings.Lines(string(text)) {
-			if _, used, is := strings.Cut(line, "uses: "); is {
+			if _, used, is := strings.Cut(line, "uses: "); is && !strings.HasPrefix(used, "./") {
 				require.Regexp(t, pinned, strings.TrimSpace(used), file)
 			}
 		}

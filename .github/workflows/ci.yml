@@ -1,5 +1,6 @@
-# Runs the gate for each push, the gate and the suites that it concerns for a pull request, and all
-# suites every night. .ci/suites lists them. The checkout uses git directly, and the only action is GitHub's own cache.
+# Runs the gate and builds the images for each push and each release. A pull request gets the gate and the
+# suites that it concerns. Every night, all suites and govulncheck run. .ci/suites lists the suites.
+# The checkout uses git directly, and the only actions are GitHub's own.
 name: ci
 
 on:
@@ -7,6 +8,7 @@ on:
   pull_request:
   schedule: [{cron: "17 2 * * *"}]
   workflow_dispatch:
+  workflow_call:
 
 permissions: {contents: read}
 
@@ -84,6 +86,8 @@ jobs:
           git init -q .
           git -c "http.extraheader=AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)" fetch -q "$REPOSITORY" "$COMMIT"
           git checkout -q FETCH_HEAD
+      - uses: actions/setup-go@d35c59abb061a4a6fb18e82ac0862c26744d6ab5 # v5.5.0
+        with: {go-version: "1.26", check-latest: true, cache: false}
       - uses: actions/cache/restore@5a3ec84eff668545956fd18022155c47e93e2684 # v4.2.3
         with: {path: /tmp/cache, key: "build-${{ github.sha }}", restore-keys: build-}
       - if: matrix.suite == 'release'
@@ -100,3 +104,33 @@ jobs:
       - if: matrix.suite == 'gate' && github.event_name == 'push'
         uses: actions/cache/save@5a3ec84eff668545956fd18022155c47e93e2684 # v4.2.3
         with: {path: /tmp/cache, key: "build-${{ github.sha }}"}
+
+  images:
+    if: github.event_name == 'push'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - name: check out
+        env: {TOKEN: "${{ github.token }}"}
+        run: |
+          git init -q .
+          git -c "http.extraheader=AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)" fetch -q --depth 1 "$REPOSITORY" "$COMMIT"
+          git checkout -q FETCH_HEAD
+      - run: make images KAFKA=zookeeper PROFILE="full pipeline"
+
+  govulncheck:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - name: check out
+        env: {TOKEN: "${{ github.token }}"}
+        run: |
+          git init -q .
+          git -c "http.extraheader=AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)" fetch -q --depth 1 "$REPOSITORY" "$COMMIT"
+          git checkout -q FETCH_HEAD
+      - uses: actions/setup-go@d35c59abb061a4a6fb18e82ac0862c26744d6ab5 # v5.5.0
+        with: {go-version: "1.26", check-latest: true, cache: false}
+      - run: go install golang.org/x/vuln/cmd/govulncheck@v1.10.0
+      - run: govulncheck ./...
+      - run: govulncheck -C client ./...

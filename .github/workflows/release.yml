@@ -1,4 +1,4 @@
-# A tag such as v1.2.3 publishes images for amd64 and arm64 with SBOM and provenance on
+# A tag such as v1.2.3 runs the gate. It then publishes images for amd64 and arm64 with SBOM and provenance on
 # GHCR, archives and packages with the release, and charts as OCI artifacts.
 name: release
 
@@ -16,19 +16,23 @@ env:
   GOTOOLCHAIN: auto
   REPOSITORY: ${{ github.server_url }}/${{ github.repository }}
   TAG: ${{ github.ref_name }}
-  OWNER: ${{ github.repository_owner }}
+  OWNER: ${{ github.repository_owner }} # may have capital letters, which the name of an image must not
   ACTOR: ${{ github.actor }}
   TOKEN: ${{ github.token }}
 
 jobs:
+  test:
+    uses: ./.github/workflows/ci.yml
+
   images:
+    needs: test
     name: image ${{ matrix.target }}
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions: {contents: read, packages: write}
     strategy:
       matrix:
-        target: [scheduler, server, worker, worker-spark, pipeline-web, pingpong, kafka]
+        target: [scheduler, server, worker, up, worker-spark, pipeline-web, pingpong, kafka]
     env: {TARGET: "${{ matrix.target }}"}
     steps:
       - name: check out
@@ -44,11 +48,12 @@ jobs:
           docker buildx create --use
           docker login ghcr.io --username "$ACTOR" --password-stdin <<<"$TOKEN"
           docker buildx build --push --platform linux/amd64,linux/arm64 --sbom=true --provenance=mode=max \
-            --file deploy/docker/Dockerfile --target "$TARGET" --tag "ghcr.io/$OWNER/$TARGET:${TAG#v}" \
-            --tag "ghcr.io/$OWNER/$TARGET:dev" \
+            --file deploy/docker/Dockerfile --target "$TARGET" --tag "ghcr.io/${OWNER,,}/$TARGET:${TAG#v}" \
+            --tag "ghcr.io/${OWNER,,}/$TARGET:dev" \
             --build-arg "REVISION=$(git rev-parse HEAD)" --build-arg "VERSION=${TAG#v}" .
 
   archives:
+    needs: test
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions: {contents: write}
@@ -59,6 +64,8 @@ jobs:
           git -c "http.extraheader=AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)" fetch -q --tags "$REPOSITORY" "refs/tags/$TAG"
           git checkout -q FETCH_HEAD
           git remote add origin "$REPOSITORY"
+      - uses: actions/setup-go@d35c59abb061a4a6fb18e82ac0862c26744d6ab5 # v5.5.0
+        with: {go-version: "1.26", check-latest: true, cache: false}
       - run: go run github.com/goreleaser/goreleaser/v2@v2.16.0 release --clean
         env: {GITHUB_TOKEN: "${{ github.token }}"}
 
@@ -97,6 +104,7 @@ jobs:
         run: |
           helm registry login ghcr.io --username "$ACTOR" --password-stdin <<<"$TOKEN"
           for chart in deploy/helm/belfry deploy/helm/kafka examples/pingpong/chart examples/pipeline/chart; do
+            sed -i "s|registry: ghcr.io/belfry-cron$|registry: ghcr.io/${OWNER,,}|" "$chart/values.yaml"
             helm package "$chart" --version "${TAG#v}" --app-version "${TAG#v}" --destination out
           done
-          for archive in out/*.tgz; do helm push "$archive" "oci://ghcr.io/$OWNER/charts"; done
+          for archive in out/*.tgz; do helm push "$archive" "oci://ghcr.io/${OWNER,,}/charts"; done
