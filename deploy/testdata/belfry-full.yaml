@@ -21,6 +21,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: belfry
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -47,6 +48,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: belfry-server
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -72,6 +74,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: belfry-worker-a
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -92,6 +95,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: belfry-worker-retry-a
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -112,6 +116,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: belfry-scheduler
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -131,6 +136,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: belfry-server
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -150,6 +156,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: belfry-worker-a
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -168,7 +175,8 @@ spec:
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: belfry-worker-a
+  name: "belfry-worker-a"
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -182,6 +190,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: belfry-jobs
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -196,6 +205,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: belfry-worker-a
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -283,6 +293,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: belfry-server
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -302,6 +313,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: belfry-scheduler
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -324,55 +336,57 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: belfry
-        app.kubernetes.io/instance: belfry
-        app.kubernetes.io/version: "1.2.3"
-        app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: belfry-0.1.0
         app.kubernetes.io/component: scheduler
+        app.kubernetes.io/instance: belfry
+        app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: belfry
+        app.kubernetes.io/version: 1.2.3
+        helm.sh/chart: belfry-0.1.0
       annotations:
         checksum/config: 992cbbf794d8542a0492cc9f9f49be55b73c2e39a9dbd328dc0de8486e572e72
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30
-      priorityClassName: belfry-belfry-control
       imagePullSecrets:
         - name: pull
       securityContext:
+        fsGroup: 65532
+        runAsGroup: 65532
         runAsNonRoot: true
         runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        seccompProfile: {type: RuntimeDefault}
+        seccompProfile:
+          type: RuntimeDefault
       topologySpreadConstraints:
-        - maxSkew: 1
+        - labelSelector:
+            matchLabels:
+              app.kubernetes.io/component: scheduler
+              app.kubernetes.io/instance: belfry
+              app.kubernetes.io/name: belfry
+          maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
+        - labelSelector:
             matchLabels:
-              app.kubernetes.io/name: belfry
-              app.kubernetes.io/instance: belfry
               app.kubernetes.io/component: scheduler
-        - maxSkew: 1
+              app.kubernetes.io/instance: belfry
+              app.kubernetes.io/name: belfry
+          maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels:
-              app.kubernetes.io/name: belfry
-              app.kubernetes.io/instance: belfry
-              app.kubernetes.io/component: scheduler
+      terminationGracePeriodSeconds: 30
+      priorityClassName: belfry-belfry-control
       containers:
         - name: belfry
           image: ghcr.io/belfry-cron/scheduler:1.2.3
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           env:
-            - name: BELFRY_NAME
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - {name: BELFRY_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: BELFRY_CREATE_TOPICS, value: "false"}
             - {name: BELFRY_BROKERS, value: "kafka-service.kafka.svc:9092"}
             - {name: BELFRY_PREFIX, value: "belfry."}
@@ -431,6 +445,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: belfry-server
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -453,55 +468,57 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: belfry
-        app.kubernetes.io/instance: belfry
-        app.kubernetes.io/version: "1.2.3"
-        app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: belfry-0.1.0
         app.kubernetes.io/component: server
+        app.kubernetes.io/instance: belfry
+        app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: belfry
+        app.kubernetes.io/version: 1.2.3
+        helm.sh/chart: belfry-0.1.0
       annotations:
         checksum/config: 992cbbf794d8542a0492cc9f9f49be55b73c2e39a9dbd328dc0de8486e572e72
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30
-      priorityClassName: belfry-belfry-control
       imagePullSecrets:
         - name: pull
       securityContext:
+        fsGroup: 65532
+        runAsGroup: 65532
         runAsNonRoot: true
         runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        seccompProfile: {type: RuntimeDefault}
+        seccompProfile:
+          type: RuntimeDefault
       topologySpreadConstraints:
-        - maxSkew: 1
+        - labelSelector:
+            matchLabels:
+              app.kubernetes.io/component: server
+              app.kubernetes.io/instance: belfry
+              app.kubernetes.io/name: belfry
+          maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
+        - labelSelector:
             matchLabels:
-              app.kubernetes.io/name: belfry
-              app.kubernetes.io/instance: belfry
               app.kubernetes.io/component: server
-        - maxSkew: 1
+              app.kubernetes.io/instance: belfry
+              app.kubernetes.io/name: belfry
+          maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels:
-              app.kubernetes.io/name: belfry
-              app.kubernetes.io/instance: belfry
-              app.kubernetes.io/component: server
+      terminationGracePeriodSeconds: 30
+      priorityClassName: belfry-belfry-control
       containers:
         - name: belfry
           image: ghcr.io/belfry-cron/server:1.2.3
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           env:
-            - name: BELFRY_NAME
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - {name: BELFRY_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: BELFRY_CREATE_TOPICS, value: "false"}
             - {name: BELFRY_BROKERS, value: "kafka-service.kafka.svc:9092"}
             - {name: BELFRY_PREFIX, value: "belfry."}
@@ -587,6 +604,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: belfry-worker-a
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -609,41 +627,41 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: belfry
-        app.kubernetes.io/instance: belfry
-        app.kubernetes.io/version: "1.2.3"
-        app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: belfry-0.1.0
         app.kubernetes.io/component: worker-a
+        app.kubernetes.io/instance: belfry
+        app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: belfry
+        app.kubernetes.io/version: 1.2.3
+        helm.sh/chart: belfry-0.1.0
       annotations:
         checksum/config: 992cbbf794d8542a0492cc9f9f49be55b73c2e39a9dbd328dc0de8486e572e72
         checksum/policy: bbc05cc84f80f76fe0808333d2932e3ffef3d56516f0762d3cbc9f997a6db1cd
     spec:
-      serviceAccountName: "belfry-worker-a"
       automountServiceAccountToken: true
+      serviceAccountName: "belfry-worker-a"
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
       imagePullSecrets:
         - name: pull
       securityContext:
         runAsUser: 0
       topologySpreadConstraints:
-        - maxSkew: 1
+        - labelSelector:
+            matchLabels:
+              app.kubernetes.io/component: worker-a
+              app.kubernetes.io/instance: belfry
+              app.kubernetes.io/name: belfry
+          maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
+        - labelSelector:
             matchLabels:
-              app.kubernetes.io/name: belfry
-              app.kubernetes.io/instance: belfry
               app.kubernetes.io/component: worker-a
-        - maxSkew: 1
+              app.kubernetes.io/instance: belfry
+              app.kubernetes.io/name: belfry
+          maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels:
-              app.kubernetes.io/name: belfry
-              app.kubernetes.io/instance: belfry
-              app.kubernetes.io/component: worker-a
+      terminationGracePeriodSeconds: 60
       containers:
         - name: belfry
           image: example.org/reports:1
@@ -651,8 +669,7 @@ spec:
           securityContext:
             privileged: true
           env:
-            - name: BELFRY_NAME
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - {name: BELFRY_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: BELFRY_CREATE_TOPICS, value: "false"}
             - {name: BELFRY_BROKERS, value: "kafka-service.kafka.svc:9092"}
             - {name: BELFRY_PREFIX, value: "belfry."}
@@ -734,6 +751,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: belfry-worker-retry-a
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -756,54 +774,56 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: belfry
-        app.kubernetes.io/instance: belfry
-        app.kubernetes.io/version: "1.2.3"
-        app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: belfry-0.1.0
         app.kubernetes.io/component: worker-retry-a
+        app.kubernetes.io/instance: belfry
+        app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: belfry
+        app.kubernetes.io/version: 1.2.3
+        helm.sh/chart: belfry-0.1.0
       annotations:
         checksum/config: 992cbbf794d8542a0492cc9f9f49be55b73c2e39a9dbd328dc0de8486e572e72
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
       imagePullSecrets:
         - name: pull
       securityContext:
+        fsGroup: 65532
+        runAsGroup: 65532
         runAsNonRoot: true
         runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        seccompProfile: {type: RuntimeDefault}
+        seccompProfile:
+          type: RuntimeDefault
       topologySpreadConstraints:
-        - maxSkew: 1
+        - labelSelector:
+            matchLabels:
+              app.kubernetes.io/component: worker-retry-a
+              app.kubernetes.io/instance: belfry
+              app.kubernetes.io/name: belfry
+          maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
+        - labelSelector:
             matchLabels:
-              app.kubernetes.io/name: belfry
-              app.kubernetes.io/instance: belfry
               app.kubernetes.io/component: worker-retry-a
-        - maxSkew: 1
+              app.kubernetes.io/instance: belfry
+              app.kubernetes.io/name: belfry
+          maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels:
-              app.kubernetes.io/name: belfry
-              app.kubernetes.io/instance: belfry
-              app.kubernetes.io/component: worker-retry-a
+      terminationGracePeriodSeconds: 60
       containers:
         - name: belfry
           image: ghcr.io/belfry-cron/worker:1.2.3
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           env:
-            - name: BELFRY_NAME
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - {name: BELFRY_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: BELFRY_CREATE_TOPICS, value: "false"}
             - {name: BELFRY_BROKERS, value: "kafka-service.kafka.svc:9092"}
             - {name: BELFRY_PREFIX, value: "belfry."}
@@ -862,6 +882,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: belfry
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -904,25 +925,27 @@ apiVersion: v1
 kind: Pod
 metadata:
   name: belfry-test
+  namespace: "belfry"
   labels:
-    app.kubernetes.io/name: belfry
-    app.kubernetes.io/instance: belfry
     app.kubernetes.io/component: test
+    app.kubernetes.io/instance: belfry
+    app.kubernetes.io/name: belfry
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   restartPolicy: Never
-  imagePullSecrets:
-    - name: pull
   automountServiceAccountToken: false
   enableServiceLinks: false
+  imagePullSecrets:
+    - name: pull
   securityContext:
+    fsGroup: 65532
+    runAsGroup: 65532
     runAsNonRoot: true
     runAsUser: 65532
-    runAsGroup: 65532
-    fsGroup: 65532
-    seccompProfile: {type: RuntimeDefault}
+    seccompProfile:
+      type: RuntimeDefault
   containers:
     - name: test
       image: ghcr.io/belfry-cron/worker:1.2.3
@@ -948,8 +971,10 @@ spec:
           wait $!
       securityContext:
         allowPrivilegeEscalation: false
+        capabilities:
+          drop:
+          - ALL
         readOnlyRootFilesystem: true
-        capabilities: {drop: [ALL]}
       env:
         - {name: BELFRY_WAIT, value: 1m}
         - {name: BELFRY_BROKERS, value: "kafka-service.kafka.svc:9092"}
@@ -978,7 +1003,9 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: belfry-topics
+  # kubectl apply cannot change a Job, so other values give it another name.
+  name: belfry-topics-d0df9d08
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -991,24 +1018,26 @@ metadata:
 spec:
   backoffLimit: 3
   activeDeadlineSeconds: 300
+  ttlSecondsAfterFinished: 3600
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: belfry
-        app.kubernetes.io/instance: belfry
         app.kubernetes.io/component: topics
+        app.kubernetes.io/instance: belfry
+        app.kubernetes.io/name: belfry
     spec:
       restartPolicy: Never
-      imagePullSecrets:
-        - name: pull
       automountServiceAccountToken: false
       enableServiceLinks: false
+      imagePullSecrets:
+        - name: pull
       securityContext:
+        fsGroup: 65532
+        runAsGroup: 65532
         runAsNonRoot: true
         runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        seccompProfile: {type: RuntimeDefault}
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: topics
           image: ghcr.io/belfry-cron/scheduler:1.2.3
@@ -1024,8 +1053,10 @@ spec:
             - --wait=2m
           securityContext:
             allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           env:
             - {name: BELFRY_BROKERS, value: "kafka-service.kafka.svc:9092"}
             - {name: BELFRY_PREFIX, value: "belfry."}

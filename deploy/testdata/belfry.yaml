@@ -21,6 +21,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: belfry
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -47,6 +48,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: belfry-server
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -72,6 +74,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: belfry-worker-a
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -92,6 +95,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: belfry-worker-retry-a
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -112,6 +116,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: belfry-scheduler
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -131,6 +136,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: belfry-worker-a
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -151,6 +157,7 @@ apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: belfry-server
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -166,6 +173,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: belfry-server
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -185,6 +193,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: belfry-scheduler
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -207,53 +216,55 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: belfry
-        app.kubernetes.io/instance: belfry
-        app.kubernetes.io/version: "dev"
-        app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: belfry-0.1.0
         app.kubernetes.io/component: scheduler
+        app.kubernetes.io/instance: belfry
+        app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: belfry
+        app.kubernetes.io/version: dev
+        helm.sh/chart: belfry-0.1.0
       annotations:
         checksum/config: 50933a02cf54f78bf4c3634ad34fcd85411cbdf0ac425dc8c866e8deefdb1cc5
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30
-      priorityClassName: belfry-belfry-control
       securityContext:
+        fsGroup: 65532
+        runAsGroup: 65532
         runAsNonRoot: true
         runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        seccompProfile: {type: RuntimeDefault}
+        seccompProfile:
+          type: RuntimeDefault
       topologySpreadConstraints:
-        - maxSkew: 1
+        - labelSelector:
+            matchLabels:
+              app.kubernetes.io/component: scheduler
+              app.kubernetes.io/instance: belfry
+              app.kubernetes.io/name: belfry
+          maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
+        - labelSelector:
             matchLabels:
-              app.kubernetes.io/name: belfry
-              app.kubernetes.io/instance: belfry
               app.kubernetes.io/component: scheduler
-        - maxSkew: 1
+              app.kubernetes.io/instance: belfry
+              app.kubernetes.io/name: belfry
+          maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels:
-              app.kubernetes.io/name: belfry
-              app.kubernetes.io/instance: belfry
-              app.kubernetes.io/component: scheduler
+      terminationGracePeriodSeconds: 30
+      priorityClassName: belfry-belfry-control
       containers:
         - name: belfry
           image: ghcr.io/belfry-cron/scheduler:dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           env:
-            - name: BELFRY_NAME
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - {name: BELFRY_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: BELFRY_CREATE_TOPICS, value: "false"}
             - {name: BELFRY_BROKERS, value: "kafka-service.kafka.svc:9092"}
             - {name: BELFRY_PREFIX, value: "belfry."}
@@ -293,6 +304,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: belfry-server
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -314,53 +326,55 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: belfry
-        app.kubernetes.io/instance: belfry
-        app.kubernetes.io/version: "dev"
-        app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: belfry-0.1.0
         app.kubernetes.io/component: server
+        app.kubernetes.io/instance: belfry
+        app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: belfry
+        app.kubernetes.io/version: dev
+        helm.sh/chart: belfry-0.1.0
       annotations:
         checksum/config: 50933a02cf54f78bf4c3634ad34fcd85411cbdf0ac425dc8c866e8deefdb1cc5
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30
-      priorityClassName: belfry-belfry-control
       securityContext:
+        fsGroup: 65532
+        runAsGroup: 65532
         runAsNonRoot: true
         runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        seccompProfile: {type: RuntimeDefault}
+        seccompProfile:
+          type: RuntimeDefault
       topologySpreadConstraints:
-        - maxSkew: 1
+        - labelSelector:
+            matchLabels:
+              app.kubernetes.io/component: server
+              app.kubernetes.io/instance: belfry
+              app.kubernetes.io/name: belfry
+          maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
+        - labelSelector:
             matchLabels:
-              app.kubernetes.io/name: belfry
-              app.kubernetes.io/instance: belfry
               app.kubernetes.io/component: server
-        - maxSkew: 1
+              app.kubernetes.io/instance: belfry
+              app.kubernetes.io/name: belfry
+          maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels:
-              app.kubernetes.io/name: belfry
-              app.kubernetes.io/instance: belfry
-              app.kubernetes.io/component: server
+      terminationGracePeriodSeconds: 30
+      priorityClassName: belfry-belfry-control
       containers:
         - name: belfry
           image: ghcr.io/belfry-cron/server:dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           env:
-            - name: BELFRY_NAME
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - {name: BELFRY_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: BELFRY_CREATE_TOPICS, value: "false"}
             - {name: BELFRY_BROKERS, value: "kafka-service.kafka.svc:9092"}
             - {name: BELFRY_PREFIX, value: "belfry."}
@@ -415,6 +429,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: belfry-worker-a
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -437,52 +452,54 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: belfry
-        app.kubernetes.io/instance: belfry
-        app.kubernetes.io/version: "dev"
-        app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: belfry-0.1.0
         app.kubernetes.io/component: worker-a
+        app.kubernetes.io/instance: belfry
+        app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: belfry
+        app.kubernetes.io/version: dev
+        helm.sh/chart: belfry-0.1.0
       annotations:
         checksum/config: 50933a02cf54f78bf4c3634ad34fcd85411cbdf0ac425dc8c866e8deefdb1cc5
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
       securityContext:
+        fsGroup: 65532
+        runAsGroup: 65532
         runAsNonRoot: true
         runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        seccompProfile: {type: RuntimeDefault}
+        seccompProfile:
+          type: RuntimeDefault
       topologySpreadConstraints:
-        - maxSkew: 1
+        - labelSelector:
+            matchLabels:
+              app.kubernetes.io/component: worker-a
+              app.kubernetes.io/instance: belfry
+              app.kubernetes.io/name: belfry
+          maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
+        - labelSelector:
             matchLabels:
-              app.kubernetes.io/name: belfry
-              app.kubernetes.io/instance: belfry
               app.kubernetes.io/component: worker-a
-        - maxSkew: 1
+              app.kubernetes.io/instance: belfry
+              app.kubernetes.io/name: belfry
+          maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels:
-              app.kubernetes.io/name: belfry
-              app.kubernetes.io/instance: belfry
-              app.kubernetes.io/component: worker-a
+      terminationGracePeriodSeconds: 60
       containers:
         - name: belfry
           image: ghcr.io/belfry-cron/worker:dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           env:
-            - name: BELFRY_NAME
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - {name: BELFRY_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: BELFRY_CREATE_TOPICS, value: "false"}
             - {name: BELFRY_BROKERS, value: "kafka-service.kafka.svc:9092"}
             - {name: BELFRY_PREFIX, value: "belfry."}
@@ -530,6 +547,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: belfry-worker-retry-a
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -552,52 +570,54 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: belfry
-        app.kubernetes.io/instance: belfry
-        app.kubernetes.io/version: "dev"
-        app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: belfry-0.1.0
         app.kubernetes.io/component: worker-retry-a
+        app.kubernetes.io/instance: belfry
+        app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: belfry
+        app.kubernetes.io/version: dev
+        helm.sh/chart: belfry-0.1.0
       annotations:
         checksum/config: 50933a02cf54f78bf4c3634ad34fcd85411cbdf0ac425dc8c866e8deefdb1cc5
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
       securityContext:
+        fsGroup: 65532
+        runAsGroup: 65532
         runAsNonRoot: true
         runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        seccompProfile: {type: RuntimeDefault}
+        seccompProfile:
+          type: RuntimeDefault
       topologySpreadConstraints:
-        - maxSkew: 1
+        - labelSelector:
+            matchLabels:
+              app.kubernetes.io/component: worker-retry-a
+              app.kubernetes.io/instance: belfry
+              app.kubernetes.io/name: belfry
+          maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
+        - labelSelector:
             matchLabels:
-              app.kubernetes.io/name: belfry
-              app.kubernetes.io/instance: belfry
               app.kubernetes.io/component: worker-retry-a
-        - maxSkew: 1
+              app.kubernetes.io/instance: belfry
+              app.kubernetes.io/name: belfry
+          maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels:
-              app.kubernetes.io/name: belfry
-              app.kubernetes.io/instance: belfry
-              app.kubernetes.io/component: worker-retry-a
+      terminationGracePeriodSeconds: 60
       containers:
         - name: belfry
           image: ghcr.io/belfry-cron/worker:dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           env:
-            - name: BELFRY_NAME
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - {name: BELFRY_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: BELFRY_CREATE_TOPICS, value: "false"}
             - {name: BELFRY_BROKERS, value: "kafka-service.kafka.svc:9092"}
             - {name: BELFRY_PREFIX, value: "belfry."}
@@ -647,10 +667,11 @@ apiVersion: v1
 kind: Pod
 metadata:
   name: belfry-test
+  namespace: "belfry"
   labels:
-    app.kubernetes.io/name: belfry
-    app.kubernetes.io/instance: belfry
     app.kubernetes.io/component: test
+    app.kubernetes.io/instance: belfry
+    app.kubernetes.io/name: belfry
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -659,11 +680,12 @@ spec:
   automountServiceAccountToken: false
   enableServiceLinks: false
   securityContext:
+    fsGroup: 65532
+    runAsGroup: 65532
     runAsNonRoot: true
     runAsUser: 65532
-    runAsGroup: 65532
-    fsGroup: 65532
-    seccompProfile: {type: RuntimeDefault}
+    seccompProfile:
+      type: RuntimeDefault
   containers:
     - name: test
       image: ghcr.io/belfry-cron/worker:dev
@@ -689,8 +711,10 @@ spec:
           wait $!
       securityContext:
         allowPrivilegeEscalation: false
+        capabilities:
+          drop:
+          - ALL
         readOnlyRootFilesystem: true
-        capabilities: {drop: [ALL]}
       env:
         - {name: BELFRY_WAIT, value: 1m}
         - {name: BELFRY_BROKERS, value: "kafka-service.kafka.svc:9092"}
@@ -708,7 +732,9 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: belfry-topics
+  # kubectl apply cannot change a Job, so other values give it another name.
+  name: belfry-topics-91333f11
+  namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: belfry
@@ -721,22 +747,24 @@ metadata:
 spec:
   backoffLimit: 3
   activeDeadlineSeconds: 300
+  ttlSecondsAfterFinished: 3600
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: belfry
-        app.kubernetes.io/instance: belfry
         app.kubernetes.io/component: topics
+        app.kubernetes.io/instance: belfry
+        app.kubernetes.io/name: belfry
     spec:
       restartPolicy: Never
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
+        fsGroup: 65532
+        runAsGroup: 65532
         runAsNonRoot: true
         runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        seccompProfile: {type: RuntimeDefault}
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: topics
           image: ghcr.io/belfry-cron/scheduler:dev
@@ -752,8 +780,10 @@ spec:
             - --wait=2m
           securityContext:
             allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           env:
             - {name: BELFRY_BROKERS, value: "kafka-service.kafka.svc:9092"}
             - {name: BELFRY_PREFIX, value: "belfry."}

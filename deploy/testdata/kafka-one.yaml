@@ -4,6 +4,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: kafka-service
+  namespace: "kafka"
   labels: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: kafka}
 spec:
   selector: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: kafka}
@@ -17,6 +18,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: kafka-nodes
+  namespace: "kafka"
   labels: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: kafka}
 spec:
   clusterIP: None
@@ -31,6 +33,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: kafka
+  namespace: "kafka"
   labels: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: kafka}
 spec:
   serviceName: kafka-nodes
@@ -42,7 +45,9 @@ spec:
     matchLabels: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: kafka}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: kafka}
+      labels:
+        app.kubernetes.io/instance: kafka
+        app.kubernetes.io/name: kafka
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false # they would add variables with the prefix KAFKA_

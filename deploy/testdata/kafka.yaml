@@ -4,6 +4,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: kafka
+  namespace: "kafka"
   labels: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: kafka}
 spec:
   podSelector:
@@ -21,6 +22,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: kafka
+  namespace: "kafka"
   labels: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: kafka}
 spec:
   maxUnavailable: 1
@@ -32,6 +34,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: kafka-service
+  namespace: "kafka"
   labels: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: kafka}
 spec:
   selector: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: kafka}
@@ -45,6 +48,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: kafka-nodes
+  namespace: "kafka"
   labels: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: kafka}
 spec:
   clusterIP: None
@@ -59,6 +63,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: kafka
+  namespace: "kafka"
   labels: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: kafka}
 spec:
   serviceName: kafka-nodes
@@ -70,7 +75,9 @@ spec:
     matchLabels: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: kafka}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: kafka}
+      labels:
+        app.kubernetes.io/instance: kafka
+        app.kubernetes.io/name: kafka
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false # they would add variables with the prefix KAFKA_

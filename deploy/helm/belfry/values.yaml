@@ -37,6 +37,23 @@ kafka:
 # An existing ServiceAccount for all pods. With AWS_MSK_IAM, it is the one with the role.
 serviceAccountName: ""
 
+# Settings for all pods. scheduler, server, each pool, and the hooks topics and test take the
+# same keys for their own pods (docs/operating/chart.md), and also
+#   serviceAccount: {create: false, name: "", annotations: {}, automountServiceAccountToken: false}
+# scheduler, server and each pool also take env, extraEnv, envFrom, volumes, volumeMounts,
+# initContainers and extraContainers.
+nodeSelector: {}
+tolerations: []
+affinity: {}
+# Empty spreads the replicas over zones and nodes where it can. A constraint without a
+# labelSelector gets that of its pods.
+topologySpreadConstraints: []
+podLabels: {}
+podAnnotations: {}
+# Both are merged into the restricted standard, with user 65532. null removes one of its keys.
+# securityContext: {fsGroup: 2000}
+# containerSecurityContext: {readOnlyRootFilesystem: false}
+
 # The topics, which are created before the roles start.
 topics:
   create: true
@@ -51,6 +68,8 @@ image:
   registry: ghcr.io/belfry-cron
   # The default is the chart's appVersion.
   tag: ""
+  # Pins images, as in {scheduler: "sha256:…", server: "sha256:…", worker: "sha256:…"}.
+  digests: {}
   pullPolicy: IfNotPresent
   pullSecrets: []
 
@@ -61,6 +80,15 @@ jobs: {}
 #      - name: hello
 #        schedule: "* * * * *"
 #        command: echo hello
+
+# Other sources of job files.
+jobsFrom:
+  # A ConfigMap whose keys are job files, instead of jobs.
+  existingConfigMap: ""
+  # A folder in one of scheduler.volumeMounts, such as one that a sidecar syncs from git.
+  path: ""
+  # Whether subfolders are read too.
+  recursive: false
 
 scheduler:
   # At most topics.shards. Further replicas would own no shards.
@@ -88,6 +116,19 @@ server:
   # A Secret with the key hooks.yaml, and the files that it names: incoming webhooks
   # (docs/jobs/webhooks.md).
   hooks: ""
+  # A Secret with the key client-secret, for single sign-on.
+  oidcSecret: ""
+  service:
+    # ClusterIP (the default), NodePort or LoadBalancer
+    type: ""
+    annotations: {}
+  # The Ingress takes its host and its path from publicURL.
+  ingress:
+    enabled: false
+    ingressClassName: ""
+    annotations: {}
+    # Such as [{hosts: [belfry.example.org], secretName: belfry-tls}]
+    tls: []
   # More variables, for example of BELFRY_OIDC_… (docs/operating/access.md). BELFRY_OIDC_GRANT has
   # one grant per line.
   env: {}
@@ -150,6 +191,8 @@ networkPolicy:
   kafkaPorts: [9092, 9094, 9096]
   # Ports of the OIDC provider and of the targets of notices. For e-mail, add 587 or 465.
   serverPorts: [80, 443]
+  # Ports for the sidecars and init containers of schedulers, if they have any.
+  schedulerPorts: [22, 443]
   # Ports of the API server, for pools with kubernetesJobs.
   kubernetesPorts: [443, 6443]
   # Whether the commands of jobs may connect to any address.

@@ -15,6 +15,8 @@ image:
   # REGISTRY/kafka:TAG
   registry: ghcr.io/belfry-cron
   tag: ""
+  # Pins the image, as in sha256:….
+  digest: ""
   pullPolicy: IfNotPresent
 
 heap: 512m
@@ -23,6 +25,16 @@ storageClass: ""
 resources:
   requests: {cpu: 250m, memory: 900Mi}
   limits: {memory: 1200Mi}
+
+# Settings of the brokers' pods.
+nodeSelector: {}
+tolerations: []
+affinity: {}
+# Empty spreads the replicas over zones and nodes where it can. A constraint without a
+# labelSelector gets that of its pods.
+topologySpreadConstraints: []
+podLabels: {}
+podAnnotations: {}
 
 # The time in seconds that a broker has to hand over its partitions and stop.
 terminationGraceSeconds: 120

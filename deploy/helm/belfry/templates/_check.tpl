@@ -13,7 +13,7 @@
 {{- if not (hasKey $.Values.pools .) }}
 {{- fail (printf "test.pool is %q, which is no pool: name one of %s." . (keys $.Values.pools | sortAlpha | join ", ")) }}
 {{- end }}
-{{- if dig "env" "BELFRY_TRUSTED_KEYS" "" (get $.Values.pools .) }}
+{{- if include "belfry.setsVariable" (list (get $.Values.pools .) "BELFRY_TRUSTED_KEYS") }}
 {{- fail (printf "test.pool is %q, which only runs signed jobs, and the job of helm test is not signed: name another pool, or \"\" for no test." .) }}
 {{- end }}
 {{- end }}
@@ -24,6 +24,15 @@
 {{- end }}
 {{- if and (gt (int .Values.server.replicas) 1) (not .Values.server.sessionSecret) }}
 {{- fail "server.replicas is above 1 and server.sessionSecret is empty: a session of one server would be unknown to the others. Name a Secret with the key session-key." }}
+{{- end }}
+{{- if and .Values.jobs (.Values.jobsFrom).existingConfigMap }}
+{{- fail "jobs and jobsFrom.existingConfigMap are both set, but the schedulers mount only one ConfigMap. Move the files of jobs into yours." }}
+{{- end }}
+{{- if and (.Values.jobsFrom).path (not .Values.scheduler.volumeMounts) }}
+{{- fail "jobsFrom.path is set, but no volume is mounted there. Add it to scheduler.volumes and scheduler.volumeMounts." }}
+{{- end }}
+{{- if kindIs "map" (.Values.server.env).BELFRY_HOST }}
+{{- fail "server.env.BELFRY_HOST cannot use valueFrom, because the chart adds the names of the Service to it. Write the names as text." }}
 {{- end }}
 {{- $sasl := .Values.kafka.sasl }}
 {{- if has $sasl.mechanism (list "OAUTHBEARER" "AWS_MSK_IAM") }}

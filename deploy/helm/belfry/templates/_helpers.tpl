@@ -17,6 +17,7 @@ app.kubernetes.io/component: {{ .component }}
 
 {{- define "belfry.image" -}}
 {{ printf "%s/%s:%s" .root.Values.image.registry .image (.root.Values.image.tag | default .root.Chart.AppVersion) }}
+{{- with get (.root.Values.image.digests | default dict) .image }}@{{ . }}{{ end }}
 {{- end }}
 
 {{/* How to reach Kafka, for every container. */}}
@@ -108,16 +109,25 @@ app.kubernetes.io/component: {{ .component }}
 {{- end }}
 {{- end }}
 
-{{/* The restricted standard for pods and containers. */}}
-{{- define "belfry.podSecurity" -}}
-runAsNonRoot: true
-runAsUser: 65532
-runAsGroup: 65532
-fsGroup: 65532
-seccompProfile: {type: RuntimeDefault}
+{{/* Turns a map of variables into a container's list. A value is text, or a map with valueFrom. */}}
+{{- define "belfry.envList" -}}
+{{- $list := list }}
+{{- range $name, $value := . }}
+{{- if kindIs "map" $value }}
+{{- $list = append $list (dict "name" $name "valueFrom" $value.valueFrom) }}
+{{- else }}
+{{- $list = append $list (dict "name" $name "value" (toString $value)) }}
 {{- end }}
-{{- define "belfry.containerSecurity" -}}
-allowPrivilegeEscalation: false
-readOnlyRootFilesystem: true
-capabilities: {drop: [ALL]}
+{{- end }}
+{{- toYaml $list }}
+{{- end }}
+
+{{/* Prints "true" if a role sets a variable itself: (list VALUES NAME). */}}
+{{- define "belfry.setsVariable" -}}
+{{- $values := first . }}
+{{- $found := dig "env" (last .) "" $values }}
+{{- range $values.extraEnv }}
+{{- $found = or $found (eq .name (last $)) }}
+{{- end }}
+{{- if $found }}true{{ end }}
 {{- end }}

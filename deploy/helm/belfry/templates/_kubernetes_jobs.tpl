@@ -4,22 +4,13 @@ What a pool needs to run Kubernetes Jobs: (dict "root" $ "pool" NAME "name" NAME
 */}}
 {{- define "belfry.kubernetesJobs" -}}
 {{- $root := .root }}
-{{- if not $root.Values.serviceAccountName }}
----
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: {{ .account }}
-  labels:
-    {{- include "belfry.labels" $root | nindent 4 }}
-automountServiceAccountToken: false
-{{- end }}
 {{- with .policy }}
 ---
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $.name }}
+  namespace: {{ $.root.Release.Namespace | quote }}
   labels:
     {{- include "belfry.labels" $root | nindent 4 }}
 data:
@@ -63,6 +54,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ .name }}
+  namespace: {{ $.root.Release.Namespace | quote }}
   labels:
     {{- include "belfry.labels" $root | nindent 4 }}
 spec:

@@ -1,9 +1,9 @@
 {{/*
 The Deployment of a role, and its PodDisruptionBudget:
-(dict "root" $ "component" NAME "image" IMAGE "replicas" N "env" LIST "mounts" LIST
+(dict "root" $ "component" NAME "values" MAP "image" IMAGE "replicas" N "env" LIST "mounts" LIST
 "volumes" LIST "ports" LIST "resources" MAP "grace" SECONDS "scratch" SIZE
 "privileged" BOOL "priority" BOOL "recreate" BOOL "own" IMAGE "account" NAME "policy" TEXT).
-An image of its own takes the place of the role's. Only with an account does the pod get a token.
+An image of its own takes the place of the role's. _pod.tpl explains values, privileged and account.
 Liveness asks /healthz, which no state of Kafka changes; readiness asks /readyz.
 */}}
 {{- define "belfry.role" -}}
@@ -12,6 +12,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: {{ include "belfry.name" $root }}-{{ .component }}
+  namespace: {{ $.root.Release.Namespace | quote }}
   labels:
     {{- include "belfry.labels" $root | nindent 4 }}
     app.kubernetes.io/component: {{ .component }}
@@ -31,61 +32,34 @@ spec:
       {{- include "belfry.selector" . | nindent 6 }}
   template:
     metadata:
-      labels:
-        {{- include "belfry.labels" $root | nindent 8 }}
-        app.kubernetes.io/component: {{ .component }}
-      annotations:
-        checksum/config: {{ .root.Values.kafka | toJson | sha256sum }}
-        {{- with .policy }}
-        checksum/policy: {{ sha256sum . }}
-        {{- end }}
-    spec:
-      {{- with .account | default $root.Values.serviceAccountName }}
-      serviceAccountName: {{ . | quote }}
+      {{- $checksums := dict "checksum/config" ($root.Values.kafka | toJson | sha256sum) }}
+      {{- with .policy }}
+      {{- $_ := set $checksums "checksum/policy" (sha256sum .) }}
       {{- end }}
-      automountServiceAccountToken: {{ not (empty .account) }}
-      enableServiceLinks: false
+      {{- $pod := merge (dict "spread" true "annotations" $checksums "labels" (include "belfry.labels" $root | fromYaml)) . }}
+      {{- include "belfry.podMetadata" $pod | nindent 6 }}
+    spec:
+      {{- include "belfry.podSpec" $pod | nindent 6 }}
       terminationGracePeriodSeconds: {{ .grace }}
       {{- if and .priority $root.Values.priorityClass.create }}
       priorityClassName: {{ include "belfry.name" $root }}-{{ $root.Release.Namespace }}-control
       {{- end }}
-      {{- with $root.Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ . }}
-        {{- end }}
+      {{- with .values.initContainers }}
+      initContainers:
+        {{- toYaml . | nindent 8 }}
       {{- end }}
-      securityContext:
-        {{- if .privileged }}
-        runAsUser: 0
-        {{- else }}
-        {{- include "belfry.podSecurity" $root | nindent 8 }}
-        {{- end }}
-      topologySpreadConstraints:
-        {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
-        - maxSkew: 1
-          topologyKey: {{ . }}
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels:
-              {{- include "belfry.selector" $ | nindent 14 }}
-        {{- end }}
       containers:
         - name: belfry
           image: {{ .own | default (include "belfry.image" .) }}
           imagePullPolicy: {{ $root.Values.image.pullPolicy }}
           securityContext:
-            {{- if .privileged }}
-            privileged: true
-            {{- else }}
-            {{- include "belfry.containerSecurity" $root | nindent 12 }}
-            {{- end }}
+            {{- include "belfry.containerSecurity" . | nindent 12 }}
           env:
-            - name: BELFRY_NAME
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - {name: BELFRY_CREATE_TOPICS, value: "false"}
-            {{- include "belfry.kafkaEnv" $root | nindent 12 }}
-            {{- toYaml .env | nindent 12 }}
+            {{- include "belfry.roleEnv" . | nindent 12 }}
+          {{- with .values.envFrom }}
+          envFrom:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             - {name: metrics, containerPort: 9393}
             {{- with .ports }}
@@ -111,23 +85,28 @@ spec:
             {{- toYaml .resources | nindent 12 }}
           volumeMounts:
             {{- include "belfry.kafkaMounts" $root | nindent 12 }}
-            {{- with .mounts }}
+            {{- with concat (.values.volumeMounts | default list) .mounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
+        {{- with .values.extraContainers }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       volumes:
         - {name: tmp, emptyDir: {sizeLimit: {{ .scratch | default "64Mi" }}}}
         {{- with include "belfry.kafkaVolumes" $root | trim }}
         {{- . | nindent 8 }}
         {{- end }}
-        {{- with .volumes }}
+        {{- with concat (.values.volumes | default list) .volumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
+{{- include "belfry.serviceAccount" . }}
 {{- if gt (int .replicas) 1 }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ include "belfry.name" $root }}-{{ .component }}
+  namespace: {{ $.root.Release.Namespace | quote }}
   labels:
     {{- include "belfry.labels" $root | nindent 4 }}
 spec:
@@ -136,4 +115,29 @@ spec:
     matchLabels:
       {{- include "belfry.selector" . | nindent 6 }}
 {{- end }}
+{{- end }}
+
+{{/* The variables of a role. Only the last of each name is kept, because a server-side apply refuses duplicates. */}}
+{{- define "belfry.roleEnv" -}}
+{{- $kept := list }}
+{{- $seen := dict }}
+{{- range concat .env (.values.extraEnv | default list) | reverse }}
+{{- if not (hasKey $seen .name) }}
+{{- $_ := set $seen .name true }}
+{{- $kept = prepend $kept . }}
+{{- end }}
+{{- end }}
+{{- range include "belfry.memberEnv" .root | splitList "\n" }}
+{{- if not (hasKey $seen (fromYamlArray . | first).name) }}
+{{- println . }}
+{{- end }}
+{{- end }}
+{{- toYaml $kept }}
+{{- end }}
+
+{{/* The variables of all roles, one on each line. */}}
+{{- define "belfry.memberEnv" -}}
+- {name: BELFRY_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+- {name: BELFRY_CREATE_TOPICS, value: "false"}
+{{ include "belfry.kafkaEnv" . }}
 {{- end }}

@@ -10,6 +10,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ include "belfry.name" $ }}-{{ . }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "belfry.labels" $ | nindent 4 }}
     {{- with $monitoring.labels }}
@@ -26,6 +27,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "belfry.name" $ }}-dashboard-{{ base $path | trimPrefix "belfry-" | trimSuffix ".json" }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "belfry.labels" $ | nindent 4 }}
     grafana_dashboard: "1"

@@ -21,6 +21,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ include "belfry.name" . }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "belfry.labels" . | nindent 4 }}
 spec:
@@ -42,6 +43,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ include "belfry.name" . }}-server
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "belfry.labels" . | nindent 4 }}
 spec:
@@ -56,6 +58,26 @@ spec:
         {{- range .Values.networkPolicy.serverPorts | default (list 80 443) }}
         - {port: {{ . }}, protocol: TCP}
         {{- end }}
+{{- if or .Values.scheduler.extraContainers .Values.scheduler.initContainers }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "belfry.name" . }}-scheduler
+  namespace: {{ $.Release.Namespace | quote }}
+  labels:
+    {{- include "belfry.labels" . | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "belfry.selector" (dict "root" . "component" "scheduler") | nindent 6 }}
+  policyTypes: [Egress]
+  egress:
+    - ports: # for a sidecar that fetches jobs from git
+        {{- range .Values.networkPolicy.schedulerPorts | default (list 22 443) }}
+        - {port: {{ . }}, protocol: TCP}
+        {{- end }}
+{{- end }}
 {{- if .Values.networkPolicy.workersReachAll }}
 {{- range $name, $pool := .Values.pools }}
 ---
@@ -63,6 +85,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ include "belfry.name" $ }}-worker-{{ $name }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "belfry.labels" $ | nindent 4 }}
 spec:
@@ -80,6 +103,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ include "belfry.name" . }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "belfry.labels" . | nindent 4 }}
     {{- with .Values.monitoring.labels }}

@@ -30,23 +30,35 @@
 {{- $mounts = append $mounts (dict "name" "hooks" "mountPath" "/etc/belfry/hooks" "readOnly" true) }}
 {{- $volumes = append $volumes (dict "name" "hooks" "secret" (dict "secretName" $server.hooks "defaultMode" 288 "optional" true)) }}
 {{- end }}
+{{- if $server.oidcSecret }}
+{{- $env = append $env (dict "name" "BELFRY_OIDC_SECRET_FILE" "value" "/etc/belfry/oidc/client-secret") }}
+{{- $mounts = append $mounts (dict "name" "oidc" "mountPath" "/etc/belfry/oidc" "readOnly" true) }}
+{{- $volumes = append $volumes (dict "name" "oidc" "secret" (dict "secretName" $server.oidcSecret "defaultMode" 288)) }}
+{{- end }}
 {{- $service := printf "%s-server" (include "belfry.name" .) }}
 {{- $qualified := printf "%s.%s" $service .Release.Namespace }}
 {{- $own := $server.env | default dict }}
 {{- $hosts := list $service $qualified (print $qualified ".svc") (print $qualified ".svc.cluster.local") (get $own "BELFRY_HOST") }}
 {{- $env = append $env (dict "name" "BELFRY_HOST" "value" (compact $hosts | join ",")) }}
-{{- range $name, $value := omit $own "BELFRY_HOST" (ternary "BELFRY_HOOKS" "" (not (empty $server.hooks))) }}
-{{- $env = append $env (dict "name" $name "value" (toString $value)) }}
-{{- end }}
-{{ include "belfry.role" (dict "root" . "component" "server" "image" "server" "replicas" $server.replicas "env" $env "mounts" $mounts "volumes" $volumes "ports" (list (dict "name" "http" "containerPort" (int $server.port))) "resources" $server.resources "grace" 30 "priority" true "recreate" (eq (int $server.replicas) 1)) }}
+{{- $others := omit $own "BELFRY_HOST" (ternary "BELFRY_HOOKS" "" (not (empty $server.hooks))) }}
+{{- $env = concat $env (include "belfry.envList" $others | fromYamlArray) }}
+{{ include "belfry.role" (dict "root" . "component" "server" "values" $server "image" "server" "replicas" $server.replicas "env" $env "mounts" $mounts "volumes" $volumes "ports" (list (dict "name" "http" "containerPort" (int $server.port))) "resources" $server.resources "grace" 30 "priority" true "recreate" (eq (int $server.replicas) 1)) }}
 ---
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "belfry.name" . }}-server
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "belfry.labels" . | nindent 4 }}
+  {{- with ($server.service).annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
+  {{- with ($server.service).type }}
+  type: {{ . }}
+  {{- end }}
   selector:
     {{- include "belfry.selector" (dict "root" . "component" "server") | nindent 4 }}
   ports:
@@ -58,6 +70,7 @@ apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: {{ include "belfry.name" . }}-server
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "belfry.labels" . | nindent 4 }}
 spec:

@@ -1,11 +1,17 @@
 {{- if .Values.topics.create }}
 {{- $clusters := list }}
 {{- range .Values.pools }}{{ $clusters = append $clusters .cluster }}{{ end }}
+{{- $hook := dict "helm.sh/hook" "pre-install,pre-upgrade" "helm.sh/hook-weight" "-1" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+{{- $pod := dict "root" . "component" "topics" "values" .Values.topics "hook" $hook }}
+{{- include "belfry.serviceAccount" $pod }}
+---
 # Runs before the roles start and at each upgrade. It does not change existing topics.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ include "belfry.name" . }}-topics
+  # kubectl apply cannot change a Job, so other values give it another name.
+  name: {{ include "belfry.name" . }}-topics-{{ list .Values .Chart.Version .Chart.AppVersion | toJson | sha256sum | trunc 8 }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "belfry.labels" . | nindent 4 }}
   annotations:
@@ -14,25 +20,13 @@ metadata:
 spec:
   backoffLimit: 3
   activeDeadlineSeconds: 300
+  ttlSecondsAfterFinished: 3600
   template:
     metadata:
-      labels:
-        {{- include "belfry.selector" (dict "root" . "component" "topics") | nindent 8 }}
+      {{- include "belfry.podMetadata" $pod | nindent 6 }}
     spec:
       restartPolicy: Never
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ . }}
-        {{- end }}
-      {{- end }}
-      {{- with .Values.serviceAccountName }}
-      serviceAccountName: {{ . | quote }}
-      {{- end }}
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      securityContext:
-        {{- include "belfry.podSecurity" . | nindent 8 }}
+      {{- include "belfry.podSpec" $pod | nindent 6 }}
       containers:
         - name: topics
           image: {{ include "belfry.image" (dict "root" . "image" "scheduler") }}
@@ -47,7 +41,7 @@ spec:
             - --replication={{ .Values.topics.replication }}
             - --wait=2m
           securityContext:
-            {{- include "belfry.containerSecurity" . | nindent 12 }}
+            {{- include "belfry.containerSecurity" $pod | nindent 12 }}
           env:
             {{- include "belfry.kafkaEnv" . | nindent 12 }}
             - {name: BELFRY_PLACE_LANES, value: "true"}

@@ -12,11 +12,9 @@
 {{- if not (hasKey ($pool.env | default dict) "XDG_STATE_HOME") }}
 {{- $env = append $env (dict "name" "XDG_STATE_HOME" "value" "/tmp/state") }}
 {{- end }}
-{{- range $setting, $value := $pool.env }}
-{{- $env = append $env (dict "name" $setting "value" $value) }}
-{{- end }}
-{{- $mounts := $pool.volumeMounts | default list }}
-{{- $volumes := $pool.volumes | default list }}
+{{- $env = concat $env (include "belfry.envList" $pool.env | fromYamlArray) }}
+{{- $mounts := list }}
+{{- $volumes := list }}
 {{- with $pool.secrets }}
 {{- $env = append $env (dict "name" "BELFRY_SECRETS_DIR" "value" "/etc/belfry/secrets") }}
 {{- $mounts = append $mounts (dict "name" "secrets" "mountPath" "/etc/belfry/secrets" "readOnly" true) }}
@@ -33,9 +31,14 @@
 {{- $account := "" }}
 {{- $policy := "" }}
 {{- with $pool.kubernetesJobs }}
-{{- $account = $.Values.serviceAccountName | default $own }}
+{{- $account = include "belfry.accountName" (dict "root" $ "component" (printf "worker-%s" $name) "values" $pool) }}
+{{- if not $account }}
+{{- /* The rights must not go to the namespace's default account. */}}
+{{- $account = $own }}
+{{- $pool = mergeOverwrite (deepCopy $pool) (dict "serviceAccount" (dict "create" true)) }}
+{{- end }}
 {{- $env = append $env (dict "name" "BELFRY_IN_CLUSTER" "value" "true") }}
-{{- if not (dig "env" "BELFRY_POLICY" "" $pool) }}
+{{- if not (include "belfry.setsVariable" (list $pool "BELFRY_POLICY")) }}
 {{- $policy = toYaml (dict "namespaces" .namespaces) }}
 {{- $env = append $env (dict "name" "BELFRY_POLICY" "value" "/etc/belfry/policy/policy.yaml") }}
 {{- $mounts = append $mounts (dict "name" "belfry-policy" "mountPath" "/etc/belfry/policy" "readOnly" true) }}
@@ -44,5 +47,5 @@
 {{ include "belfry.kubernetesJobs" (dict "root" $ "pool" $name "name" $own "account" $account "policy" $policy "jobs" .) }}
 {{- end }}
 ---
-{{ include "belfry.role" (dict "root" $ "component" (printf "worker-%s" $name) "image" "worker" "own" $pool.image "replicas" $pool.replicas "env" $env "mounts" $mounts "volumes" $volumes "resources" ($pool.resources | default dict) "scratch" ($pool.scratch | default "1Gi") "grace" $.Values.terminationGraceSeconds "account" $account "policy" $policy "privileged" (eq $pool.isolation "privileged")) }}
+{{ include "belfry.role" (dict "root" $ "component" (printf "worker-%s" $name) "values" $pool "image" "worker" "own" $pool.image "replicas" $pool.replicas "env" $env "mounts" $mounts "volumes" $volumes "resources" ($pool.resources | default dict) "scratch" ($pool.scratch | default "1Gi") "grace" $.Values.terminationGraceSeconds "account" $account "policy" $policy "privileged" (eq $pool.isolation "privileged")) }}
 {{- end }}

@@ -16,6 +16,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Values.service }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: {{ .Release.Name }}}
 spec:
   selector: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: {{ .Release.Name }}}
@@ -28,6 +29,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: kafka-nodes
+  namespace: {{ $.Release.Namespace | quote }}
   labels: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: {{ .Release.Name }}}
 spec:
   clusterIP: None
@@ -41,6 +43,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: kafka
+  namespace: {{ $.Release.Namespace | quote }}
   labels: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: {{ .Release.Name }}}
 spec:
   serviceName: kafka-nodes
@@ -52,8 +55,20 @@ spec:
     matchLabels: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: {{ .Release.Name }}}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: {{ .Release.Name }}}
+      {{- $selector := dict "app.kubernetes.io/name" "kafka" "app.kubernetes.io/instance" .Release.Name }}
+      labels:
+        {{- merge dict $selector (.Values.podLabels | default dict) | toYaml | nindent 8 }}
+      {{- with .Values.podAnnotations }}
+      annotations:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
     spec:
+      {{- range $key := list "nodeSelector" "tolerations" "affinity" }}
+      {{- with index $.Values $key }}
+      {{ $key }}:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- end }}
       automountServiceAccountToken: false
       enableServiceLinks: false # they would add variables with the prefix KAFKA_
       terminationGracePeriodSeconds: {{ .Values.terminationGraceSeconds }}
@@ -64,6 +79,9 @@ spec:
         fsGroup: 65533
         seccompProfile: {type: RuntimeDefault}
       topologySpreadConstraints:
+        {{- range .Values.topologySpreadConstraints }}
+        - {{ set (deepCopy .) "labelSelector" (.labelSelector | default (dict "matchLabels" $selector)) | toYaml | indent 10 | trim }}
+        {{- else }}
         {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
         - maxSkew: 1
           topologyKey: {{ . }}
@@ -71,9 +89,10 @@ spec:
           labelSelector:
             matchLabels: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: {{ $.Release.Name }}}
         {{- end }}
+        {{- end }}
       containers:
         - name: kafka
-          image: {{ printf "%s/kafka:%s" .Values.image.registry (.Values.image.tag | default .Chart.AppVersion) }}
+          image: {{ printf "%s/kafka:%s" .Values.image.registry (.Values.image.tag | default .Chart.AppVersion) }}{{ with .Values.image.digest }}@{{ . }}{{ end }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command:
             - /bin/bash
@@ -149,6 +168,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: kafka
+  namespace: {{ $.Release.Namespace | quote }}
   labels: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: {{ .Release.Name }}}
 spec:
   maxUnavailable: 1
@@ -161,6 +181,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: kafka
+  namespace: {{ $.Release.Namespace | quote }}
   labels: {app.kubernetes.io/name: kafka, app.kubernetes.io/instance: {{ .Release.Name }}}
 spec:
   podSelector:

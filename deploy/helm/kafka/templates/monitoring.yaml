@@ -9,6 +9,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: kafka
+  namespace: {{ $.Release.Namespace | quote }}
   labels: {{ toJson $labels }}
 spec:
   selector:
@@ -28,6 +29,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: kafka
+  namespace: {{ $.Release.Namespace | quote }}
   labels: {{ toJson $labels }}
 spec:
   {{- $.Files.Get "files/kafka.yml" | replace $link (.grafanaURL | default $link | trimSuffix "/") | nindent 2 }}

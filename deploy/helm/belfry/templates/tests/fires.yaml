@@ -1,32 +1,21 @@
 {{- include "belfry.check" . }}
 {{- if .Values.test.pool }}
 {{- $pool := get .Values.pools .Values.test.pool }}
+{{- $hook := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+{{- $pod := dict "root" . "component" "test" "values" .Values.test "annotations" $hook }}
+{{- include "belfry.serviceAccount" $pod }}
+---
 # A job of its own is put into force, run, waited for, and deleted: the whole way
 # through scheduler, Kafka and worker.
 apiVersion: v1
 kind: Pod
 metadata:
   name: {{ include "belfry.name" . }}-test
-  labels:
-    {{- include "belfry.selector" (dict "root" . "component" "test") | nindent 4 }}
-  annotations:
-    helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+  namespace: {{ $.Release.Namespace | quote }}
+  {{- include "belfry.podMetadata" $pod | nindent 2 }}
 spec:
   restartPolicy: Never
-  {{- with .Values.image.pullSecrets }}
-  imagePullSecrets:
-    {{- range . }}
-    - name: {{ . }}
-    {{- end }}
-  {{- end }}
-  {{- with .Values.serviceAccountName }}
-  serviceAccountName: {{ . | quote }}
-  {{- end }}
-  automountServiceAccountToken: false
-  enableServiceLinks: false
-  securityContext:
-    {{- include "belfry.podSecurity" . | nindent 4 }}
+  {{- include "belfry.podSpec" $pod | nindent 2 }}
   containers:
     - name: test
       image: {{ include "belfry.image" (dict "root" . "image" "worker") }}
@@ -51,7 +40,7 @@ spec:
           timeout 150 belfry run helm-test/fires --follow &
           wait $!
       securityContext:
-        {{- include "belfry.containerSecurity" . | nindent 8 }}
+        {{- include "belfry.containerSecurity" $pod | nindent 8 }}
       env:
         - {name: BELFRY_WAIT, value: 1m}
         {{- include "belfry.kafkaEnv" . | nindent 8 }}

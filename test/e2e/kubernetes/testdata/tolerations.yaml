@@ -1,0 +1,2 @@
+tolerations: [{key: dedicated, value: cron, effect: NoSchedule}]
+nodeSelector: {kubernetes.io/os: linux}
