@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"os"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -46,28 +47,49 @@ func TestComposeLimitsLogsAndKeepsCrashRecords(t *testing.T) {
 	require.NotEmpty(t, volumes)
 }
 
-// TestMakeImagesBuildsWhatComposeStarts guards against Compose looking for an image of
-// Belfry in a registry. Only the example pipeline needs IMAGES.
-func TestMakeImagesBuildsWhatComposeStarts(t *testing.T) {
-	makefile, err := os.ReadFile(repo.Path(t, "mk/containers.mk"))
-	require.NoError(t, err)
-	built := regexp.MustCompile(`(?m)^IMAGES +\?= (.*)$`).FindSubmatch(makefile)
-	require.NotNil(t, built)
-	text, err := os.ReadFile("compose/compose.yaml")
-	require.NoError(t, err)
-	var project struct {
-		Services map[string]struct {
-			Image    string
-			Profiles []string
+// TestMakeBuildsWhatComposeStarts guards against Compose looking for an image of Belfry in a registry.
+func TestMakeBuildsWhatComposeStarts(t *testing.T) {
+	for _, c := range []struct{ profiles, kafka string }{{"full", ""}, {"small", ""}, {"full pipeline", ""}, {"full", "zookeeper"}, {"small", "zookeeper"}} {
+		services := readServices(t, "compose/compose.yaml")
+		if c.kafka != "" {
+			for name, s := range readServices(t, "compose/"+c.kafka+".yaml") {
+				services[name] = service{Image: s.Image, Profiles: append(s.Profiles, services[name].Profiles...)}
+			}
+		}
+		for _, goal := range []string{"images", "up"} {
+			plan, err := exec.CommandContext(t.Context(), "make", "-nC", repo.Path(t, "."), goal, "PROFILE="+c.profiles, "KAFKA="+c.kafka, "COMPOSE=compose").Output()
+			require.NoError(t, err)
+			built := strings.Fields(string(regexp.MustCompile(`for target in [^;]*`).Find(plan)))
+			for name, s := range services {
+				image, ours := strings.CutPrefix(s.Image, "belfry/")
+				if ours && strings.Contains(c.profiles, s.Profiles[0]) {
+					target, _, _ := strings.Cut(image, ":")
+					require.Contains(t, built, target, "make %s with %v: %s", goal, c, name)
+				}
+			}
 		}
 	}
+}
+
+func TestComposePortsAreOnLoopback(t *testing.T) {
+	for name, s := range readServices(t, "compose/compose.yaml") {
+		for _, port := range s.Ports {
+			require.Regexp(t, `^127\.0\.0\.1:`, port, name)
+		}
+	}
+}
+
+type service struct {
+	Image           string
+	Profiles, Ports []string
+}
+
+func readServices(t *testing.T, file string) map[string]service {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	require.NoError(t, err)
+	var project struct{ Services map[string]service }
 	require.NoError(t, yaml.UnmarshalWithOptions(text, &project, yaml.AllowDuplicateMapKey()))
 	require.NotEmpty(t, project.Services)
-	for name, s := range project.Services {
-		image, ours := strings.CutPrefix(s.Image, "belfry/")
-		if ours && !slices.Contains(s.Profiles, "pipeline") {
-			target, _, _ := strings.Cut(image, ":")
-			require.Contains(t, strings.Fields(string(built[1])), target, name)
-		}
-	}
+	return project.Services
 }

@@ -33,7 +33,7 @@ func TestEverySettingExists(t *testing.T) {
 	require.NoError(t, err)
 	used := 0
 	name := regexp.MustCompile(`\bBELFRY_[A-Z_]+\b`)
-	for _, file := range append(rendered, "docker/Dockerfile", "compose/compose.yaml") {
+	for _, file := range append(rendered, "docker/Dockerfile", "compose/compose.yaml", repo.Path(t, "compose.yaml")) {
 		text, err := os.ReadFile(file)
 		require.NoError(t, err)
 		for _, setting := range name.FindAllString(string(text), -1) {

@@ -66,6 +66,7 @@ func TestREADMECommands(t *testing.T) {
 			switch {
 			case strings.HasPrefix(line, "go "):
 				term.inClone(t, line)
+			case strings.HasPrefix(line, "docker "): // test/e2e/compose runs it
 			case strings.HasPrefix(line, "make demo"):
 				recipe := strings.Split(strings.TrimSpace(term.inClone(t, "make -s -n -o build demo")), "\n")
 				for _, step := range recipe[:len(recipe)-1] {

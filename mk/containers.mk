@@ -2,21 +2,25 @@
 
 # The images, their tag, and the profiles of deploy/compose: small or full, and
 # with full also observability and grafana. KAFKA=zookeeper starts Kafka 3.9.
-IMAGES  ?= kafka scheduler server worker pingpong
+IMAGES  ?= $(sort kafka scheduler server worker up pingpong $(STARTED))
 TAG     ?= dev
 ARCH    :=
 PROFILE ?= full
 KAFKA   ?=
+# The images that `make up` starts.
+STARTED := $(if $(filter full,$(PROFILE)),$(if $(filter zookeeper,$(KAFKA)),kafka-zookeeper,kafka) server,kafka) scheduler worker \
+           $(if $(filter pipeline,$(PROFILE)),worker-spark pipeline-web)
 # Compose v2 if installed, otherwise docker-compose 1.29.
 COMPOSE ?= $(shell docker compose version >/dev/null 2>&1 && echo docker compose || echo docker-compose)
 UP      := TAG=$(TAG) $(COMPOSE) -p belfry -f deploy/compose/compose.yaml $(if $(KAFKA),-f deploy/compose/$(KAFKA).yaml) $(PROFILE:%=--profile %)
 
+# Builds the image that the shell variable target names.
+BUILD_IMAGE = DOCKER_BUILDKIT=1 docker build $(ARCH:%=--platform linux/%) -f deploy/docker/Dockerfile --target $$target -t belfry/$$target:$(TAG) \
+  --build-arg REVISION=$$(git rev-parse HEAD) --build-arg VERSION=$(TAG) .
+
 .PHONY: images
 images: ## Build the Docker images; IMAGES="scheduler worker" TAG=dev ARCH=arm64.
-	@for target in $(IMAGES); do \
-	  DOCKER_BUILDKIT=1 docker build $(ARCH:%=--platform linux/%) -f deploy/docker/Dockerfile --target $$target -t belfry/$$target:$(TAG) \
-	    --build-arg REVISION=$$(git rev-parse HEAD) --build-arg VERSION=$(TAG) .; \
-	done
+	@for target in $(IMAGES); do $(BUILD_IMAGE); done
 
 # The registry that the charts name by default. Nothing is published there.
 CHART_REGISTRY := ghcr.io/belfry-cron
@@ -25,6 +29,12 @@ CHART_REGISTRY := ghcr.io/belfry-cron
 images-kind: ## Load the built images into a cluster of kind, under the names that the charts use.
 	for image in $(IMAGES:%=%:$(TAG)); do \
 	  docker tag belfry/$$image $(CHART_REGISTRY)/$$image; kind load docker-image $(CHART_REGISTRY)/$$image; \
+	done
+
+.PHONY: images-minikube
+images-minikube: ## Load them into minikube, in the same way.
+	for image in $(IMAGES:%=%:$(TAG)); do \
+	  docker tag belfry/$$image $(CHART_REGISTRY)/$$image; minikube image load $(CHART_REGISTRY)/$$image; \
 	done
 
 .PHONY: images-push
@@ -43,7 +53,8 @@ images-test: ## Build the images that test-kubernetes needs, as images-local doe
 	@$(MAKE) --no-print-directory images-local IMAGES="$(IMAGES) worker-spark pipeline-web postgres"
 
 .PHONY: up
-up: deploy/compose/secrets/session-key deploy/compose/secrets/pagerduty-key ## Start Belfry and Kafka in containers; PROFILE=small starts one of each; PROFILE="full observability grafana" KAFKA=zookeeper.
+up: deploy/compose/secrets/session-key deploy/compose/secrets/pagerduty-key ## Start Belfry and Kafka in containers, and build the images that are missing; PROFILE=small starts one of each; PROFILE="full observability grafana" KAFKA=zookeeper.
+	@for target in $(STARTED); do docker image inspect belfry/$$target:$(TAG) >/dev/null 2>&1 || $(BUILD_IMAGE); done
 	$(UP) up -d
 
 .PHONY: down
@@ -62,7 +73,7 @@ deploy/compose/secrets/pagerduty-key:
 	touch $@
 
 .PHONY: test-compose
-test-compose: build deploy/compose/secrets/session-key ## Use each main feature in the containers, and kill a scheduler and a broker.
+test-compose: build deploy/compose/secrets/session-key ## Test compose.yaml and the single container, use each main feature on three brokers, and kill a scheduler and a broker.
 	$(WITH_BINARY) BELFRY_TEST_COMPOSE="$(COMPOSE)" $(GOTEST) -v -run Compose ./test/e2e/acceptance/
 	BELFRY_TEST_COMPOSE="$(COMPOSE)" $(GO) test -count=1 -timeout 30m -v ./test/e2e/compose/
 

@@ -1,6 +1,6 @@
-# Belfry with three Kafka brokers on one machine. Build the images with `make images` or
-# `make images-local`, then start it with `make up`. See docs/operating/deploy.md. It works with
-# Compose v2 and docker-compose 1.29.
+# Belfry with three Kafka brokers on one machine. `make up` builds the images and starts it.
+# See docs/operating/compose.md. It works with Compose v2 and docker-compose 1.29.
+# The compose.yaml at the root of the repository extends these services.
 #
 #   full   three brokers, two schedulers, the server, and for each of cluster-a and
 #          cluster-b a worker and a retry worker
@@ -283,7 +283,10 @@ services:
     restart: unless-stopped
     logging: *logging
     profiles: [grafana]
-    environment: {PROMETHEUS_URL: "http://prometheus:9090", GF_AUTH_ANONYMOUS_ENABLED: "true"}
+    environment:
+      PROMETHEUS_URL: http://prometheus:9090
+      GF_AUTH_ANONYMOUS_ENABLED: "true"
+      GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /var/lib/grafana/dashboards/belfry/belfry-overview.json
     ports: ["127.0.0.1:${PORT_GRAFANA:-3000}:3000"]
     volumes:
       - ../grafana/provisioning:/etc/grafana/provisioning:ro

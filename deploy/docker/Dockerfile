@@ -4,6 +4,7 @@
 #                       schedulers has no other role (cmd/belfry-scheduler)
 #   worker              Debian's shell and tools for the commands of jobs; Belfry's keeper
 #                       cleans up their processes, so no other init is needed
+#   up                  all roles and the embedded broker in one container, with curl
 #   worker-spark        a worker with Spark, and Spark's own pods, for examples/pipeline
 #   pipeline-web        the page of that example
 #   postgres            Debian's PostgreSQL, where the official image cannot be had
@@ -78,15 +79,17 @@ EXPOSE 8080
 VOLUME /var/lib/belfry
 ENTRYPOINT ["/usr/bin/belfry", "server"]
 
-FROM ${BASE_IMAGE} AS worker
+FROM ${BASE_IMAGE} AS shell
+RUN groupadd --gid 65532 belfry && useradd --uid 65532 --gid 65532 --create-home belfry \
+ && install -d -o belfry -g belfry -m 700 /tmp/belfry-65532
+
+FROM shell AS worker
 ARG REVISION=unknown VERSION=dev
 LABEL org.opencontainers.image.title="Belfry worker" \
       org.opencontainers.image.source=https://github.com/belfry-cron/belfry \
       org.opencontainers.image.licenses=Apache-2.0 \
       org.opencontainers.image.revision=$REVISION \
       org.opencontainers.image.version=$VERSION
-RUN groupadd --gid 65532 belfry && useradd --uid 65532 --gid 65532 --create-home belfry \
- && install -d -o belfry -g belfry -m 700 /tmp/belfry-65532
 COPY --from=binaries /out/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=binaries /out/belfry /usr/bin/belfry
 ENV BELFRY_METRICS_ADDR=:9393
@@ -95,6 +98,30 @@ WORKDIR /home/belfry
 EXPOSE 9393
 HEALTHCHECK --interval=5s --timeout=4s --start-period=30s --retries=3 CMD ["/usr/bin/belfry", "health"]
 ENTRYPOINT ["/usr/bin/belfry", "worker"]
+
+FROM shell AS up
+# Every user may write to the volume, so that the container can run as the owner of a mounted folder.
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates curl tzdata \
+ && rm -rf /var/lib/apt/lists/* \
+ && install -d /etc/belfry/jobs && install -d -m 1777 /var/lib/belfry
+ARG REVISION=unknown VERSION=dev
+LABEL org.opencontainers.image.title="Belfry in one container" \
+      org.opencontainers.image.source=https://github.com/belfry-cron/belfry \
+      org.opencontainers.image.licenses=Apache-2.0 \
+      org.opencontainers.image.revision=$REVISION \
+      org.opencontainers.image.version=$VERSION
+COPY --from=binaries /out/belfry /usr/bin/belfry
+# Without a public URL, login URLs would name the container's ID.
+# The drain is short because `docker stop` kills after 10 s.
+ENV BELFRY_JOBS=/etc/belfry/jobs BELFRY_DIR=/var/lib/belfry/data XDG_STATE_HOME=/var/lib/belfry/state \
+    BELFRY_HTTP=:8080 BELFRY_HTTP_PLAIN=true BELFRY_PUBLIC_URL=http://localhost:8080 \
+    BELFRY_METRICS_ADDR=:9393 BELFRY_LOG_FORMAT=text BELFRY_DRAIN=3s
+USER 65532:65532
+WORKDIR /var/lib/belfry
+VOLUME /var/lib/belfry
+EXPOSE 8080 9393
+HEALTHCHECK --interval=5s --timeout=4s --start-period=2m --retries=3 CMD ["/usr/bin/belfry", "health"]
+ENTRYPOINT ["/usr/bin/belfry", "up"]
 
 FROM small AS pingpong
 LABEL org.opencontainers.image.title="Ping-pong"

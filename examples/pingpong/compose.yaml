@@ -1,9 +1,10 @@
-# Ping-pong with one broker. Run docker-compose up, then follow README.md.
-version: "3.8"
+# Ping-pong with one broker. Run docker compose up, which builds the images, then follow README.md.
 
 services:
   kafka:
     image: belfry/kafka:${TAG:-dev}
+    build: {context: ../.., dockerfile: deploy/docker/Dockerfile, target: kafka}
+    pull_policy: never
     hostname: kafka
     logging: &logging {driver: json-file, options: {max-size: 10m, max-file: "3"}}
     environment:
@@ -21,6 +22,8 @@ services:
       KAFKA_TRANSACTION_STATE_LOG_MIN_ISR: 1
   microservice: # waits for Kafka by itself
     image: belfry/pingpong:${TAG:-dev}
+    build: {context: ../.., dockerfile: deploy/docker/Dockerfile, target: pingpong}
+    pull_policy: never
     hostname: microservice
     logging: *logging
     command: [-k, "kafka:9092"]

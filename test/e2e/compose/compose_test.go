@@ -1,5 +1,5 @@
-// Package compose runs deploy/compose on a real container engine: jobs fire while a
-// scheduler and a broker are killed, and each due time has its one run.
+// Package compose runs the Compose files and the manual's single container on a real engine. With
+// deploy/compose, jobs fire while a scheduler and a broker are killed, and each due time has its one run.
 package compose
 
 import (

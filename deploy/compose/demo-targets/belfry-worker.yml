@@ -1,0 +1,1 @@
+- targets: ['worker-a1:9393', 'worker-a2:9393', 'retry-a:9393', 'worker-b:9393', 'retry-b:9393']

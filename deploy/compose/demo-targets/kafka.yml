@@ -1,0 +1,1 @@
+- {targets: ['kafka:9404'], labels: {instance: kafka}}
