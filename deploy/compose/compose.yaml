@@ -110,6 +110,7 @@ services:
     entrypoint: [/usr/bin/belfry, topics, create, --clusters, "cluster-a,cluster-b", --wait, 2m]
     environment: *brokers
     healthcheck: {disable: true}
+    restart: on-failure:3 # on a busy machine, new brokers may not answer in time
     depends_on:
       kafka-1: {condition: service_healthy}
       kafka-2: {condition: service_healthy}

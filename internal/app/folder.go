@@ -58,7 +58,7 @@ func (w *folderWalk) readSubfolders(top string) error {
 		return err
 	}
 	visited := map[string]bool{root: true}
-	for i := 0; i < len(w.subfolders); i++ { // the list grows
+	for i := 0; i < len(w.subfolders); i++ { //nolint:intrange // the list grows in the loop
 		path := w.subfolders[i]
 		target, err := resolve(path)
 		switch {

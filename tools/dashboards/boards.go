@@ -11,8 +11,8 @@ func overview() board {
 		{title: "Oldest run that waits", unit: "s", now: true, colours: redFrom(30), query: `max(belfry_scheduler_overdue_seconds{cluster=~"$cluster"})`, says: "Age of the oldest run that should have started."},
 		{title: "Missed, 1 h", unit: "short", now: true, colours: redFrom(some), query: `sum(increase(belfry_scheduler_skipped_total{reason="missed"}[1h]))`, says: "Due times that passed before a scheduler could decide about them."},
 		{title: "Lost, 1 h", unit: "short", now: true, colours: redFrom(some), query: `sum(increase(belfry_scheduler_lost_total[1h]))`, says: "Runs whose worker died."},
-		{title: "Shards owned", unit: "percentunit", now: true, colours: redBelow(1), query: `sum(belfry_scheduler_shards) / max(belfry_scheduler_shards_expected) or vector(0)`, says: "1 when each shard has an owner."},
-		{title: "Live workers", unit: "short", now: true, colours: redBelow(1), query: `sum(max by (cluster) (belfry_scheduler_workers{cluster=~"$cluster"})) or vector(0)`, says: "Workers of the selected clusters."},
+		{title: "Shards owned", unit: "percentunit", now: true, colours: atLeastOne(), query: `sum(belfry_scheduler_shards) / max(belfry_scheduler_shards_expected) or vector(0)`, says: "1 when each shard has an owner."},
+		{title: "Live workers", unit: "short", now: true, colours: atLeastOne(), query: `sum(max by (cluster) (belfry_scheduler_workers{cluster=~"$cluster"})) or vector(0)`, says: "Workers of the selected clusters."},
 
 		{title: "Heartbeats", unit: "s", query: `min by (name) (time() - (belfry_job_last_success_timestamp_seconds{cluster=~"$cluster",name=~"heartbeat-.*"} > 0))`, legend: "{{name}}", says: "Time since the last success of each heartbeat job, which runs every 15 s."},
 		{title: "Runs a second", unit: "ops", query: `sum by (cluster) (rate(belfry_worker_starts_total{cluster=~"$cluster"}[1m]))`, legend: "{{cluster}}", says: "Started commands."},
@@ -86,7 +86,7 @@ func kafka() board {
 		{title: "Offline partitions", unit: "short", now: true, colours: redFrom(1), query: `max(kafka_controller_offline_partitions)`, says: "Partitions without a leader."},
 		{title: "Under min ISR", unit: "short", now: true, colours: redFrom(1), query: `sum(kafka_server_under_min_isr_partitions)`, says: "Partitions that cannot be written."},
 		{title: "Under-replicated", unit: "short", now: true, colours: orangeFrom(1), query: `sum(kafka_server_under_replicated_partitions)`, says: "Partitions that lack a replica."},
-		{title: "Brokers", unit: "short", now: true, colours: redBelow(1), query: `sum(belfry:broker:up) or vector(0)`, says: "Brokers that answer."},
+		{title: "Brokers", unit: "short", now: true, colours: atLeastOne(), query: `sum(belfry:broker:up) or vector(0)`, says: "Brokers that answer."},
 		{title: "Unclean elections", unit: "short", now: true, colours: redFrom(1), query: `sum(kafka_controller_unclean_elections_total)`, says: "Number since the start of the controllers."},
 
 		{title: "Produce", unit: "ms", query: `kafka_network_request_total_milliseconds{request="Produce",quantile="0.99"}`, legend: "{{instance}} p99", says: "Duration of writes, measured by the brokers."},

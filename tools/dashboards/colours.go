@@ -18,10 +18,10 @@ func orangeFrom(limit float64) colours {
 	return colours{{Color: "green"}, {Color: "orange", Value: &limit}}
 }
 
-func redBelow(limit float64) colours { return colours{{Color: "red"}, {Color: "green", Value: &limit}} }
+func atLeastOne() colours { return colours{{Color: "red"}, {Color: "green", Value: new(1.0)}} }
 
 func exactlyOne() colours {
-	return append(redBelow(1), dashboard.Threshold{Color: "red", Value: new(2.0)})
+	return append(atLeastOne(), dashboard.Threshold{Color: "red", Value: new(2.0)})
 }
 
 // neutralWithoutData keeps "No data" from getting the first colour, which is often green.

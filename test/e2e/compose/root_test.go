@@ -44,9 +44,9 @@ func TestRootFile(t *testing.T) {
 
 	token := term.run(strings.TrimSpace(repo.CodeBlock(t, "docs/operating/compose.md", "token create")) + " 2>/dev/null")
 	jobsURL := term.run("printf http://localhost:$PORT_SERVER/api/v1/jobs")
-	status, _ := fetch(t, http.DefaultClient, jobsURL, "")
+	status, _ := fetch(t, new(http.Client), jobsURL, "")
 	require.Equal(t, http.StatusUnauthorized, status)
-	_, body := fetch(t, http.DefaultClient, jobsURL, strings.TrimSpace(token))
+	_, body := fetch(t, new(http.Client), jobsURL, strings.TrimSpace(token))
 	require.Contains(t, body, "sometimes-fails")
 
 	term.run("docker compose --profile observability up -d prometheus alertmanager")
@@ -64,8 +64,8 @@ func (term *terminal) attach(command string) (log string) {
 	cmd := term.command(t.Context(), "exec >"+log+" 2>&1 "+command)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	require.NoError(t, cmd.Start())
-	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait() }()
+	ended := make(chan string, 1)
+	go func() { ended <- fmt.Sprint(cmd.Wait()) }()
 	t.Cleanup(func() { <-ended })
 	var text []byte
 	site.Await(t, 20*time.Minute, "the build", func() bool {
