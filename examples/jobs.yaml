@@ -175,7 +175,7 @@ jobs:
     command: echo "Guten Morgen"; uname -s
     except_on: holidays
 
-  # Tells people when the job fails and recovers, when it has not succeeded for more
+  # Tells people when the job fails, hangs and recovers, when it has not succeeded for more
   # than a day, and when it will not be done by six. chat and pager are targets in the
   # settings of the servers (see docs/jobs/notices.md). The job is paused until you have set
   # them up, because a notice without a target becomes a dead letter.
@@ -188,7 +188,7 @@ jobs:
     done_by: "06:00"
     pause_after_failures: 5 # until somebody resumes it
     notify:
-      - when: [failing, recovered, missed]
+      - when: [failing, stalled, recovered, missed]
         to: chat
       - when: [late, long, skipped]
         to: chat

@@ -4,7 +4,7 @@ COVERAGE := $(CURDIR)/bin/coverage
 # A binary only writes its counters if its main package is covered too.
 COVER = -coverpkg=./internal/...,./cmd/... -ldflags '-X $(shell $(GO) list ./internal/cli).coverageDir=$(COVERAGE)/processes'
 # The simulator, the model and the last release's scripts take long, and reach little that other tests do not.
-NOT_COVERED := ./test/sim ./test/sim/model ./test/sim/notices ./test/e2e/compat/behaviour
+NOT_COVERED := ./test/sim ./test/sim/model ./test/sim/health ./test/e2e/compat/behaviour
 
 # $(call cover,FLAGS AND PACKAGES) runs tests. go test would give each test and its child processes
 # a temporary folder for the counters, and delete it.

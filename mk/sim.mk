@@ -30,7 +30,7 @@ seeds-properties: build
 seeds-sim:
 	for world in '' $(WORLDS); do $(GO) run ./test/sim/run -first $(SEED) -seeds 100 $$world; done
 seeds-model:
-	$(GOTEST) ./test/sim/model ./test/sim/notices -first $(SEED)
+	$(GOTEST) ./test/sim/model ./test/sim/health -skip MutantsAreFound -first $(SEED)
 
 .PHONY: sim-day
 sim-day: ## Simulate 1,000 jobs for a day.

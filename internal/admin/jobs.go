@@ -38,6 +38,8 @@ type JobStatus struct {
 	// Blocked is nil unless needs block a run of the job or have lost it a due time.
 	Blocked *jobstate.Blocked `json:"blocked,omitzero"`
 
+	Stall *jobstate.Stall `json:"stalled,omitzero" doc:"Present if the job is not doing its work, and no other condition describes that."`
+
 	LostCommands LostCommands `json:"lost_commands,omitempty" doc:"Commands that may still be running, although their runs have ended as lost."`
 }
 
@@ -103,6 +105,8 @@ type JobState struct {
 	Failed    *bool `json:"failing,omitzero" doc:"Its last run failed, not counting skipped and cancelled ones."`
 	Late      bool  `json:"late,omitzero" doc:"A run or a due time is more than a minute overdue."`
 	NotInTime bool  `json:"not_in_time,omitzero" doc:"It has missed expect_success_within or done_by, and not succeeded since."`
+
+	Deadline *jobstate.Deadline `json:"missed_deadline,omitzero" doc:"The latest deadline that makes it not_in_time."`
 
 	// UnreadUpstream names the jobs that it follows whose skips and pauses could not be read, so that
 	// Next may be too early. A server always knows them.

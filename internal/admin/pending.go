@@ -6,6 +6,7 @@ import (
 	"sort"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -84,7 +85,7 @@ func (j *JobState) CountUnlisted(st *jobstate.JobState) {
 // PendingRuns returns the job's runs that wait for an attempt.
 func (j *JobState) PendingRuns(now time.Time) []PendingRun {
 	name := j.Job.Job.Name
-	all := PendingRuns(Unfinished(&jobstate.JobState{Job: name, Active: j.Active}), now)
+	all := PendingRuns(health.Unfinished(&jobstate.JobState{Job: name, Active: j.Active}), now)
 	if j.QueuedRuns > 0 {
 		all = append(all, PendingRun{Job: name, Kind: PendingWaiting, Count: j.QueuedRuns})
 	}

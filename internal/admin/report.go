@@ -111,7 +111,7 @@ type DueCounts struct {
 	Due        int64 `json:"due" doc:"The sum of succeeded, failed, missed, skipped, cancelled and unfinished."`
 	Succeeded  int64 `json:"succeeded"`
 	Failed     int64 `json:"failed"`
-	Missed     int64 `json:"missed" doc:"Did not run because of an outage, start_deadline or a failed dependency."`
+	Missed     int64 `json:"missed" doc:"Did not run because of an outage, start_deadline, a failed dependency, a full queue, a pause after failures or a stall."`
 	Skipped    int64 `json:"skipped" doc:"Skipped on purpose, as by a pause, a calendar or overlap."`
 	Cancelled  int64 `json:"cancelled"`
 	Unfinished int64 `json:"unfinished"`

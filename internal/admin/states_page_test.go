@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )
@@ -28,9 +29,9 @@ func TestStatesPage(t *testing.T) {
 	for _, word := range admin.StateWords() {
 		require.Contains(t, head, "`"+word+"`")
 	}
-	all := admin.Health{Suspended: true, Failing: true, Blocked: true, Late: true, NotInTime: true, Paused: true, Running: true}
+	all := health.Summary{Suspended: true, Failing: true, Blocked: true, Late: true, NotInTime: true, Stalled: true, Paused: true, Running: true}
 	for _, word := range all.Words() {
-		require.Contains(t, head, fmt.Sprintf("| %s | `%s` |", admin.HealthLabel(word), strings.ReplaceAll(word, " ", "_")))
+		require.Contains(t, head, fmt.Sprintf("| %s | `%s` |", health.Label(word), strings.ReplaceAll(word, " ", "_")))
 	}
 }
 

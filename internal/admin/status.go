@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -30,9 +31,10 @@ type Status struct {
 	Sentence string `json:"sentence"`
 	Counts   Counts `json:"counts"`
 
-	Problems []Problem    `json:"problems" doc:"Problems that prevent jobs from running or being updated, or workers from receiving runs."`
-	Jobs     []JobTrouble `json:"jobs" doc:"The first 8 jobs of each condition. The totals are in counts."`
-	Locks    []Lock       `json:"locks,omitempty" doc:"The locks that are held."`
+	Problems []Problem     `json:"problems" doc:"Problems that prevent jobs from running or being updated, or workers from receiving runs."`
+	Jobs     []JobTrouble  `json:"jobs" doc:"The first 8 jobs of each condition. The totals are in counts."`
+	Stalled  []StalledJobs `json:"stalled,omitempty" doc:"The first 100 stalled jobs, by cause. The first 8 causes are also in problems."`
+	Locks    []Lock        `json:"locks,omitempty" doc:"The locks that are held."`
 	// Drained workers do not change the level.
 	Drained []member.Drain `json:"drained,omitempty" doc:"Workers that do not start runs until they are undrained."`
 
@@ -50,6 +52,7 @@ type Counts struct {
 	Blocked     int `json:"blocked" doc:"Jobs with a run that is blocked, or was skipped, because of a dependency."`
 	Late        int `json:"late" doc:"Jobs with a run that is more than a minute overdue."`
 	Unmet       int `json:"not_in_time" doc:"Jobs that miss done_by or expect_success_within."`
+	Stalled     int `json:"stalled,omitzero" required:"false" doc:"Jobs that are not doing their work, and have no other condition."`
 	Paused      int `json:"paused"`
 	Aside       int `json:"set_aside"`
 	Running     int `json:"running" doc:"Runs that have started and not ended."`
@@ -143,6 +146,7 @@ func (c *Counts) sentences() (worse, warn []string) {
 	if c.Dead >= MaxTotal {
 		failures = "At least " + failures
 	}
+	warn = appendCount(warn, c.Stalled, "1 job is stalled.", "%d jobs are stalled.")
 	warn = appendCount(warn, c.Partial,
 		"The last run of 1 job was incomplete or skipped, because of a host or a lock.",
 		"The last runs of %d jobs were incomplete or skipped, because of hosts or locks.")
@@ -180,18 +184,24 @@ func isOrAre(n int) string {
 	return "are"
 }
 
-// WhyNotInTime returns the text of the latest notice that a job does not succeed in time.
-func WhyNotInTime(ctx context.Context, from Reader, name string, words func(*run.Notice) string) (string, error) {
+// WhyNotInTime says which deadline a job has missed. If it has sent a notice, that also has the cause. missed may be nil.
+func WhyNotInTime(ctx context.Context, from Reader, name string, missed *jobstate.Deadline, words func(*run.Notice) string) (string, error) {
 	page, err := from.Notices(ctx, EntryFilter{Job: name, Page: Page{Limit: 100}})
 	if err != nil {
 		return "", fmt.Errorf("reading the notices of %s: %w", name, err)
 	}
 	for _, n := range slices.Backward(JoinNotices(page.Entries)) {
-		if n.When == job.WhenNotDone || n.When == job.WhenNoSuccess {
+		aboutDeadline := n.When == job.WhenNotDone || n.When == job.WhenNoSuccess
+		current := missed == nil || n.Until.Equal(missed.Until)
+		if aboutDeadline && current {
 			return words(&n.Notice), nil
 		}
 	}
-	return "has not succeeded in time", nil
+	if missed == nil {
+		return "has not succeeded in time", nil
+	}
+	// Without a notice, it is not known whether done_by was missed or only seemed out of reach.
+	return words(&run.Notice{When: job.WhenNoSuccess, Host: missed.Host, Since: missed.Success, Until: missed.Until}), nil
 }
 
 // FailureText says why an attempt failed. The last line of output comes first only if the command

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -92,7 +93,7 @@ func (s *Situation) WaitOf(r *ledger.Run) *Wait {
 	switch last, _ := r.Last(); {
 	case (r.State == run.StateWaiting || back != nil) && len(s.live(member.RoleScheduler, "")) == 0:
 		return waitingFor(run.WaitScheduler, "a scheduler: none is running")
-	case mayBeParked(r):
+	case health.MayBeParked(r):
 		return waitingFor(run.WaitEarlierRun, "its turn among the retries of the job")
 	case r.State == run.StateWaiting:
 		return waitingFor(run.WaitScheduler, "its scheduler to dispatch it")
@@ -183,7 +184,9 @@ func (s *Situation) forHosts(r *ledger.Run) *Wait {
 // OldestWait returns the wait of a job's run whose phase is waiting, or nil. It takes the run that should
 // start first, so that the wait explains why the job is late.
 func (s *Situation) OldestWait(runs []ledger.Run) *Wait {
-	mostLateFirst := func(a, b ledger.Run) int { return cmp.Or(StartBy(&a).Compare(StartBy(&b)), OldestFirst(a, b)) }
+	mostLateFirst := func(a, b ledger.Run) int {
+		return cmp.Or(health.StartBy(&a).Compare(health.StartBy(&b)), OldestFirst(a, b))
+	}
 	for _, r := range slices.SortedFunc(slices.Values(runs), mostLateFirst) {
 		if RunPhase(&r, s.Now) != PhaseWaiting {
 			continue

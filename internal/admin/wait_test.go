@@ -11,6 +11,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -306,7 +307,7 @@ func TestRunOfSilentHostIsUnknown(t *testing.T) {
 	state := jobstate.JobState{Job: "each", Active: []jobstate.Active{
 		{Phase: phase.Running, FanOut: &jobstate.FanOut{}}, {Phase: phase.Running, Parent: "p", Host: "cut", Holder: "cut"},
 	}}
-	require.True(t, s.AllUnknown(admin.Unfinished(&state), "each").Unknown())
+	require.True(t, s.AllUnknown(health.Unfinished(&state), "each").Unknown())
 }
 
 func TestJobOnHost(t *testing.T) {

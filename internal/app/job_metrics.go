@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/telemetry/metric"
@@ -30,9 +31,11 @@ type jobMetrics struct {
 
 	lastSuccess, nextDue, successWithin, failures *prometheus.GaugeVec
 	late, paused, running, runningFor, queued     *prometheus.GaugeVec
-	blocked                                       *prometheus.GaugeVec
+	blocked, stalled                              *prometheus.GaugeVec
 	locks                                         lockMetrics
-	leftOut, allBlocked, hostsDown                prometheus.Gauge
+	leftOut, allBlocked, allStalled, hostsDown    prometheus.Gauge
+
+	shownStalled int
 }
 
 func newJobMetrics(reg prometheus.Registerer) *jobMetrics {
@@ -47,12 +50,14 @@ func newJobMetrics(reg prometheus.Registerer) *jobMetrics {
 		successWithin: gauges(metric.Fact, "belfry_job_success_within_seconds", "The job's expect_success_within; 0 if it has none."),
 		failures:      gauges(metric.Errors, "belfry_job_failures_in_row", "Runs that failed since the last success, of the last 30."),
 		blocked:       gauges(metric.Errors, "belfry_job_blocked", "1 if a due time of the job is blocked or was skipped because of a dependency, else 0. Only for jobs with needs or depends_on_past."),
+		stalled:       gauges(metric.Errors, "belfry_job_stalled", "1 if the job is stalled. Only the first 100 stalled jobs have this series."),
 		late:          gauges(metric.Latency, "belfry_job_late", "1 if a run of the job should have started and has not, else 0."),
 		paused:        gauges(metric.Fact, "belfry_job_paused", "1 if the job is paused, else 0."),
 		running:       gauges(metric.Saturation, "belfry_job_running_runs", "Runs of the job that have started and not ended."),
 		runningFor:    gauges(metric.Latency, "belfry_job_running_seconds", "Age of the oldest running run among the job's last 30 runs, or 0."),
 		queued:        gauges(metric.Saturation, "belfry_job_queued_runs", "Runs of the job that are neither started nor ended."),
 		allBlocked:    k.Gauge(metric.Errors, "belfry_jobs_blocked", "Selected jobs with a due time that is blocked or was skipped because of a dependency, including those that are not shown."),
+		allStalled:    k.Gauge(metric.Errors, "belfry_jobs_stalled", "Selected jobs that are stalled, including those that are not shown."),
 		leftOut:       k.Gauge(metric.Errors, "belfry_jobs_left_out", "Selected jobs that are not shown, because there are more than 5,000."),
 		hostsDown:     k.Gauge(metric.Errors, "belfry_hosts_down", "Hosts that are down although an unpaused job with each expects them."),
 		locks:         newLockMetrics(k),
@@ -70,6 +75,10 @@ func (m *jobMetrics) set(r *history.JobRow, now time.Time) {
 	health := r.Health()
 	if r.Job.Job.Waits() { // a tenth series for every job would exceed the sample_limit of 50,000
 		set(m.blocked, oneIf(health.Blocked))
+	}
+	if health.Stalled && m.shownStalled < admin.MaxStalled {
+		m.shownStalled++
+		set(m.stalled, 1)
 	}
 	set(m.late, oneIf(health.Late))
 	set(m.paused, oneIf(health.Paused))
@@ -150,6 +159,7 @@ func (m *jobMetrics) find(ctx context.Context, db *history.DB, patterns []string
 			})
 			for i := range rows {
 				m.allBlocked.Add(oneIf(rows[i].Health().Blocked))
+				m.allStalled.Add(oneIf(rows[i].Health().Stalled))
 				if len(shown) == maxShownJobs {
 					m.leftOut.Inc()
 					continue

@@ -19,5 +19,6 @@ func (c *Client) JobStatus(ctx context.Context, name string) (admin.JobState, er
 	var row jobRow
 	err := c.get(ctx, jobPath(name), nil, &row)
 	state := admin.JobState{JobStatus: row.status(), Failed: new(row.Failures > 0), Late: row.Late, NotInTime: row.NotInTime, Wait: row.Wait, PendingTimers: row.Timers}
+	state.Deadline = row.Deadline
 	return state, ifMissing(err, &admin.NoJobError{Job: name})
 }

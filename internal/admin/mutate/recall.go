@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -78,7 +79,7 @@ func (s *Mutator) recalledRuns(ctx context.Context, recalls []admin.Recall) (run
 			waitsWithNewSettings := hasNewSettings && !a.HasStarted()
 			return awaitsTakeover || waitsWithNewSettings
 		})
-		unfinished := admin.Unfinished(&st)
+		unfinished := health.Unfinished(&st)
 		for i := range st.Active {
 			unfinished[i].Fence = st.Active[i].Fence
 		}

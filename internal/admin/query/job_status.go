@@ -10,6 +10,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -49,7 +50,7 @@ func endedBefore(st *StateAt) time.Time {
 		return time.Time{}
 	}
 	earliest := st.ReadAt
-	for _, r := range admin.Unfinished(&st.JobState) {
+	for _, r := range health.Unfinished(&st.JobState) {
 		if r.Due.Before(earliest) {
 			earliest = r.Due
 		}

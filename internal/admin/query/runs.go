@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -152,7 +153,7 @@ func remembered(states map[string]jobstate.JobState, prefix string) []ledger.Run
 		}
 	}
 	for name, st := range states {
-		for _, r := range admin.Unfinished(&st) {
+		for _, r := range health.Unfinished(&st) {
 			r.Attempts, r.Needs = nil, nil // the state has too little of them
 			add(r)
 		}

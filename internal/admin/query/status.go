@@ -62,7 +62,7 @@ func countJobs(v *status.Survey, jobs []admin.JobState) {
 		}
 	}
 	c.Failing, c.Blocked, c.Late, c.Paused, c.Aside = words["failing"], words["blocked"], words["late"], words["paused"], c.Aside+words["suspended"]
-	c.Unmet = words["not in time"]
+	c.Unmet, c.Stalled = words["not in time"], words["stalled"]
 	slices.Sort(c.Unserved)
 	v.Facts.Graph = job.NewGraph(slices.Values(definitions))
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -19,14 +20,14 @@ func (t *Topics) addWaits(ctx context.Context, jobs []admin.JobState, states Sta
 		Locks:   func() ([]admin.Lock, error) { return states.Locks, nil },
 		Running: func() (running []ledger.Run, _ error) {
 			for _, st := range states.Jobs {
-				running = append(running, slices.DeleteFunc(admin.Unfinished(&st), func(r ledger.Run) bool { return r.State != run.StateStarted })...)
+				running = append(running, slices.DeleteFunc(health.Unfinished(&st), func(r ledger.Run) bool { return r.State != run.StateStarted })...)
 			}
 			return running, nil
 		},
 	}.Situation(t.now(), &failed)
 	for i := range jobs {
 		st := states.Jobs[jobs[i].Job.Job.Name]
-		runs := admin.Unfinished(&st)
+		runs := health.Unfinished(&st)
 		jobs[i].Wait = s.WaitOfJob(st.Job, runs, runs, st.Timers.WhyDueWait())
 	}
 	return failed

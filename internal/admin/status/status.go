@@ -70,6 +70,9 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 	afterKafka := min(len(v.Facts.Kafka), len(s.Problems))
 	s.Problems = slices.Insert(s.Problems, afterKafka, aboutAccess...)
 	s.Level, s.Sentence = s.Counts.Summary(stopped)
+	if v.Facts.StandbyReady() == "" {
+		addStalled(v, &s)
+	}
 	s.Problems = append(s.Problems, lostCommands(v.jobs)...)
 	addDoubleStarts(ctx, from, v.Facts.Members.LateStarts, &s)
 	if ready := v.Facts.StandbyReady(); ready != "" && !stopped {
@@ -105,7 +108,7 @@ func troubleOf(ctx context.Context, from admin.Reader, j *admin.JobState, c admi
 		}
 	case admin.ConditionUnmet:
 		var err error
-		t.Why, err = admin.WhyNotInTime(ctx, from, t.Job, run.NoticeWords)
+		t.Why, err = admin.WhyNotInTime(ctx, from, t.Job, j.Deadline, run.NoticeWords)
 		return t, err
 	}
 	return t, nil

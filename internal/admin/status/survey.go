@@ -18,7 +18,7 @@ type Survey struct {
 }
 
 // SetJobs sets the jobs, in the order of their names. They must include the first admin.MaxTroubled jobs
-// of each condition, and the first ones with a lost command that is running.
+// of each condition, the first admin.MaxStalled that are stalled, and the first ones with a lost command that is running.
 func (v *Survey) SetJobs(jobs []admin.JobState) {
 	v.jobs = jobs
 	for i := range jobs {

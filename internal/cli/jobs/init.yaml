@@ -1,7 +1,7 @@
 # "belfry validate FILE" checks this file, and "belfry up --jobs FILE" runs its jobs.
 
-# To be notified of failures, define the target "team" in .belfry/targets.yaml, and remove the # below.
-#defaults: {notify: {when: [failing, recovered], to: team}}
+# To be notified of failed and hung runs, define the target "team" in .belfry/targets.yaml, and remove the # below.
+#defaults: {notify: {when: [failing, stalled, recovered], to: team}}
 
 jobs:
   - name: hello

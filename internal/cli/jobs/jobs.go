@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/tzdata"
 )
@@ -25,7 +26,7 @@ type ListCmd struct {
 	All     bool     `help:"With --host, also list the other jobs that the host can run."`
 	cmdutil.LabelFlag
 	Text   string   `placeholder:"TEXT" help:"Only jobs with this text in their name, description or command."`
-	Health []string `enum:"failing,late,running,paused,suspended,aside,ok,blocked,not_in_time" placeholder:"WORD" help:"Only jobs in one of these states: failing, late (has not started in time), not_in_time (has not succeeded in time), blocked (by a dependency), suspended (stopped by an error; \"aside\" means the same), paused, running, ok (has no problem and is not paused)."`
+	Health []string `enum:"failing,late,running,paused,suspended,aside,ok,blocked,not_in_time,stalled" placeholder:"WORD" help:"Only jobs in one of these states: failing, late (has not started in time), not_in_time (has not succeeded in time), stalled (is not doing its work), blocked (by a dependency), suspended (stopped by an error; \"aside\" means the same), paused, running, ok (has no problem and is not paused)."`
 }
 
 func (ListCmd) Help() string {
@@ -186,6 +187,17 @@ func notifies(j *admin.JobState) any {
 
 // doing says what the job is doing now.
 func doing(j *admin.JobState, now time.Time) any {
+	cell := activity(j, now)
+	if j.Stall == nil {
+		return cell
+	}
+	if words, differ := cell.(render.Wording); differ {
+		cell = words.Piped
+	}
+	return render.Wording{Piped: cell, Shown: "stalled"}
+}
+
+func activity(j *admin.JobState, now time.Time) any {
 	phase := j.Phase(now)
 	switch {
 	case phase == admin.PhaseRunning:
@@ -193,13 +205,13 @@ func doing(j *admin.JobState, now time.Time) any {
 	case phase == admin.PhaseUnknown:
 		return render.Wording{Piped: "running", Shown: phase}
 	case j.Aside != "":
-		return render.Wording{Piped: "set aside", Shown: admin.HealthLabel("suspended")}
+		return render.Wording{Piped: "set aside", Shown: health.Label("suspended")}
 	case j.Paused:
 		return "paused"
 	case j.Blocked != nil:
 		return "blocked"
 	case len(j.Active) == 0 && j.NotInTime:
-		return render.Wording{Piped: "-", Shown: admin.HealthLabel("not in time")}
+		return render.Wording{Piped: "-", Shown: health.Label("not in time")}
 	case len(j.Active) == 0:
 		return render.Wording{Piped: "-", Shown: render.OrDash(string(phase))}
 	case j.Active[0].FanOut != nil:

@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -47,7 +48,7 @@ type showAnswer struct {
 	// Workers are the live workers that can run the job.
 	Workers []string `json:"workers"`
 
-	health  admin.Health
+	health  health.Summary
 	unknown int // among Running
 }
 
@@ -131,7 +132,7 @@ func (c *ShowCmd) readRuns(ctx context.Context, from admin.Reader, j *admin.JobS
 // explainsMore reports whether r should be shown instead of a newer waiting run. For a late job,
 // that is the run that should have started first, as in "belfry status".
 func explainsMore(r *ledger.Run, newer []ledger.Run, late bool) bool {
-	return !late || len(newer) == 0 || !admin.StartBy(r).After(admin.StartBy(&newer[0]))
+	return !late || len(newer) == 0 || !health.StartBy(r).After(health.StartBy(&newer[0]))
 }
 
 // hasResult reports whether r has succeeded or has failed for good.
@@ -185,12 +186,13 @@ func (a *showAnswer) condition(terminal bool) string {
 		{"blocked", a.health.Blocked},
 		{"late", a.health.Late},
 		{"not in time", a.health.NotInTime},
+		{"stalled", a.health.Stalled},
 		{"running", a.Running > a.unknown},
 		{"unknown", a.unknown > 0},
 		{"waiting", a.Waiting != nil},
 	} {
 		if c.is && terminal {
-			words = append(words, admin.HealthLabel(c.word))
+			words = append(words, health.Label(c.word))
 		} else if c.is {
 			words = append(words, c.word)
 		}
@@ -226,6 +228,10 @@ func (a *showAnswer) facts(s *cmdutil.Session) [][2]string {
 	if b := a.Blocked; b != nil {
 		add("Blocked", "%s", admin.BlockedText(b))
 		add("", "\"belfry explain %s\" says why, and what to do", cmp.Or(fmt.Sprintf("%.8s", b.Run), def.Name))
+	}
+	if a.Stall != nil {
+		add("Stalled", "since %s: %s", render.When(a.Stall.Since), admin.StallText(a.Stall))
+		add("", "%s", admin.StallRemedy(def.Name, a.Stall).Text)
 	}
 	if a.health.NotInTime {
 		add("Overdue", "no run has succeeded by the job's deadline (expect_success_within or done_by); \"belfry explain\" shows why")

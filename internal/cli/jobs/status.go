@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -24,8 +25,8 @@ type StatusCmd struct {
 }
 
 func (StatusCmd) Help() string {
-	return "Show a summary of job health, any problems that prevent jobs from running, and the jobs that are failing, blocked or late. " +
-		"The exit code is 7 if a job is failing, is blocked by a dependency or cannot run. It is 8 for warnings: a job is late, a host is down, failed runs need attention or a join file is about to expire. Otherwise it is 0. " +
+	return "Show a summary of job health, any problems that prevent jobs from running, and the jobs that are failing, blocked, late or stalled. " +
+		"The exit code is 7 if a job is failing, is blocked by a dependency or cannot run. It is 8 for warnings: a job is late, overdue or stalled, a host is down, failed runs need attention or a join file is about to expire. Otherwise it is 0. " +
 		"Problems with notices and hooks are printed too, but only \"belfry doctor\" fails for them.\n\n" +
 		"Examples:\n\n    belfry status\n    belfry status --watch\n    belfry status -o json"
 }
@@ -144,13 +145,16 @@ func printStatus(s *cmdutil.Session, status *admin.Status) error {
 	for _, p := range status.Problems {
 		s.Printf("\nProblem: %s\n     do: %s\n", p.Problem, p.Remedy)
 	}
+	if len(status.Stalled) > admin.MaxTroubled || status.Counts.Stalled > admin.MaxStalled {
+		s.Printf("\n… and more that are stalled: belfry jobs --health stalled\n")
+	}
 	if len(status.Jobs) == 0 {
 		return nil
 	}
 	t := render.NewTable("JOB", "STATE", "WHY…")
 	for _, j := range status.Jobs {
 		word := strings.ReplaceAll(string(j.Condition), "_", " ")
-		t.Add(j.Job, render.Wording{Piped: word, Shown: admin.HealthLabel(word)}, j.Why)
+		t.Add(j.Job, render.Wording{Piped: word, Shown: health.Label(word)}, j.Why)
 	}
 	s.Printf("\n")
 	if err := s.Table(t, ""); err != nil {

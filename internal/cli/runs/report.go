@@ -64,7 +64,7 @@ func (c *ReportCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		err = s.PrintJSON(report)
 	case "csv":
 		s.Progress.Stop()
-		err = writeReportCSV(s.Out, &report)
+		err = report.WriteCSV(s.Out)
 	default:
 		err = printReport(s, &report)
 	}

@@ -8,10 +8,10 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// jobNotes names the jobs that "belfry status" lists as failing, late or overdue. They are not findings,
+// jobNotes names the jobs that "belfry status" lists as failing, late, overdue or stalled. They are not findings,
 // because the installation may be sound, and doctor's exit code is about that.
 func jobNotes(jobs []admin.JobState) (notes []string) {
-	var failing, overdue []string
+	var failing, overdue, stalled []string
 	late := 0
 	for i := range jobs {
 		j := &jobs[i]
@@ -21,6 +21,9 @@ func jobNotes(jobs []admin.JobState) (notes []string) {
 		}
 		if health.NotInTime {
 			overdue = append(overdue, name)
+		}
+		if health.Stalled {
+			stalled = append(stalled, name)
 		}
 		if !health.Late {
 			continue
@@ -39,6 +42,9 @@ func jobNotes(jobs []admin.JobState) (notes []string) {
 	}
 	if len(overdue) > 0 {
 		notes = append(notes, "jobs whose success is overdue: "+run.JobList(overdue)+seeStatus)
+	}
+	if len(stalled) > 0 {
+		notes = append(notes, "stalled jobs: "+run.JobList(stalled)+seeStatus)
 	}
 	return notes
 }

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/recovery"
@@ -112,7 +112,7 @@ func describeState(ctx context.Context, t *query.Topics) string {
 	var paused, timers, runs int
 	for _, st := range states.Jobs {
 		timers += st.Timers.Count()
-		runs += len(admin.Unfinished(&st))
+		runs += len(health.Unfinished(&st))
 		if st.Paused {
 			paused++
 		}

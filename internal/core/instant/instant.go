@@ -17,3 +17,11 @@ func Latest(a, b time.Time) time.Time {
 	}
 	return a
 }
+
+// Sooner is like Earliest, but takes the zero time for never.
+func Sooner(a, b time.Time) time.Time {
+	if a.IsZero() || b.IsZero() {
+		return Latest(a, b)
+	}
+	return Earliest(a, b)
+}

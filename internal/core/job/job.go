@@ -105,8 +105,8 @@ func (j *Job) Fields(yield func(Field) bool) {
 			Help: "Set this to `keep` to let the command continue when its worker exits. The restarted worker reattaches to it.",
 		},
 		{Name: "notify", Value: &j.Notify, Max: MaxNotify, RecordLimit: 100, Page: "jobs/notices.md", Help: "Rules that say who is notified of what."},
-		{Name: "expect_success_within", Value: &j.ExpectSuccessWithin, Help: "If the job has not succeeded for this long, a `no_success` notice is sent."},
-		{Name: "expected_duration", Value: &j.ExpectedDuration, Unset: "from earlier runs", Help: "How long an attempt may take before the job's `notify` rules for `long` send a notice."},
+		{Name: "expect_success_within", Value: &j.ExpectSuccessWithin, Help: "If the job has not succeeded for this long, it is reported as overdue, and rules for `no_success` send a notice."},
+		{Name: "expected_duration", Value: &j.ExpectedDuration, Unset: "from earlier runs", Help: "How long an attempt may take before the job can count as stalled, and before rules for `long` send a notice."},
 		{
 			Name: "done_by", Value: &j.DoneBy, NotEmpty: true, Max: float64(len(DoneByForm)), RecordLimit: 64,
 			Help: "A daily deadline in the job's time zone, such as `06:00`. If the latest scheduled run has not succeeded by then, the job is reported as overdue.",

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -34,6 +35,8 @@ const (
 	WhenSucceeded When = "succeeded"
 	// WhenOutput: an attempt has printed something. Each such attempt causes a notice.
 	WhenOutput When = "output"
+	// WhenStalled: the job has not done its work for two due times, and for longer than it usually needs.
+	WhenStalled When = "stalled"
 )
 
 // Lasts reports whether the occasion opens an incident, which ends when the job next succeeds.
@@ -42,7 +45,7 @@ func (w When) Lasts() bool { return w != WhenRecovered && w != WhenSucceeded && 
 // Whens returns all occasions in the order of the documentation.
 func Whens() []When {
 	return []When{
-		WhenFailed, WhenFailing, WhenRecovered, WhenLate, WhenMissed, WhenLong, WhenSkipped, WhenNoSuccess, WhenNotDone, WhenSucceeded, WhenOutput,
+		WhenFailed, WhenFailing, WhenRecovered, WhenLate, WhenMissed, WhenLong, WhenSkipped, WhenNoSuccess, WhenNotDone, WhenSucceeded, WhenOutput, WhenStalled,
 	}
 }
 
@@ -80,6 +83,9 @@ func (n *Notify) FailuresInARow() int {
 	}
 	return max(n.InARow, 1)
 }
+
+// LateLimit returns LateAfter or its default.
+func (n *Notify) LateLimit() time.Duration { return cmp.Or(n.LateAfter, DefaultLateAfter) }
 
 // Equal reports whether two rules are the same.
 func (n *Notify) Equal(o *Notify) bool {

@@ -17,9 +17,10 @@ const (
 	Version6 = 6 // release 0.5
 	Version7 = 7 // release 0.6
 	Version8 = 8 // release 0.7
+	Version9 = 9 // release 0.9
 
 	// NewestVersion is the newest that this release reads.
-	NewestVersion = Version8
+	NewestVersion = Version9
 )
 
 // RunFeatures says what the record of a run has besides its Action.
@@ -34,6 +35,7 @@ type schedulerFeatures struct {
 	needs, dependsOnPast, onAnyFailure, timerRate, notifiesOfSuccess bool
 	scheduleList, failuresInARow                                     bool
 	pausesAfterFailures, notifiesOfOutput                            bool
+	notifiesOfStall                                                  bool
 }
 
 // recordVersion has the table of the features that older releases must not ignore. It returns the
@@ -80,6 +82,8 @@ func recordVersion(a *Action, r RunFeatures, s schedulerFeatures) int {
 		{Version8, s.notifiesOfOutput},
 		{Version8, a.HTTP.ChecksBody()},
 		{Version8, a.OutputLimit > 0},
+
+		{Version9, s.notifiesOfStall},
 	}
 	version := Version1
 	for _, row := range table {
@@ -103,6 +107,7 @@ func (j *Job) RecordVersion() int {
 
 		pausesAfterFailures: j.PauseAfterFailures > 0,
 		notifiesOfOutput:    j.NotifiesOn(WhenOutput),
+		notifiesOfStall:     j.NotifiesOn(WhenStalled),
 	})
 }
 

@@ -44,6 +44,8 @@ func (st *JobState) LongAfter() (time.Duration, bool) {
 	if len(all) < minDurations {
 		return 0, false
 	}
-	most := all[len(all)-1]
-	return most + max(most/2, longSlack), true
+	return WithMargin(all[len(all)-1]), true
 }
+
+// WithMargin returns from when something that has taken up to longest takes unusually long.
+func WithMargin(longest time.Duration) time.Duration { return longest + max(longest/2, longSlack) }

@@ -52,7 +52,12 @@ type JobState struct {
 	// to maxReopened more. The decisive ones stay, however old they are.
 	Recent []Summary `json:"recent,omitempty"`
 
-	// Watch contains the data for deciding about notices. It is nil if the job
+	// Owed is nil unless due times have been lost or held back since the job's last result. Stall is nil
+	// unless the job is stalled. Neither is changed in place.
+	Owed  *Owed  `json:"owed,omitzero"`
+	Stall *Stall `json:"stall,omitzero"`
+
+	// Watch contains the data for deciding about deadlines and notices. It is nil if the job
 	// has none.
 	Watch *Watch `json:"watch,omitempty"`
 
@@ -115,6 +120,8 @@ type Summary struct {
 	Took time.Duration `json:"took_ms,omitzero"`
 	// OtherParams is as in run.Event.
 	OtherParams bool `json:"other_params,omitzero"`
+	// Repeat marks a requeue, a replay or the run of a backfill. Releases up to 0.8 drop it.
+	Repeat bool `json:"repeat,omitzero"`
 }
 
 // MaxRecent is how many results of a job are kept.
@@ -243,7 +250,8 @@ func (st *JobState) Remember(sum Summary, reason string) {
 		st.ranOne(a.Backfill, sum.State)
 	}
 	watched := a == nil || st.Watches(a)
-	if st.Watch != nil && watched {
+	leavesLaterProblem := sum.Repeat && sum.Succeeded() && st.HasProblemAfter(sum.Due)
+	if st.Watch != nil && watched && !leavesLaterProblem {
 		st.Watch.ended(sum)
 	}
 	if sum.State == run.StateSkipped && reason == run.ReasonEdited {
@@ -259,12 +267,14 @@ func (st *JobState) Remember(sum Summary, reason string) {
 		over--
 		return true
 	})
+	st.forgetSettled()
 }
 
 // Succeed ends a according to the worker's report of its success.
 func (st *JobState) Succeed(a *Active, ev *run.Event) {
 	st.Remember(Summary{
 		ID: a.ID, Due: a.Due, State: run.StateSucceeded, Attempts: a.Attempt, EndedAt: ev.At.UTC(), Took: Took(ev.Outcome), OtherParams: ev.OtherParams,
+		Repeat: a.Trigger.Repeats(),
 	}, "")
 	st.Remove(a.ID)
 }

@@ -67,22 +67,3 @@ func (l *Links) Regain(due time.Time) {
 	}
 	l.Lost = kept
 }
-
-// decisive returns the runs of Recent that decide whether the job is failing: of those that have
-// succeeded or died, the one with the newest due time and the one that ended last.
-func (st *JobState) decisive() (newest, last run.ID) {
-	var due time.Time
-	for i := range st.Recent {
-		r := &st.Recent[i]
-		if !r.Succeeded() && r.State != run.StateDead {
-			continue
-		}
-		if last = r.ID; r.Due.After(due) || r.Due.Equal(due) && r.State == run.StateSucceeded {
-			newest, due = r.ID, r.Due
-		}
-	}
-	return newest, last
-}
-
-// Succeeded reports whether r is a success that ends the job's failures.
-func (r *Summary) Succeeded() bool { return r.State == run.StateSucceeded && !r.OtherParams }

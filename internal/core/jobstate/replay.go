@@ -7,6 +7,7 @@ import (
 
 // Replay changes st in the same way as the shard that wrote ev.
 func (st *JobState) Replay(ev *run.Event) {
+	st.NoteOwed(ev)
 	switch ev.Type {
 	case run.EventEnqueued:
 		a := st.activate(ev)
@@ -47,6 +48,7 @@ func (st *JobState) Replay(ev *run.Event) {
 		}
 		st.Remember(Summary{
 			ID: ev.Run, Due: ev.Due, State: ev.State, Attempts: ev.Attempt, EndedAt: ev.At, Took: Took(ev.Outcome), OtherParams: ev.OtherParams,
+			Repeat: ev.Trigger.Repeats(),
 		}, ev.Reason)
 		st.Remove(ev.Run)
 	case run.EventBackfill:

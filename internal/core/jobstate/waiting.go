@@ -46,6 +46,9 @@ type Unmet struct {
 	// Status is the digest of the last status that the ledger has.
 	Status string   `json:"status,omitempty"`
 	Hold   run.Hold `json:"hold,omitzero"`
+	// Run is the unfinished run of Job that the need waits for, if that is known. Excused is as in run.Answer.
+	Run     run.ID `json:"run,omitempty"`
+	Excused int    `json:"excused,omitzero"`
 	// Known is as in run.Query. Chain is that of a backfill from which another has adopted the run.
 	Known bool   `json:"known,omitzero"`
 	Chain string `json:"chain,omitempty"`

@@ -9,8 +9,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Watch contains the data for deciding about notices, in addition to the last
-// results and the unfinished runs. Jobs without notices have none. Like the
+// Watch contains the data for deciding about deadlines and notices, in addition to the last
+// results and the unfinished runs. Jobs without either have none. Like the
 // rest of the state, it can be derived from the events, except for the notices
 // that were sent; it is written together with these.
 type Watch struct {
@@ -21,6 +21,17 @@ type Watch struct {
 	// that succeeded.
 	Success    time.Time `json:"success,omitzero"`
 	SuccessDue time.Time `json:"success_due,omitzero"`
+
+	// ExpectFrom and DoneByFrom are since when expect_success_within and done_by are watched. They are set
+	// once Since no longer says that: for a deadline without a rule, and at the first pause.
+	ExpectFrom time.Time `json:"expect_from,omitzero"`
+	DoneByFrom time.Time `json:"done_by_from,omitzero"`
+	// Stops are the pauses and skips that have stopped the clock of expect_success_within, oldest first.
+	Stops []Stop `json:"stops,omitempty"`
+	// Excused has the due times that done_by does not watch, because somebody chose to skip them.
+	Excused []run.Range `json:"excused,omitempty"`
+	// Overdue has the latest deadline of each kind that the job has missed since its last success.
+	Overdue []Deadline `json:"overdue,omitempty"`
 
 	// NothingOwed is up to when the job owed no run for done_by when its due times last changed.
 	NothingOwed time.Time `json:"nothing_owed,omitzero"`
@@ -40,16 +51,52 @@ type Watch struct {
 
 	// Open contains the incidents that have had a notice and are not over. Held
 	// contains the notices that were held back recently.
-	// NotDone is the latest done_by with a notice. NoSuccess is the latest time
-	// of a notice about a missing success.
+	// NotDone is the latest done_by that was missed, and NoSuccess the latest end of expect_success_within.
 	Open    []Incident `json:"open,omitempty"`
 	Held    []Throttle `json:"held,omitempty"`
 	NotDone time.Time  `json:"not_done,omitzero"`
 
 	NoSuccess time.Time `json:"no_success,omitzero"`
 
+	// Recheck has the indexes of the rules that an edit or a mute may have kept from knowing of a condition.
+	// Unmuted says that it was a mute, and that the job has not failed since its end.
+	Recheck []int `json:"recheck,omitempty"`
+	Unmuted bool  `json:"unmuted,omitzero"`
+
 	// MutedFailure is nil unless the job is muted, and has failed since. It is never changed in place.
 	MutedFailure *MutedFailure `json:"muted_failure,omitzero"`
+}
+
+// MaxStops bounds Watch.Stops and Watch.Excused. Beyond it, the oldest two are joined.
+const MaxStops = 20
+
+// Stop is a period that does not count for expect_success_within. To is zero while the job is paused.
+type Stop struct {
+	From time.Time `json:"from"`
+	To   time.Time `json:"to,omitzero"`
+	// NextDue is set if it has cost the job a due time. It is the first one after it, whose run has until Grace.
+	NextDue time.Time `json:"next_due,omitzero"`
+	Grace   time.Time `json:"grace,omitzero"`
+}
+
+// Deadline is a missed expect_success_within or done_by.
+type Deadline struct {
+	When    job.When  `json:"when" doc:"no_success for expect_success_within, or not_done for done_by."`
+	Until   time.Time `json:"until" doc:"By when the job should succeed."`
+	Due     time.Time `json:"due,omitzero" doc:"The due time that done_by watches."`
+	Success time.Time `json:"last_success,omitzero"`
+	Host    string    `json:"host,omitempty" doc:"Set if only this host lacks a success."`
+	Cluster string    `json:"cluster"`
+}
+
+// FindOverdue returns the missed deadline of a kind, or nil. w may be nil.
+func (w *Watch) FindOverdue(kind job.When) *Deadline {
+	for i := 0; w != nil && i < len(w.Overdue); i++ {
+		if w.Overdue[i].When == kind {
+			return &w.Overdue[i]
+		}
+	}
+	return nil
 }
 
 // MutedFailure is the cause for the notice at the end of a mute. It quotes no output, which could not be deleted here.
@@ -90,15 +137,6 @@ type Throttle struct {
 	Count int       `json:"count,omitzero"`
 }
 
-// NotInTime reports whether the job has missed expect_success_within or done_by, and not succeeded since. w may be nil.
-func (w *Watch) NotInTime() bool {
-	if w == nil {
-		return false
-	}
-	missedSuccess := w.NoSuccess.After(w.Success) // even if every has held its notice back
-	return missedSuccess || w.FindIncident(job.WhenNoSuccess) != nil || w.FindIncident(job.WhenNotDone) != nil
-}
-
 // Union returns a, followed by the elements of b that a does not contain.
 func Union(a, b []string) []string {
 	for _, name := range b {
@@ -112,19 +150,6 @@ func Union(a, b []string) []string {
 // Watches reports whether a counts for notices. The runs of backfills do not, nor their requeues with other parameters.
 func (st *JobState) Watches(a *Active) bool {
 	return a.Trigger != run.TriggerBackfill && !st.Root(a).Override.HasOtherParams()
-}
-
-// FailsBy reports whether the job is failing, and the run of this due time is one of the failures.
-func (st *JobState) FailsBy(due time.Time) bool {
-	failing := st.Watch != nil && st.Watch.Failures > 0
-	if !failing || due.Before(st.Watch.SuccessDue) {
-		return false
-	}
-	scheduled := run.NewID(st.Job, due, "") // an earlier backfill that has failed does not count
-	since := instant.Latest(st.Watch.Success, st.Watch.FailingSince)
-	return slices.ContainsFunc(st.Recent, func(r Summary) bool {
-		return r.ID == scheduled && r.State == run.StateDead && !r.EndedAt.Before(since)
-	})
 }
 
 // ended handles the end of a run that belongs to no backfill.
@@ -147,6 +172,7 @@ func (w *Watch) NoteSuccess(due, endedAt time.Time) {
 	w.Success, w.SuccessDue = instant.Latest(w.Success, endedAt), instant.Latest(w.SuccessDue, due)
 	w.Failures, w.Skips, w.SkipsFrom, w.Open = 0, 0, time.Time{}, nil
 	w.FailuresBeforeResume, w.FailingSince = 0, time.Time{}
+	w.Overdue = nil
 }
 
 // NoteBegun handles the beginning of a run.
@@ -175,6 +201,8 @@ func (w *Watch) Clone() *Watch {
 	c := *w
 	c.Open = append([]Incident(nil), w.Open...)
 	c.Held = append([]Throttle(nil), w.Held...)
+	c.Stops, c.Excused = slices.Clone(w.Stops), slices.Clone(w.Excused)
+	c.Overdue, c.Recheck = slices.Clone(w.Overdue), slices.Clone(w.Recheck)
 	return &c
 }
 

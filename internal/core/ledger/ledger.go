@@ -154,6 +154,7 @@ func (l *Ledger) run(e *run.Event) *Run {
 	r.Original = cmp.Or(e.Original, r.Original)
 	r.TimerKey = cmp.Or(e.TimerKey, r.TimerKey)
 	r.OtherParams = r.OtherParams || e.OtherParams
+	r.MissedBy = cmp.Or(e.MissedBy, r.MissedBy)
 	if len(e.Params) > 0 || e.Type == run.EventEnqueued {
 		r.Params = e.Params
 	}
@@ -166,7 +167,7 @@ func (l *Ledger) run(e *run.Event) *Run {
 func (l *Ledger) skip(e *run.Event) {
 	s := Skip{
 		Job: e.Job, Due: e.Due, Through: e.Through, Count: e.Count,
-		Reason: e.Reason, At: e.At, By: e.By,
+		Reason: e.Reason, MissedBy: e.MissedBy, At: e.At, By: e.By,
 	}
 	if s.Through.Before(s.Due) {
 		s.Through = s.Due

@@ -38,6 +38,8 @@ type Run struct {
 	Params map[string]string `json:"params,omitempty"`
 	// OtherParams says that the run repeats a due time with other parameters, so that its end is not the result of that.
 	OtherParams bool `json:"other_params,omitzero"`
+	// MissedBy is as in run.Event.
+	MissedBy run.MissedBy `json:"missed_by,omitempty"`
 	// TimerKey is the key of the timer that has made the run, or its original.
 	TimerKey string `json:"timer_key,omitempty"`
 
@@ -116,6 +118,9 @@ type Skip struct {
 	Reason  string    `json:"reason"`
 	At      time.Time `json:"at"`
 	By      string    `json:"by,omitempty"`
+
+	// MissedBy is as in run.Event.
+	MissedBy run.MissedBy `json:"missed_by,omitempty"`
 }
 
 // Refusal is a request that the shard did not carry out. A refused request for a run

@@ -20,7 +20,9 @@ type dueTimeField struct {
 
 func dueTimeFields(j *job.Job) []dueTimeField {
 	notifiesOfSkips := slices.ContainsFunc(j.Notify, func(rule job.Notify) bool {
-		return !slices.ContainsFunc(rule.When, func(when job.When) bool { return when != job.WhenMissed && when != job.WhenSkipped })
+		return !slices.ContainsFunc(rule.When, func(when job.When) bool {
+			return when != job.WhenMissed && when != job.WhenSkipped && when != job.WhenStalled
+		})
 	})
 	const blackouts, late = "to delay timers, use blackouts", "a late timer always fires; to ignore it, let the job check the due time that it receives"
 	return []dueTimeField{

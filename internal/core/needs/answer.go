@@ -33,6 +33,8 @@ type Job struct {
 	Repetition func(run.Range) *Entry
 	// ExpectedEnd returns when a run will probably end, or zero.
 	ExpectedEnd func(run.ID) run.Estimate
+	// Excused returns run.Answer.Excused for an unfinished run. It may be nil.
+	Excused func(run.ID) int
 }
 
 // Answer sends the answers that have changed, and forgets the queries that need no more. It reports
@@ -176,6 +178,7 @@ func (j *Job) answerWith(e Entry, verdict run.Verdict, on job.On, q *run.Query) 
 	}
 	if verdict == run.VerdictWait {
 		a.Hold = j.holdBy(&e, q)
+		a.Excused = j.excuseOf(&e)
 		a.Status.Blocked = a.Hold.Depth > 0
 		if expected := j.ExpectedEnd(e.Run); e.Result == run.ResultPending && expected.At.Sub(q.Due) >= time.Minute {
 			a.Expected = expected
@@ -190,6 +193,17 @@ func (j *Job) answerWith(e Entry, verdict run.Verdict, on job.On, q *run.Query) 
 	}
 	a.Status.Blocked = on == job.OnSuccess && e.Result == run.ResultSkipped && !e.skippedByDesign(q.Exact)
 	return a
+}
+
+// excuseOf returns run.Answer.Excused for a run that waits for e.
+func (j *Job) excuseOf(e *Entry) int {
+	switch {
+	case run.Reason(cmp.Or(e.Cause, e.Reason)).Is(run.ReasonPaused, run.ReasonDrained):
+		return 1
+	case e.Result == run.ResultPending && j.Excused != nil:
+		return j.Excused(e.Run)
+	}
+	return 0
 }
 
 // holdBy returns how a run is blocked that waits for e.

@@ -192,7 +192,7 @@ func Verdict(on job.On, result run.Result) run.Verdict {
 
 // Status returns what a dependant that is due at an instant is told of e.
 func (e *Entry) Status(upstream string, due time.Time, verdict run.Verdict) run.NeedStatus {
-	status := run.NeedStatus{Job: upstream, Result: e.Result, Verdict: verdict, Reason: e.Reason, Cause: e.Cause}
+	status := run.NeedStatus{Job: upstream, Result: e.Result, Verdict: verdict, Reason: e.Reason, Cause: e.Cause, Missed: e.Missed}
 	if e.Result != run.ResultUnknown && (!e.last().After(due) || e.Through.IsZero()) {
 		status.Due, status.Run = e.last(), e.Run
 	}

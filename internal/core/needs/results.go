@@ -23,8 +23,9 @@ type Entry struct {
 	// Rescheduled marks a skip under an earlier schedule. It is not joined, because Put could not part it again.
 	Rescheduled bool `json:"rescheduled,omitzero"`
 
-	// Reason, Cause and Failure are as in run.NeedStatus. Hold is that of a pending run.
+	// Reason, Cause, Missed and Failure are as in run.NeedStatus. Hold is that of a pending run.
 	Cause   string            `json:"cause,omitempty"`
+	Missed  bool              `json:"missed,omitzero"`
 	Hold    run.Hold          `json:"hold,omitzero"`
 	Reason  string            `json:"reason,omitempty"`
 	Failure *run.Failure      `json:"failure,omitempty"`
@@ -178,5 +179,6 @@ func joinable(a, b *Entry) bool {
 	plain := func(e *Entry) bool {
 		return e.Result != run.ResultPending && e.Failure == nil && len(e.Outputs) == 0 && !e.Rescheduled
 	}
-	return plain(a) && plain(b) && a.Result == b.Result && a.Reason == b.Reason && a.Cause == b.Cause && a.Chain == b.Chain
+	sameReason := a.Reason == b.Reason && a.Cause == b.Cause && a.Missed == b.Missed
+	return plain(a) && plain(b) && a.Result == b.Result && sameReason && a.Chain == b.Chain
 }

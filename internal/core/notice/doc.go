@@ -1,25 +1,20 @@
-// Package notice decides which notices a job sends. It answers two questions separately.
+// Package notice decides who is told what about a job. Package health says what is wrong with it.
 //
-// What has happened, and which conditions hold? The answer does not depend on targets or on a mute.
+// After each step, Job.Sync compares the job's conditions with what each target has been told, and sends the
+// difference. A mute and a rule's every only delay that. Only failed, missed, succeeded and output are
+// events: a target that does not get one when it happens never does.
 //
-//	events.go      a run has ended or printed something, or due times were skipped
-//	deadlines.go   time has passed: long and no_success
-//	late.go        time has passed: late
-//	done_by.go     time has passed: not_done
-//	conditions.go  all that is wrong now
+//	events.go    a run has ended or printed something, or due times were skipped
+//	rules.go     which rules ask for a notice
+//	send.go      the comparison
+//	throttle.go  every
+//	incident.go  who has been told, and the end of incidents
 //
-// What must be sent? That follows from the job's rules, its mute, and what each target has been told.
-//
-//	send.go        rules and the mute
-//	repeat.go      what targets have missed, after a mute or an edit
-//	throttle.go    every
-//	incident.go    who has been told, and the end of incidents
-//
-// An occasion is sent when it arises. A target may have missed it, because the job was muted or had other
-// rules then. So after a mute or an edit, each condition that still holds goes to the targets that lack it.
+// An event that starts a condition, as a failure does, passes it to the same comparison at once. Only the
+// event has its cause, and a success may follow in the same step.
 //
 // The methods of Job record what they have sent in the job's state. The shard commits that state with the
 // notices, so each cause has exactly one notice, even if the shard changes its owner.
 //
-// The package is pure. test/sim/notices compares it with a model of the manual.
+// The package is pure. test/sim/health judges it from outside.
 package notice

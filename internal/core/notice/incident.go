@@ -1,9 +1,11 @@
 package notice
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -17,65 +19,88 @@ func incidentKind(when job.When) job.When {
 	return when
 }
 
-// openIncident adds a notice to the open incident of its kind, or opens one. It returns its ID.
-func (s *sender) openIncident(o *occasion) string {
+func (j Job) incidentOf(when job.When) *jobstate.Incident {
+	return j.State.Watch.FindIncident(incidentKind(when))
+}
+
+// subject names the run or the deadline that c is about. It is empty if all notices of an incident
+// report the same problem, as those of failures do.
+func subject(c *health.Condition) string {
+	switch c.When { //nolint:exhaustive // the others have no subject
+	case job.WhenLate:
+		return cmp.Or(string(c.Run), health.KeyOf(c.Due)) // waiting timers have no run
+	case job.WhenLong, run.WhenUnknown:
+		return string(c.Run) + " " + strconv.Itoa(c.Attempt)
+	case job.WhenSkipped:
+		return health.KeyOf(c.Since)
+	case job.WhenNoSuccess, job.WhenNotDone:
+		return health.KeyOf(c.Until)
+	}
+	return ""
+}
+
+// recordTold records that targets know of c, in the open incident of its kind or in a new one. It returns its ID.
+func (s *sender) recordTold(c *health.Condition, targets []string) string {
 	const mostTargets = job.MaxNotify * job.MaxTargets // edits can add more than a record holds
-	w, kind := s.State.Watch, incidentKind(o.When)
+	w, kind := s.State.Watch, incidentKind(c.When)
 	if w.FindIncident(kind) == nil {
 		id := run.NoticeID("incident", s.State.Job, string(kind), strconv.FormatInt(s.now.UnixNano(), 10))
 		w.Open = append(w.Open, jobstate.Incident{ID: id, When: kind, Since: s.now.UTC()})
 	}
 	open := w.FindIncident(kind)
-	open.To = jobstate.Union(slices.Clone(open.To), o.To)
-	open.To = open.To[max(0, len(open.To)-mostTargets):]
-	if about := o.subject(); about != "" && len(o.To) > 0 {
-		sent := jobstate.SentNotice{About: about, LateAfter: o.lateAfter(), To: slices.Clone(o.To)}
-		open.Sent = append(slices.Clone(open.Sent), sent)
-		open.Sent = open.Sent[max(0, len(open.Sent)-jobstate.MaxSent):]
+	if about := subject(c); about != "" && len(targets) > 0 {
+		sent := jobstate.SentNotice{About: about, LateAfter: lateAfter(c), To: lastOf(jobstate.Union(sentTo(open, c), targets), mostTargets)}
+		replaced := func(old jobstate.SentNotice) bool { return old.About == about && old.LateAfter == sent.LateAfter }
+		open.Sent = slices.DeleteFunc(slices.Clone(open.Sent), replaced)
+		open.Sent = lastOf(append(open.Sent, sent), jobstate.MaxSent)
 	}
+	open.To = lastOf(jobstate.Union(slices.Clone(open.To), targets), mostTargets)
 	return open.ID
 }
 
+func lastOf[T any](all []T, n int) []T { return all[max(0, len(all)-n):] }
+
 // told returns the targets that have had a notice of the open incident for an occasion.
 func (j Job) told(when job.When) []string {
-	if open := j.State.Watch.FindIncident(incidentKind(when)); open != nil {
+	if open := j.incidentOf(when); open != nil {
 		return open.To
 	}
 	return nil
 }
 
-// toldOf returns the targets that have had a notice of o, and not of its end. The other targets of its
+// toldOf returns the targets that have had a notice of c, and not of its end. The other targets of its
 // incident may only know of yesterday's deadline, or of another run.
-func (j Job) toldOf(o *occasion) (targets []string) {
-	open := j.State.Watch.FindIncident(incidentKind(o.When))
-	if open == nil {
-		return nil
+func (j Job) toldOf(c *health.Condition) []string {
+	open := j.incidentOf(c.When)
+	if open == nil || len(open.Sent) == 0 || c.Continues { // releases up to 0.7 record no subjects
+		return j.told(c.When)
 	}
-	about := o.subject()
-	if about == "" {
-		return open.To
-	}
+	return sentTo(open, c)
+}
+
+func sentTo(open *jobstate.Incident, c *health.Condition) (targets []string) {
+	about := subject(c)
 	for _, sent := range open.Sent {
-		if sent.About == about && sent.LateAfter >= o.lateAfter() {
+		if sent.About == about && sent.LateAfter >= lateAfter(c) {
 			targets = jobstate.Union(targets, sent.To)
 		}
 	}
 	return targets
 }
 
-// isFirstFor reports whether a notice would be the first of its incident for some of these targets. While the
-// job is muted, it is enough that one is listed.
-func (s *sender) isFirstFor(when job.When, targets []string) bool {
-	open := s.State.Watch.FindIncident(incidentKind(when))
-	if open == nil {
+// knowsWhoWasTold reports whether toldOf is complete. An incident remembers only ten runs, and the success of
+// another run erases it. A run that hangs beside successful ones must not be reported after each of them.
+func (j Job) knowsWhoWasTold(c *health.Condition) bool {
+	if !c.Partial {
 		return true
 	}
-	untold := func(target string) bool { return !slices.Contains(open.To, target) }
-	return !s.mutedAt(s.now) && slices.ContainsFunc(targets, untold)
+	open := j.incidentOf(c.When)
+	mayHaveForgotten := open != nil && len(open.Sent) >= jobstate.MaxSent
+	return c.Run != "" && c.Due.After(j.State.Watch.Success) && !mayHaveForgotten
 }
 
 // resolve writes the notice that ends incidents. success describes the run that has ended them.
-func (s *sender) resolve(incidents []jobstate.Incident, success occasion) {
+func (s *sender) resolve(incidents []jobstate.Incident, success health.Condition) {
 	if len(incidents) == 0 {
 		return
 	}
@@ -103,20 +128,17 @@ func (s *sender) resolve(incidents []jobstate.Incident, success occasion) {
 	s.write(success)
 }
 
-// stopWatching resolves the open incidents, because no success will do so.
-func (s *sender) stopWatching() {
+// closeIncidents resolves the open incidents of a job that will not report a success any more.
+func (s *sender) closeIncidents() {
 	w := s.State.Watch
-	if w == nil {
+	if w == nil || len(w.Open) == 0 || s.Def == nil {
 		return
 	}
-	if len(w.Open) > 0 && s.Def != nil {
-		n := run.Notice{When: job.WhenRecovered}
-		for i := range w.Open {
-			n.Closes = append(n.Closes, w.Open[i].ID)
-			n.Resolve = jobstate.Union(n.Resolve, w.Open[i].To)
-		}
-		s.write(occasion{Notice: n, key: "unwatched " + n.Closes[0]})
+	n := run.Notice{When: job.WhenRecovered}
+	for i := range w.Open {
+		n.Closes = append(n.Closes, w.Open[i].ID)
+		n.Resolve = jobstate.Union(n.Resolve, w.Open[i].To)
 	}
-	s.State.Watch = nil
-	s.StateChanged = true
+	s.write(health.Condition{Notice: n, Key: "unwatched " + n.Closes[0]})
+	w.Open = nil
 }

@@ -1,27 +1,19 @@
 package notice
 
 import (
+	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/health"
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
-	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/schedule"
 )
 
 // Job is a job as its shard knows it.
 type Job struct {
-	// Def is nil if the job has no definition.
-	Def   *job.Job
-	State *jobstate.JobState
-
-	// Schedule gives the due times, and Exclusions those that do not run. Both may be nil.
-	Schedule   *schedule.Schedule
-	Exclusions *job.Exclusions
-
-	// Workers explain why a run is late.
-	Workers member.Workers
+	health.Job
 	// ReportedMissed is when the job last reported due times that it has missed in a recent outage, or zero.
 	ReportedMissed time.Time
 }
@@ -34,108 +26,102 @@ type Result struct {
 	StateChanged bool
 }
 
-// NeedsWatch reports whether a definition has notices, or needs its failures counted. def may be nil.
-func NeedsWatch(def *job.Job) bool {
-	if def == nil {
-		return false
+// Sync updates the health of j, and tells each target of the conditions that it does not know yet.
+func (j Job) Sync(now time.Time) Result {
+	found := j.Update(now)
+	if !j.Watched() {
+		return Result{StateChanged: found.StateChanged}
 	}
-	return len(def.Notify) > 0 || def.PauseAfterFailures > 0
-}
-
-// watched is false for a moment after a scheduler has taken over a state from a release without notices.
-func (j Job) watched() bool { return NeedsWatch(j.Def) && j.State.Watch != nil }
-
-// Pause says why a job is paused.
-type Pause int
-
-// The reasons for a pause.
-const (
-	NotPaused Pause = iota
-	// PausedByFailures is the pause of pause_after_failures. Nobody may know of it, so the deadlines still apply.
-	PausedByFailures
-	// PausedOnRequest suspends expect_success_within and done_by.
-	PausedOnRequest
-)
-
-// Pause returns why j is paused.
-func (j Job) Pause() Pause {
-	switch {
-	case j.Def == nil:
-		return NotPaused
-	case j.Def.Paused:
-		return PausedOnRequest
-	case !j.State.Paused:
-		return NotPaused
-	case j.State.Holds.PausedAfterFailures > 0:
-		return PausedByFailures
-	}
-	return PausedOnRequest
-}
-
-// Changed follows an edit of j, or a pause or its end. old is the definition from before, or nil,
-// and was the pause.
-func (j Job) Changed(old *job.Job, was Pause, now time.Time) Result {
 	s := j.sender(now)
-	switch {
-	case !NeedsWatch(j.Def):
-		s.stopWatching()
-	case j.State.Watch == nil:
-		j.State.Watch = &jobstate.Watch{Since: now.UTC()}
+	s.StateChanged = found.StateChanged
+	var lasting []*health.Condition
+	for i := range found.Conditions {
+		switch c := &found.Conditions[i]; {
+		case !c.New:
+			lasting = append(lasting, c)
+		case c.When == job.WhenFailing:
+			s.sendFailure(*c)
+		default:
+			s.send(*c)
+		}
+	}
+	if s.muted() {
+		return s.Result
+	}
+	slices.SortStableFunc(lasting, func(a, b *health.Condition) int { return b.Began.Compare(a.Began) })
+	for _, c := range lasting {
+		s.send(*c)
+	}
+	if w := j.State.Watch; len(w.Recheck) > 0 || w.Unmuted || w.MutedFailure != nil {
+		w.Recheck, w.Unmuted, w.MutedFailure = nil, false, nil
 		s.StateChanged = true
-		s.applyNewRules(nil) // a run may have become late under rules that were removed since
-	default:
-		s.adjustCounts(old, was)
-		s.applyNewRules(old)
 	}
 	return s.Result
+}
+
+// SyncAt returns when time alone gives Sync something to do, or zero.
+func (j Job) SyncAt(now time.Time) time.Time {
+	next := j.NextAt(now)
+	for i := 0; j.Watched() && i < len(j.State.Watch.Held); i++ {
+		t := &j.State.Watch.Held[i]
+		if end := j.throttledUntil(t); t.Count > 0 && end.After(now) {
+			next = instant.Sooner(next, end)
+		}
+	}
+	return next
+}
+
+// Unsettled reports whether a new owner must call Sync, because something may have become due without an owner.
+func (j Job) Unsettled() bool {
+	w := j.State.Watch
+	mayOweNotice := w != nil && len(w.Held)+len(w.Recheck)+w.Failures > 0
+	return mayOweNotice || j.State.Stall != nil || j.WatchIsOutdated()
+}
+
+// Edited follows a new definition. old is the one from before, or nil, and was the pause.
+func (j Job) Edited(old *job.Job, was health.Pause, now time.Time) Result {
+	s := j.sender(now)
+	if j.Def != nil && len(j.Def.Notify) == 0 && j.Def.PauseAfterFailures == 0 {
+		s.closeIncidents()
+	}
+	changed := j.Changed(old, was, now)
+	s.StateChanged = s.StateChanged || changed
+	isNewJob := old == nil && j.State.Unfinished()+len(j.State.Recent) == 0
+	if !j.Watched() || isNewJob {
+		return s.Result
+	}
+	w := j.State.Watch
+	for rule := range j.Def.Notify {
+		existed := old != nil && rule < len(old.Notify)
+		if existed && old.Notify[rule].Equal(&j.Def.Notify[rule]) {
+			continue
+		}
+		w.Held = slices.DeleteFunc(w.Held, func(t jobstate.Throttle) bool { return t.Rule == rule })
+		s.recheck(rule)
+	}
+	return s.Result
+}
+
+// MuteEnded lets the next Sync send all conditions that still hold.
+func (j Job) MuteEnded(now time.Time) Result {
+	s := j.sender(now)
+	for rule := 0; j.Watched() && rule < len(j.Def.Notify); rule++ {
+		j.State.Watch.Unmuted = true
+		s.recheck(rule)
+	}
+	return s.Result
+}
+
+func (s *sender) recheck(rule int) {
+	if w := s.State.Watch; !slices.Contains(w.Recheck, rule) {
+		w.Recheck = append(w.Recheck, rule)
+	}
+	s.StateChanged = true
 }
 
 // Deleted resolves the incidents of a job that is being deleted.
 func (j Job) Deleted(now time.Time) Result {
 	s := j.sender(now)
-	s.stopWatching()
+	s.closeIncidents()
 	return s.Result
-}
-
-// SkipEnded follows a due time that was skipped on request.
-func (j Job) SkipEnded(now time.Time) Result {
-	s := j.sender(now)
-	if j.watched() {
-		s.restartDeadlines()
-	}
-	return s.Result
-}
-
-// MuteEnded sends the conditions that still hold. until is when the mute was to end.
-func (j Job) MuteEnded(until, now time.Time) Result {
-	s := j.sender(now)
-	if j.watched() {
-		s.sendConditionsAfterMute(until)
-		j.State.Watch.MutedFailure = nil
-	}
-	return s.Result
-}
-
-// adjustCounts sets from when the deadlines and pause_after_failures count.
-func (s *sender) adjustCounts(old *job.Job, was Pause) {
-	w, pause := s.State.Watch, s.Pause()
-	resumed := was != NotPaused && pause == NotPaused
-	if resumed && s.Def.PauseAfterFailures > 0 {
-		w.FailuresBeforeResume = w.Failures
-		s.StateChanged = true
-	}
-
-	meantToRunAgain := was == PausedOnRequest && pause != PausedOnRequest
-	// Both deadlines count from one time, so a restart would also drop today's done_by.
-	hadNoDeadline := old != nil && old.ExpectSuccessWithin == 0 && old.DoneBy == ""
-	firstDeadline := hadNoDeadline && s.Def.ExpectSuccessWithin > 0
-	if meantToRunAgain || firstDeadline {
-		s.restartDeadlines()
-	}
-}
-
-// restartDeadlines lets expect_success_within and done_by count from now.
-func (s *sender) restartDeadlines() {
-	s.State.Watch.Since = s.now.UTC()
-	s.StateChanged = true
 }

@@ -4,12 +4,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// A sender turns the occasions of one moment into notices.
+// A sender turns the events and conditions of one moment into notices.
 type sender struct {
 	Job
 	Result
@@ -18,95 +19,122 @@ type sender struct {
 
 func (j Job) sender(now time.Time) sender { return sender{Job: j, now: now} }
 
-// send sends an occasion that has just arisen to the rules that ask for it.
-func (s *sender) send(o occasion) {
-	s.sendIf(o, anyRule)
-}
+func (s *sender) muted() bool { return s.now.Before(s.State.Holds.MutedUntil) }
 
-func anyRule(int) bool { return true }
-
-// sendIf is like send, for only some rules, by their index.
-func (s *sender) sendIf(o occasion, isNews func(rule int) bool) {
-	for i := range s.Def.Notify {
-		rule := &s.Def.Notify[i]
-		if !o.wantedBy(rule) || !isNews(i) {
-			continue
-		}
-		if len(o.newTo(rule.To)) == 0 {
-			continue // so that it does not count for every
-		}
-		held, allowed := s.throttle(i, o.When)
-		if allowed {
-			o.To, o.Held = jobstate.Union(o.To, rule.To), max(o.Held, held)
+// send writes a notice about c for the targets that ask for it and do not know of it. The incident of a
+// muted job is opened too, but without targets, so that they hear nothing of its end.
+func (s *sender) send(c health.Condition) {
+	n := c
+	for rule := range s.Def.Notify {
+		switch {
+		case !s.wants(&s.Def.Notify[rule], &c):
+		case c.New:
+			s.addressNew(rule, &n)
+		default:
+			s.addressLasting(rule, &c, &n)
 		}
 	}
-	s.raise(o)
-}
-
-// sendToUntold sends o to the targets that have had no notice of its incident, as when an edit
-// has added them. It leaves out the rules whose every holds such a notice back.
-func (s *sender) sendToUntold(o occasion) {
-	if s.mutedAt(s.now) {
+	if len(n.To) == 0 {
 		return
 	}
-	o.To = s.targetsIn(func(rule int) bool { return !s.owes(rule, o.When) }, &o)
-	o.To = without(o.To, s.told(o.When))
-	if len(o.To) > 0 {
-		o.key += " to " + o.To[0]
-		s.raise(o)
+	if !c.New {
+		n.Key += " again " + health.KeyOf(s.now) + " to " + n.To[0]
+		n.AfterMute = n.When == job.WhenFailing && s.State.Watch.Unmuted
+	}
+	if s.muted() {
+		n.To, n.Muted = nil, n.To
+	}
+	if n.When.Lasts() {
+		n.Incident = s.recordTold(&n, n.To)
+	}
+	s.write(n)
+}
+
+// addressNew adds the targets of a rule to n, which has just happened or begun.
+func (s *sender) addressNew(rule int, n *health.Condition) {
+	r := &s.Def.Notify[rule]
+	targets := without(r.To, s.toldOfCause(n))
+	limit := inARow(r, n.When)
+	onlyGrown := limit > 0 && n.CountBefore >= limit
+	if onlyGrown || n.Continues {
+		if s.muted() && s.incidentOf(n.When) != nil {
+			return // one notice is listed as muted already
+		}
+		targets = without(targets, s.told(n.When))
+	}
+	if len(targets) == 0 {
+		return // so that it does not count for every
+	}
+	held, allowed := s.throttle(rule, n.When)
+	if allowed {
+		n.To, n.Held = jobstate.Union(n.To, targets), max(n.Held, held)
 	}
 }
 
-// mutedAt goes by the time, because after an outage the shard reads reports before it ends the mute.
-func (j Job) mutedAt(now time.Time) bool { return now.Before(j.State.Holds.MutedUntil) }
+// addressLasting adds the targets of a rule to n that have missed the beginning of c.
+func (s *sender) addressLasting(rule int, c, n *health.Condition) {
+	r, w := &s.Def.Notify[rule], s.State.Watch
+	targets := without(r.To, s.toldOfCause(c))
+	// People mute a job because they know that it fails, and want to be reminded if that has not changed.
+	reminds := w.Unmuted && incidentKind(c.When) == job.WhenFailing
+	if !reminds {
+		targets = without(targets, s.toldOf(c))
+	}
+	rechecks := slices.Contains(w.Recheck, rule)
+	if r.Every > 0 && !rechecks { // the next notice says how many were left out
+		targets = without(targets, s.told(c.When))
+	}
+	if len(targets) == 0 {
+		return
+	}
+	switch held := s.heldBack(rule, c); {
+	case rechecks:
+	case held != nil && s.throttled(held):
+		return
+	case held != nil: // the job has recovered and gone wrong again, and the targets take it for resolved
+		n.When, n.Held = held.When, held.Count-1
+		held.At, held.Count = s.now.UTC(), 0
+	case !s.knowsWhoWasTold(c):
+		return
+	}
+	// One notice stands for the hundred runs that have become late during a mute.
+	untold := without(targets, s.justTold(c.When))
+	if len(untold) < len(targets) {
+		s.recordTold(c, without(targets, untold))
+	}
+	n.To = jobstate.Union(n.To, untold)
+}
 
-// targetsOf returns the targets of all rules that ask for o.
-func (j Job) targetsOf(o *occasion) []string { return j.targetsIn(anyRule, o) }
-
-// targetsIn is like targetsOf, for only some rules, by their index.
-func (j Job) targetsIn(rules func(rule int) bool, o *occasion) (targets []string) {
-	for i := range j.Def.Notify {
-		if rule := &j.Def.Notify[i]; rules(i) && o.wantedBy(rule) {
-			targets = jobstate.Union(targets, rule.To)
+// justTold returns the targets to which s has sent a notice of that kind.
+func (s *sender) justTold(when job.When) (targets []string) {
+	for i := range s.Notices {
+		if n := &s.Notices[i]; incidentKind(n.When) == incidentKind(when) {
+			targets = jobstate.Union(targets, n.To)
 		}
 	}
 	return targets
 }
 
-// toldOfCause returns the targets that know of the failed dependency that has caused n. One notice is
-// enough for them, unless a deadline is at stake.
-func toldOfCause(n *run.Notice) []string {
-	if n.Failure == nil || n.When == job.WhenNotDone {
-		return nil
+// toldOfCause returns the targets that know of the failure behind c. One notice is enough for them,
+// unless a deadline is at stake.
+func (j Job) toldOfCause(c *health.Condition) []string {
+	switch {
+	case c.When == job.WhenStalled && health.Failing(j.State):
+		return j.told(job.WhenFailing)
+	case c.Failure != nil && c.When != job.WhenNotDone:
+		return c.Failure.Told
 	}
-	return n.Failure.Told
+	return nil
 }
 
-// raise writes the notice about o if it has targets. The incident of a muted job is opened too, but
-// without targets, so that they hear nothing of its end.
-func (s *sender) raise(o occasion) {
-	o.To = o.newTo(o.To)
-	if len(o.To) == 0 {
-		return
-	}
-	if s.mutedAt(s.now) {
-		o.To, o.Muted = nil, o.To
-	}
-	if o.When.Lasts() {
-		o.Incident = s.openIncident(&o)
-	}
-	s.write(o)
-}
-
-func (s *sender) write(o occasion) {
-	n := o.Notice
+func (s *sender) write(c health.Condition) {
+	n := c.Notice
 	n.Type, n.Job, n.Cluster, n.At = run.NoticeTold, s.State.Job, s.Def.Cluster, s.now.UTC()
-	n.ID = run.NoticeID(n.Job, string(n.When), o.key)
+	n.ID = run.NoticeID(n.Job, string(n.When), c.Key)
 	s.Notices = append(s.Notices, n)
 	s.StateChanged = true
 }
 
-// without removes some from targets, in place.
 func without(targets, some []string) []string {
-	return slices.DeleteFunc(targets, func(target string) bool { return slices.Contains(some, target) })
+	return slices.DeleteFunc(slices.Clone(targets), func(target string) bool { return slices.Contains(some, target) })
 }

@@ -88,6 +88,18 @@ func HandsOver(reason string) bool {
 	return reason == ReasonDraining || reason == ReasonOutOfTouch || reason == ReasonNameTaken
 }
 
+// MissedBy is what has cost a job a due time. Releases up to 0.8 do not record it.
+type MissedBy string
+
+// The causes. A dependant inherits them from the job that it needs, as MissedByDependency.
+const (
+	MissedByStall         MissedBy = "stalled"
+	MissedByFullQueue     MissedBy = "queue_full"
+	MissedByFailurePause  MissedBy = "pause_after_failures"
+	MissedByStartDeadline MissedBy = "start_deadline"
+	MissedByDependency    MissedBy = "dependency"
+)
+
 // Event is a record in the events topic, keyed by job name. The type determines
 // which fields are set; docs/internals/protocol.md has the table.
 type Event struct {
@@ -159,6 +171,9 @@ type Event struct {
 	// OtherParams, on the shard's events, says that the run repeats a due time with other parameters than
 	// the job's defaults. Its end is not the result of that due time.
 	OtherParams bool `json:"other_params,omitzero"`
+
+	// MissedBy, on the skip or the end of a due time, says why it counts as missed if Reason alone does not.
+	MissedBy MissedBy `json:"missed_by,omitempty"`
 
 	// Until, on a deferred event with ReasonNeeds, is the end of needs_timeout. Need, on such an event
 	// after the first, is the news about one need. On a skipped event, it is the need that is the reason.

@@ -45,6 +45,8 @@ type NeedStatus struct {
 	// first skip up the chain.
 	Reason string `json:"reason,omitempty"`
 	Cause  string `json:"cause,omitempty"`
+	// Missed says that the skip has a MissedBy.
+	Missed bool `json:"missed,omitzero"`
 	// Blocked says that the need is not met unless somebody acts. With VerdictNever, it says that
 	// the run is lost and not skipped by design.
 	Blocked bool `json:"blocked,omitzero"`
@@ -201,6 +203,8 @@ type Answer struct {
 	// Expected is when the upstream run will probably end.
 	Expected Estimate `json:"expected,omitzero"`
 	Hold     Hold     `json:"hold,omitzero"`
+	// Excused is how many jobs up the chain a pause, a blackout or a drain holds the run back, or zero.
+	Excused int `json:"excused,omitzero"`
 	// Through is the last due time that was skipped together with the one in question.
 	Through time.Time `json:"through,omitzero"`
 	// Chain is the chain whose run has met the need. Asked is the Chain of the query; release 0.3

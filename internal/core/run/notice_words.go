@@ -113,6 +113,8 @@ func occasion(n *Notice, clock func(time.Time) string) string {
 		return noSuccess(n, clock)
 	case job.WhenNotDone:
 		return notDone(n, clock)
+	case job.WhenStalled:
+		return stalled(n, clock)
 	}
 	if n.When == WhenUnknown {
 		return unknown(n, due)
@@ -224,6 +226,26 @@ func noSuccess(n *Notice, clock func(time.Time) string) string {
 		return text + ". A success was expected by " + clock(n.Until)
 	}
 	return text + " since " + clock(n.Since) + ". A success was expected by " + clock(n.Until)
+}
+
+func stalled(n *Notice, clock func(time.Time) string) string {
+	text := "stalled since " + clock(n.Since) + ": "
+	if n.Run == "" {
+		return text + "runs were skipped: " + Words(n.Reason)
+	}
+	text += "the run due at " + clock(n.Due)
+	if n.Host != "" {
+		text += " on " + n.Host
+	}
+	switch {
+	case n.Attempt > 1:
+		return text + fmt.Sprintf(" is still being retried (attempt %d)", n.Attempt)
+	case n.State == StateStarted:
+		return text + " is still running"
+	case n.Reason == "":
+		return text + " is waiting for a worker to start it"
+	}
+	return text + " has not started: " + Words(n.Reason)
 }
 
 func unknown(n *Notice, due string) string {

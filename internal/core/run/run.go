@@ -204,3 +204,8 @@ func (s State) Final() bool {
 	}
 	return false
 }
+
+// Repeats reports whether a run with this trigger does the work of a past due time again.
+func (t Trigger) Repeats() bool {
+	return t == TriggerRequeue || t == TriggerReplay || t == TriggerBackfill
+}

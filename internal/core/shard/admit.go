@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/phase"
@@ -45,7 +46,7 @@ func (s *Shard) admitOnce(j *shardJob, now time.Time) (changed bool, next time.T
 	for _, d := range s.decisions(j, now) {
 		applied := s.apply(j, &d, now)
 		changed = changed || applied
-		next = sooner(next, sooner(d.Until, d.Expires))
+		next = instant.Sooner(next, instant.Sooner(d.Until, d.Expires))
 
 		fannedOut := d.Run.FansOut && d.Do == admission.Start
 		roomIsScarce := len(j.st.Active) >= job.MaxUnfinished || len(j.st.Backfills) > 0

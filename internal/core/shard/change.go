@@ -10,7 +10,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
-	"github.com/belfry-cron/belfry/internal/core/notice"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -51,15 +50,21 @@ func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
 		}
 		j.st.Version = version
 	}
-	oldPause := s.notices(j).Pause()
+	oldPause := s.health(j).Pause()
 	j.define(d)
 	s.inherit(j)
 	if changed {
 		s.noteRescheduled(j, before.sched, since)
-		s.notifyNewDueTimes(j, before.definition, since)
+		s.noteNewDueTimes(j, before.definition, since)
 	}
 	s.link(j, now)
-	s.notify(j, s.notices(j).Changed(before.def, oldPause, now))
+	s.notify(j, s.notices(j).Edited(before.def, oldPause, now))
+	if _, listed := s.unsettled[in.Name]; !s.loaded && !listed && s.notices(j).Unsettled() {
+		s.unsettled[in.Name] = ""
+	}
+	if j.st.Stall != nil { // expected_duration is no part of the version
+		s.touch(j)
+	}
 	if j.def.Timers != nil {
 		s.openTimers(j)
 	}
@@ -111,8 +116,8 @@ func (s *Shard) replayJob(in JobChanged, d definition, now time.Time) {
 	switch {
 	case j.st.Version == "":
 		s.unsettled[in.Name] = in.Job.Version()
-	case j.watchIsOutdated():
-		s.unsettled[in.Name] = "" // an earlier release has no Watch
+	case s.notices(j).Unsettled():
+		s.unsettled[in.Name] = ""
 	}
 	s.scheduleWake(j, now)
 }
@@ -170,8 +175,9 @@ func (s *Shard) finishLoading(now time.Time) {
 			j.st.Through = instant.Latest(j.st.Through, now)
 			j.st.Version = s.unsettled[name]
 		}
-		if j.watchIsOutdated() {
-			s.notify(j, s.notices(j).Changed(j.def, notice.NotPaused, now))
+		if n := s.notices(j); n.Unsettled() {
+			s.touch(j)
+			s.notify(j, n.Edited(j.def, n.Pause(), now))
 		}
 		if j.def != nil {
 			s.link(j, now)
@@ -351,6 +357,7 @@ func (s *Shard) deleteJob(j *shardJob, now time.Time) {
 	}
 	j.st.Version, j.st.Paused, j.st.Starved, j.st.Roster = "", false, false, nil
 	j.st.Holds = jobstate.Holds{}
+	j.st.Watch, j.st.Owed, j.st.Stall = nil, nil, nil
 	j.st.Timers = j.st.Timers.Deleted(now)
 	if j.st.Timers != nil {
 		j.st.Timers.JobDeleted = true

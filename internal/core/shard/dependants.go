@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
@@ -43,6 +44,7 @@ func (s *Shard) answerQueries(j *shardJob, now time.Time) {
 // asUpstream returns what the answers of j depend on besides its results.
 func (j *shardJob) asUpstream() *needs.Job {
 	u := &needs.Job{Name: j.name, Times: j.dueTimes(), Repairs: j.repairs, Repetition: j.repetition, ExpectedEnd: j.expectedEnd}
+	u.Excused = func(id run.ID) int { return health.Excused(j.st, id) }
 	if j.def == nil {
 		u.Unable = run.ResultNoJob
 		return u

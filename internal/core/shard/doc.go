@@ -73,7 +73,7 @@
 //
 // The package is pure: it must never import a clock, a context, the network, a lock
 // or a random source; of Belfry only job, schedule, signature, run, member, needs, lock, timer,
-// phase, jobstate, admission, dispatch, placement and notice.
+// phase, jobstate, admission, dispatch, placement, health and notice.
 //
 // # What you might not expect
 //

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -56,7 +57,7 @@ func (s *Shard) scheduleWake(j *shardJob, now time.Time) {
 		s.wakes.set(j, wake)
 		return
 	}
-	earlier := func(t time.Time) { wake = sooner(wake, t) }
+	earlier := func(t time.Time) { wake = instant.Sooner(wake, t) }
 	if j.over() {
 		earlier(j.forgetAt())
 	}
@@ -74,7 +75,7 @@ func (s *Shard) scheduleWake(j *shardJob, now time.Time) {
 	if j.st.Drain != nil {
 		earlier(j.st.Drain.RepeatAt)
 	}
-	earlier(s.notices(j).NextAt(now))
+	earlier(s.notices(j).SyncAt(now))
 	earlier(j.nextHoldEnd())
 	next, admitted := s.nextAdmission[j.name]
 	earlier(next)
@@ -95,7 +96,7 @@ func (s *Shard) scheduleWake(j *shardJob, now time.Time) {
 // stage the runs of a second batch window, because other jobs may have earlier runs. Workers claim in
 // the order of the queue, and after an outage a late run must not stand behind a lead of others.
 func (s *Shard) advance(j *shardJob, now time.Time) (more bool) {
-	s.endTimedPause(j, now, now)
+	s.endExpiredHolds(j, now, now)
 	s.repeatDrain(j, now)
 	s.noteLate(j, now)
 	s.advanceLinks(j, now)
@@ -120,8 +121,7 @@ func (s *Shard) advance(j *shardJob, now time.Time) (more bool) {
 	}
 	s.postpone(j, now)
 	s.advanceBackfills(j, now)
-	s.endSkipAndMute(j, now)
-	s.notify(j, s.notices(j).Advance(now))
+	s.endSkip(j, now)
 	return more
 }
 

@@ -208,6 +208,7 @@ func (s *Shard) end(j *shardJob, a *jobstate.Active, fin run.Event, now time.Tim
 	}
 	j.st.Remember(jobstate.Summary{
 		ID: a.ID, Due: a.Due, State: fin.State, Attempts: a.Attempt, EndedAt: now.UTC(), Took: jobstate.Took(fin.Outcome), OtherParams: ev.OtherParams,
+		Repeat: a.Trigger.Repeats(),
 	}, ev.Reason)
 	standsForJob := j.st.Watches(a) && !a.IsChild()
 	failed := standsForJob && fin.State == run.StateDead
@@ -231,7 +232,7 @@ func (s *Shard) end(j *shardJob, a *jobstate.Active, fin run.Event, now time.Tim
 // recoverByBackfill ends the failures of j if a, which has just succeeded, is a backfill that makes up for one. A dry
 // run with other parameters does not. A new owner replays without the job's defaults, so the state is written.
 func (s *Shard) recoverByBackfill(j *shardJob, a *jobstate.Active, endedAt time.Time) {
-	if !a.IsChild() && j.makesUpForDueTime(a) && j.st.FailsBy(a.Due) {
+	if !a.IsChild() && j.makesUpForDueTime(a) && s.health(j).RecoversBy(a.Due) {
 		j.st.Watch.NoteSuccess(a.Due, endedAt.UTC())
 		s.write(j)
 	}

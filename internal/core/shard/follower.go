@@ -71,7 +71,7 @@ func (s *Shard) retime(j *shardJob, sig *run.Signal, now time.Time) {
 	l.Timing = timing
 	s.inherit(j)
 	s.noteRescheduled(j, old.sched, since)
-	s.notifyNewDueTimes(j, old, since)
+	s.noteNewDueTimes(j, old, since)
 	if !sig.Since.IsZero() && changedAt.Before(since) {
 		s.skipUnheard(j, old.sched, changedAt, since, now)
 		since = changedAt
@@ -89,7 +89,7 @@ func (s *Shard) takeExclusions(j *shardJob, timing *run.Inherited, now time.Time
 	old := j.definition
 	j.st.Links.Timing = timing
 	s.inherit(j)
-	s.notifyNewDueTimes(j, old, now)
+	s.noteNewDueTimes(j, old, now)
 	s.publishTiming(j, time.Time{}, now)
 	s.resend(j, now) // with match: all, the waiting runs may cover other due times now
 }

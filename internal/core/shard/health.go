@@ -1,68 +1,69 @@
 package shard
 
 import (
-	"cmp"
-	"slices"
+	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
-	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// A job's state has all that its health depends on, however long ago that happened. So a reader of
-// the states and a server's history come to the same result.
-
-// maxLost is how many entries Links.Lost has. Beyond that, the oldest ones are joined, and
-// counted up to maxJoined.
-const maxLost, maxJoined = 32, 100_000
-
-// recordLost updates the lost due times of j, which has links, before its results are.
-func (j *shardJob) recordLost(ev *run.Event) {
-	l := j.st.Links
-	state, _ := ev.Final()
-	switch {
-	case ev.Run == "" || ev.Trigger == run.TriggerManual:
-	case ev.State == run.StateSkipped && run.LostToNeeds(ev.Reason, ev.Need):
-		if j.lacks(ev) && (!ev.Trigger.Manual() || j.schedules(ev.Due)) {
-			j.lose(ev)
-		}
-	case len(l.Lost) == 0:
-	case ev.Type == run.EventDiscarded:
-		l.Lost = l.Lost[slices.IndexFunc(l.Lost, func(lost jobstate.Lost) bool { return lost.Run == ev.Run })+1:]
-	case (state == run.StateSucceeded || ev.Type == run.EventMarked) && j.lacks(ev):
-		l.Regain(ev.Due)
-	}
-	if len(l.Lost) == 0 {
-		l.Lost = nil
+// health returns j as package health needs it.
+func (s *Shard) health(j *shardJob) health.Job {
+	return health.Job{
+		Def: j.def, State: j.st, Schedule: j.sched, Exclusions: j.except,
+		Workers: s.workers, Timer: s.waitingTimer(j), LoadedAt: s.loadedAt,
 	}
 }
 
-// lacks reports whether the run of ev counts for its due time, and that has not succeeded before.
-func (j *shardJob) lacks(ev *run.Event) bool {
-	e := j.st.Links.Results.Find(ev.Due)
-	return (e == nil || !e.Succeeded()) && !ev.OtherParams
+// checkTouched updates the health of the jobs that this Step has changed, and sends their notices.
+func (s *Shard) checkTouched(now time.Time) {
+	for _, j := range s.touched {
+		s.checkHealth(j, now)
+	}
 }
 
-func (j *shardJob) lose(ev *run.Event) {
-	l, lost := j.st.Links, jobstate.Lost{Run: ev.Run, Due: ev.Due.UTC()}
-	if n := ev.Need; n != nil && l.Follows && n.Job == l.Needs[0].Job && !ev.Trigger.Manual() {
-		lost.Routine = needs.Superseded(cmp.Or(n.Cause, n.Reason))
-	}
-	caughtUp := func(r jobstate.Summary) bool { return r.State == run.StateSucceeded && r.Due.After(lost.Due) }
-	if lost.Routine && slices.ContainsFunc(j.st.Recent, caughtUp) || slices.ContainsFunc(l.Lost, func(o jobstate.Lost) bool { return o.Covers(lost.Due) }) {
+// checkHealth leaves out a job that is still catching up. Its remaining due times may turn out to be paused.
+func (s *Shard) checkHealth(j *shardJob, now time.Time) {
+	if !s.loaded || !s.decides(j) || s.catchesUp(j, now) {
 		return
 	}
-	at, _ := slices.BinarySearchFunc(l.Lost, lost, func(a, b jobstate.Lost) int { return a.Due.Compare(b.Due) })
-	l.Lost = slices.Insert(slices.Clone(l.Lost), at, lost)
-	if len(l.Lost) <= maxLost {
+	result := s.notices(j).Sync(now)
+	s.notify(j, result)
+	if result.StateChanged {
+		s.scheduleWake(j, now)
+	}
+}
+
+func (s *Shard) catchesUp(j *shardJob, now time.Time) bool {
+	if !j.wake.reached(now) {
+		return false
+	}
+	due, ok := j.next()
+	return ok && !due.After(now) && s.waitingRoom(j) > 0
+}
+
+// noteEnd tells the health of a job of due times that ev skips or cancels.
+func (s *Shard) noteEnd(ev *run.Event) {
+	if !jobstate.EndsWithoutResult(ev) {
 		return
 	}
-	i := 0
-	for i < maxLost && l.Lost[i].Routine != l.Lost[i+1].Routine {
-		i++
+	if j := s.job(ev.Job); j != nil {
+		s.touch(j)
+		s.writeIf(j, s.health(j).NoteEnd(ev))
 	}
-	i %= maxLost // the first two if no neighbours are alike
-	old, next := l.Lost[i], &l.Lost[i+1]
-	next.From, next.Earlier, next.Routine = old.First(), min(next.Earlier+old.Earlier+1, maxJoined), next.Routine && old.Routine
-	l.Lost = slices.Delete(l.Lost, i, i+1)
+}
+
+// noteNewDueTimes follows a change of the schedule or the calendars of j, which were those of old until since.
+func (s *Shard) noteNewDueTimes(j *shardJob, old definition, since time.Time) {
+	before := s.health(j)
+	before.Schedule, before.Exclusions = old.sched, old.except
+	s.writeIf(j, before.DueTimesChanged(since, j.sched))
+}
+
+// writeIf calls write if the state of j has changed.
+func (s *Shard) writeIf(j *shardJob, changed bool) {
+	if changed {
+		s.write(j)
+	}
 }

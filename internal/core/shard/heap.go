@@ -1,12 +1,9 @@
 package shard
 
 import (
-	"cmp"
 	"container/heap"
 	"math"
 	"time"
-
-	"github.com/belfry-cron/belfry/internal/core/instant"
 )
 
 // unixNano is a time in nanoseconds since 1970, or zero for none. Each job has
@@ -76,9 +73,6 @@ func (h *wakeHeap) remove(j *shardJob) {
 		heap.Remove(h, int(j.index))
 	}
 }
-
-// sooner is like earliest for times of which zero means never.
-func sooner(a, b time.Time) time.Time { return instant.Earliest(cmp.Or(a, b), cmp.Or(b, a)) }
 
 // countDue counts the jobs at and below index i whose time has come, up to limit.
 func (h wakeHeap) countDue(i, limit int, now time.Time) int {

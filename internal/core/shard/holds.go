@@ -35,7 +35,9 @@ func (s *Shard) requestHold(j *shardJob, r *run.Request, now time.Time) {
 	case r.Type == run.RequestResume:
 		s.resume(j, r.At, now)
 	case r.Type == run.RequestPause:
+		was := s.health(j).Pause()
 		j.st.ApplyHold(r)
+		s.health(j).Changed(j.def, was, sent)
 		s.recallAll(j, run.ReasonPaused, now)
 		s.admit(j, now) // a resume may follow in this Step
 	case r.Type == run.RequestSkip:
@@ -53,7 +55,7 @@ func (s *Shard) requestHold(j *shardJob, r *run.Request, now time.Time) {
 // resume ends the pause of j. It still skips the due times up to lastPaused.
 func (s *Shard) resume(j *shardJob, lastPaused, now time.Time) {
 	s.write(j)
-	was := s.notices(j).Pause()
+	was := s.health(j).Pause()
 	if j.paused() && lastPaused.Before(now) {
 		s.decidePast(j, lastPaused, now)
 	}
@@ -61,7 +63,7 @@ func (s *Shard) resume(j *shardJob, lastPaused, now time.Time) {
 	if j.st.Through.Sub(now) > wrongClock {
 		j.st.Through, j.st.Floor = now.UTC(), time.Time{}
 	}
-	s.notify(j, s.notices(j).Changed(j.def, was, now))
+	s.health(j).Changed(j.def, was, now)
 }
 
 // endTimedPause resumes j if its pause has ended by at. A due time at the very end of the pause runs.
@@ -72,21 +74,24 @@ func (s *Shard) endTimedPause(j *shardJob, at, now time.Time) {
 	}
 }
 
-// endSkipAndMute must follow the other decisions. After an outage, those skip the due time, and end runs that
-// would be reported as late.
-func (s *Shard) endSkipAndMute(j *shardJob, now time.Time) {
-	s.endSkip(j, now)
-	if !now.Before(j.st.Holds.MutedUntil) {
+// endExpiredHolds ends the pause and the mute of j if they were over at an instant. It comes before the job's
+// other inputs: after an outage, a failure must not count as one during the pause. j may be nil.
+func (s *Shard) endExpiredHolds(j *shardJob, at, now time.Time) {
+	hasHolds := j != nil && j.st != nil && !j.st.Holds.IsZero() // a packed state has none
+	if !hasHolds || !s.loaded || !s.decides(j) {
+		return
+	}
+	s.endTimedPause(j, at, now)
+	if !at.Before(j.st.Holds.MutedUntil) {
 		s.endMute(j, now)
 	}
 }
 
 func (s *Shard) endMute(j *shardJob, now time.Time) {
 	if j.st.Holds.Muted() {
-		until := j.st.Holds.MutedUntil
 		j.st.Holds.MutedUntil = time.Time{}
 		s.write(j)
-		s.notify(j, s.notices(j).MuteEnded(until, now))
+		s.notify(j, s.notices(j).MuteEnded(now))
 	}
 }
 
@@ -101,11 +106,14 @@ func (s *Shard) pauseAfterFailures(j *shardJob, outcome *run.Outcome, now time.T
 		return
 	}
 	s.write(j)
-	was := s.notices(j).Pause()
+	was := s.health(j).Pause()
 	j.st.SetPaused(true)
 	j.st.Holds.PausedAfterFailures, j.st.Holds.PausedAt = failures, now.UTC()
+	s.health(j).Changed(j.def, was, now)
 	s.recallAll(j, run.ReasonPaused, now)
-	s.notify(j, s.notices(j).PausedByFailures(outcome, was, now))
+	paused := s.health(j).FailurePause()
+	paused.Outcome = outcome // it may be the only notice that a target gets
+	s.notify(j, s.notices(j).Began(paused, now))
 }
 
 // skipEarlierRequest skips the due time of an earlier request if that had passed when another one was
@@ -162,7 +170,7 @@ func (j *shardJob) nextHoldEnd() time.Time {
 	if j.def == nil || h.IsZero() {
 		return time.Time{}
 	}
-	return sooner(sooner(h.PausedUntil, h.MutedUntil), j.skipEndsAt())
+	return instant.Sooner(instant.Sooner(h.PausedUntil, h.MutedUntil), j.skipEndsAt())
 }
 
 // endSkip forgets the due time to skip once it is skipped.
@@ -173,6 +181,5 @@ func (s *Shard) endSkip(j *shardJob, now time.Time) {
 	if at := j.skipEndsAt(); !at.IsZero() && !now.Before(at) {
 		j.st.Holds.Skip = time.Time{}
 		s.write(j)
-		s.notify(j, s.notices(j).SkipEnded(now))
 	}
 }

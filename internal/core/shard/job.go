@@ -78,10 +78,11 @@ func (s *Shard) open(j *shardJob) {
 }
 
 // idle reports whether the state of j can be packed: no run or backfill is
-// under way, it has no links, hosts, tickets, timers, holds or drain, this Step does not change it, and it has no fields of a later
+// under way, it has no links, hosts, tickets, timers, holds, drain or rules to recheck, this Step does not change it, and it has no fields of a later
 // release, which the packed form cannot hold.
 func (j *shardJob) idle() bool {
-	return !j.touched && j.st.Links == nil && j.st.Roster == nil && j.st.Lock == nil && j.st.Timers == nil && !j.st.Starved && j.st.Holds.IsZero() && j.st.Drain == nil &&
+	awaitsSync := j.st.Watch != nil && len(j.st.Watch.Recheck) > 0
+	return !j.touched && !awaitsSync && j.st.Links == nil && j.st.Roster == nil && j.st.Lock == nil && j.st.Timers == nil && !j.st.Starved && j.st.Holds.IsZero() && j.st.Drain == nil &&
 		len(j.st.Active)+len(j.st.Backfills)+len(j.st.Deferred)+len(j.st.LostCommands)+len(j.st.Unknown) == 0
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -28,23 +27,19 @@ func pack(st *jobstate.JobState) packedState {
 	p.int(st.Fence)
 	p.int(st.Step)
 	p.int(st.Read)
-	if p.bool(!st.Floor.IsZero()); !st.Floor.IsZero() {
-		p.time(st.Floor)
-	}
-	if p.bool(!st.Rescheduled.IsZero()); !st.Rescheduled.IsZero() {
-		p.time(st.Rescheduled)
-	}
+	p.time(st.Floor)
+	p.time(st.Rescheduled)
 	p.int(int64(len(st.Recent)))
 	for _, r := range st.Recent {
 		p.id(r.ID)
 		p.time(r.Due)
 		p.state(r.State)
 		p.int(int64(r.Attempts))
-		p.bool(r.OtherParams)
+		p.flags(r.OtherParams, r.Repeat)
 		p.time(r.EndedAt)
 		p.int(r.Took.Milliseconds())
 	}
-	p.watch(st.Watch)
+	p.health(st)
 	p.texts(st.Requests)
 	p.int(int64(len(st.Seen)))
 	for _, r := range st.Seen {
@@ -59,19 +54,17 @@ func (packed packedState) unpack(name string) *jobstate.JobState {
 	u := unpacker{b: []byte(packed)}
 	st := &jobstate.JobState{V: int(u.int()), Job: name, Version: u.hex(), Through: u.time(), Paused: u.bool(), Fence: u.int()}
 	st.Step, st.Read = u.int(), u.int()
-	if u.bool() {
-		st.Floor = u.time()
-	}
-	if u.bool() {
-		st.Rescheduled = u.time()
-	}
+	st.Floor, st.Rescheduled = u.time(), u.time()
 	if n := u.int(); n > 0 {
 		st.Recent = make([]jobstate.Summary, n, max(n+1, 4))
 		for i := range st.Recent {
-			st.Recent[i] = jobstate.Summary{ID: u.id(), Due: u.time(), State: u.state(), Attempts: int(u.int()), OtherParams: u.bool(), EndedAt: u.time(), Took: time.Duration(u.int()) * time.Millisecond}
+			r := &st.Recent[i]
+			r.ID, r.Due, r.State, r.Attempts = u.id(), u.time(), u.state(), int(u.int())
+			u.flags(&r.OtherParams, &r.Repeat)
+			r.EndedAt, r.Took = u.time(), time.Duration(u.int())*time.Millisecond
 		}
 	}
-	st.Watch = u.watch()
+	u.health(st)
 	st.Requests = u.texts()
 	if n := u.int(); n > 0 {
 		st.Seen = make([]jobstate.Seen, n)
@@ -102,6 +95,17 @@ func (p *packer) bool(v bool) {
 	}
 }
 
+// flags packs up to eight booleans into one byte.
+func (p *packer) flags(all ...bool) {
+	var bits byte
+	for i, set := range all {
+		if set {
+			bits |= 1 << i
+		}
+	}
+	p.b = append(p.b, bits)
+}
+
 func (p *packer) text(s string) {
 	p.int(int64(len(s)))
 	p.b = append(p.b, s...)
@@ -114,11 +118,14 @@ func (p *packer) texts(all []string) {
 	}
 }
 
-// time packs an instant without its zone. The zero time takes the place of an
-// instant in the year 1.
+// time packs an instant without its zone. The zero time takes one byte.
 func (p *packer) time(t time.Time) {
-	p.int(t.Unix())
+	if t.IsZero() {
+		p.int(-1)
+		return
+	}
 	p.int(int64(t.Nanosecond()))
+	p.int(t.Unix())
 }
 
 // hex packs a version. For hexadecimal text, the length is odd and its half is
@@ -174,6 +181,13 @@ func (u *unpacker) byte() byte {
 
 func (u *unpacker) bool() bool { return u.byte() == 1 }
 
+func (u *unpacker) flags(all ...*bool) {
+	bits := u.byte()
+	for i, flag := range all {
+		*flag = bits&(1<<i) != 0
+	}
+}
+
 func (u *unpacker) take(n int64) []byte {
 	b := u.b[:n]
 	u.b = u.b[n:]
@@ -190,8 +204,11 @@ func (u *unpacker) texts() (all []string) {
 }
 
 func (u *unpacker) time() time.Time {
-	sec := u.int()
-	return time.Unix(sec, u.int()).UTC()
+	nanos := u.int()
+	if nanos < 0 {
+		return time.Time{}
+	}
+	return time.Unix(u.int(), nanos).UTC()
 }
 
 func (u *unpacker) hex() string {
@@ -214,70 +231,4 @@ func (u *unpacker) state() run.State {
 		return finalStates()[i-1]
 	}
 	return run.State(u.text())
-}
-
-func (p *packer) watch(w *jobstate.Watch) {
-	p.bool(w != nil)
-	if w == nil {
-		return
-	}
-	p.time(w.Since)
-	p.time(w.Success)
-	p.time(w.SuccessDue)
-	p.int(int64(w.Failures))
-	p.int(int64(w.FailuresBeforeResume))
-	p.int(int64(w.Skips))
-	p.time(w.SkipsFrom)
-	p.time(w.NotDone)
-	p.time(w.NoSuccess)
-	p.time(w.NothingOwed)
-	p.time(w.FailingSince)
-	p.int(int64(len(w.Open)))
-	for _, o := range w.Open {
-		p.text(o.ID)
-		p.text(string(o.When))
-		p.time(o.Since)
-		p.texts(o.To)
-		p.int(int64(len(o.Sent)))
-		for _, sent := range o.Sent {
-			p.text(sent.About)
-			p.int(int64(sent.LateAfter))
-			p.texts(sent.To)
-		}
-	}
-	p.int(int64(len(w.Held)))
-	for _, h := range w.Held {
-		p.int(int64(h.Rule))
-		p.text(string(h.When))
-		p.time(h.At)
-		p.int(int64(h.Count))
-	}
-}
-
-func (u *unpacker) watch() *jobstate.Watch {
-	if !u.bool() {
-		return nil
-	}
-	w := &jobstate.Watch{
-		Since: u.time(), Success: u.time(), SuccessDue: u.time(), Failures: int(u.int()), FailuresBeforeResume: int(u.int()),
-		Skips: int(u.int()), SkipsFrom: u.time(), NotDone: u.time(), NoSuccess: u.time(), NothingOwed: u.time(),
-		FailingSince: u.time(),
-	}
-	if n := u.int(); n > 0 {
-		w.Open = make([]jobstate.Incident, n)
-		for i := range w.Open {
-			o := jobstate.Incident{ID: u.text(), When: job.When(u.text()), Since: u.time(), To: u.texts()}
-			for range u.int() {
-				o.Sent = append(o.Sent, jobstate.SentNotice{About: u.text(), LateAfter: time.Duration(u.int()), To: u.texts()})
-			}
-			w.Open[i] = o
-		}
-	}
-	if n := u.int(); n > 0 {
-		w.Held = make([]jobstate.Throttle, n)
-		for i := range w.Held {
-			w.Held[i] = jobstate.Throttle{Rule: int(u.int()), When: job.When(u.text()), At: u.time(), Count: int(u.int())}
-		}
-	}
-	return w
 }

@@ -63,14 +63,25 @@ func drawState(t *rapid.T) jobstate.JobState {
 		st.Recent = append(st.Recent, jobstate.Summary{
 			ID: id.Draw(t, "id"), Due: at.Draw(t, "due"), State: state.Draw(t, "state"),
 			Attempts: rapid.Int().Draw(t, "attempts"), EndedAt: at.Draw(t, "ended"),
-			Took: time.Duration(rapid.IntRange(0, 1_000_000).Draw(t, "took")) * time.Millisecond,
+			Took:        time.Duration(rapid.IntRange(0, 1_000_000).Draw(t, "took")) * time.Millisecond,
+			OtherParams: rapid.Bool().Draw(t, "other params"), Repeat: rapid.Bool().Draw(t, "repeat"),
 		})
+	}
+	some := func() time.Time { return at.Draw(t, "time") }
+	if rapid.Bool().Draw(t, "stalled") {
+		st.Owed = &jobstate.Owed{Dropped: []jobstate.Dropped{{Due: some(), At: some()}}, Reason: "overlap", Dependency: "a", Excused: true, Resumed: some()}
+		st.Stall = &jobstate.Stall{
+			Since: some(), Run: id.Draw(t, "run"), Due: some(), Host: "web", Attempt: 2, Running: true, Reason: "needs", Dependency: "b", DependencyRun: id.Draw(t, "theirs"),
+		}
 	}
 	if rapid.Bool().Draw(t, "watched") {
 		st.Watch = &jobstate.Watch{
 			Since: at.Draw(t, "since"), Success: at.Draw(t, "success"), SuccessDue: at.Draw(t, "success due"),
 			Failures: rapid.Int().Draw(t, "failures"), Skips: rapid.Int().Draw(t, "skips"), SkipsFrom: at.Draw(t, "skips from"),
 			NotDone: at.Draw(t, "not done"), NoSuccess: at.Draw(t, "no success"), FailingSince: at.Draw(t, "failing since"),
+			ExpectFrom: some(), DoneByFrom: some(), Excused: []run.Range{{From: some(), To: some()}},
+			Stops:   []jobstate.Stop{{From: some(), To: some(), NextDue: some(), Grace: some()}},
+			Overdue: []jobstate.Deadline{{When: job.WhenNotDone, Until: some(), Due: some(), Success: some(), Host: "web", Cluster: "east"}},
 		}
 		for range rapid.IntRange(0, 2).Draw(t, "open") {
 			st.Watch.Open = append(st.Watch.Open, jobstate.Incident{

@@ -480,11 +480,7 @@ func requireSame(t require.TestingT, last, next *shard.Shard, name string) {
 func clone(st jobstate.JobState) jobstate.JobState {
 	st.Active, st.Deferred = slices.Clone(st.Active), slices.Clone(st.Deferred)
 	st.Recent, st.Requests, st.Backfills = slices.Clone(st.Recent), slices.Clone(st.Requests), slices.Clone(st.Backfills)
-	if st.Watch != nil {
-		w := *st.Watch
-		w.Open, w.Held = slices.Clone(w.Open), slices.Clone(w.Held)
-		st.Watch = &w
-	}
+	st.Watch = st.Watch.Clone()
 	return st
 }
 

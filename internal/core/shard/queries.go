@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
@@ -31,7 +32,7 @@ func (j *shardJob) about(need job.Need, kind run.SignalKind, asking *jobstate.Wa
 	if w := l.FirstWaiting(func(w *jobstate.Waiting) bool {
 		return w != asking && w.IndexOfUnmet(need.Job) >= 0 && (!l.RetryAt.IsZero() || !w.MadeByBackfill() && !w.Blocked())
 	}); w != nil {
-		next = sooner(next, w.Due) // a requested run is later than the due times that still wait for room
+		next = instant.Sooner(next, w.Due) // a requested run is later than the due times that still wait for room
 	}
 	wants := run.Range{From: next, To: next}
 	if need.Match == job.MatchAll && !next.IsZero() {
@@ -175,7 +176,11 @@ func (s *Shard) takeAnswer(j *shardJob, w *jobstate.Waiting, sig *run.Signal, no
 		u.Status = status
 		s.event(j.eventOnWaiting(w, &a.Status), now)
 	}
-	if u.Hold = a.Hold; a.Retry && l.RetryAt.IsZero() {
+	u.Hold, u.Excused, u.Run = a.Hold, a.Excused, ""
+	if a.Status.Result == run.ResultPending {
+		u.Run = a.Status.Run
+	}
+	if a.Retry && l.RetryAt.IsZero() {
 		l.RetryAt = now.Add(retryEvery).UTC()
 	}
 	if a.Expected.At.After(w.Expected.At) && a.Expected.Jobs < jobstate.MaxVia {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
@@ -109,12 +110,13 @@ func (j *shardJob) entryFor(ev *run.Event, state run.State) needs.Entry {
 	case run.StateSucceeded:
 		e.Result = run.ResultSucceeded
 	case run.StateDead, run.StateFailed, run.StateTimedOut, run.StateLost:
-		told := notice.Job{Def: j.def, State: j.st}.TargetsOfNextFailure(ev.Trigger, ev.At)
+		told := notice.Job{Job: health.Job{Def: j.def, State: j.st}}.TargetsOfNextFailure(ev.Trigger, ev.At)
 		e.Result, e.Failure = run.ResultFailed, &run.Failure{Job: j.name, Run: ev.Run, Due: e.Due, At: e.At, Notified: len(told) > 0, Told: told}
 	case run.StateSkipped, run.StateCancelled:
 		if e.Result, e.Reason = run.ResultSkipped, run.BareReason(ev.Reason); jobstate.Excluded(ev.Reason) {
 			e.Result, e.Reason = run.ResultNotDue, ""
 		}
+		e.Missed = ev.MissedBy != ""
 		if ev.Need != nil {
 			e.Cause, e.Failure = cmp.Or(ev.Need.Cause, ev.Need.Reason), passedOn(ev.Need.Failure, j.name)
 		}

@@ -185,6 +185,7 @@ func (s *Shard) Step(inputs []Input, now time.Time) Effects {
 	s.decideDue(now)
 	s.admitTouched(now)
 	s.advanceTimers(now)
+	s.checkTouched(now)
 	s.followUp(now)
 	s.publish(now)
 	s.writeStates(now)
@@ -220,8 +221,11 @@ func (s *Shard) take(in Input, now time.Time) {
 	case JobsLoaded:
 		s.finishLoading(now)
 	case Requested:
+		// The request may have waited for a scheduler, and may extend a hold that has expired since.
+		s.endExpiredHolds(s.jobs[in.Request.Job], instant.Earliest(in.Request.At, now), now)
 		s.request(in.Request, now)
 	case Reported:
+		s.endExpiredHolds(s.jobs[in.Event.Job], now, now)
 		if in.Event.Type == run.EventSignal {
 			s.receive(in, now)
 		} else {

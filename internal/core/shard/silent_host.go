@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/dispatch"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -90,7 +91,9 @@ func (j *shardJob) noteCancelOfUnknown(id run.ID) {
 func (s *Shard) markUnknown(j *shardJob, a *jobstate.Active, now time.Time) {
 	a.Silent = now.UTC()
 	s.write(j)
-	s.notify(j, s.notices(j).Unknown(a, now))
+	if j.st.Watches(a) {
+		s.notify(j, s.notices(j).Began(health.Unknown(a), now))
+	}
 }
 
 // takeLateSuccess handles the success of an attempt that was given up as lost, so that nobody does its work again.

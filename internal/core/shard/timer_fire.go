@@ -35,7 +35,7 @@ func (s *Shard) fireTimers(j *shardJob, now time.Time) {
 	}
 	complete := s.fireDoubtful(j, now)
 	if complete {
-		t.wanted = sooner(t.wanted, s.fireDue(j, now))
+		t.wanted = instant.Sooner(t.wanted, s.fireDue(j, now))
 	}
 	if j.touched {
 		s.scheduleWake(j, now)
@@ -48,6 +48,7 @@ func (s *Shard) fireDue(j *shardJob, now time.Time) (next time.Time) {
 	t, table := &s.timers, s.tableOf(j)
 	if d := s.admissionJob(j).Hold(admission.Timer, now); d.Do == admission.Wait {
 		t.waits[j.name] = d.Reason
+		s.writeIf(j, s.health(j).HoldTimersUntil(d.Until))
 		return d.Until
 	}
 	asOf, room, bytes := instant.Earliest(t.asOf, now), s.timerRoom(j), j.st.OwnBytes()

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -89,7 +90,7 @@ func (j *shardJob) asParked(a *jobstate.Active) *jobstate.ParkedRetry {
 		if child.Phase != phase.Backoff {
 			return nil
 		}
-		r.At = sooner(r.At, child.NotBefore)
+		r.At = instant.Sooner(r.At, child.NotBefore)
 		r.Active = append(r.Active, *child)
 	}
 	return r

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -109,12 +110,16 @@ func (s *Shard) timerSummary(j *shardJob, now time.Time) jobstate.TimerState {
 	return st
 }
 
-// notifyLateTimers writes the notices about timers of j that cannot fire.
-func (s *Shard) notifyLateTimers(j *shardJob, now time.Time) {
-	if reason := s.timers.waits[j.name]; reason != "" && j.st.Watch != nil {
-		first, _, _ := s.tableOf(j).Next()
-		s.notify(j, s.notices(j).TimersWait(reason, first, now))
+// waitingTimer returns the first timer of j if the last look at its timers has held that back, or nil.
+func (s *Shard) waitingTimer(j *shardJob) *health.WaitingTimer {
+	if j.st.Timers == nil || j.st.Watch == nil || s.timers.waits[j.name] == "" {
+		return nil
 	}
+	key, _, pending := s.tableOf(j).Next()
+	if !pending {
+		return nil
+	}
+	return &health.WaitingTimer{Key: key, Due: s.firstTimerDue(j), Reason: s.timers.waits[j.name]}
 }
 
 // TimerCounts sums up the timers of a shard.

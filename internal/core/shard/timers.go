@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -214,14 +215,16 @@ func (s *Shard) advanceTimers(now time.Time) {
 			s.removeTimers(j, now)
 			s.forgetResults(j, now)
 			s.summariseTimers(j, summarise, now)
-			s.notifyLateTimers(j, now)
+		}
+		if !j.touched && s.waitingTimer(j) != nil { // checkTouched has the others
+			s.checkHealth(j, now)
 		}
 	}
 }
 
 // wakeAt asks for a Step just after a time, so that the shell gathers other inputs before it.
 func (t *timers) wakeAt(at time.Time) {
-	t.wake = sooner(t.wake, at.Add(time.Millisecond))
+	t.wake = instant.Sooner(t.wake, at.Add(time.Millisecond))
 }
 
 // handleTimer applies a request, or writes its dead letter. Only a command may set a timer of any job.

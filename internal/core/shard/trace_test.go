@@ -31,6 +31,9 @@ func (p *player) print(effects shard.Effects) {
 		if ev.Type != run.EventEnqueued {
 			p.printEvent(ev)
 		}
+		if ev.MissedBy != "" && p.d.HasArg("report") {
+			p.say("counts    as missed (%s)", ev.MissedBy)
+		}
 		if ev.Original != "" {
 			p.say("original  of %s is %s", p.name(ev.Run), p.name(ev.Original))
 		}

@@ -140,6 +140,7 @@ const (
 	exitCodesVersion    = 8  // a definition of job.Version6
 	placeholdersVersion = 9  // a definition of job.Version7
 	holdsVersion        = 10 // a request that needs job.Version8, or such a definition
+	stalledVersion      = 11 // a definition of job.Version9
 )
 
 // EncodeRequest returns the value of a record in the commands topic.
@@ -155,7 +156,9 @@ func requestVersion(r *run.Request) int {
 		definition = r.Definition.RecordVersion()
 	}
 	switch {
-	case definition >= job.Version8, r.NeedsVersion8():
+	case definition >= job.Version9:
+		return stalledVersion
+	case definition == job.Version8, r.NeedsVersion8():
 		return holdsVersion
 	case definition == job.Version7:
 		return placeholdersVersion
@@ -180,7 +183,7 @@ func requestVersion(r *run.Request) int {
 // DecodeRequest reads a record in the commands topic.
 func DecodeRequest(value []byte) (run.Request, error) {
 	var r run.Request
-	if err := decodeUpTo(holdsVersion, value, &r, &r.V); err != nil {
+	if err := decodeUpTo(stalledVersion, value, &r, &r.V); err != nil {
 		return run.Request{}, err
 	}
 	if r.Type == "" || r.Job == "" || r.ID == "" {

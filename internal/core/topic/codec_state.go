@@ -67,9 +67,10 @@ type Aside struct {
 // of job.Version2, and version 5 those of job.Version3 and values of parameters.
 // Version 6 adds needs, outputs and dependants, and version 7 what needs job.Version5.
 // Version 8 adds runs with a definition of their own of job.Version6, and version 9 what needs job.Version7.
-// Version 10 adds what needs job.Version8.
+// Version 10 adds what needs job.Version8, and version 11 runs with a definition of their own of job.Version9.
 const (
-	StateVersion             = 10
+	StateVersion             = 11
+	holdsStateVersion        = 10
 	scheduleListStateVersion = 9
 	exitCodesStateVersion    = 8
 	hostsStateVersion        = 7
@@ -104,8 +105,10 @@ func DecodeShard(value []byte) (ShardRecord, error) {
 func EncodeState(st jobstate.JobState) ([]byte, error) {
 	st.V = plainVersion
 	switch needs := st.RecordVersion(); {
-	case needs >= job.Version8:
+	case needs >= job.Version9:
 		st.V = StateVersion
+	case needs == job.Version8:
+		st.V = holdsStateVersion
 	case needs == job.Version7:
 		st.V = scheduleListStateVersion
 	case needs == job.Version6:

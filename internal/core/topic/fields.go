@@ -142,6 +142,7 @@ func (b *bounds) event(e *run.Event) {
 	b.count("beat", e.Heartbeat)
 	b.count("claim", e.Claim)
 	b.word("trigger", string(e.Trigger))
+	b.word("missed_by", string(e.MissedBy))
 	b.instant("not_before", e.NotBefore)
 	b.small("hops", e.Hops)
 	b.text("reason", e.Reason, maxReason)

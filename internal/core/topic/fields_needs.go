@@ -121,6 +121,7 @@ func (b *bounds) signal(s *run.Signal) {
 		b.outputs("answer.outputs", a.Outputs)
 		b.estimate(a.Expected)
 		b.small("answer.hold", a.Hold.Depth)
+		b.small("answer.excused", a.Excused)
 		b.jobNames("answer.lacks", a.Lacks, job.MaxOutputs)
 		b.instant("answer.through", a.Through)
 		b.text("answer.chain", a.Chain, maxWho)
@@ -227,6 +228,8 @@ func (b *bounds) waiting(w *jobstate.Waiting) {
 		b.text("unmet.job", u.Job, job.MaxName)
 		b.word("unmet.status", u.Status)
 		b.small("unmet.hold", u.Hold.Depth)
+		b.small("unmet.excused", u.Excused)
+		b.id("unmet.run", string(u.Run))
 		b.text("unmet.chain", u.Chain, maxWho)
 	}
 	b.text("waiting.skip", w.Skip, maxReason)

@@ -83,6 +83,8 @@ func (b *bounds) state(st *jobstate.JobState) {
 		b.instant("recent.ended_at", r.EndedAt)
 		b.duration("recent.took_ms", r.Took)
 	}
+	b.owed(st.Owed)
+	b.stall(st.Stall)
 	b.watch(st.Watch)
 	b.length("backfills", len(st.Backfills), maxRecent)
 	for i := range st.Backfills {
@@ -154,6 +156,56 @@ func (b *bounds) active(a *jobstate.Active) {
 	b.own("active.own", a.Override)
 }
 
+func (b *bounds) owed(o *jobstate.Owed) {
+	if o == nil {
+		return
+	}
+	b.length("owed.dropped", len(o.Dropped), maxRecent)
+	for _, d := range o.Dropped {
+		b.instant("owed.dropped.due", d.Due)
+		b.instant("owed.dropped.at", d.At)
+	}
+	b.text("owed.reason", o.Reason, maxReason)
+	b.text("owed.dependency", o.Dependency, job.MaxName)
+	b.instant("owed.resumed", o.Resumed)
+}
+
+func (b *bounds) stall(s *jobstate.Stall) {
+	if s == nil {
+		return
+	}
+	b.instant("stall.since", s.Since)
+	b.id("stall.run", string(s.Run))
+	b.instant("stall.due", s.Due)
+	b.text("stall.host", s.Host, maxWho)
+	b.small("stall.attempt", s.Attempt)
+	b.text("stall.reason", s.Reason, maxReason)
+	b.text("stall.dependency", s.Dependency, job.MaxName)
+	b.id("stall.dependency_run", string(s.DependencyRun))
+}
+
+func (b *bounds) deadlines(w *jobstate.Watch) {
+	b.instant("watch.expect_from", w.ExpectFrom)
+	b.instant("watch.done_by_from", w.DoneByFrom)
+	b.length("watch.stops", len(w.Stops), maxNotify)
+	for _, stop := range w.Stops {
+		b.instant("watch.stops.from", stop.From)
+		b.instant("watch.stops.to", stop.To)
+		b.instant("watch.stops.next_due", stop.NextDue)
+		b.instant("watch.stops.grace", stop.Grace)
+	}
+	b.ranges("watch.excused", w.Excused)
+	b.length("watch.overdue", len(w.Overdue), maxNotify)
+	for _, d := range w.Overdue {
+		b.word("watch.overdue.when", string(d.When))
+		b.instant("watch.overdue.until", d.Until)
+		b.instant("watch.overdue.due", d.Due)
+		b.instant("watch.overdue.last_success", d.Success)
+		b.text("watch.overdue.host", d.Host, maxWho)
+		b.text("watch.overdue.cluster", d.Cluster, job.MaxCluster)
+	}
+}
+
 func (b *bounds) watch(w *jobstate.Watch) {
 	if w == nil {
 		return
@@ -169,6 +221,11 @@ func (b *bounds) watch(w *jobstate.Watch) {
 	b.instant("watch.not_done", w.NotDone)
 	b.instant("watch.no_success", w.NoSuccess)
 	b.instant("watch.nothing_owed", w.NothingOwed)
+	b.deadlines(w)
+	b.length("watch.recheck", len(w.Recheck), maxNotify)
+	for _, rule := range w.Recheck {
+		b.small("watch.recheck", rule)
+	}
 	if muted := w.MutedFailure; muted != nil {
 		b.id("watch.muted_failure.run", string(muted.Run))
 		b.text("watch.muted_failure.reason", muted.Reason, maxReason)

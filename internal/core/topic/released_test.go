@@ -20,7 +20,8 @@ import (
 
 // TestRecordsOfTheReleaseKeepTheirBytes compares versions, signatures and records with those
 // that release b836665 made of the same jobs. Only the order of a run's keys is free, and
-// runs have gained due_offset_ms and unsigned_labels, which that release ignores.
+// runs have gained due_offset_ms and unsigned_labels, which that release ignores. So it does with the start of
+// a deadline that no rule asks for.
 func TestRecordsOfTheReleaseKeepTheirBytes(t *testing.T) {
 	set, err := jobfile.Parse([]jobfile.File{{Name: "jobs.yaml", Data: read(t, "testdata/released/jobs.yaml")}})
 	require.NoError(t, err)
@@ -69,6 +70,10 @@ func recordsOf(t *testing.T, j job.Job, now time.Time) string {
 		value, err = topic.EncodeRun(effects.Enqueue[0].Run)
 		add("run", value, err)
 		require.Len(t, effects.States, 1)
+		if w := effects.States[0].Watch; w != nil {
+			require.Equal(t, []time.Time{now, now}, []time.Time{w.ExpectFrom, w.DoneByFrom})
+			w.ExpectFrom, w.DoneByFrom = time.Time{}, time.Time{}
+		}
 		value, err = topic.EncodeState(effects.States[0])
 		add("state", value, err)
 	}

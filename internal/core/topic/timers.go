@@ -179,6 +179,7 @@ func (b *bounds) timerState(t *jobstate.TimerState) {
 	}
 	b.count("timers.pending", int64(t.Pending))
 	b.instant("timers.next", t.Next)
+	b.instant("timers.held_until", t.HeldUntil)
 	b.text("timers.waits", string(t.Waits), maxReason)
 	b.duration("timers.late_ms", t.Late)
 	b.count("timers.parked", int64(t.Parked))

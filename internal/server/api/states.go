@@ -76,9 +76,11 @@ func (s *server) listStates(ctx context.Context, who access.Principal, in *state
 		j := &all.Jobs[i]
 		hideValues(who, &j.Job.Job)
 		hideRuns(v, j)
-		if v != nil && (j.Wait != nil || j.Pause != nil || j.Blocked != nil || j.Late || j.Failing()) { // Kafka's may come from what is hidden
+		hasCondition := j.Wait != nil || j.Pause != nil || !j.Health().Is("ok")
+		if v != nil && hasCondition { // Kafka's may come from what is hidden
 			row, _ := s.History.JobRow(ctx, j.Job.Job.Name, s.Now()) // zero if the job has just been deleted
 			j.Wait, j.Pause, j.Blocked, j.Late, j.Failed = row.Wait, row.Pause, row.Blocked, row.Late, new(row.FailuresInRow > 0)
+			j.Stall, j.Deadline = row.Stall, row.Deadline
 		}
 		for k := range j.Active {
 			if !who.Role.Includes(access.Editor) {

@@ -101,10 +101,10 @@ func (c *Catalog) read(q *snapshot, known *Catalog, most int) error {
 
 // JobBrief is the part of a JobRow by which lists sort and group jobs.
 type JobBrief struct {
-	Name                                    string
-	FailuresInRow                           int
-	Blocked, Late, NotInTime, Paused, Aside bool
-	LastSuccess                             time.Time
+	Name                                             string
+	FailuresInRow                                    int
+	Blocked, Late, NotInTime, Stalled, Paused, Aside bool
+	LastSuccess                                      time.Time
 }
 
 // JobBriefs returns the first most matching jobs by name. It ignores f.After and f.Limit.
@@ -116,15 +116,16 @@ func (d *DB) JobBriefs(ctx context.Context, f JobSearch, now time.Time, most int
 		if err != nil {
 			return err
 		}
-		// Most of the time goes into reading columns, so six share one.
-		return q.each(`SELECT j.name, s.failures * 32 + `+isNotInTime+` * 16 + `+isBlocked+` * 8 + `+isLate+` * 4 + (j.paused <> 0) * 2 + (j.aside <> ''), coalesce(s.last_success, 0)
+		// Most of the time goes into reading columns, so seven share one.
+		return q.each(`SELECT j.name, s.failures * 64 + `+isStalled+` * 32 + `+isNotInTime+` * 16 + `+isBlocked+` * 8 + `+isLate+` * 4 + (j.paused <> 0) * 2 + (j.aside <> ''), coalesce(s.last_success, 0)
 			FROM jobs j JOIN `+stands.table+` s ON s.job = j.id WHERE `+where.String()+" ORDER BY j.name LIMIT ?",
-			slices.Concat([]any{late, late}, stands.args, where.args, []any{most}), func(scan func(...any) error) error {
+			slices.Concat([]any{late, late, late, late}, stands.args, where.args, []any{most}), func(scan func(...any) error) error {
 				var b JobBrief
 				var health, success int64
 				err := scan(&b.Name, &health, &success)
-				b.FailuresInRow, b.Late, b.Paused, b.Aside = int(health/32), health&4 != 0, health&2 != 0, health&1 != 0
+				b.FailuresInRow, b.Late, b.Paused, b.Aside = int(health/64), health&4 != 0, health&2 != 0, health&1 != 0
 				b.NotInTime, b.Blocked, b.LastSuccess = health&16 != 0, health&8 != 0, instantOr0(success)
+				b.Stalled = health&32 != 0
 				all = append(all, b)
 				return err
 			})

@@ -3,7 +3,7 @@ package history
 import (
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -44,7 +44,7 @@ func columnsOf(r *ledger.Run) columns {
 	}
 	switch r.State {
 	case run.StateQueued, run.StateClaimed, run.StateWaiting:
-		c.waiting, c.waits = true, micros(admin.StartBy(r))
+		c.waiting, c.waits = true, micros(health.StartBy(r))
 	case run.StateStarted, run.StateSucceeded, run.StateFailed, run.StateTimedOut, run.StateCancelled, run.StateLost,
 		run.StateSkipped, run.StateDead:
 	}

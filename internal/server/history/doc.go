@@ -8,9 +8,10 @@
 //
 // The results of queries only depend on the records of each partition. The size
 // of batches, the order between partitions, crashes and the time of pruning do
-// not matter. A rebuilt file lacks three things if they are older than the log:
+// not matter. A rebuilt file lacks four things if they are older than the log:
 // runs that the events topic no longer contains, definitions removed by
-// compaction, and the last success of a job without rows. Run IDs are hashes
+// compaction, missed deadlines that sent no notice, and the last success
+// of a job without rows. Run IDs are hashes
 // that include the name of the job. If two jobs write events with the same ID,
 // each gets its own run, and lists may omit one of the two at the end of a
 // page.
@@ -27,13 +28,14 @@
 //	              names, current definitions, and all that were ever applied
 //	stands        the state of each job, derived from its runs: strip and counts
 //	blocked       what needs keep from running, copied from the states of jobs
+//	verdicts      stalls and missed deadlines, copied likewise
 //	rosters, locks, timers, holds
 //	              the hosts of jobs, the queues of locks, the counts of timers and the holds, copied likewise
 //	minutes, quarters, hours
 //	              counts per cluster and minute, and per job and quarter of an hour;
 //	              histograms per cluster and hour
 //	totals        counts and histograms per job and day, for Report; recount.go computes them after an upgrade
-//	deadlines     what done_by and expect_success_within have reported, from the notices
+//	deadlines     the missed done_by and expect_success_within, from the states and the notices
 //	gaps          the time ranges for which counts may be too low
 //	tails, chunks the end of the output of runs
 //	deletions     the runs whose output is deleted, and is in no other table

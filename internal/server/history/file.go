@@ -182,7 +182,7 @@ func migrate(ctx context.Context, conn *sql.Conn) error {
 	}
 	tables := []string{
 		blockedTable, notInTimeTable, hostTables, timersTable, holdsTable, deletionsTable, lateIndex, prunedTable,
-		totalsTable, deadlinesTable, gapsTable,
+		totalsTable, deadlinesTable, gapsTable, verdictsTable,
 	}
 	if _, err := conn.ExecContext(ctx, strings.Join(tables, ";")); err != nil {
 		return fmt.Errorf("creating the tables that no migration has: %w", err)

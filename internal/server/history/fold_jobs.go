@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -179,6 +180,7 @@ type stateRecord struct {
 	paused     bool
 	holds      jobstate.Holds
 	notInTime  bool
+	verdict    verdict
 	unreadable bool      // schedulers set the job aside
 	through    time.Time // the newest decided due time
 	blocked    *jobstate.Blocked
@@ -218,9 +220,10 @@ func (b *batch) jobState(r *Record, name string) error {
 		return err
 	}
 	s, err := topic.DecodeState(r.Value)
+	_, notInTime := health.Overdue(&s)
 	b.states = append(b.states, logged[stateRecord]{stateRecord{
-		paused: s.Paused, holds: s.Holds, notInTime: s.Watch.NotInTime(), unreadable: err != nil, through: s.Through, blocked: s.Links.Blocked(), roster: rosterRowOf(&s), lock: s.Lock, timers: s.Timers,
-		backlog: timerBacklog{s.UnstartedTimers(), s.Timers.WhyDueWait()},
+		paused: s.Paused, holds: s.Holds, notInTime: notInTime, unreadable: err != nil, through: s.Through, blocked: s.Links.Blocked(), roster: rosterRowOf(&s), lock: s.Lock, timers: s.Timers,
+		backlog: timerBacklog{s.UnstartedTimers(), s.Timers.WhyDueWait()}, verdict: verdictOf(&s),
 	}, r})
 	return err
 }
@@ -257,7 +260,7 @@ func (b *batch) writeStates(ctx context.Context) error {
 			b.publish(Change{Kind: KindJob, Job: string(s.at.Key)}, s.at)
 		}
 		if err := cmp.Or(b.w.decided(ctx, id, s.value.through), b.storeBlocked(ctx, s.value.blocked, s.at), b.storeNotInTime(ctx, s.value.notInTime, s.at),
-			b.storeRoster(ctx, s.value.roster, s.at), b.storeTimers(ctx, s.value.timers, s.at),
+			b.storeRoster(ctx, s.value.roster, s.at), b.storeTimers(ctx, s.value.timers, s.at), b.storeVerdict(ctx, s.value.verdict, s.at),
 			b.storeTimerBacklog(ctx, s.value.backlog, s.at), b.storeHolds(ctx, s.value.holds, s.at)); err != nil {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -29,6 +30,7 @@ const (
 	HealthBlocked   Health = "blocked"     // needs block a run or have lost it a due time
 	HealthLate      Health = "late"        // a run has not started, or a due time is undecided, LateAfter its time
 	HealthNotInTime Health = "not_in_time" // it has missed expect_success_within or done_by
+	HealthStalled   Health = "stalled"     // it is not doing its work, and has no other condition
 	HealthRunning   Health = "running"     // a run is in progress
 	HealthPaused    Health = "paused"
 	HealthAside     Health = "aside" // it is set aside and does not run
@@ -36,7 +38,7 @@ const (
 )
 
 // LateAfter is how late a run must be for its job to count as late.
-const LateAfter = admin.LateAfter
+const LateAfter = health.LateAfter
 
 // JobSearch selects jobs by more than an admin.JobFilter can. Zero fields match everything.
 type JobSearch struct {
@@ -95,6 +97,9 @@ type JobRow struct {
 	Late bool `json:"late,omitzero"`
 	// NotInTime is as in admin.JobState.
 	NotInTime bool `json:"not_in_time,omitzero"`
+	// Deadline and Stall are as in admin.JobState.
+	Deadline *jobstate.Deadline `json:"missed_deadline,omitzero"`
+	Stall    *jobstate.Stall    `json:"stalled,omitzero"`
 	// Next is the next due time that no calendar or blackout excludes. It is zero
 	// if the job is never due again, is paused or has an invalid definition.
 	Next time.Time `json:"next,omitzero"`
@@ -109,14 +114,14 @@ func (r *JobRow) state() admin.JobState {
 	return admin.JobState{
 		JobStatus: admin.JobStatus{
 			Job: r.Job, Next: r.Next, Paused: r.Paused, Pause: r.Pause, Holds: r.Holds, Aside: r.Aside,
-			Inherited: r.Inherited, Blocked: r.Blocked, LostCommands: r.LostCommands,
+			Inherited: r.Inherited, Blocked: r.Blocked, Stall: r.Stall, LostCommands: r.LostCommands,
 		},
-		Wait: r.Wait, Failed: new(r.FailuresInRow > 0), Late: r.Late, NotInTime: r.NotInTime,
+		Wait: r.Wait, Failed: new(r.FailuresInRow > 0), Late: r.Late, NotInTime: r.NotInTime, Deadline: r.Deadline,
 	}
 }
 
 // Health returns the conditions of the job.
-func (r *JobRow) Health() admin.Health {
+func (r *JobRow) Health() health.Summary {
 	h := new(r.state()).Health()
 	h.Running = r.Running > 0
 	return h
@@ -246,6 +251,8 @@ func (f *JobSearch) where(now time.Time) *conditions {
 		where.and(isLate, late, late)
 	case HealthNotInTime:
 		where.and(isNotInTime)
+	case HealthStalled:
+		where.and(isStalled, late, late)
 	case HealthRunning:
 		where.and(isRunning, stateColumn(run.StateStarted))
 	case HealthPaused:
@@ -253,7 +260,7 @@ func (f *JobSearch) where(now time.Time) *conditions {
 	case HealthAside:
 		where.and("j.aside <> ''")
 	case HealthOK:
-		where.and("s.failures = 0 AND j.paused = 0 AND j.aside = '' AND NOT "+isNotInTime+" AND NOT "+isBlocked+" AND NOT "+isLate, late, late)
+		where.and(hasNoOtherCondition+" AND NOT "+hasStall, late, late)
 	}
 	return where
 }
@@ -277,16 +284,16 @@ func (q *snapshot) jobs(stands summaries, where *conditions, limit int, now time
 	err := q.each(`SELECT j.digest, j.paused, j.aside, j.applied, coalesce((SELECT by FROM definitions WHERE job = j.id ORDER BY offset DESC LIMIT 1), ''),
 		c.body, s.strip, s.failures, s.running, s.queued, coalesce(s.last_success, 0), coalesce(s.last_end, 0), `+isLate+`, `+isNotInTime+`,
 		(SELECT body FROM blocked WHERE name = j.name), (SELECT body FROM holds WHERE name = j.name), (SELECT body FROM rosters WHERE name = j.name),
-		coalesce((SELECT pending FROM timers WHERE timers.job = j.name), 0)
+		(SELECT body FROM verdicts WHERE name = j.name), coalesce((SELECT pending FROM timers WHERE timers.job = j.name), 0)
 		FROM jobs j JOIN `+stands.table+` s ON s.job = j.id JOIN contents c ON c.digest = j.digest
 		WHERE `+where.String()+" ORDER BY j.name LIMIT ?", append(args, limit),
 		func(scan func(...any) error) error {
 			var r JobRow
 			var applied, lastSuccess, lastEnd int64
 			var paused int
-			var body, strip, blocked, holds, roster []byte
+			var body, strip, blocked, holds, roster, verdict []byte
 			if err := scan(&r.Version, &paused, &r.Aside, &applied, &r.Job.AppliedBy, &body, &strip, &r.FailuresInRow,
-				&r.Running, &r.Queued, &lastSuccess, &lastEnd, &r.Late, &r.NotInTime, &blocked, &holds, &roster, &r.PendingTimers); err != nil {
+				&r.Running, &r.Queued, &lastSuccess, &lastEnd, &r.Late, &r.NotInTime, &blocked, &holds, &roster, &verdict, &r.PendingTimers); err != nil {
 				return err
 			}
 			def, err := topic.DecodeJob(body)
@@ -306,7 +313,7 @@ func (q *snapshot) jobs(stands summaries, where *conditions, limit int, now time
 			def.AppliedAt, def.AppliedBy = instant(applied), r.Job.AppliedBy
 			r.Job, r.Paused = *def, paused != 0
 			r.LastSuccess, r.LastEnd = instantOr0(lastSuccess), instantOr0(lastEnd)
-			err = q.readBlocked(&r, blocked)
+			err = cmp.Or(q.readBlocked(&r, blocked), q.readVerdict(&r, verdict))
 			rows = append(rows, r)
 			return err
 		})

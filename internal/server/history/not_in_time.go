@@ -4,7 +4,7 @@ import (
 	"context"
 )
 
-// notInTimeTable names the jobs for which jobstate.Watch.NotInTime holds. Like blockedTable, it is no migration.
+// notInTimeTable names the jobs for which health.Overdue holds. Like blockedTable, it is no migration.
 // In the file of an earlier release, whose states are not read again, the notices say which these are.
 const notInTimeTable = `CREATE TABLE IF NOT EXISTS not_in_time AS SELECT job AS name FROM entries
 		WHERE kind = 'notice' AND instr(body, '"type":"notice"') GROUP BY job

@@ -18,6 +18,7 @@ type Overview struct {
 	Failing   int `json:"failing"` // jobs, as are Blocked, Late, Paused and Aside
 	Blocked   int `json:"blocked"`
 	NotInTime int `json:"not_in_time,omitzero"`
+	Stalled   int `json:"stalled,omitzero" required:"false"`
 	Late      int `json:"late"`
 	Paused    int `json:"paused"`
 	Aside     int `json:"set_aside"`
@@ -67,9 +68,10 @@ func (d *DB) Overview(ctx context.Context, now time.Time) (Overview, error) {
 		}
 		jobs := "FROM jobs j JOIN " + stands.table + " s ON s.job = j.id WHERE j.digest IS NOT NULL"
 		if _, err := q.first(`SELECT count(*), coalesce(sum(s.running), 0), coalesce(sum(s.queued), 0), coalesce(sum(s.failures > 0), 0),
-			coalesce(sum(`+isLate+`), 0), coalesce(sum(j.paused <> 0), 0), coalesce(sum(j.aside <> ''), 0), coalesce(sum(`+isBlocked+`), 0), coalesce(sum(`+isNotInTime+`), 0) `+jobs,
-			append([]any{late, late}, stands.args...),
-			&o.Jobs, &o.Running, &o.Queued, &o.Failing, &o.Late, &o.Paused, &o.Aside, &o.Blocked, &o.NotInTime); err != nil {
+			coalesce(sum(`+isLate+`), 0), coalesce(sum(j.paused <> 0), 0), coalesce(sum(j.aside <> ''), 0), coalesce(sum(`+isBlocked+`), 0), coalesce(sum(`+isNotInTime+`), 0),
+			coalesce(sum(`+isStalled+`), 0) `+jobs,
+			append([]any{late, late, late, late}, stands.args...),
+			&o.Jobs, &o.Running, &o.Queued, &o.Failing, &o.Late, &o.Paused, &o.Aside, &o.Blocked, &o.NotInTime, &o.Stalled); err != nil {
 			return err
 		}
 		if err := q.each("SELECT DISTINCT j.cluster "+jobs+" AND j.paused = 0", stands.args, func(scan func(...any) error) error {

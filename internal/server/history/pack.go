@@ -307,6 +307,7 @@ func (p *packer) unpack(body []byte, r *ledger.Run) error {
 	}
 	r.NotesCut, r.Original, r.Params = int(d.number()), "", nil
 	r.Needs, r.NeedsUntil, r.Marked, r.OtherParams = nil, time.Time{}, nil, false
+	r.MissedBy = ""
 	if len(d.b) > 0 {
 		d.extras(r)
 	}
@@ -443,6 +444,9 @@ func (p *packer) packSkip(s *ledger.Skip) []byte {
 	w.word(s.Reason)
 	w.instant(s.At)
 	w.text(s.By)
+	if s.MissedBy != "" { // earlier releases stop reading before it
+		w.text(string(s.MissedBy))
+	}
 	return w.b
 }
 
@@ -457,6 +461,9 @@ func (p *packer) unpackSkip(body []byte, s *ledger.Skip) error {
 	s.Through = d.instant()
 	s.Count = int(d.number())
 	s.Reason, s.At, s.By = d.word(), d.instant(), d.text()
+	if len(d.b) > 0 {
+		s.MissedBy = run.MissedBy(d.text())
+	}
 	if d.bad {
 		return errPacked
 	}

@@ -14,7 +14,8 @@ type packedNeeds struct {
 	Until  time.Time        `json:"until,omitzero"`
 	Marked *ledger.Mark     `json:"marked,omitempty"`
 
-	OtherParams bool `json:"other_params,omitzero"`
+	OtherParams bool         `json:"other_params,omitzero"`
+	MissedBy    run.MissedBy `json:"missed_by,omitempty"`
 	// Outputs and Killed are by the index of their attempt.
 	Outputs map[int]map[string]string `json:"outputs,omitempty"`
 	Killed  map[int]string            `json:"killed,omitempty"`
@@ -29,7 +30,7 @@ type packedNeeds struct {
 // packNeeds returns the packedNeeds of a run, or "" if it has none.
 func packNeeds(r *ledger.Run) string {
 	p := packedNeeds{
-		Needs: r.Needs, Until: r.NeedsUntil, Marked: r.Marked, OtherParams: r.OtherParams, TimerKey: r.TimerKey,
+		Needs: r.Needs, Until: r.NeedsUntil, Marked: r.Marked, OtherParams: r.OtherParams, MissedBy: r.MissedBy, TimerKey: r.TimerKey,
 		Parent: r.Parent, Host: r.Host, Hosts: r.Hosts, HostResults: r.HostResults,
 	}
 	for i := range r.Attempts {
@@ -47,7 +48,7 @@ func packNeeds(r *ledger.Run) string {
 		}
 	}
 	hasLists := len(p.Needs)+len(p.Outputs)+len(p.Killed) > 0
-	hasValues := p.TimerKey != "" || !p.Until.IsZero() || p.Marked != nil || p.OtherParams
+	hasValues := p.TimerKey != "" || !p.Until.IsZero() || p.Marked != nil || p.OtherParams || p.MissedBy != ""
 	if !hasLists && !hasValues && !r.IsChild() && !r.IsParent() {
 		return ""
 	}
@@ -62,7 +63,7 @@ func unpackNeeds(text string, into *ledger.Run) bool {
 		return false
 	}
 	into.Needs, into.NeedsUntil, into.Marked, into.TimerKey = p.Needs, p.Until, p.Marked, p.TimerKey
-	into.OtherParams = p.OtherParams
+	into.OtherParams, into.MissedBy = p.OtherParams, p.MissedBy
 	into.Parent, into.Host, into.Hosts, into.HostResults = p.Parent, p.Host, p.Hosts, p.HostResults
 	for i, outputs := range p.Outputs {
 		if i < 0 || i >= len(into.Attempts) || into.Attempts[i].Outcome == nil {

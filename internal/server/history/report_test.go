@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -200,4 +201,28 @@ func BenchmarkReport(b *testing.B) {
 			b.ReportMetric(float64((processor(b)-before).Milliseconds())/float64(b.N), "cpu-ms/op")
 		})
 	}
+}
+
+func TestReportCountsWhatTheShardCallsMissed(t *testing.T) {
+	d := opened(t, Options{Path: filepath.Join(t.TempDir(), "h.db")})
+	appliedJob(t, d, ofTeam("a", "data"), day())
+	for i, e := range []run.Event{
+		{Type: run.EventSkipped, State: run.StateSkipped, Reason: run.ReasonOverlap},
+		{Type: run.EventSkipped, State: run.StateSkipped, Reason: run.ReasonOverlap, MissedBy: run.MissedByStall},
+		{Type: run.EventEnded, State: run.StateCancelled, Reason: run.ReasonReplaced, MissedBy: run.MissedByStall},
+		{Type: run.EventEnded, State: run.StateSkipped, Reason: run.ReasonNoWorker, MissedBy: run.MissedByStartDeadline},
+		{Type: run.EventSkipped, State: run.StateSkipped, Reason: run.ReasonPaused, MissedBy: run.MissedByFailurePause, Count: 5},
+	} {
+		e.Job, e.Cluster, e.Due, e.At = "a", "c1", day().Add(time.Duration(i)*time.Minute), daysLater(1)
+		if e.Count == 0 {
+			e.Run = run.NewID("a", e.Due, "")
+		}
+		foldEvent(t, d, e)
+	}
+	withoutNotice := jobstate.Deadline{When: job.WhenNoSuccess, Until: daysLater(1), Cluster: "c1"}
+	value, err := topic.EncodeState(jobstate.JobState{Job: "a", Watch: &jobstate.Watch{Overdue: []jobstate.Deadline{withoutNotice}}})
+	foldIn(t, d, "belfry.state", "a", value, err)
+
+	total := january(t, d, "job", daysLater(2)).Total
+	require.Equal(t, []int64{1, 8, 2}, []int64{total.Skipped, total.Missed, total.MissedDeadlines})
 }

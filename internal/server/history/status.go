@@ -40,7 +40,7 @@ func (d *DB) Status(ctx context.Context) (admin.Status, error) {
 func (d *DB) StatusOf(ctx context.Context, o *Overview, now time.Time) (admin.Status, error) {
 	scope := access.Of(ctx).Scope
 	v := status.Survey{
-		Counts: admin.Counts{Jobs: o.Jobs, Failing: o.Failing, Blocked: o.Blocked, Late: o.Late, Unmet: o.NotInTime, Paused: o.Paused, Aside: o.Aside, Running: o.Running, Dead: o.Dead},
+		Counts: admin.Counts{Jobs: o.Jobs, Failing: o.Failing, Blocked: o.Blocked, Late: o.Late, Unmet: o.NotInTime, Stalled: o.Stalled, Paused: o.Paused, Aside: o.Aside, Running: o.Running, Dead: o.Dead},
 		Facts:  diagnosis.Facts{Now: now, Limited: scope.LimitsRights(), Filtered: len(scope.Chosen) > 0, Delivery: d.Delivery(ctx)},
 	}
 	for _, slots := range o.Slots {
@@ -91,6 +91,7 @@ func (d *DB) surveyTroubled(ctx context.Context, v *status.Survey) error {
 	look(c.Failing, HealthFailing, admin.MaxTroubled)
 	look(c.Blocked, HealthBlocked, admin.MaxTroubled)
 	look(c.Unmet, HealthNotInTime, admin.MaxTroubled)
+	look(c.Stalled, HealthStalled, admin.MaxStalled)
 	look(c.Aside, HealthAside, diagnosedJobs)
 	look(c.Late, HealthLate, diagnosedJobs)
 	look(c.Late, HealthRunning, diagnosedJobs) // they may have the slots

@@ -1,13 +1,14 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"fmt"
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -34,26 +35,63 @@ type summary struct {
 	waitsMayHaveChanged  bool
 	// marked has the ends of the runs that are marked as succeeded. It is nil until the job seems to fail.
 	marked map[run.ID]int64
+	// latest is the result that ended last, apart from successful repetitions. It is zero if it cannot matter.
+	latest jobstate.Summary
 }
 
 // staleness says which values must be read from the rows again, because they
 // cannot be derived from the change.
 type staleness struct{ strip, lastSuccess, lastEnd bool }
 
-// failures returns admin.FailuresInRow of the strip.
+// failures counts the jobstate.FailuresInRow of the strip.
 func (s *summary) failures() int {
-	lastSucceeded := s.lastSuccess != 0 && s.lastSuccess == s.lastEnd
-	for _, ended := range s.marked {
-		lastSucceeded = lastSucceeded || ended == s.lastEnd
-	}
-	results := make([]admin.RunResult, 0, stripRuns)
+	results := make([]jobstate.Summary, 0, stripRuns+1)
 	for _, r := range s.strip {
 		if _, marked := s.marked[r.ID]; marked {
 			r.State = run.StateSucceeded
 		}
-		results = append(results, admin.RunResult{Due: r.Due, State: r.State})
+		// The strip is not in the order of the ends, so each success only counts for its due time.
+		results = append(results, jobstate.Summary{Due: r.Due, State: r.State, Repeat: true})
 	}
-	return admin.FailuresInRow(results, lastSucceeded)
+	if s.latest.Succeeded() {
+		results = append(results, s.latest)
+	}
+	return len(jobstate.FailuresInRow(results))
+}
+
+// noteResult updates latest.
+func (s *summary) noteResult(c *columns) {
+	r := jobstate.Summary{State: c.state, EndedAt: instant(c.ended), Repeat: c.trigger.Repeats()}
+	if _, marked := s.marked[c.key.id()]; marked {
+		r.State = run.StateSucceeded
+	}
+	winsTie := r.EndedAt.Equal(s.latest.EndedAt) && r.Succeeded()
+	later := r.EndedAt.After(s.latest.EndedAt) || winsTie
+	if c.ended != 0 && r.ShowsPresentState() && later {
+		s.latest = r
+	}
+}
+
+// loadLatest reads latest if the job seems to fail, although a success may have come last.
+func (w *writer) loadLatest(ctx context.Context, jobID int64, s *summary) error {
+	mayHaveRecovered := s.lastSuccess == s.lastEnd || len(s.marked) > 0
+	if !mayHaveRecovered || s.failures() == 0 {
+		return nil
+	}
+	const query = `SELECT run, state, ended, trigger FROM runs WHERE job = ? AND begun = 1 AND ended IS NOT NULL
+		AND state NOT IN (?, ?) AND NOT (state = 5 AND trigger IN (?, ?, ?)) ORDER BY ended DESC LIMIT ?`
+	args := []any{
+		jobID, stateColumn(run.StateSkipped), stateColumn(run.StateCancelled),
+		string(run.TriggerRequeue), string(run.TriggerReplay), string(run.TriggerBackfill), stripRuns,
+	}
+	return w.each(ctx, query, args, func(scan func(...any) error) error {
+		var c columns
+		var id, state any
+		err := scan(&id, &state, &c.ended, &c.trigger)
+		c.key, c.state = keyFrom(id), stateOf(state)
+		s.noteResult(&c)
+		return err
+	})
 }
 
 // loadMarks reads the marks of a job if they can matter and are not known.
@@ -259,7 +297,8 @@ func (w *writer) refresh(ctx context.Context, jobID int64, s *summary) error {
 		return err
 	}
 	s.overdue = plan.overdue(s.newest)
-	return w.loadMarks(ctx, jobID, s)
+	s.latest = jobstate.Summary{}
+	return cmp.Or(w.loadMarks(ctx, jobID, s), w.loadLatest(ctx, jobID, s))
 }
 
 // stripOf reads the strip from the rows.

@@ -174,3 +174,18 @@ func TestRunsOfABackfillAreKept(t *testing.T) {
 	prune(t, d, ended.AddDate(0, 0, 91))
 	require.Zero(t, count(t, d, "runs"))
 }
+
+func TestOnlyARepetitionOfAnEarlierDueTimeLeavesAJobFailing(t *testing.T) {
+	for trigger, failures := range map[run.Trigger]int{run.TriggerBackfill: 1, run.TriggerRequeue: 1, run.TriggerSchedule: 0} {
+		d := opened(t, Options{Path: filepath.Join(t.TempDir(), "h.db")})
+		appliedJob(t, d, ofTeam("load", "data"), day())
+		e := run.Event{Job: "load", Run: run.NewID("load", daysLater(1), ""), Due: daysLater(1), Cluster: "c1", Type: run.EventEnded, State: run.StateDead, At: daysLater(1)}
+		foldEvent(t, d, e)
+		e.Run, e.Due, e.Trigger, e.State, e.At = run.NewID("load", day(), "r"), day(), trigger, run.StateSucceeded, daysLater(2)
+		foldEvent(t, d, e)
+
+		row, err := d.JobRow(t.Context(), "load", daysLater(2))
+		require.NoError(t, err)
+		require.Equal(t, failures, row.FailuresInRow, trigger)
+	}
+}

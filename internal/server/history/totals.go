@@ -7,8 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -80,7 +79,7 @@ func figuresOf(r *ledger.Run) (f figures) {
 	case r.IsChild(): // its parent has the result
 	case !r.Trigger.Manual():
 		f[result] = 1
-		f[missedDeadlines] = one(result == dueMissed && run.Reason(r.Reason).Is(run.ReasonStartDeadline))
+		f[missedDeadlines] = one(result == dueMissed && health.MissedStartDeadline(r.Reason, r.MissedBy))
 	case r.TimerKey != "" && r.Trigger == run.TriggerManual:
 		f[timerRuns], f[timerSucceeded], f[timerFailed] = 1, one(result == dueSucceeded), one(result == dueFailed)
 	default:
@@ -105,12 +104,12 @@ func resultOf(r *ledger.Run) figure {
 		return dueSucceeded
 	case class == classFailed:
 		return dueFailed
-	case class == classOther:
+	case class == classOther && r.MissedBy == "":
 		return dueCancelled
 	case r.LostToNeeds() && !dependencyWasSkippedOnPurpose(r):
 		return dueMissed
 	}
-	return resultOfSkip(r.Reason)
+	return resultOfSkip(r.Reason, r.MissedBy)
 }
 
 // dependencyWasSkippedOnPurpose reports whether r did not run because of a pause, an overlap or the like further up.
@@ -120,13 +119,12 @@ func dependencyWasSkippedOnPurpose(r *ledger.Run) bool {
 		return false
 	}
 	need := &unmet[0]
-	return need.Failure == nil && resultOfSkip(cmp.Or(need.Cause, need.Reason)) != dueMissed
+	return need.Failure == nil && !health.Missed(cmp.Or(need.Cause, need.Reason), "")
 }
 
-// resultOfSkip returns dueMissed for the reasons that cause a notice "missed".
-func resultOfSkip(reason string) figure {
+func resultOfSkip(reason string, by run.MissedBy) figure {
 	switch {
-	case jobstate.OccasionOfSkip(reason) == job.WhenMissed:
+	case health.Missed(reason, by):
 		return dueMissed
 	case run.Reason(reason).Is(run.ReasonCancelled, run.ReasonReplaced):
 		return dueCancelled
@@ -241,11 +239,11 @@ func (d dailyTotals) addRun(r *ledger.Run, c *columns, by int64) {
 // addSkip adds due times that were skipped together. An outage can last several days, but its event only has the
 // first and the last due time, so the others are taken to be evenly spaced. An unknown number counts as one.
 func (d dailyTotals) addSkip(s *ledger.Skip, cluster string) {
-	result, left := resultOfSkip(s.Reason), int64(max(s.Count, 1))
+	result, left := resultOfSkip(s.Reason, s.MissedBy), int64(max(s.Count, 1))
 	add := func(day, n int64) {
 		t := d.of(totalsKey{day, s.Job, cluster})
 		t.figures[result] += n
-		t.figures[missedDeadlines] += n * one(run.Reason(s.Reason).Is(run.ReasonStartDeadline))
+		t.figures[missedDeadlines] += n * one(health.MissedStartDeadline(s.Reason, s.MissedBy))
 		left -= n
 	}
 	step := (micros(s.Through) - micros(s.Due)) / max(left-1, 1)

@@ -255,6 +255,7 @@ func (q *snapshot) visibleSummary(id int64, name string, all *summary, unfinishe
 		if r.Marked != nil {
 			s.marked[r.ID] = c.ended
 		}
+		s.noteResult(&c)
 		s.strip, s.lastSuccess, s.lastEnd = append(s.strip, c.strip()), max(s.lastSuccess, success(&c)), max(s.lastEnd, end(&c))
 		return nil
 	})

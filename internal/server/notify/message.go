@@ -269,7 +269,7 @@ func severity(when job.When) string {
 	switch when {
 	case job.WhenNoSuccess, job.WhenNotDone:
 		return "critical"
-	case job.WhenFailed, job.WhenFailing, job.WhenMissed, run.WhenHostDown:
+	case job.WhenFailed, job.WhenFailing, job.WhenMissed, job.WhenStalled, run.WhenHostDown:
 		return "error"
 	case job.WhenLate, job.WhenLong, job.WhenSkipped, run.WhenJoinFile:
 		return "warning"

@@ -118,3 +118,9 @@ func TestHoldsNeedNewerMembers(t *testing.T) {
 	c.awaitRunning("tick")
 	require.Empty(t, c.unreadable())
 }
+
+// TestReleaseRefusesVersion9 checks release 0.8, which would never send the notice.
+func TestReleaseRefusesVersion9(t *testing.T) {
+	t.Parallel()
+	requireRefused(t, Releases()[7], "9", "notify: {when: stalled, to: hook}", "notify: {when: [failing, stalled], to: hook}")
+}

@@ -428,7 +428,7 @@ func TestWhatCannotBeReadGoesToDeadLettersAndTheQueueGoesOn(t *testing.T) {
 	var places []topic.Position
 	for _, bad := range []struct{ key, value string }{
 		{"x", "{"},
-		{"x", `{"v":9}`},
+		{"x", `{"v":99}`},
 		{"x", `[1]`},
 		{"x", "\xff\xfe"},
 		{"x", `{"v":1,"run":"x"}`},

@@ -42,5 +42,5 @@ func (q JobQuery) Search() (history.JobSearch, error) {
 }
 
 func healths() []history.Health {
-	return []history.Health{history.HealthFailing, history.HealthBlocked, history.HealthLate, history.HealthNotInTime, history.HealthRunning, history.HealthPaused, history.HealthAside, history.HealthOK}
+	return []history.Health{history.HealthFailing, history.HealthBlocked, history.HealthLate, history.HealthNotInTime, history.HealthStalled, history.HealthRunning, history.HealthPaused, history.HealthAside, history.HealthOK}
 }

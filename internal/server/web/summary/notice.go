@@ -8,6 +8,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
@@ -64,8 +65,8 @@ func noticeRowOf(n *run.Notice, settled map[string]run.Notice, c view.Clock) Not
 }
 
 // WhyNotInTime says which deadline a job has missed, in the reader's zone.
-func WhyNotInTime(ctx context.Context, s *site.Env, rd site.Reader, name string) (string, error) {
-	return admin.WhyNotInTime(ctx, s.Reader, name, func(n *run.Notice) string { return run.NoticeWordsWith(n, rd.Clock.Short) })
+func WhyNotInTime(ctx context.Context, s *site.Env, rd site.Reader, name string, missed *jobstate.Deadline) (string, error) {
+	return admin.WhyNotInTime(ctx, s.Reader, name, missed, func(n *run.Notice) string { return run.NoticeWordsWith(n, rd.Clock.Short) })
 }
 
 // WhenMark returns the mark for the occasion of a notice.
@@ -76,7 +77,7 @@ func WhenMark(w job.When) view.Mark {
 		return view.Mark{Tone: view.Good, Word: word}
 	case job.WhenOutput:
 		return view.Mark{Tone: view.Neutral, Word: word}
-	case job.WhenLate, job.WhenLong, job.WhenSkipped:
+	case job.WhenLate, job.WhenLong, job.WhenSkipped, job.WhenStalled:
 		return view.Mark{Tone: view.Late, Word: word}
 	case job.WhenFailed, job.WhenFailing, job.WhenMissed, job.WhenNoSuccess, job.WhenNotDone:
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -70,7 +71,7 @@ func HealthOf(j *history.JobRow) Mark {
 	if word == "ok" && j.LastSuccess.IsZero() && j.LastEnd.IsZero() {
 		return Mark{Neutral, "no runs yet"}
 	}
-	return Mark{cmp.Or(map[string]Tone{"late": Late, "not in time": Late, "paused": Neutral, "running": Busy, "ok": Good}[word], Bad), admin.HealthLabel(word)}
+	return Mark{cmp.Or(map[string]Tone{"late": Late, "not in time": Late, "stalled": Late, "paused": Neutral, "running": Busy, "ok": Good}[word], Bad), health.Label(word)}
 }
 
 // WorkerMark returns the state of a worker.

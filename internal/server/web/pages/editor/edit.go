@@ -74,7 +74,7 @@ func newJobText(zone *time.Location, clusters forms.ClusterList) string {
 	if len(clusters) > 0 {
 		text += "    cluster: " + clusters[0] + "\n"
 	}
-	return text + "    command: echo hello\n"
+	return text + "    # notify: {when: [failing, stalled, recovered], to: TARGET}\n    command: echo hello\n"
 }
 
 // Edit opens the editor: empty, with a job, with a copy of one (?copy=NAME), or with an earlier

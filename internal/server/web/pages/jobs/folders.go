@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/web/charts"
 	"github.com/belfry-cron/belfry/internal/server/web/forecast"
@@ -58,15 +58,16 @@ func fold(jobs []history.JobBrief, within string) []jobEntry {
 
 func (e *jobEntry) line(l *listing.List) folderLine {
 	line := folderLine{Name: e.folder, Href: l.With("folder", e.folder), Jobs: len(e.jobs), Acts: len(e.jobs) <= forms.MaxTargets}
-	var aside, failing, blocked, overdue, notInTime int
+	var aside, failing, blocked, overdue, notInTime, stalled int
 	for i := range e.jobs {
 		j := &e.jobs[i]
+		stalled += oneIf(j.Stalled)
 		blocked, notInTime = blocked+oneIf(j.Blocked), notInTime+oneIf(j.NotInTime)
 		aside, failing, overdue, line.Paused = aside+oneIf(j.Aside), failing+oneIf(j.FailuresInRow > 0), overdue+oneIf(j.Late), line.Paused+oneIf(j.Paused)
 	}
 	add := func(n int, t view.Tone, word string) {
 		if n > 0 {
-			line.Marks = append(line.Marks, view.Mark{Tone: t, Word: view.Grouped(n) + " " + admin.HealthLabel(word)})
+			line.Marks = append(line.Marks, view.Mark{Tone: t, Word: view.Grouped(n) + " " + health.Label(word)})
 		}
 	}
 	add(aside, view.Bad, "suspended")
@@ -74,6 +75,7 @@ func (e *jobEntry) line(l *listing.List) folderLine {
 	add(blocked, view.Bad, "blocked")
 	add(overdue, view.Late, "late")
 	add(notInTime, view.Late, "not in time")
+	add(stalled, view.Late, "stalled")
 	add(line.Paused, view.Neutral, "paused")
 	if len(line.Marks) == 0 {
 		line.Marks = []view.Mark{{Tone: view.Good, Word: "ok"}}
@@ -175,7 +177,7 @@ func urgency(j *history.JobBrief) int {
 		return 4
 	case j.Late:
 		return 3
-	case j.NotInTime:
+	case j.NotInTime, j.Stalled:
 		return 2
 	}
 	return oneIf(j.Paused)

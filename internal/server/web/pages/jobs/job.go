@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,7 +49,11 @@ type jobBody struct {
 	Holds    []forms.Advice
 	Aside    string
 	Unmet    string // why it does not succeed in time
-	Success  string // the runs that Rate covers
+	Stalled  string // what is in its way
+	Remedy   forms.Advice
+	Running  []summary.Run // the oldest first
+	Usual    string        // how long its runs take
+	Success  string        // the runs that Rate covers
 	Rate     string
 	Chart    charts.Columns
 	Periods  []listing.Choice
@@ -104,6 +109,10 @@ func (s Pages) Job(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 	if row.Aside != "" {
 		b.Aside = run.Words(row.Aside)
 	}
+	if row.Stall != nil {
+		b.Stalled = "since " + rd.Clock.Short(row.Stall.Since) + ": " + admin.StallText(row.Stall)
+		b.Remedy = forms.AdviceOf(s.Env, admin.StallRemedy(name, row.Stall), rd, view.JobPath(name))
+	}
 	if err := s.past(ctx, rd, name, &b); err != nil {
 		return site.Frame{}, err
 	}
@@ -134,7 +143,7 @@ func (s Pages) Job(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 	}
 	b.Notices = b.Notices[:min(jobNotices, len(b.Notices))]
 	if row.NotInTime && b.Current {
-		if b.Unmet, err = summary.WhyNotInTime(ctx, s.Env, rd, name); err != nil {
+		if b.Unmet, err = summary.WhyNotInTime(ctx, s.Env, rd, name, row.Deadline); err != nil {
 			return site.Frame{}, err
 		}
 	}
@@ -162,13 +171,8 @@ func (s Pages) Job(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 
 // past reads the runs and skipped due times of a job.
 func (s Pages) past(ctx context.Context, rd site.Reader, name string, b *jobBody) error {
-	listed, err := s.History.SearchRuns(ctx, history.RunSearch{Job: name, WithSkips: true, Limit: jobRuns})
-	if err != nil {
+	if err := cmp.Or(s.addRunning(ctx, rd, name, b), s.addRuns(ctx, rd, name, b)); err != nil {
 		return fmt.Errorf("reading the runs of %s: %w", name, err)
-	}
-	b.Runs = summary.Runs(s.Env, listed.Runs, rd)
-	if listed.Next != "" {
-		b.MoreRuns = view.RunQuery{Job: name}.Address()
 	}
 	ran, err := s.History.SearchRuns(ctx, history.RunSearch{Job: name, Limit: chartRuns})
 	if err != nil {
@@ -180,7 +184,10 @@ func (s Pages) past(ctx context.Context, rd site.Reader, name string, b *jobBody
 	if b.Timers, err = s.History.PendingTimers(ctx, name); err != nil {
 		return fmt.Errorf("counting the timers of %s: %w", name, err)
 	}
-	charted := slices.DeleteFunc(ran.Runs, func(r history.RunRow) bool { return r.State == run.StateSkipped })
+	charted, err := s.withoutSkips(ctx, name, ran)
+	if err != nil {
+		return fmt.Errorf("reading the runs of %s: %w", name, err)
+	}
 	slices.Reverse(charted)
 	if len(charted) > 0 {
 		b.Chart = charts.Durations(charted, rd.Clock)

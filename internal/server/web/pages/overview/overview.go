@@ -166,7 +166,7 @@ func (s Pages) addStatus(ctx context.Context, rd site.Reader, b *overviewBody) e
 	b.Failing, errs[0] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionFailing)
 	b.Blocked, errs[1] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionBlocked)
 	b.Late, errs[2] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionLate)
-	b.Unmet, errs[3] = s.unmet(ctx, rd, status.Jobs)
+	b.Unmet, errs[3] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionUnmet)
 	return cmp.Or(errs[:]...)
 }
 
@@ -184,19 +184,31 @@ func (s Pages) problemJobs(ctx context.Context, rd site.Reader, troubles []admin
 		if trouble.Run != "" {
 			t.Runs = "/runs/" + string(trouble.Run)
 		}
-		if c == admin.ConditionFailing {
-			t.Since, t.Why = rd.Clock.Moment(j.LastSuccess), failingWhy(&j)
-			letters, err := s.Reader.DeadLetters(ctx, admin.DeadFilter{Job: t.Name, OnlyRuns: true, Page: admin.Page{Limit: 1}})
-			if err != nil {
-				return nil, fmt.Errorf("reading why %s fails: %w", t.Name, err)
-			}
-			if len(letters.Letters) > 0 {
-				t.Last = new(summary.DeadLetterOf(&letters.Letters[0], rd.Clock))
-			}
+		if err := s.addCause(ctx, rd, &t, &j, c); err != nil {
+			return nil, err
 		}
 		rows = append(rows, t)
 	}
 	return rows, nil
+}
+
+// addCause says more than the status does about a failing job, and writes a deadline in the reader's zone.
+func (s Pages) addCause(ctx context.Context, rd site.Reader, t *problemJob, j *history.JobRow, c admin.Condition) (err error) {
+	if c == admin.ConditionUnmet {
+		t.Why, err = summary.WhyNotInTime(ctx, s.Env, rd, t.Name, j.Deadline)
+	}
+	if c != admin.ConditionFailing {
+		return err
+	}
+	t.Since, t.Why = rd.Clock.Moment(j.LastSuccess), failingWhy(j)
+	letters, err := s.Reader.DeadLetters(ctx, admin.DeadFilter{Job: t.Name, OnlyRuns: true, Page: admin.Page{Limit: 1}})
+	if err != nil {
+		return fmt.Errorf("reading why %s fails: %w", t.Name, err)
+	}
+	if len(letters.Letters) > 0 {
+		t.Last = new(summary.DeadLetterOf(&letters.Letters[0], rd.Clock))
+	}
+	return nil
 }
 
 func failingWhy(j *history.JobRow) string {
@@ -233,13 +245,4 @@ func (s Pages) running(ctx context.Context, rd site.Reader) ([]runLine, error) {
 		lines = append(lines, runLine{ID: r.ID, Job: r.Job, Worker: cmp.Or(r.Worker, admin.HostsText(r.Hosts)), Started: rd.Clock.Moment(r.StartedAt)})
 	}
 	return lines, nil
-}
-
-// unmet returns the jobs of a status that do not succeed in time, with their notices in the reader's zone.
-func (s Pages) unmet(ctx context.Context, rd site.Reader, troubles []admin.JobTrouble) ([]problemJob, error) {
-	jobs, err := s.problemJobs(ctx, rd, troubles, admin.ConditionUnmet)
-	for i := 0; err == nil && i < len(jobs); i++ {
-		jobs[i].Why, err = summary.WhyNotInTime(ctx, s.Env, rd, jobs[i].Name)
-	}
-	return jobs, err
 }

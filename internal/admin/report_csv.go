@@ -1,4 +1,4 @@
-package runs
+package admin
 
 import (
 	"encoding/csv"
@@ -8,12 +8,10 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
-
-	"github.com/belfry-cron/belfry/internal/admin"
 )
 
-// writeReportCSV writes a row for each group. The columns have the names of the JSON fields.
-func writeReportCSV(w io.Writer, r *admin.Report) error {
+// WriteCSV writes a row for each group. The columns have the names of the JSON fields.
+func (r *Report) WriteCSV(w io.Writer) error {
 	var head []string
 	for _, c := range csvCells(r, &r.Total) {
 		head = append(head, c.head)
@@ -31,7 +29,7 @@ func writeReportCSV(w io.Writer, r *admin.Report) error {
 
 type csvCell struct{ head, value string }
 
-func csvCells(r *admin.Report, g *admin.ReportGroup) []csvCell {
+func csvCells(r *Report, g *ReportGroup) []csvCell {
 	number := func(n int64) string { return strconv.FormatInt(n, 10) }
 	rate := func(share *float64) string {
 		if share == nil {
@@ -39,7 +37,7 @@ func csvCells(r *admin.Report, g *admin.ReportGroup) []csvCell {
 		}
 		return strconv.FormatFloat(*share, 'f', -1, 64)
 	}
-	incomplete := slices.ContainsFunc(r.Incomplete, func(gap admin.DataGap) bool { return gap.To.After(r.Period.From) })
+	incomplete := slices.ContainsFunc(r.Incomplete, func(gap DataGap) bool { return gap.To.After(r.Period.From) })
 	return []csvCell{
 		{"name", spreadsheetText(g.Name)},
 		{"due", number(g.Due)},

@@ -1,0 +1,65 @@
+package admin
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/advice"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// StalledJobs are the jobs that one cause keeps from doing their work.
+type StalledJobs struct {
+	Cause string    `json:"cause" doc:"The job that is in the way. It need not be stalled itself."`
+	Run   run.ID    `json:"run,omitempty" doc:"The run of that job that is in the way, if there is one."`
+	Since time.Time `json:"since" doc:"The first due time whose work is not done."`
+	Jobs  []string  `json:"jobs"`
+}
+
+// MaxStalled is how many stalled jobs a Status groups by their causes.
+const MaxStalled = 100
+
+// StallText says what keeps a stalled job from doing its work.
+func StallText(s *jobstate.Stall) string {
+	subject := fmt.Sprintf("run %.8s", s.Run)
+	if s.Host != "" {
+		subject += " on " + s.Host
+	}
+	lock, awaitsLock := s.Lock()
+	switch {
+	case s.Run == "" && s.Dependency != "":
+		return "runs were skipped because of the dependency " + s.Dependency
+	case s.Run == "" && s.Reason == "":
+		return "no run has succeeded"
+	case s.Run == "":
+		return "runs were skipped (" + run.Words(s.Reason) + ")"
+	case s.Dependency != "":
+		return subject + " is waiting for " + s.Dependency
+	case awaitsLock:
+		return subject + " is waiting for the lock " + lock
+	case s.Attempt > 1:
+		return subject + fmt.Sprintf(" is still being retried (attempt %d)", s.Attempt)
+	case s.Running && s.Reason == run.ReasonReplaced:
+		return "each run is replaced before it finishes, and " + subject + " is the latest"
+	case s.Running:
+		return subject + " is still running"
+	case s.Reason == "":
+		return subject + " is waiting for a worker to start it"
+	}
+	return subject + " has not started (" + run.Words(s.Reason) + ")"
+}
+
+// StallRemedy says what to do about a stalled job.
+func StallRemedy(name string, s *jobstate.Stall) advice.Advice {
+	id := string(s.Run)
+	switch {
+	case id == "":
+		return advice.Format(`see what happened with "belfry explain %s". The job is stalled until a run succeeds`, name)
+	case s.Attempt > 1:
+		return advice.Format(`see why its attempts fail with "%s", or stop it with "%s"`, advice.Explain{Run: id}, advice.Cancel{Run: id})
+	case s.Running:
+		return advice.Format(`if it hangs, stop it with "%s" and give the job a timeout. If it needs this long, set expected_duration`, advice.Cancel{Run: id})
+	}
+	return advice.Format(`see what it is waiting for with "%s"`, advice.Explain{Run: id})
+}

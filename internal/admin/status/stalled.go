@@ -1,0 +1,96 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/advice"
+	"github.com/belfry-cron/belfry/internal/core/instant"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// StalledCheck is the Check of the problems about stalled jobs.
+const StalledCheck = "stalled jobs"
+
+// stalls finds what the first stalled jobs are waiting behind.
+type stalls struct {
+	byJob map[string]*jobstate.Stall
+	locks []admin.Lock
+}
+
+// addStalled groups the stalled jobs by their causes, and adds a problem for each of the first causes.
+func addStalled(v *Survey, s *admin.Status) {
+	all := stalls{byJob: map[string]*jobstate.Stall{}, locks: v.Locks}
+	for i := range v.jobs {
+		if j := &v.jobs[i]; j.Stall != nil && len(all.byJob) < admin.MaxStalled {
+			all.byJob[j.Job.Job.Name] = j.Stall
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(all.byJob)) {
+		cause, id := all.causeOf(name)
+		since := all.byJob[name].Since
+		i := slices.IndexFunc(s.Stalled, func(g admin.StalledJobs) bool { return g.Cause == cause })
+		if i < 0 {
+			i = len(s.Stalled)
+			s.Stalled = append(s.Stalled, admin.StalledJobs{Cause: cause, Since: since})
+		}
+		group := &s.Stalled[i]
+		group.Jobs = append(group.Jobs, name)
+		group.Run, group.Since = cmp.Or(group.Run, id), instant.Earliest(group.Since, since)
+	}
+	for i := range s.Stalled[:min(len(s.Stalled), admin.MaxTroubled)] {
+		problem, remedy := all.describe(&s.Stalled[i])
+		s.Problems = append(s.Problems, admin.Problem{Check: StalledCheck, Problem: problem, Remedy: remedy.Text})
+		s.Actions.Add(remedy)
+	}
+}
+
+// causeOf follows dependencies and locks to the job that waits for no other, or that is not stalled itself.
+func (all stalls) causeOf(name string) (cause string, id run.ID) {
+	for range len(all.byJob) { // they may wait for each other
+		stall := all.byJob[name]
+		if stall == nil {
+			break
+		}
+		next, nextRun := all.behind(stall)
+		if next == "" || next == name {
+			return name, stall.Run
+		}
+		name, id = next, nextRun
+	}
+	return name, id
+}
+
+// behind returns the job that a stalled one waits for, if any, and its run if that is known.
+func (all stalls) behind(stall *jobstate.Stall) (string, run.ID) {
+	lock, awaitsLock := stall.Lock()
+	for _, l := range all.locks {
+		if awaitsLock && l.Name == lock && len(l.Holders) > 0 {
+			return l.Holders[0].Job, l.Holders[0].Run
+		}
+	}
+	return stall.Dependency, stall.DependencyRun
+}
+
+func (all stalls) describe(g *admin.StalledJobs) (problem string, remedy advice.Advice) {
+	behind := slices.DeleteFunc(slices.Clone(g.Jobs), func(name string) bool { return name == g.Cause })
+	areStalled := run.JobList(behind) + " are stalled"
+	if len(behind) == 1 {
+		areStalled = behind[0] + " is stalled"
+	}
+	own, id := all.byJob[g.Cause], string(g.Run)
+	switch {
+	case own != nil && len(behind) == 0:
+		return fmt.Sprintf("%s is stalled: %s", g.Cause, admin.StallText(own)), admin.StallRemedy(g.Cause, own)
+	case own != nil:
+		return fmt.Sprintf("%s is stalled: %s. %s behind it", g.Cause, admin.StallText(own), areStalled), admin.StallRemedy(g.Cause, own)
+	case id == "":
+		return fmt.Sprintf("%s because of the dependency %s", areStalled, g.Cause), advice.Format(`see what happened with "belfry explain %s"`, g.Cause)
+	}
+	remedy = advice.Format(`look at that run with "%s". If it hangs, stop it with "%s"`, advice.Explain{Run: id}, advice.Cancel{Run: id})
+	return fmt.Sprintf("%s behind run %.8s of %s, which has not finished", areStalled, id, g.Cause), remedy
+}

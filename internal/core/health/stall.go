@@ -1,0 +1,180 @@
+package health
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/instant"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// minStall is the least time that a job gets before it counts as stalled.
+const minStall = time.Minute
+
+// An owedDue is a due time that no result has followed.
+type owedDue struct {
+	due time.Time
+	// from is when its run could first start, or when it was dropped.
+	from       time.Time
+	unfinished bool
+	// started is set while its first attempt is running.
+	started time.Time
+}
+
+// firstOwed returns the two oldest owed due times, including those that are staged ahead. Each may be zero.
+//
+// A failure settles the due times before it as a success does, because the job is then failing.
+func (j Job) firstOwed() (first, second owedDue) {
+	st := j.State
+	if st.Owed == nil && st.Unfinished() == 0 {
+		return first, second
+	}
+	settled := st.SettledThrough()
+	for o := range j.owedDues {
+		switch {
+		case !o.due.After(settled), o.due.Equal(first.due), o.due.Equal(st.Holds.Skip):
+		case first.due.IsZero() || o.due.Before(first.due):
+			first, second = o, first
+		case second.due.IsZero() || o.due.Before(second.due):
+			second = o
+		}
+	}
+	return first, second
+}
+
+// owedDues yields the unfinished runs of the schedule, and then the dropped due times.
+func (j Job) owedDues(yield func(owedDue) bool) {
+	st, more := j.State, true
+	offer := func(trigger run.Trigger, due, ready, started time.Time) {
+		if more && !trigger.Manual() {
+			more = yield(owedDue{due: due, from: instant.Latest(due, ready), unfinished: true, started: started})
+		}
+	}
+	for i := range st.Active {
+		switch a := &st.Active[i]; {
+		case a.IsChild():
+		case a.Running() && a.Attempt == 1:
+			offer(a.Trigger, a.Due, a.Ready, a.Started)
+		default:
+			offer(a.Trigger, a.Due, a.Ready, time.Time{})
+		}
+	}
+	for i := range st.Deferred {
+		d := &st.Deferred[i]
+		offer(d.Trigger, d.Due, d.Ready, time.Time{})
+	}
+	for i := 0; st.Links != nil && i < len(st.Links.Waiting); i++ {
+		w := &st.Links.Waiting[i]
+		nothingToHandle := len(w.Unmet) > 0 && st.Links.HandlesFailures()
+		if w.Skip == "" && !nothingToHandle {
+			offer(w.Trigger, w.Due, instant.Latest(w.Since, w.Met), time.Time{})
+		}
+	}
+	for i := 0; more && st.Owed != nil && i < len(st.Owed.Dropped); i++ {
+		more = yield(owedDue{due: st.Owed.Dropped[i].Due, from: st.Owed.Dropped[i].At})
+	}
+}
+
+// stallsAt returns from when j is stalled if nothing changes, or zero. A time after now may be too early.
+func (j Job) stallsAt(now time.Time) time.Time {
+	owed := cmp.Or(j.State.Owed, &jobstate.Owed{})
+	first, second := j.firstOwed()
+	if second.due.IsZero() || owed.Excused || j.Pause() != NotPaused {
+		return time.Time{}
+	}
+	at := instant.Latest(second.due, first.due.Add(minStall))
+	if at.After(now) {
+		return at // most calls end here, which saves computing the usual time
+	}
+	usual := j.usual()
+	if StallOf(j.State) != nil { // a further attempt does not end a stall, but a longer expected_duration does
+		return instant.Latest(at, first.due.Add(usual.total))
+	}
+
+	from := instant.Latest(first.from, owed.Resumed)
+	switch {
+	case !first.started.IsZero():
+		from = first.from
+		at = instant.Latest(at, first.started.Add(usual.attempt))
+	case !first.unfinished: // last night's run was missed, and nothing keeps tonight's from succeeding
+		from = instant.Latest(from, second.from)
+	}
+	at = instant.Latest(at, from.Add(max(usual.total, minStall)))
+	// A new owner has yet to read the reports of the outage, and to find out which workers are gone.
+	if j.LoadedAt.After(now) { // the clock was set back
+		return at
+	}
+	return instant.Latest(at, j.LoadedAt.Add(minStall))
+}
+
+func (j Job) stalled(now time.Time) bool {
+	at := j.stallsAt(now)
+	return !at.IsZero() && !now.Before(at)
+}
+
+func (j Job) nextStallAt(now time.Time) time.Time {
+	if j.State.Stall != nil {
+		return time.Time{}
+	}
+	return j.stallsAt(now)
+}
+
+func (c *check) checkStall() {
+	c.followExcuses()
+	old := c.State.Stall
+	if !c.stalled(c.now) {
+		c.State.Stall = nil
+		c.StateChanged = c.StateChanged || old != nil
+		return
+	}
+	first, _ := c.firstOwed()
+	stall := c.obstacle(c.now)
+	stall.Since = first.due.UTC()
+	if old == nil || *old != stall {
+		c.State.Stall, c.StateChanged = &stall, true
+	}
+	c.add(Condition{Notice: stallNotice(&stall), Key: KeyOf(stall.Since) + " " + KeyOf(c.now), Began: stall.Since, New: old == nil, Continues: true})
+}
+
+// followExcuses gives j a new start after a pause, a drain, a blackout or the pause of a dependency.
+// A run that hangs all the while stays owed.
+func (c *check) followExcuses() {
+	st := c.State
+	if st.Owed == nil && !st.HasWaiting() {
+		return
+	}
+	inTheWay := c.obstacle(c.now).Run
+	owed, excused := cmp.Or(st.Owed, &jobstate.Owed{}), Excused(st, inTheWay) > 0
+	switch {
+	case excused && !owed.Excused:
+		st.Owed = &jobstate.Owed{Excused: true}
+	case !excused && owed.Excused:
+		st.Owed = &jobstate.Owed{Resumed: c.now.UTC()}
+	case st.Owed != nil && inTheWay == "" && c.Pause() != NotPaused:
+		st.Owed = nil
+	default:
+		return
+	}
+	c.StateChanged = true
+}
+
+// StallOf returns the stall that a state records, or nil. A reader may see a result before the shard does.
+func StallOf(st *jobstate.JobState) *jobstate.Stall {
+	if st.Stall == nil || st.HasResultSince(st.Stall.Since) {
+		return nil
+	}
+	return st.Stall
+}
+
+func stallNotice(s *jobstate.Stall) run.Notice {
+	n := run.Notice{When: job.WhenStalled, Since: s.Since, Run: s.Run, Due: s.Due, Host: s.Host, Attempt: s.Attempt, Reason: s.Reason}
+	switch {
+	case s.Running:
+		n.State = run.StateStarted
+	case s.Run != "":
+		n.State = run.StateWaiting
+	}
+	return n
+}

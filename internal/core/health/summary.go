@@ -1,0 +1,73 @@
+package health
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+)
+
+// Summary says which conditions of a job are shown.
+type Summary struct{ Suspended, Failing, Blocked, Late, NotInTime, Stalled, Paused, Running bool }
+
+// WithStall adds that the job's state has a stall. That is shown unless another condition describes the job.
+func (h Summary) WithStall(stalled bool) Summary {
+	h.Stalled = stalled && h.Is("ok")
+	return h
+}
+
+// Words returns the conditions, the most urgent first. The last is "ok" if there is none but "running".
+func (h Summary) Words() (words []string) {
+	for _, c := range []struct {
+		word string
+		is   bool
+	}{
+		{"suspended", h.Suspended},
+		{"failing", h.Failing},
+		{"blocked", h.Blocked},
+		{"late", h.Late},
+		{"not in time", h.NotInTime},
+		{"stalled", h.Stalled},
+		{"paused", h.Paused},
+		{"running", h.Running},
+		{"ok", h == Summary{Running: h.Running}},
+	} {
+		if c.is {
+			words = append(words, c.word)
+		}
+	}
+	return words
+}
+
+// Label returns what pages and terminals show for one of the Words. JSON, pipes and filters have the word.
+func Label(word string) string {
+	switch word {
+	case "suspended":
+		return "stopped by an error"
+	case "late":
+		return "late to start"
+	case "not in time":
+		return "success overdue"
+	}
+	return word
+}
+
+// Is reports whether a word of a filter applies. "aside" is the same as "suspended".
+func (h Summary) Is(word string) bool {
+	return slices.Contains(h.Words(), strings.ReplaceAll(word, "_", " ")) || word == "aside" && h.Suspended
+}
+
+// Overdue reports whether a job has missed expect_success_within or done_by, and not succeeded since.
+// A requested pause hides that. The deadline is nil if an earlier release has not recorded it.
+func Overdue(st *jobstate.JobState) (latest *jobstate.Deadline, overdue bool) {
+	w := st.Watch
+	switch {
+	case w == nil:
+		return nil, false
+	case len(w.Overdue) > 0:
+		return &w.Overdue[len(w.Overdue)-1], true
+	}
+	hasIncident := w.FindIncident(job.WhenNoSuccess) != nil || w.FindIncident(job.WhenNotDone) != nil
+	return nil, hasIncident || w.NoSuccess.After(w.Success)
+}

@@ -1,0 +1,151 @@
+package jobstate
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/instant"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Owed is the evidence of a stall that the unfinished runs do not show.
+type Owed struct {
+	// Dropped has due times that have ended without a result, although nobody chose that. It keeps the
+	// oldest and the newest ones, in order.
+	Dropped []Dropped `json:"dropped,omitempty"`
+	// Reason is why the newest was dropped, and Dependency the job that has caused that, if any.
+	Reason     string `json:"reason,omitempty"`
+	Dependency string `json:"dependency,omitempty"`
+
+	// Excused says that a drain, a blackout or a paused dependency holds the job's runs back.
+	Excused bool `json:"excused,omitzero"`
+	// Resumed is when that, or an outage, last ended.
+	Resumed time.Time `json:"resumed,omitzero"`
+}
+
+// Dropped is a due time, and when it was skipped or replaced.
+type Dropped struct {
+	Due time.Time `json:"due"`
+	At  time.Time `json:"at"`
+}
+
+// MaxDropped bounds Owed.Dropped. Two due times make a stall. The newest two keep a backfill of the oldest from hiding it.
+const MaxDropped = 4
+
+// Stall says since when a job is stalled, and what is in its way.
+type Stall struct {
+	Since time.Time `json:"since" doc:"The first due time whose work is not done."`
+
+	Run     run.ID    `json:"run,omitempty" doc:"The job's unfinished run that is in the way, if there is one."`
+	Due     time.Time `json:"due,omitzero" doc:"The due time of that run."`
+	Host    string    `json:"host,omitempty"`
+	Attempt int       `json:"attempt,omitzero"`
+	Running bool      `json:"running,omitzero"`
+
+	Reason        string `json:"reason,omitempty" doc:"What that run waits for. Otherwise, why the last due time was skipped or replaced."`
+	Dependency    string `json:"dependency,omitempty" doc:"The job that this one waits for."`
+	DependencyRun run.ID `json:"dependency_run,omitempty" doc:"The unfinished run of that job, if it is known."`
+}
+
+// Lock returns the name of the lock that the job waits for.
+func (s *Stall) Lock() (name string, waits bool) {
+	return strings.CutPrefix(s.Reason, run.ReasonLock+": ")
+}
+
+// Copy returns a value to change. o may be nil.
+func (o *Owed) Copy() Owed {
+	if o == nil {
+		return Owed{}
+	}
+	c := *o
+	c.Dropped = slices.Clone(o.Dropped)
+	return c
+}
+
+func (o *Owed) newest() time.Time {
+	if o == nil || len(o.Dropped) == 0 {
+		return time.Time{}
+	}
+	return o.Dropped[len(o.Dropped)-1].Due
+}
+
+// EndsWithoutResult reports whether ev skips or cancels due times of the schedule.
+func EndsWithoutResult(ev *run.Event) bool {
+	ends := ev.Type == run.EventSkipped || ev.Type == run.EventEnded
+	noResult := ev.State == run.StateSkipped || ev.State == run.StateCancelled
+	return ends && noResult && !ev.Trigger.Manual() && ev.Parent == ""
+}
+
+// firstCause returns the reason of a skip, or of the skip up the chain of dependencies that has led to it.
+func firstCause(ev *run.Event) run.Reason {
+	if ev.Need != nil && run.Reason(ev.Reason).Is(run.ReasonUpstreamSkipped) {
+		return run.Reason(cmp.Or(ev.Need.Cause, ev.Need.Reason))
+	}
+	return run.Reason(ev.Reason)
+}
+
+// Drops reports whether ev ends due times that the job still owes, and no drain explains that.
+func (st *JobState) Drops(ev *run.Event) bool {
+	if !EndsWithoutResult(ev) {
+		return false
+	}
+	cause := firstCause(ev)
+	chosen := OccasionOfSkip(string(cause)) == "" || cause.Is(run.ReasonDrained)
+	lackedNeeds := ev.Need != nil || cause.Is(run.ReasonNeedsTimeout, run.ReasonNeedsFull)
+	nothingToHandle := lackedNeeds && st.Links.HandlesFailures()
+	return !chosen && !nothingToHandle
+}
+
+// NoteOwed handles an event of the shard.
+func (st *JobState) NoteOwed(ev *run.Event) {
+	if EndsWithoutResult(ev) && firstCause(ev).Is(run.ReasonUpstreamSucceeded) {
+		st.Owed = nil // the job only runs after a failure, so this is its usual result
+	}
+	if !st.Drops(ev) {
+		return
+	}
+	st.forgetSettled() // after a rollback, an earlier release has kept the field as it was
+	o := st.Owed.Copy()
+	o.Reason, o.Dependency = ev.Reason, ""
+	if ev.Need != nil {
+		o.Reason, o.Dependency = run.BareReason(ev.Reason), ev.Need.Job
+	}
+	if run.Reason(ev.Reason).Is(run.ReasonMissed) {
+		o.Resumed = ev.At.UTC()
+	}
+	o.add(ev.Due, ev.At)
+	o.add(instant.Latest(ev.Due, ev.Through), ev.At)
+	st.Owed = &o
+	st.forgetSettled()
+}
+
+func (o *Owed) add(due, at time.Time) {
+	i, listed := slices.BinarySearchFunc(o.Dropped, due, func(d Dropped, due time.Time) int { return d.Due.Compare(due) })
+	if !listed {
+		o.Dropped = slices.Insert(o.Dropped, i, Dropped{Due: due.UTC(), At: at.UTC()})
+	}
+	if len(o.Dropped) > MaxDropped {
+		o.Dropped = slices.Delete(o.Dropped, MaxDropped/2, MaxDropped/2+1)
+	}
+}
+
+// forgetSettled removes the due times that a result has followed.
+func (st *JobState) forgetSettled() {
+	if st.Owed == nil {
+		return
+	}
+	o, settled := st.Owed.Copy(), st.SettledThrough()
+	o.Dropped = slices.DeleteFunc(o.Dropped, func(d Dropped) bool { return !d.Due.After(settled) })
+	st.Owed = &o
+	if len(o.Dropped) == 0 && !o.Excused && !o.Resumed.After(settled) {
+		st.Owed = nil
+	}
+}
+
+// HandlesFailures reports whether the job only runs if a dependency fails. l may be nil.
+func (l *Links) HandlesFailures() bool {
+	return l != nil && slices.ContainsFunc(l.Needs, func(n job.Need) bool { return n.On == job.OnFailure || n.On == job.OnAnyFailure })
+}

@@ -1,0 +1,197 @@
+package health
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/instant"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/schedule"
+)
+
+// facts is all that the judge knows about a job.
+type facts struct {
+	def   job.Job
+	times *schedule.Schedule
+	// healthy says that its commands always succeed. usually is how long they take, and mode what they do now.
+	healthy bool
+	usually time.Duration
+	mode    mode
+	// peers are the jobs that it needs, or whose lock it shares.
+	peers []*facts
+
+	dues     []time.Time // up to now, without holidays
+	commands []*command
+	timers   map[string]time.Time
+
+	pauses, mutes periods
+	skipped       []time.Time
+	// asked is when people last skipped or cancelled a run, or resumed the job. edited is when they changed its rules.
+	asked, edited time.Time
+
+	sent []sentNotice
+}
+
+type mode int
+
+const (
+	works mode = iota
+	fails
+	hangs
+)
+
+// command is an attempt that a worker has started.
+type command struct {
+	run.Run
+	started, ended time.Time
+	state          run.State
+	// last says that no retry follows a failure.
+	last, cancelled bool
+}
+
+func (c *command) succeeded() bool { return c.state == run.StateSucceeded }
+
+func (c *command) failed() bool { return c.state == run.StateFailed && c.last }
+
+// own reports whether c is no backfill and no requeue.
+func (c *command) own() bool {
+	return c.Trigger != run.TriggerBackfill && c.Trigger != run.TriggerRequeue
+}
+
+func (c *command) ownSuccess() bool { return c.succeeded() && c.own() }
+
+func (f *facts) any(fits func(*command) bool) bool { return slices.ContainsFunc(f.commands, fits) }
+
+// lastEnd returns when the last command ended that fits, or else when the history began.
+func (f *facts) lastEnd(fits func(*command) bool) time.Time {
+	at := begin()
+	for _, c := range f.commands {
+		if fits(c) {
+			at = latest(at, c.ended)
+		}
+	}
+	return at
+}
+
+// firstOf returns the first scheduled command of a due time, or nil.
+func (f *facts) firstOf(due time.Time) *command {
+	for _, c := range f.commands {
+		if c.Due.Equal(due) && !c.Trigger.Manual() {
+			return c
+		}
+	}
+	return nil
+}
+
+const holiday = "2026-03-03"
+
+func (f *facts) nextDue(after time.Time) time.Time {
+	for {
+		after, _ = f.times.Next(after)
+		if len(f.def.ExceptOn) == 0 || after.Format(time.DateOnly) != holiday {
+			return after
+		}
+	}
+}
+
+func (f *facts) passUntil(now time.Time) {
+	last := begin()
+	if len(f.dues) > 0 {
+		last = f.dues[len(f.dues)-1]
+	}
+	for due := f.nextDue(last); !due.After(now); due = f.nextDue(due) {
+		f.dues = append(f.dues, due)
+	}
+}
+
+func (f *facts) duesAfter(at time.Time) []time.Time {
+	i, _ := slices.BinarySearchFunc(f.dues, at.Add(1), time.Time.Compare)
+	return f.dues[i:]
+}
+
+// mayPauseItself reports whether pause_after_failures may have paused the job, or have replaced a timed pause.
+func (f *facts) mayPauseItself() bool {
+	return f.def.PauseAfterFailures > 0 && f.any((*command).failed)
+}
+
+// mayOwe reports whether a due time may be owed, and owes whether it certainly is. A pause also skips the runs that wait.
+func (f *facts) mayOwe(due time.Time) bool {
+	paused := f.pauses.covers(due, due.Add(f.def.Jitter)) && !f.mayPauseItself()
+	return !paused && !slices.ContainsFunc(f.skipped, due.Equal)
+}
+
+func (f *facts) owes(due, now time.Time) bool {
+	if f.firstOf(due) != nil {
+		return !f.any(func(c *command) bool { return c.Due.Equal(due) && c.cancelled })
+	}
+	return f.mayOwe(due) && f.pauses.lastEnd(now).Before(due)
+}
+
+// longest returns more than the time that the job usually needs from a due time to its success.
+func (f *facts) longest() time.Duration {
+	var took, waited time.Duration
+	for _, c := range f.commands {
+		if c.succeeded() {
+			took = max(took, c.ended.Sub(c.started))
+		}
+		if c.succeeded() && !c.Trigger.Manual() {
+			waited = max(waited, c.started.Sub(c.Due))
+		}
+	}
+	return f.def.Jitter + f.def.ExpectedDuration + 2*(took+waited) + time.Minute
+}
+
+// periods are in order. One without an end lasts for centuries.
+type periods []struct{ from, to time.Time }
+
+func (p *periods) start(now, until time.Time) {
+	p.end(now)
+	*p = append(*p, periods{{now, cmp.Or(until, now.AddDate(200, 0, 0))}}...)
+}
+
+func (p *periods) end(now time.Time) {
+	if p.at(now) {
+		(*p)[len(*p)-1].to = now
+	}
+}
+
+func (p periods) at(now time.Time) bool { return p.covers(now, now) }
+
+func (p periods) covers(from, to time.Time) bool {
+	return slices.ContainsFunc(p, func(one struct{ from, to time.Time }) bool { return !from.Before(one.from) && to.Before(one.to) })
+}
+
+// lastEnd returns now during a period, and zero before the first.
+func (p periods) lastEnd(now time.Time) time.Time {
+	if len(p) == 0 {
+		return time.Time{}
+	}
+	return instant.Earliest(p[len(p)-1].to, now)
+}
+
+// within returns how much of the time between two instants they take.
+func (p periods) within(from, to time.Time) (sum time.Duration) {
+	for _, one := range p {
+		sum += max(0, instant.Earliest(one.to, to).Sub(latest(one.from, from)))
+	}
+	return sum
+}
+
+func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
+
+func (f *facts) lastStart() time.Time {
+	if len(f.commands) == 0 {
+		return begin()
+	}
+	return f.commands[len(f.commands)-1].started
+}
+
+// lastSuccessEverywhere returns when the job has certainly last succeeded. One host of several is not enough.
+func (f *facts) lastSuccessEverywhere() time.Time {
+	if f.def.Each != "" {
+		return begin()
+	}
+	return f.lastEnd((*command).ownSuccess)
+}

@@ -1,0 +1,165 @@
+package health
+
+import (
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+type verdict int
+
+const (
+	may verdict = iota
+	must
+	mustNot
+)
+
+func verdictOf(certain, possible bool) verdict {
+	switch {
+	case certain:
+		return must
+	case possible:
+		return may
+	}
+	return mustNot
+}
+
+// verdicts judges the conditions of a job, by the words of their notices.
+func (w *world) verdicts(f *facts) map[job.When]verdict {
+	return map[job.When]verdict{
+		job.WhenFailing: w.failing(f), job.WhenStalled: w.stalled(f), job.WhenNoSuccess: w.noSuccess(f), job.WhenNotDone: w.notDone(f),
+	}
+}
+
+// judgeShown compares what commands and pages show with the verdicts.
+func (w *world) judgeShown(f *facts, shown *admin.JobState, v map[job.When]verdict) {
+	h := shown.Health()
+	w.must(v[job.WhenFailing] != must || h.Failing, f, "a failure is hidden")
+	w.must(v[job.WhenFailing] != mustNot || !h.Failing, f, "failing is false")
+	w.must(v[job.WhenStalled] != must || !h.Is("ok"), f, "it does not do its work, and looks fine")
+	w.must(v[job.WhenStalled] != mustNot || !h.Stalled, f, "stalled is false")
+	deadlines := []verdict{v[job.WhenNoSuccess], v[job.WhenNotDone]}
+	w.must(!slices.Contains(deadlines, must) || h.NotInTime, f, "a missed deadline is hidden: %v", deadlines)
+	w.must(slices.Min(deadlines) != mustNot || !h.NotInTime, f, "overdue is false")
+}
+
+// failing: a success ends the failures before it, but a backfill or a requeue only those up to its due time.
+func (w *world) failing(f *facts) verdict {
+	var certain, possible bool
+	success := f.lastEnd((*command).ownSuccess)
+	for _, c := range f.commands {
+		if !c.failed() {
+			continue
+		}
+		repaired := f.any(func(s *command) bool { return s.succeeded() && !s.Due.Before(c.Due) })
+		scheduled := !c.Trigger.Manual()
+		possible = possible || !repaired
+		certain = certain || !repaired && scheduled && c.ended.After(success)
+	}
+	return verdictOf(certain, possible && !f.lastEnd((*command).failed).Before(success) || w.mayFailUnstarted(f))
+}
+
+// mayFailUnstarted: a retry or a timer also fails if it waits for a worker or a lock for too long.
+func (w *world) mayFailUnstarted(f *facts) bool {
+	return !f.healthy && f.def.Retries > 0 && len(w.drains) > 0 && w.period >= 24*time.Hour
+}
+
+// undisturbed reports whether the job always succeeds, and no outage or drain has been in its way.
+func (w *world) undisturbed(f *facts) bool { return f.healthy && len(w.outages)+len(w.drains) == 0 }
+
+// stalled: two due times have passed without a result, and more time than the job needs.
+func (w *world) stalled(f *facts) verdict {
+	result := f.lastEnd(func(c *command) bool { return c.succeeded() || c.state == run.StateFailed && c.last })
+	quiet, patience := latest(result, w.outages.lastEnd(w.now), w.drains.lastEnd(w.now), w.tookOver), time.Duration(0)
+	for _, j := range append([]*facts{f}, f.peers...) {
+		quiet = latest(quiet, j.asked, j.pauses.lastEnd(w.now))
+		patience += j.longest()
+		if j != f { // its dependency may have made progress, or have paused itself
+			quiet = latest(quiet, j.lastStart().Add(time.Minute))
+		}
+		if j != f && j.mayPauseItself() {
+			quiet = w.now
+		}
+	}
+	// The run after a dropped one gets its time too, and a run that has only just started.
+	dues := f.duesAfter(quiet)
+	certain := len(dues) > 2 && w.now.After(latest(dues[2], dues[1].Add(f.def.StartDeadline)).Add(patience+w.period))
+	if len(dues) > 1 {
+		first := f.firstOf(dues[0])
+		if first != nil && first.ended.IsZero() {
+			certain = w.now.After(first.started.Add(patience))
+		}
+	}
+
+	owed := slices.DeleteFunc(slices.Clone(f.duesAfter(f.lastSuccessEverywhere())), func(due time.Time) bool { return !f.mayOwe(due) })
+	possible := len(owed) > 1 && w.now.Sub(owed[0]) >= max(time.Minute, f.def.ExpectedDuration) && !f.pauses.at(w.now)
+	hasShownItsTime := f.any(func(c *command) bool { return c.succeeded() && !c.Trigger.Manual() })
+	timeIsKnown := f.def.ExpectedDuration > 0 || hasShownItsTime
+	mayLoseDueTimes := !f.healthy || len(w.outages) > 0
+	return verdictOf(certain, possible && (mayLoseDueTimes || !timeIsKnown))
+}
+
+// noSuccess: the limit has passed, without the time of pauses and skips.
+func (w *world) noSuccess(f *facts) verdict {
+	within := f.def.ExpectSuccessWithin
+	if within == 0 {
+		return mustNot
+	}
+	success := f.lastEnd((*command).succeeded)
+	if f.def.Each != "" { // a run on several hosts ends when a scheduler has heard from all
+		success = latest(success, w.outages.lastEnd(w.now))
+	}
+	counted, graceEnds := w.now.Sub(success)-f.pauses.within(success, w.now), time.Time{}
+	surely := f.lastSuccessEverywhere() // a backfill may not count
+	for _, due := range f.skipped {
+		if next := f.nextDue(due); next.After(surely) {
+			counted -= next.Sub(due)
+			graceEnds = latest(graceEnds, next)
+		}
+	}
+	if end := latest(f.pauses.lastEnd(w.now), graceEnds); end.After(surely) {
+		graceEnds = f.nextDue(latest(end, w.outages.lastEnd(w.now))).Add(f.longest())
+	}
+	if len(f.def.Needs) > 0 && graceEnds.After(surely) {
+		graceEnds = graceEnds.Add(2*f.peers[0].longest() + w.period)
+	}
+	counted -= w.outages.within(success, w.now) * time.Duration(min(len(f.pauses), 1)) // a pause ends when a scheduler is back
+	certain := counted > within && w.now.After(graceEnds) && !f.pauses.at(w.now)
+
+	counted = w.now.Sub(surely) - f.pauses.within(surely, w.now)
+	possible := counted >= within && !f.pauses.at(w.now) || f.mayPauseItself()
+	return verdictOf(certain, possible && !w.undisturbed(f))
+}
+
+// notDone: the last owed due time before done_by has not succeeded. That may be reported early.
+func (w *world) notDone(f *facts) verdict {
+	if f.def.DoneBy == "" {
+		return mustNot
+	}
+	certain := false
+	for _, due := range f.duesAfter(f.lastEnd((*command).succeeded)) {
+		by := w.doneBy(due)
+		certain = certain || !w.now.Before(by) && !f.nextDue(due).Before(by) && f.owes(due, w.now)
+	}
+	var done time.Time
+	for _, c := range f.commands {
+		if c.ownSuccess() && f.def.Each == "" {
+			done = latest(done, c.Due)
+		}
+	}
+	paused := f.pauses.at(w.now)
+	possible := slices.ContainsFunc(f.duesAfter(done), f.mayOwe) && (!paused || f.mayPauseItself())
+	return verdictOf(certain && !paused, possible && !w.undisturbed(f))
+}
+
+// doneBy returns the deadline after a due time.
+func (w *world) doneBy(due time.Time) time.Time {
+	by := due.Truncate(24 * time.Hour).Add(w.deadline)
+	if by.After(due) {
+		return by
+	}
+	return by.AddDate(0, 0, 1)
+}

@@ -1,0 +1,57 @@
+package health
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/test/harness/repo"
+)
+
+// A mutant is a bug in a file below internal/core, and what the judge must say about it.
+type mutant struct{ name, file, right, wrong, complaint string }
+
+func mutants() []mutant {
+	return []mutant{
+		{"a hung job looks fine", "health/stall.go", "if !c.stalled(c.now) {", "if true {", "looks fine|not told of stalled"},
+		{"a slow job is stalled", "health/stall.go", "usual := j.usual()", "usual := usualTime{}", "stalled is false"},
+		{"an old backfill hides a failure", "jobstate/results.go", "r.Succeeded() && !r.Repeat", "r.Succeeded()", "a failure is hidden"},
+		{"an old requeue resolves a failure", "jobstate/job.go", "sum.Repeat && sum.Succeeded()", "false", "recovered is false|not told of failing"},
+		{"a deadline needs a rule", "health/job.go", " || hasDeadline(def)\n", "\n", "a missed deadline is hidden"},
+		{"a resume resets no_success", "health/no_success.go", "Latest(success, j.expectFrom())", "Latest(success, w.Since)", "deadline is hidden"},
+		{"a resume drops done_by", "health/done_by.go", "{j.doneByFrom(),", "{w.Since,", "deadline is hidden"},
+		{"done_by looks 40 days ahead", "health/done_by.go", "first.IsZero() {", "first.IsZero() || first.Sub(j.doneThrough()) > 960*time.Hour {", "deadline is hidden"},
+		{"a new target waits for a failure", "health/failing.go", "case Failing(c.State):", "case false:", "not told of failing"},
+		{"a backlog of timers is not late", "health/late.go", "if after > firedLate {", "if false {", "not told of late"},
+		{"not_done at every due time", "health/done_by.go", "d.certainAt = j.certainAt(d)", "d.certainAt = d.due", "(not_done|overdue) is false"},
+		{"failing at every failure", "health/failing.go", "failures, failures-1", "failures, 0", "knows of this failing already"},
+	}
+}
+
+// TestMutantsAreFound compiles the judge with each bug. The source tree stays as it is.
+func TestMutantsAreFound(t *testing.T) {
+	repo.Slow(t, "it compiles the shard for each bug")
+	for _, m := range mutants() {
+		t.Run(m.name, func(t *testing.T) {
+			path, dir := repo.Path(t, "internal/core/"+m.file), t.TempDir()
+			source, err := os.ReadFile(path)
+			require.NoError(t, err)
+			require.Equal(t, 1, strings.Count(string(source), m.right), "the code has changed, so plant the bug again")
+			changed, overlay := filepath.Join(dir, "changed.go"), filepath.Join(dir, "overlay.json")
+			replace, err := json.Marshal(map[string]any{"Replace": map[string]string{path: changed}})
+			require.NoError(t, err)
+			require.NoError(t, os.WriteFile(changed, []byte(strings.Replace(string(source), m.right, m.wrong, 1)), 0o600))
+			require.NoError(t, os.WriteFile(overlay, replace, 0o600))
+
+			judge := exec.CommandContext(t.Context(), "go", "test", "-trimpath", "-vet=off", "-overlay", overlay, "-failfast", "-run", "JudgeAgrees", ".", "-seeds", "500")
+			out, err := judge.CombinedOutput()
+			require.Error(t, err, "the judge has not noticed")
+			require.Regexp(t, m.complaint, string(out[max(0, len(out)-1000):]))
+		})
+	}
+}
