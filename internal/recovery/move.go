@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/clock"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -209,7 +210,7 @@ func (m *move) records(ctx context.Context, states []jobstate.JobState) ([]*kgo.
 	}
 	for _, st := range states {
 		m.done.Timers += st.Timers.Count()
-		for _, r := range admin.Unfinished(&st) {
+		for _, r := range health.Unfinished(&st) {
 			if !r.IsChild() {
 				m.done.Runs++
 			}

@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -259,5 +260,5 @@ func TestNoDueTimeOfAMoveIsMissed(t *testing.T) {
 	schedule(t, west)
 	site.Await(t, 2*time.Minute, "a decision", func() bool { return stateOf(t, west).Through.After(moved) })
 	require.NotContains(t, fmt.Sprint(valuesIn(t, west, west.Names.Events())), run.ReasonMissed)
-	require.Greater(t, len(admin.Unfinished(new(stateOf(t, west)))), behind)
+	require.Greater(t, len(health.Unfinished(new(stateOf(t, west)))), behind)
 }

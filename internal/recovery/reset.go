@@ -98,9 +98,13 @@ func Reset(ctx context.Context, o ResetOptions, report *ResetReport) error {
 	if err != nil {
 		return err
 	}
+	lastCommit, err := readLastCommit(ctx, o.Kafka, o.Names)
+	if err != nil {
+		return err
+	}
 	for number := range shards {
 		r := newShardReset(o, cl, number)
-		r.report = report
+		r.report, r.lastCommit = report, lastCommit
 		if err := r.run(ctx); err != nil {
 			return fmt.Errorf("resetting shard %d: %w", number, err)
 		}
@@ -130,6 +134,8 @@ type shardReset struct {
 	begun       map[string]time.Time // the latest due time of each backfill that has a run
 	step        int64                // the highest number of a decision
 	sound       time.Time            // when the last event before any lost one was written
+	// lastCommit is the latest of all shards, or zero if that is not known.
+	lastCommit time.Time
 }
 
 func newShardReset(o ResetOptions, cl *kgo.Client, number int32) *shardReset {
@@ -399,7 +405,7 @@ func (r *shardReset) reconcile() (repeat []*kgo.Record) {
 func (r *shardReset) clearStates() {
 	for name, st := range r.states {
 		st.Active, st.Deferred, st.Backfills, st.Lock = nil, nil, nil, nil
-		st.LostCommands = nil
+		st.LostCommands, st.Owed, st.Stall = nil, nil, nil
 		st.Links.Reset(r.Now)
 		if r.Cause == CauseMoved {
 			st.Timers = st.Timers.Deleted(r.Now) // they fire on the other Kafka
