@@ -91,6 +91,7 @@ func (s *Site) runsRoutes(p runs.Pages) {
 	s.handle("GET /chains/{chain}", s.read(p.Chain))
 	s.handle("GET /dead", s.read(byLabel(p.DeadLetters)))
 	s.handle("GET /report", s.read(p.Report))
+	s.handle("GET /report.csv", s.reading(p.ReportCSV))
 	s.handle("GET /ask/delete-output/{id}", actingAs(access.Operator, s.read(p.AskDeleteOutput)))
 	s.handle("GET /runs/{id}/log", s.reading(p.Download))
 	s.handle("GET /runs/{id}/lines", s.reading(p.LogLines))

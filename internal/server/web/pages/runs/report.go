@@ -5,9 +5,14 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/server/web/charts"
+	"github.com/belfry-cron/belfry/internal/server/web/forecast"
 	"github.com/belfry-cron/belfry/internal/server/web/listing"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
@@ -16,40 +21,31 @@ import (
 // reportBody shows how reliable the jobs were.
 type reportBody struct {
 	admin.Report
-	Request      admin.ReportRequest
-	Label        string
-	Days, Before string // the two periods in words
-	Periods      []listing.Choice
-	Chart        charts.Columns
-	Rows         []admin.ReportGroup
-	List         listing.List
+	Request           admin.ReportRequest
+	Label             string
+	Days, Before      string // the two periods in words
+	Periods           []listing.Choice
+	Groupings, Months []listing.Option
+	CSV               string // the address
+	Chart             charts.Columns
+	Rows              []admin.ReportGroup
+	List              listing.List
 }
 
 // Report shows what became of the due times of a period, by job, cluster or label.
 func (s Pages) Report(ctx context.Context, r *http.Request, rd site.Reader) (site.Frame, error) {
-	v, now := r.URL.Query(), rd.Clock.Now
-	b := reportBody{Label: rd.Label, List: listing.Of(r, "name")}
-	b.Request = admin.ReportRequest{Since: v.Get("since"), Month: v.Get("month"), By: v.Get("by")}
-	if b.Request.Month != "" { // the form sends both
-		b.Request.Since = ""
-	}
-	labels, err := site.ParseLabels(v.Get("label"))
+	b := reportBody{Label: rd.Label, List: listing.Of(r, "success")}
+	var err error
+	b.Request, b.Report, err = s.readReport(ctx, r.URL.Query(), rd.Clock.Now)
 	if err != nil {
 		return site.Frame{}, err
 	}
-	b.Request.Jobs.Labels = labels // as in the command, each day counts for the labels that a job had then
-	_, _, err = b.Request.Periods(now)
+	ahead, err := s.Forecasts.Current(ctx)
 	if err != nil {
-		return site.Frame{}, site.BadRequest(view.Capital(err.Error()) + ".")
+		return site.Frame{}, err
 	}
-	b.Report, err = s.History.Report(ctx, b.Request, now)
-	if err != nil {
-		return site.Frame{}, fmt.Errorf("computing the report: %w", err)
-	}
-	if s.Ingester != nil && !s.Ingester.Progress().Ready {
-		b.Incomplete = append(b.Incomplete, admin.CatchingUp(b.Period))
-	}
-
+	b.Groupings, b.Months = groupings(ahead.Labels, b.Request.By), reportMonths(rd.Clock.Now)
+	b.CSV = view.Address("/report.csv", url.Values{"since": {b.Request.Since}, "month": {b.Request.Month}, "by": {b.Request.By}, "label": {r.URL.Query().Get("label")}})
 	b.Days, b.Before = admin.DaysText(b.Period.From, b.Period.To), admin.DaysText(b.Previous.From, b.Previous.To)
 	b.Chart = charts.Days(b.Report.Days)
 	for _, p := range []listing.Option{{Value: "7d", Word: "7 days"}, {Value: "30d", Word: "30 days"}, {Value: "90d", Word: "90 days"}, {Value: "365d", Word: "a year"}} {
@@ -57,10 +53,89 @@ func (s Pages) Report(ctx context.Context, r *http.Request, rd site.Reader) (sit
 		b.Periods = append(b.Periods, listing.Choice{Word: p.Word, Href: b.List.With("since", p.Value, "month", ""), On: chosen})
 	}
 	b.Rows, err = listing.SortPage(&b.List, b.Groups, listing.Orders[admin.ReportGroup]{
-		"name":   func(x, y admin.ReportGroup) int { return cmp.Compare(x.Name, y.Name) },
-		"due":    func(x, y admin.ReportGroup) int { return cmp.Compare(x.Due, y.Due) },
-		"failed": func(x, y admin.ReportGroup) int { return cmp.Compare(x.Failed, y.Failed) },
-		"missed": func(x, y admin.ReportGroup) int { return cmp.Compare(x.Missed, y.Missed) },
+		"name":    func(x, y admin.ReportGroup) int { return cmp.Compare(x.Name, y.Name) },
+		"success": func(x, y admin.ReportGroup) int { return cmp.Compare(rateOrLast(&x), rateOrLast(&y)) },
+		"due":     func(x, y admin.ReportGroup) int { return cmp.Compare(x.Due, y.Due) },
+		"failed":  func(x, y admin.ReportGroup) int { return cmp.Compare(x.Failed, y.Failed) },
+		"missed":  func(x, y admin.ReportGroup) int { return cmp.Compare(x.Missed, y.Missed) },
 	})
 	return site.Frame{Page: "report", Title: "Report", Nav: "/report", Body: b}, err
+}
+
+// ReportCSV writes the report as "belfry report -o csv" does.
+func (s Pages) ReportCSV(w http.ResponseWriter, r *http.Request) {
+	_, report, err := s.readReport(r.Context(), r.URL.Query(), s.ReaderOf(r).Clock.Now)
+	if err != nil {
+		s.Refuse(w, r, err)
+		return
+	}
+	w.Header().Set("Content-Type", "text/csv; charset=utf-8")
+	w.Header().Set("Content-Disposition", `attachment; filename="belfry-report.csv"`)
+	_ = report.WriteCSV(w) // it only fails if the reader is gone
+}
+
+func (s Pages) readReport(ctx context.Context, v url.Values, now time.Time) (request admin.ReportRequest, report admin.Report, err error) {
+	request = admin.ReportRequest{Since: v.Get("since"), Month: v.Get("month"), By: v.Get("by")}
+	if request.Month != "" { // the form sends both
+		request.Since = ""
+	}
+	request.Jobs.Labels, err = site.ParseLabels(v.Get("label")) // as in the command, each day counts for the labels that a job had then
+	if err != nil {
+		return request, report, err
+	}
+	_, _, err = request.Periods(now)
+	if err != nil {
+		return request, report, site.BadRequest(view.Capital(err.Error()) + ".")
+	}
+	report, err = s.History.Report(ctx, request, now)
+	if err != nil {
+		return request, report, fmt.Errorf("computing the report: %w", err)
+	}
+	if s.Ingester != nil && !s.Ingester.Progress().Ready {
+		report.Incomplete = append(report.Incomplete, admin.CatchingUp(report.Period))
+	}
+	return request, report, nil
+}
+
+// rateOrLast sorts the groups without a success rate behind the perfect ones.
+func rateOrLast(g *admin.ReportGroup) float64 {
+	if g.SuccessRate == nil {
+		return 2
+	}
+	return *g.SuccessRate
+}
+
+// maxGroupings limits the choices of "Group by".
+const maxGroupings = 50
+
+// groupings offers job, cluster, the keys of the most frequent labels, and the chosen one.
+func groupings(labels []forecast.LabelCount, chosen string) []listing.Option {
+	options := []listing.Option{{Value: admin.ByJob, Word: "job"}, {Value: admin.ByCluster, Word: "cluster"}}
+	add := func(by string) {
+		if !slices.ContainsFunc(options, func(o listing.Option) bool { return o.Value == by }) {
+			options = append(options, listing.Option{Value: by, Word: "label " + strings.TrimPrefix(by, "label:")})
+		}
+	}
+	for i := 0; i < len(labels) && len(options) < maxGroupings; i++ {
+		key, _, _ := strings.Cut(labels[i].Label, "=")
+		if key == admin.ByJob || key == admin.ByCluster {
+			key = "label:" + key
+		}
+		add(key)
+	}
+	add(cmp.Or(chosen, admin.ByJob))
+	return options
+}
+
+// reportMonths offers the months for which totals are kept, newest first.
+func reportMonths(now time.Time) (options []listing.Option) {
+	for day := now.UTC(); !day.Before(admin.OldestReportDay(now)); day = day.AddDate(0, 0, -day.Day()) {
+		options = append(options, listing.Option{Value: day.Format("2006-01"), Word: day.Format("January 2006")})
+	}
+	return options
+}
+
+// RunsOf returns the address of a job's runs in the period.
+func (b reportBody) RunsOf(name string) string {
+	return view.RunQuery{Job: name, From: b.Period.From.Format(time.RFC3339), To: b.Period.To.Add(-time.Second).Format(time.RFC3339)}.Address()
 }
