@@ -50,10 +50,12 @@ func (i installation) accept(t *testing.T) {
 		{"skip", i.skip},
 		{"mute and pause after failures", i.muteAndPauseAfterFailures},
 		{"drain", i.drain},
+		{"a job begins to hang", func(t *testing.T) { retry(t, i.user, "apply", "-f", "testdata/hung.yaml") }},
 		{"notice of output", i.noticeOfOutput},
 		{"output_limit and logs --delete", i.largeOutput},
 		{"local blackout", i.localBlackout},
 		{"report", i.report},
+		{"hung job", i.hungJob},
 	} {
 		t.Run(feature.name, feature.test)
 	}
