@@ -16,11 +16,11 @@ const minStall = time.Minute
 // An owedDue is a due time that no result has followed.
 type owedDue struct {
 	due time.Time
-	// from is when its run could first start, or when it was dropped.
-	from       time.Time
-	unfinished bool
-	// started is set while its first attempt is running.
-	started time.Time
+	// from is when its run could first start, or when it was skipped.
+	from time.Time
+	// run is empty if it was dropped.
+	run     run.ID
+	skipped bool
 }
 
 // firstOwed returns the two oldest owed due times, including those that are staged ahead. Each may be zero.
@@ -47,33 +47,30 @@ func (j Job) firstOwed() (first, second owedDue) {
 // owedDues yields the unfinished runs of the schedule, and then the dropped due times.
 func (j Job) owedDues(yield func(owedDue) bool) {
 	st, more := j.State, true
-	offer := func(trigger run.Trigger, due, ready, started time.Time) {
+	offer := func(id run.ID, trigger run.Trigger, due, ready time.Time) {
 		if more && !trigger.Manual() {
-			more = yield(owedDue{due: due, from: instant.Latest(due, ready), unfinished: true, started: started})
+			more = yield(owedDue{due: due, from: instant.Latest(due, ready), run: id})
 		}
 	}
 	for i := range st.Active {
-		switch a := &st.Active[i]; {
-		case a.IsChild():
-		case a.Running() && a.Attempt == 1:
-			offer(a.Trigger, a.Due, a.Ready, a.Started)
-		default:
-			offer(a.Trigger, a.Due, a.Ready, time.Time{})
+		if a := &st.Active[i]; !a.IsChild() {
+			offer(a.ID, a.Trigger, a.Due, a.Ready)
 		}
 	}
 	for i := range st.Deferred {
 		d := &st.Deferred[i]
-		offer(d.Trigger, d.Due, d.Ready, time.Time{})
+		offer(d.ID, d.Trigger, d.Due, d.Ready)
 	}
 	for i := 0; st.Links != nil && i < len(st.Links.Waiting); i++ {
 		w := &st.Links.Waiting[i]
 		nothingToHandle := len(w.Unmet) > 0 && st.Links.HandlesFailures()
 		if w.Skip == "" && !nothingToHandle {
-			offer(w.Trigger, w.Due, instant.Latest(w.Since, w.Met), time.Time{})
+			offer(w.ID, w.Trigger, w.Due, instant.Latest(w.Since, w.Met))
 		}
 	}
 	for i := 0; more && st.Owed != nil && i < len(st.Owed.Dropped); i++ {
-		more = yield(owedDue{due: st.Owed.Dropped[i].Due, from: st.Owed.Dropped[i].At})
+		d := st.Owed.Dropped[i]
+		more = yield(owedDue{due: d.Due, from: instant.Latest(d.Due, d.At), skipped: !d.At.IsZero()})
 	}
 }
 
@@ -81,7 +78,7 @@ func (j Job) owedDues(yield func(owedDue) bool) {
 func (j Job) stallsAt(now time.Time) time.Time {
 	owed := cmp.Or(j.State.Owed, &jobstate.Owed{})
 	first, second := j.firstOwed()
-	if second.due.IsZero() || owed.Excused || j.Pause() != NotPaused {
+	if second.due.IsZero() || !owed.Excused.IsZero() || j.Pause() != NotPaused {
 		return time.Time{}
 	}
 	at := instant.Latest(second.due, first.due.Add(minStall))
@@ -94,11 +91,11 @@ func (j Job) stallsAt(now time.Time) time.Time {
 	}
 
 	from := instant.Latest(first.from, owed.Resumed)
-	switch {
-	case !first.started.IsZero():
+	switch started := j.startOf(first.run); {
+	case !started.IsZero():
 		from = first.from
-		at = instant.Latest(at, first.started.Add(usual.attempt))
-	case !first.unfinished: // last night's run was missed, and nothing keeps tonight's from succeeding
+		at = instant.Latest(at, started.Add(usual.attempt))
+	case first.skipped: // last night's run was missed, and nothing keeps tonight's from succeeding
 		from = instant.Latest(from, second.from)
 	}
 	at = instant.Latest(at, from.Add(max(usual.total, minStall)))
@@ -107,6 +104,18 @@ func (j Job) stallsAt(now time.Time) time.Time {
 		return at
 	}
 	return instant.Latest(at, j.LoadedAt.Add(minStall))
+}
+
+// startOf returns since when the first attempt of a run has been running, on any host, or zero.
+func (j Job) startOf(id run.ID) time.Time {
+	a := j.State.Find(id)
+	if a != nil {
+		a = j.State.WatchedPart(a, func(part *jobstate.Active) bool { return part.Running() && part.Attempt == 1 })
+	}
+	if a == nil {
+		return time.Time{}
+	}
+	return a.Started
 }
 
 func (j Job) stalled(now time.Time) bool {
@@ -138,7 +147,7 @@ func (c *check) checkStall() {
 	c.add(Condition{Notice: stallNotice(&stall), Key: KeyOf(stall.Since) + " " + KeyOf(c.now), Began: stall.Since, New: old == nil, Continues: true})
 }
 
-// followExcuses gives j a new start after a pause, a drain, a blackout or the pause of a dependency.
+// followExcuses gives j its usual time again after a pause, a drain, a blackout or the pause of a dependency.
 // A run that hangs all the while stays owed.
 func (c *check) followExcuses() {
 	st := c.State
@@ -146,12 +155,17 @@ func (c *check) followExcuses() {
 		return
 	}
 	inTheWay := c.obstacle(c.now).Run
-	owed, excused := cmp.Or(st.Owed, &jobstate.Owed{}), Excused(st, inTheWay) > 0
+	owed, excused := st.Owed.Copy(), Excused(st, inTheWay) > 0
 	switch {
-	case excused && !owed.Excused:
-		st.Owed = &jobstate.Owed{Excused: true}
-	case !excused && owed.Excused:
-		st.Owed = &jobstate.Owed{Resumed: c.now.UTC()}
+	case excused && owed.Excused.IsZero():
+		owed.Excused = c.now.UTC()
+		st.Owed = new(owed)
+	case !excused && !owed.Excused.IsZero():
+		if c.now.Sub(owed.Excused) >= time.Second { // not if it was only between two runs of a backfill
+			owed.Resumed = c.now.UTC()
+		}
+		owed.Excused = time.Time{}
+		st.Owed = new(owed)
 	case st.Owed != nil && inTheWay == "" && c.Pause() != NotPaused:
 		st.Owed = nil
 	default:

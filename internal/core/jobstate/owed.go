@@ -20,16 +20,16 @@ type Owed struct {
 	Reason     string `json:"reason,omitempty"`
 	Dependency string `json:"dependency,omitempty"`
 
-	// Excused says that a drain, a blackout or a paused dependency holds the job's runs back.
-	Excused bool `json:"excused,omitzero"`
+	// Excused is since when a drain, a blackout or a paused dependency holds the job's runs back, or zero.
+	Excused time.Time `json:"excused,omitzero"`
 	// Resumed is when that, or an outage, last ended.
 	Resumed time.Time `json:"resumed,omitzero"`
 }
 
-// Dropped is a due time, and when it was skipped or replaced.
+// Dropped is a due time, and when it was skipped. At is zero if it has had its run, and that was replaced.
 type Dropped struct {
 	Due time.Time `json:"due"`
-	At  time.Time `json:"at"`
+	At  time.Time `json:"at,omitzero"`
 }
 
 // MaxDropped bounds Owed.Dropped. Two due times make a stall. The newest two keep a backfill of the oldest from hiding it.
@@ -104,7 +104,8 @@ func (st *JobState) NoteOwed(ev *run.Event) {
 	if EndsWithoutResult(ev) && firstCause(ev).Is(run.ReasonUpstreamSucceeded) {
 		st.Owed = nil // the job only runs after a failure, so this is its usual result
 	}
-	if !st.Drops(ev) {
+	excused := st.Owed != nil && !st.Owed.Excused.IsZero()
+	if excused || !st.Drops(ev) {
 		return
 	}
 	st.forgetSettled() // after a rollback, an earlier release has kept the field as it was
@@ -116,8 +117,12 @@ func (st *JobState) NoteOwed(ev *run.Event) {
 	if run.Reason(ev.Reason).Is(run.ReasonMissed) {
 		o.Resumed = ev.At.UTC()
 	}
-	o.add(ev.Due, ev.At)
-	o.add(instant.Latest(ev.Due, ev.Through), ev.At)
+	at := ev.At
+	if run.Reason(ev.Reason).Is(run.ReasonReplaced) {
+		at = time.Time{}
+	}
+	o.add(ev.Due, at)
+	o.add(instant.Latest(ev.Due, ev.Through), at)
 	st.Owed = &o
 	st.forgetSettled()
 }
@@ -140,7 +145,7 @@ func (st *JobState) forgetSettled() {
 	o, settled := st.Owed.Copy(), st.SettledThrough()
 	o.Dropped = slices.DeleteFunc(o.Dropped, func(d Dropped) bool { return !d.Due.After(settled) })
 	st.Owed = &o
-	if len(o.Dropped) == 0 && !o.Excused && !o.Resumed.After(settled) {
+	if len(o.Dropped) == 0 && o.Excused.IsZero() && !o.Resumed.After(settled) {
 		st.Owed = nil
 	}
 }

@@ -41,7 +41,7 @@ func (u *unpacker) health(st *jobstate.JobState) {
 func (p *packer) owed(o *jobstate.Owed) {
 	p.text(o.Reason)
 	p.text(o.Dependency)
-	p.bool(o.Excused)
+	p.time(o.Excused)
 	p.time(o.Resumed)
 	p.int(int64(len(o.Dropped)))
 	for _, d := range o.Dropped {
@@ -51,7 +51,7 @@ func (p *packer) owed(o *jobstate.Owed) {
 }
 
 func (u *unpacker) owed() *jobstate.Owed {
-	o := &jobstate.Owed{Reason: u.text(), Dependency: u.text(), Excused: u.bool(), Resumed: u.time()}
+	o := &jobstate.Owed{Reason: u.text(), Dependency: u.text(), Excused: u.time(), Resumed: u.time()}
 	for range u.int() {
 		o.Dropped = append(o.Dropped, jobstate.Dropped{Due: u.time(), At: u.time()})
 	}

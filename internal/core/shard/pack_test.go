@@ -69,7 +69,7 @@ func drawState(t *rapid.T) jobstate.JobState {
 	}
 	some := func() time.Time { return at.Draw(t, "time") }
 	if rapid.Bool().Draw(t, "stalled") {
-		st.Owed = &jobstate.Owed{Dropped: []jobstate.Dropped{{Due: some(), At: some()}}, Reason: "overlap", Dependency: "a", Excused: true, Resumed: some()}
+		st.Owed = &jobstate.Owed{Dropped: []jobstate.Dropped{{Due: some(), At: some()}}, Reason: "overlap", Dependency: "a", Excused: some(), Resumed: some()}
 		st.Stall = &jobstate.Stall{
 			Since: some(), Run: id.Draw(t, "run"), Due: some(), Host: "web", Attempt: 2, Running: true, Reason: "needs", Dependency: "b", DependencyRun: id.Draw(t, "theirs"),
 		}

@@ -167,6 +167,7 @@ func (b *bounds) owed(o *jobstate.Owed) {
 	}
 	b.text("owed.reason", o.Reason, maxReason)
 	b.text("owed.dependency", o.Dependency, job.MaxName)
+	b.instant("owed.excused", o.Excused)
 	b.instant("owed.resumed", o.Resumed)
 }
 
