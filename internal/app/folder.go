@@ -13,7 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/mutate"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
-	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
 )
 
 // folderWalk lists the job files of one folder.
@@ -125,7 +125,7 @@ func (w *folderWalk) add(path string, e fs.DirEntry) {
 	case hidden && !hasEnding:
 	case hidden:
 		w.files.skip(path, "hidden files are not read")
-	case folder && broker.IsDataFolder(path):
+	case folder && disk.IsDataFolder(path):
 	case folder && e.Name() == "lost+found": // at the top of a volume, and only root can read it
 	case folder && w.depth == Recursive:
 		w.subfolders = append(w.subfolders, path)

@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
-	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/front"
 	"github.com/belfry-cron/belfry/internal/scheduler"
 	"github.com/belfry-cron/belfry/internal/server/auth"
 	"github.com/belfry-cron/belfry/internal/server/ingest"
@@ -41,7 +41,7 @@ func Metrics(drivers executor.Drivers) ([]Part, error) {
 		{"scheduler", path, []string{"scheduler", "up"}, scheduler.Metrics()},
 		{"worker", path, []string{"worker", "up"}, append(worker.Metrics(), keeper.Metrics()...)},
 		{"job files", path, []string{"scheduler", "up"}, newSourceMetrics(reg).maker.Descs()},
-		{"embedded broker", path, []string{"up"}, broker.Metrics()},
+		{"embedded broker", path, []string{"up"}, front.Metrics()},
 		{"server", path, []string{"server", "up"}, append(newServerMetrics(reg, func() ingest.Progress { return ingest.Progress{} }).maker.Descs(), notify.Metrics()...)},
 		{"joined hosts", path, []string{"server", "up"}, newHostMetrics(reg).maker.Descs()},
 		{"tokens", path, []string{"server", "up"}, newTokenMetrics(reg, auth.NewTokens()).Descs()},

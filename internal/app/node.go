@@ -19,7 +19,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/acl"
-	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
@@ -135,7 +135,7 @@ func (o Node) open(ctx context.Context, st *stack, clusters []string) (*process,
 	if err := kafka.CheckFeatures(ctx, client); err != nil {
 		return nil, err
 	}
-	if about, err := kadm.NewClient(client).BrokerMetadata(ctx); err == nil && about.Cluster == broker.ClusterID && len(about.Brokers) == 1 {
+	if about, err := kadm.NewClient(client).BrokerMetadata(ctx); err == nil && about.Cluster == disk.ClusterID && len(about.Brokers) == 1 {
 		n.Kafka.FetchWait = embeddedFetchWait
 	}
 	n.client, n.admin = client, topicadmin.NewAdmin(client, o.Names)

@@ -20,7 +20,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/textfile"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
 	"github.com/belfry-cron/belfry/internal/server/api"
 	"github.com/belfry-cron/belfry/internal/server/auth"
 	"github.com/belfry-cron/belfry/internal/server/basepath"
@@ -134,7 +134,7 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	if err := os.MkdirAll(o.data, 0o700); err != nil {
 		return "", fmt.Errorf("creating the data folder: %w", err)
 	}
-	broker.IgnoreInGit(o.data)
+	disk.IgnoreInGit(o.data)
 	db, err := history.Open(ctx, history.Options{
 		Path: filepath.Join(o.data, "history.db"), Names: n.Names, Shards: n.topics.Shards, Log: n.Log, Yield: n.bursts.yield,
 		KeepFor: n.HistoryRetention, KafkaProblems: n.topics.KafkaProblems(n.Log), Delivery: n.topics.CachedDelivery(n.Log),

@@ -23,6 +23,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka/acl"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/front"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
@@ -82,7 +83,7 @@ func (o HostsOptions) addresses(bound netip.AddrPort, machine string) (all []str
 type upHosts struct {
 	n        *process
 	workers  *upWorkers
-	listener *broker.HostListener
+	listener *front.HostListener
 	users    map[string]string    // the mechanisms of those that it has made
 	said     map[string]string    // the last problem that was logged, by host
 	removed  map[string]bool      // the clusters whose jobs no longer expect its worker
@@ -161,7 +162,7 @@ func (u *upHosts) listen(ctx context.Context, o *UpOptions, b *broker.Broker) ([
 	if err != nil {
 		return nil, err
 	}
-	if u.listener, err = b.ListenForHosts(ctx, broker.HostsOptions{Listen: o.Hosts.Listen, Certificate: pair, Identify: host.FingerprintOf}); err != nil {
+	if u.listener, err = b.ListenForHosts(ctx, front.HostsOptions{Listen: o.Hosts.Listen, Certificate: pair, Identify: host.FingerprintOf}); err != nil {
 		// With the cause's type, the advice would be about --listen.
 		return nil, fmt.Errorf("listening for hosts: %s; choose another --hosts-listen", err.Error())
 	}
@@ -215,13 +216,13 @@ func (u *upHosts) follow(ctx context.Context, r host.Registry, after map[int32]i
 
 func (u *upHosts) apply(ctx context.Context, r *host.Registry) (err error) {
 	err = u.reserve(ctx, r)
-	now, hosts, said, wanted := time.Now(), map[string]broker.Host{}, map[string]string{}, map[string]bool{}
+	now, hosts, said, wanted := time.Now(), map[string]front.Host{}, map[string]string{}, map[string]bool{}
 	for _, h := range r.Hosts {
 		what, remedy := r.Problem(&h, now)
 		if said[h.Name] = what; what != "" && what != u.said[h.Name] {
 			u.n.Log.Warn("a host needs attention", "what", what, "do", remedy)
 		}
-		known := broker.Host{Name: h.Name, User: h.User, Addresses: h.Addresses}
+		known := front.Host{Name: h.Name, User: h.User, Addresses: h.Addresses}
 		known.Groups, known.Transactions = acl.Coordinated(acl.WorkerRights(u.n.Names, h.Cluster))
 		if h.Expired(now) {
 			known.Refusal = what + ". To fix it on the Belfry server: " + remedy

@@ -14,6 +14,8 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/archive"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
 
@@ -28,7 +30,7 @@ type BackedUp struct {
 // running, listen is the address of its broker. An earlier backup of that name stays until the
 // new one is complete.
 func Backup(ctx context.Context, dir, listen, file string) (done BackedUp, err error) {
-	if err := errors.Join(broker.CheckFolder(dir), checkReplaceable(file)); err != nil {
+	if err := errors.Join(disk.CheckFolder(dir), checkReplaceable(file)); err != nil {
 		return done, err
 	}
 	o := kafka.Options{Brokers: []string{listen}, SASL: kafka.SASL{Mechanism: broker.Mechanism, User: broker.User, PasswordFile: broker.SecretIn(dir)}}
@@ -36,7 +38,7 @@ func Backup(ctx context.Context, dir, listen, file string) (done BackedUp, err e
 	case started == nil:
 		defer func() { err = errors.Join(err, b.Close()) }()
 		o = OptionsFor(b)
-	case !errors.Is(started, broker.ErrInUse):
+	case !errors.Is(started, disk.ErrInUse):
 		return done, started
 	default:
 		if err := kafka.Await(ctx, o, runningWait, slog.New(slog.DiscardHandler)); err != nil {
@@ -65,7 +67,7 @@ func checkReplaceable(file string) error {
 			return err
 		}
 		defer func() { _ = f.Close() }()
-		if info.Size() == 0 || broker.IsBackup(f) {
+		if info.Size() == 0 || archive.IsBackup(f) {
 			return nil
 		}
 	}
@@ -87,7 +89,7 @@ func writeBackup(ctx context.Context, o kafka.Options, dir, file string) (done B
 		return done, err
 	}
 	defer resume()
-	original, copied := filepath.Join(dir, broker.HistoryFile), ""
+	original, copied := filepath.Join(dir, archive.HistoryFile), ""
 	if _, err := os.Stat(original); !errors.Is(err, fs.ErrNotExist) {
 		f, remove, err := partial(file)
 		if err != nil {
@@ -109,7 +111,7 @@ func writeBackup(ctx context.Context, o kafka.Options, dir, file string) (done B
 		return done, err
 	}
 	defer remove()
-	at, err := broker.Backup(ctx, cl, dir, copied, f)
+	at, err := archive.Backup(ctx, cl, dir, copied, f)
 	if err != nil {
 		return done, fmt.Errorf("writing %s: %w", file, err)
 	}
@@ -165,8 +167,8 @@ func Restore(ctx context.Context, file, dir string, replace bool) (done Restored
 	}
 	defer func() { _ = f.Close() }()
 	done.Copy, err = broker.Restore(ctx, f, broker.RestoreOptions{Dir: dir, Replace: replace, Settle: done.settle})
-	done.MaxSize = broker.MaxSizeOf(dir)
-	if errors.Is(err, broker.ErrBadBackup) {
+	done.MaxSize = disk.MaxSizeOf(dir)
+	if errors.Is(err, archive.ErrBadBackup) {
 		err = fmt.Errorf("%s: %w\nNo data in %s was changed; use another backup", file, err, dir)
 	}
 	return done, err

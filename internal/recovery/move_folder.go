@@ -20,6 +20,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/scheduler"
 )
@@ -63,11 +64,11 @@ func writeMove(m *topicadmin.MoveRecord, dir string) error {
 // Jobs never run in both places: both are marked passive, the ledger is copied, one transaction writes
 // the jobs, those in the folder are paused, and only then the new Kafka becomes active.
 func Move(ctx context.Context, dir string, to *query.Topics) (done Moved, err error) {
-	if err := broker.CheckFolder(dir); err != nil {
+	if err := disk.CheckFolder(dir); err != nil {
 		return done, err
 	}
 	b, err := broker.Start(ctx, broker.Options{Dir: dir})
-	if errors.Is(err, broker.ErrInUse) {
+	if errors.Is(err, disk.ErrInUse) {
 		return done, fmt.Errorf("stop \"belfry up\" first: %w", err)
 	}
 	if err != nil {

@@ -22,6 +22,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/recovery"
@@ -166,7 +167,7 @@ func TestRefusedMoveMarksNothing(t *testing.T) {
 			inFolder(t, dir, func(from *query.Topics) {
 				require.False(t, isPassive(t, from))
 				_, err := recovery.Move(t.Context(), dir, to)
-				require.ErrorIs(t, err, broker.ErrInUse)
+				require.ErrorIs(t, err, disk.ErrInUse)
 			})
 		})
 	}

@@ -16,6 +16,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/archive"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/repair"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
@@ -23,7 +25,7 @@ import (
 // Salvaged says what Salvage has found and done.
 type Salvaged struct {
 	// Damage is empty if the folder was sound.
-	Damage []broker.Damage `json:"damage"`
+	Damage []repair.Damage `json:"damage"`
 	// Copy is the folder with the damaged data.
 	Copy string `json:"copy,omitempty"`
 	// ResetAt is the time up to which no due time runs any more. It is zero if
@@ -80,8 +82,8 @@ func openInstallations(ctx context.Context, o kafka.Options) (*kgo.Client, []top
 }
 
 // defaultTopics returns the settings with which Up has created the topics.
-func defaultTopics(found []string) []broker.Topic {
-	var all []broker.Topic
+func defaultTopics(found []string) []repair.Topic {
+	var all []repair.Topic
 	for _, names := range Installations(found) {
 		var clusters []string
 		for _, name := range found {
@@ -94,14 +96,14 @@ func defaultTopics(found []string) []broker.Topic {
 			settings = append(settings, topic.TimerSettings(names, topic.DefaultShards, 1)...)
 		}
 		for _, s := range settings {
-			all = append(all, broker.Topic{Name: s.Name, Partitions: s.Partitions, Configs: s.Config})
+			all = append(all, repair.Topic{Name: s.Name, Partitions: s.Partitions, Configs: s.Config})
 		}
 	}
 	return all
 }
 
 // settle is the Settle of broker.SalvageOptions.
-func (s *Salvaged) settle(ctx context.Context, b *broker.Broker, damage []broker.Damage) error {
+func (s *Salvaged) settle(ctx context.Context, b *broker.Broker, damage []repair.Damage) error {
 	o := OptionsFor(b)
 	cl, all, err := openInstallations(ctx, o)
 	if err != nil {
@@ -144,7 +146,7 @@ func (s *Salvaged) settle(ctx context.Context, b *broker.Broker, damage []broker
 			return err
 		}
 	}
-	if slices.ContainsFunc(damage, func(d broker.Damage) bool { return d.Coordinator }) {
+	if slices.ContainsFunc(damage, func(d repair.Damage) bool { return d.Coordinator }) {
 		s.LostOffsets, _, err = foreign(ctx, cl, all...)
 	}
 	return err
@@ -156,7 +158,7 @@ func foreign(ctx context.Context, cl *kgo.Client, own ...topic.Names) (topics, g
 	topics = slices.DeleteFunc(listed.Names(), func(name string) bool {
 		return slices.ContainsFunc(own, func(n topic.Names) bool { return n.Owns(name) })
 	})
-	offsets, errGroups := broker.GroupOffsets(ctx, cl)
+	offsets, errGroups := archive.GroupOffsets(ctx, cl)
 	for _, o := range offsets {
 		if slices.Contains(topics, o.Topic) {
 			groups = append(groups, o.Group)

@@ -15,7 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/client"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
-	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/archive"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
@@ -96,7 +96,7 @@ func (c *ReportCmd) fromUp(ctx context.Context, s *cmdutil.Session, request admi
 	defer k.Close()
 	// The broker's secret is in the data folder.
 	secret := c.FindLogin().PasswordFile
-	path := filepath.Join(filepath.Dir(secret), broker.HistoryFile)
+	path := filepath.Join(filepath.Dir(secret), archive.HistoryFile)
 	if _, err := os.Stat(path); secret == "" || errors.Is(err, fs.ErrNotExist) {
 		return admin.Report{}, cmdutil.UsageError(errors.New("a report needs the history of a server, and there is no \"belfry up\" with one on this machine. " +
 			"Use --server URL, with a token in BELFRY_TOKEN"))

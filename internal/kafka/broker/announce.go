@@ -1,9 +1,7 @@
 package broker
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"net"
 	"net/netip"
 	"net/url"
@@ -13,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
 )
 
 // Announce records where the secret of the broker at addr is, so that other
@@ -45,11 +45,11 @@ func announce(dir, addr, secret string) error {
 	}
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
-		if at, err := word(path); err == nil && !exists(at) {
+		if at, err := word(path); err == nil && !disk.Exists(at) {
 			_ = os.Remove(path) // if this fails, the next broker tries again
 		}
 	}
-	return replace(entry(dir, addr), []byte(secret+"\n"))
+	return disk.Replace(entry(dir, addr), []byte(secret+"\n"))
 }
 
 // withdrawFrom removes the record if it still belongs to this broker.
@@ -70,7 +70,7 @@ func SecretFile(folders []string, addr string) (path string, ok bool) {
 		}
 		for _, a := range addrAliases(addr) {
 			at, err := word(entry(dir, a))
-			if err == nil && exists(at) && !replaced(addr, at) {
+			if err == nil && disk.Exists(at) && !replaced(addr, at) {
 				return at, true
 			}
 		}
@@ -81,7 +81,7 @@ func SecretFile(folders []string, addr string) (path string, ok bool) {
 // replaced reports whether the broker of a secret is dead, and another program listens at its address.
 // While nothing listens there, the broker may be restarting, and a command that waits for it needs the secret.
 func replaced(addr, secret string) bool {
-	lockPath := filepath.Join(filepath.Dir(secret), lockFile)
+	lockPath := filepath.Join(filepath.Dir(secret), disk.LockFile)
 	lockFile, err := os.OpenFile(lockPath, os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return false
@@ -129,18 +129,13 @@ func word(path string) (string, error) {
 	return strings.TrimSpace(string(content[:n])), err
 }
 
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil || !errors.Is(err, fs.ErrNotExist)
-}
-
 // checkPrivate returns an error if others could have written to dir.
 func checkPrivate(dir string) error {
 	info, err := os.Lstat(dir)
 	if err != nil {
 		return err
 	}
-	if !info.IsDir() || owner(info) != os.Geteuid() || info.Mode().Perm()&0o077 != 0 {
+	if !info.IsDir() || disk.Owner(info) != os.Geteuid() || info.Mode().Perm()&0o077 != 0 {
 		return fmt.Errorf("%s must be a folder that only this user owns and can access (mode 0700)", dir)
 	}
 	return nil

@@ -17,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/kafka/broker/archive"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
 	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
@@ -41,7 +43,7 @@ func (w *onFirstWrite) Write(p []byte) (int, error) {
 func backupOf(t *testing.T, b *Broker, history string) []byte {
 	t.Helper()
 	var file bytes.Buffer
-	_, err := Backup(limited(t), client(t, b), b.o.Dir, history, &file)
+	_, err := archive.Backup(limited(t), client(t, b), b.o.Dir, history, &file)
 	require.NoError(t, err)
 	return file.Bytes()
 }
@@ -71,7 +73,7 @@ func TestBackupShowsOneInstant(t *testing.T) {
 	}
 	// The first bytes are written before the last topic is fetched.
 	var file bytes.Buffer
-	_, err = Backup(limited(t), cl, b.o.Dir, "", &onFirstWrite{&file, func() {
+	_, err = archive.Backup(limited(t), cl, b.o.Dir, "", &onFirstWrite{&file, func() {
 		require.NoError(t, producer.EndTransaction(limited(t), kgo.TryCommit))
 		for _, name := range names {
 			produce(t, cl, name, "later=3")
@@ -101,7 +103,7 @@ func TestBackupKeepsOffsets(t *testing.T) {
 	defer plain.Close()
 	large := "k=" + strings.Repeat("v", 900_000)
 	produce(t, plain, "compacted", "kept=1", large, large, "k=2", "last=3")
-	for range backupFetch/len(large) + 2 {
+	for range archive.BackupFetch/len(large) + 2 {
 		produce(t, plain, "large", large)
 	}
 	produce(t, cl, "expired", "a=1", "b=2")
@@ -118,8 +120,8 @@ func TestBackupKeepsOffsets(t *testing.T) {
 	produce(t, client(t, again), "expired", "c=3")
 	require.Equal(t, []string{"2:c=3"}, contents(t, again, "expired"))
 
-	_, err = Backup(limited(t), client(t, again), dir, "", io.Discard)
-	require.ErrorIs(t, err, errOtherBroker)
+	_, err = archive.Backup(limited(t), client(t, again), dir, "", io.Discard)
+	require.ErrorIs(t, err, archive.ErrOtherBroker)
 }
 
 // stoppedWithBackup returns a data folder with a history, and a backup of it without the last record.
@@ -130,8 +132,8 @@ func stoppedWithBackup(t *testing.T) (dir string, file []byte) {
 	cl := client(t, b)
 	create(t, cl, "x", 1, nil)
 	produce(t, cl, "x", "a=1")
-	history := filepath.Join(dir, HistoryFile)
-	require.NoError(t, writePrivate(history, strings.NewReader("earlier")))
+	history := filepath.Join(dir, archive.HistoryFile)
+	require.NoError(t, archive.WritePrivate(history, strings.NewReader("earlier")))
 	file = backupOf(t, b, history)
 	produce(t, cl, "x", "b=2")
 	require.NoError(t, os.WriteFile(history, []byte("later"), 0o600))
@@ -173,25 +175,25 @@ func TestRestoreRefusesBadBackups(t *testing.T) {
 	frame, err := zstd.NewReader(nil)
 	require.NoError(t, err)
 	defer frame.Close()
-	archive, err := frame.DecodeAll(file, nil)
+	tarball, err := frame.DecodeAll(file, nil)
 	require.NoError(t, err)
 	for at := range file {
 		if at%16 != 0 && at < len(file)-8 {
 			continue
 		}
-		require.ErrorIs(t, restore(file[:at]), ErrBadBackup, "cut at %d", at)
+		require.ErrorIs(t, restore(file[:at]), archive.ErrBadBackup, "cut at %d", at)
 		damaged := []byte(flipped(string(file), at, 3))
 		// A match may point to other zeros, which changes nothing.
-		if content, err := frame.DecodeAll(damaged, nil); err != nil || !bytes.Equal(content, archive) {
-			require.ErrorIs(t, restore(damaged), ErrBadBackup, "damaged at %d", at)
+		if content, err := frame.DecodeAll(damaged, nil); err != nil || !bytes.Equal(content, tarball) {
+			require.ErrorIs(t, restore(damaged), archive.ErrBadBackup, "damaged at %d", at)
 		}
 	}
-	require.ErrorIs(t, restore(append(bytes.Clone(file), file...)), ErrBadBackup)
+	require.ErrorIs(t, restore(append(bytes.Clone(file), file...)), archive.ErrBadBackup)
 	for _, name := range []string{"../outside", "/outside", "FORMAT", "kafka/partitions/x-0/../../../../0.dat", "kafka/partitions/y-0/0.dat"} {
 		require.ErrorIs(t, restore(rewritten(t, file, func(h *tar.Header, content []byte) []byte {
-			h.Name = strings.Replace(h.Name, HistoryFile, name, 1)
+			h.Name = strings.Replace(h.Name, archive.HistoryFile, name, 1)
 			return content
-		})), ErrBadBackup, name)
+		})), archive.ErrBadBackup, name)
 	}
 	require.ErrorContains(t, restore(rewritten(t, file, func(_ *tar.Header, content []byte) []byte {
 		return bytes.Replace(content, []byte(`"format":`), []byte(`"format":99`), 1)
@@ -208,9 +210,9 @@ func TestRestoreKeepsReplacedData(t *testing.T) {
 	kept, err := Restore(limited(t), bytes.NewReader(file), o)
 	require.NoError(t, err)
 	for folder, want := range map[string][]string{dir: {"earlier", "0:a=1"}, kept: {"later", "0:a=1", "1:b=2"}} {
-		history, err := os.ReadFile(filepath.Join(folder, HistoryFile))
+		history, err := os.ReadFile(filepath.Join(folder, archive.HistoryFile))
 		require.NoError(t, err)
-		require.Equal(t, os.FileMode(0o600), mode(t, filepath.Join(folder, HistoryFile)))
+		require.Equal(t, os.FileMode(0o600), mode(t, filepath.Join(folder, archive.HistoryFile)))
 		b := start(t, Options{Dir: folder})
 		require.Equal(t, want, append([]string{string(history)}, contents(t, b, "x")...))
 		require.NoError(t, b.Close())
@@ -223,11 +225,11 @@ func TestBackupKeepsGroupsAndMaxSize(t *testing.T) {
 	create(t, cl, "ticks", 1, nil)
 	produce(t, cl, "ticks", "a=1", "b=2")
 	require.NoError(t, kadm.NewClient(cl).CommitAllOffsets(limited(t), "billing", kadm.Offsets{"ticks": {0: {Topic: "ticks", At: 1, Metadata: "mine"}}}))
-	require.NoError(t, writeEntry(filepath.Join(b.o.Dir, maxSizeFile), 200<<20))
+	require.NoError(t, disk.WriteEntry(filepath.Join(b.o.Dir, disk.MaxSizeFile), 200<<20))
 
 	again := restored(t, backupOf(t, b, ""))
-	offsets, err := GroupOffsets(limited(t), client(t, again))
+	offsets, err := archive.GroupOffsets(limited(t), client(t, again))
 	require.NoError(t, err)
-	require.Equal(t, []GroupOffset{{Group: "billing", Topic: "ticks", Offset: 1, Metadata: "mine"}}, offsets)
-	require.EqualValues(t, 200<<20, MaxSizeOf(again.o.Dir))
+	require.Equal(t, []archive.GroupOffset{{Group: "billing", Topic: "ticks", Offset: 1, Metadata: "mine"}}, offsets)
+	require.EqualValues(t, 200<<20, disk.MaxSizeOf(again.o.Dir))
 }

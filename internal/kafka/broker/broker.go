@@ -16,6 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/front"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/repair"
 )
 
 const (
@@ -29,6 +33,14 @@ const (
 	retentionEvery = time.Hour
 	expireLaterBy  = 45 * time.Second
 	defaultReserve = 32 << 20
+)
+
+// User and Mechanism are what clients authenticate with; the secret is the
+// password. SCRAM does not reveal the secret, not even to another process that
+// takes the broker's address while the broker is down.
+const (
+	User      = "belfry"
+	Mechanism = "SCRAM-SHA-256"
 )
 
 // Options are the options of a broker.
@@ -75,7 +87,7 @@ type Options struct {
 	// Log may be nil.
 	Log *slog.Logger
 
-	limits   limits                  // smaller in tests
+	limits   front.Limits            // smaller in tests
 	syncFile func(path string) error // replaces fsync in tests
 }
 
@@ -83,21 +95,22 @@ type Options struct {
 type Broker struct {
 	o       Options
 	cluster *kfake.Cluster
-	front   *front
+	front   *front.Front
 	secret  string
-	lock    *lock
-	journal *journal
-	commits *commitLog // nil unless only durable writes are synced
+	lock    *disk.Lock
+	journal *repair.Journal
+	commits *repair.CommitLog // nil unless only durable writes are synced
 	space   *space
-	synced  synced
+	synced  disk.Synced
 	stop    context.CancelFunc
 	done    sync.WaitGroup
 	close   sync.Once
 	addrs   []string
 
+	durability  *durability
 	unjournaled failureTime
 
-	lastCheckpoint atomic.Pointer[checkpoint]
+	lastCheckpoint atomic.Pointer[disk.Checkpoint]
 	cleaning       sync.Mutex       // held during a step
 	erased         map[string]int64 // bounds.erased by the partition's folder; guarded by cleaning
 	idle           idleProducers
@@ -113,8 +126,8 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	if o.Reserve == 0 {
 		o.Reserve = defaultReserve
 	}
-	if o.limits == (limits{}) {
-		o.limits = defaultLimits()
+	if o.limits == (front.Limits{}) {
+		o.limits = front.DefaultLimits()
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
@@ -162,16 +175,18 @@ func (b *Broker) start(ctx context.Context) error {
 		return fmt.Errorf("starting the embedded broker on %s: %w", b.o.Listen, err)
 	}
 	b.cluster, b.addrs = cluster, cluster.ListenAddrs()
+	var hold front.Hold
 	if b.o.Dir != "" && b.o.Durable != nil && !b.o.SyncWrites {
-		b.commits, err = newCommitLog(b.data(), b.positions)
+		b.commits, err = repair.NewCommitLog(b.data(), b.positions)
 		if err != nil {
 			cluster.Close()
 			return fmt.Errorf("preparing %s: %w", b.data(), err)
 		}
-		b.front.durability = newDurability(b)
+		b.durability = newDurability(b)
+		hold = b.durability.examine
 	}
 	b.guard()
-	if err := b.front.serve(); err != nil {
+	if err := b.front.Serve(hold); err != nil {
 		cluster.Close()
 		return fmt.Errorf("starting the embedded broker on %s: %w", b.o.Listen, err)
 	}
@@ -194,9 +209,7 @@ func answeredVersions() *kversion.Versions {
 }
 
 // data returns the folder that kfake manages.
-func (b *Broker) data() string { return dataIn(b.o.Dir) }
-
-func dataIn(dir string) string { return filepath.Join(dir, "kafka") }
+func (b *Broker) data() string { return disk.DataIn(b.o.Dir) }
 
 // listen returns the front as kfake's listener.
 func (b *Broker) listen(network, _ string) (net.Listener, error) {
@@ -204,7 +217,10 @@ func (b *Broker) listen(network, _ string) (net.Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	b.front = newFront(l, b.login(l.Addr()), b.o)
+	b.front = front.New(l, front.Options{
+		Mechanism: Mechanism, Login: b.login(l.Addr()), HostUsers: b.o.HostUsers,
+		Limits: b.o.limits, Registry: b.o.Registry, Log: b.o.Log, TransactionOf: b.transactionOf,
+	})
 	return b.front, nil
 }
 
@@ -219,70 +235,49 @@ func (b *Broker) login(addr net.Addr) string {
 		addr, User, Mechanism, at)
 }
 
-// acquire locks the data folder and finishes a rewrite or a salvage that was
-// interrupted while it renamed files.
-func acquire(dir string) (*lock, error) {
-	// Securing and locking change the folder, so a later format is refused first.
-	// Other errors wait for secure, which explains links and owners better.
-	if err := checkFormat(dir); errors.Is(err, errLaterFormat) {
-		return nil, err
-	}
-	if err := secure(dir); err != nil {
-		return nil, err
-	}
-	l, err := lockFolder(dir)
-	if err != nil {
-		return nil, err
-	}
-	if err := errors.Join(recoverSalvage(dir), recoverCompaction(dataIn(dir))); err != nil {
-		return nil, errors.Join(err, l.release())
-	}
-	return l, nil
-}
-
 // open locks the data folder and prepares it.
 func (b *Broker) open() error {
 	var err error
 	if b.o.Dir == "" {
-		b.secret, err = newSecret()
+		b.secret, err = disk.NewSecret()
 		return err
 	}
-	if b.lock, err = acquire(b.o.Dir); err != nil {
+	if b.lock, err = disk.Acquire(b.o.Dir); err != nil {
 		return err
 	}
-	found, err := inspect(b.o.Dir, "", nil)
+	found, err := repair.Inspect(b.o.Dir, "", nil)
 	if err != nil {
 		return err
 	}
-	if len(found.damage) > 0 {
-		return damaged(b.o.Dir, found.damage)
+	if len(found.Damage) > 0 {
+		return repair.Damaged(b.o.Dir, found.Damage)
 	}
-	if err := errors.Join(b.lock.sign(), stampFormat(b.o.Dir)); err != nil {
+	if err := errors.Join(b.lock.Sign(), disk.StampFormat(b.o.Dir)); err != nil {
 		return err
 	}
-	IgnoreInGit(b.o.Dir)
-	if b.secret, err = openSecret(b.o.Dir); err != nil {
+	disk.IgnoreInGit(b.o.Dir)
+	if b.secret, err = disk.OpenSecret(b.o.Dir); err != nil {
 		return err
 	}
-	b.synced = synced{}
-	if found.manifest != nil {
-		if err := b.synced.update(b.data(), func(string) error { return nil }); err != nil {
+	b.synced = disk.Synced{}
+	if found.Manifest != nil {
+		if err := b.synced.Update(b.data(), func(string) error { return nil }); err != nil {
 			return err
 		}
-	} else if err := removeSnapshots(b.data()); err != nil {
+	} else if err := disk.RemoveSnapshots(b.data()); err != nil {
 		return err
 	}
 	begin := time.Now()
-	repaired, err := repair(b.data(), found.checkpoint, time.Now())
+	repaired, err := repair.Run(b.data(), found.Checkpoint, time.Now())
 	if err != nil {
 		return fmt.Errorf("repairing %s: %w", b.data(), err)
 	}
-	if repaired.any() {
-		b.o.Log.Warn("the broker was not shut down properly; its data has been repaired", "committed", repaired.committed,
-			"aborted", repaired.aborted, "bytes_cut", repaired.cut, "partitions_rolled_back", repaired.rolledBack, "took", time.Since(begin))
+	if repaired.Any() {
+		b.o.Log.Warn("the broker was not shut down properly; its data has been repaired", "committed", repaired.Committed,
+			"aborted", repaired.Aborted, "bytes_cut", repaired.Cut, "partitions_rolled_back", repaired.RolledBack, "took", time.Since(begin))
 	}
 	// Otherwise the broker would use the previous secret.
-	if err := removeIfExists(filepath.Join(b.data(), "sasl.json")); err != nil {
+	if err := disk.RemoveIfExists(filepath.Join(b.data(), "sasl.json")); err != nil {
 		return err
 	}
 	if err := b.prepareLogs(); err != nil {
@@ -292,24 +287,24 @@ func (b *Broker) open() error {
 	if b.space, err = newSpace(b.o.Dir, b.o.Reserve, b.o.Log); err != nil {
 		return err
 	}
-	b.journal, err = openJournal(b.data(), b.o.SyncWrites)
+	b.journal, err = repair.OpenJournal(b.data(), b.o.SyncWrites)
 	return err
 }
 
 // prepareLogs keeps the memory low with which kfake loads the repaired partitions.
 func (b *Broker) prepareLogs() error {
-	if err := b.synced.update(b.data(), syncPath); err != nil {
+	if err := b.synced.Update(b.data(), disk.SyncPath); err != nil {
 		return err
 	}
-	for _, name := range []string{commitLogFile, syncedEntryFile} {
-		if err := removeIfExists(filepath.Join(b.data(), name)); err != nil {
+	for _, name := range []string{repair.CommitLogFile, repair.SyncedEntryFile} {
+		if err := disk.RemoveIfExists(filepath.Join(b.data(), name)); err != nil {
 			return err
 		}
 	}
-	if err := compact(b.data(), time.Now(), b.o.Log); err != nil {
+	if err := disk.Compact(b.data(), time.Now(), b.o.Log); err != nil {
 		return err
 	}
-	if err := eachLog(b.data(), func(_ *topicEntry, p *partition) error { return p.writeSnapshot() }); err != nil {
+	if err := disk.EachLog(b.data(), func(_ *disk.TopicEntry, p *disk.Partition) error { return p.WriteSnapshot() }); err != nil {
 		b.o.Log.Warn("cannot index the data folder, so this start takes more memory than usual", "error", err)
 	}
 	return nil
@@ -337,14 +332,14 @@ func (b *Broker) guard() {
 	})
 	observe(kmsg.CreateTopics, b.space.createTopics)
 	observe(kmsg.DescribeLogDirs, b.space.describeLogDirs)
-	observe(kmsg.TxnOffsetCommit, b.journal.offsets)
+	observe(kmsg.TxnOffsetCommit, b.journal.Offsets)
 	observe(kmsg.EndTxn, b.prepareEnd)
 	if b.commits == nil {
 		return
 	}
 	for _, key := range []kmsg.Key{kmsg.OffsetCommit, kmsg.OffsetDelete, kmsg.DeleteGroups, kmsg.DeleteRecords} {
 		observe(key, func(req kmsg.Request) kmsg.Response {
-			_ = b.commits.append(entryFor(req)) // deleting must work on a full disk; the next commit reports the error
+			_ = b.commits.Append(repair.EntryFor(req)) // deleting must work on a full disk; the next commit reports the error
 			return nil
 		})
 	}
@@ -355,9 +350,6 @@ func (b *Broker) Addrs() []string { return b.addrs }
 
 // Secret returns the password with which clients authenticate as User.
 func (b *Broker) Secret() string { return b.secret }
-
-// SecretIn returns the file in a data folder that contains the secret.
-func SecretIn(dir string) string { return filepath.Join(dir, secretFile) }
 
 // SecretFile returns the file that contains the secret, or "" if everything is
 // in memory.
@@ -374,7 +366,12 @@ func (b *Broker) SecretFile() string {
 
 // Accepting reports whether clients can connect. They cannot while the process
 // has too many open files.
-func (b *Broker) Accepting() bool { return b.front.accepting.Load() }
+func (b *Broker) Accepting() bool { return b.front.Accepting() }
+
+// ListenForHosts opens the listener for hosts. The broker must have Options.HostUsers.
+func (b *Broker) ListenForHosts(ctx context.Context, o front.HostsOptions) (*front.HostListener, error) {
+	return b.front.ListenForHosts(ctx, o)
+}
 
 // Close stops the broker and saves what it needs to start quickly. Further
 // calls do nothing.
@@ -399,10 +396,10 @@ func (b *Broker) Close() error {
 func (b *Broker) release() error {
 	var errs []error
 	if b.journal != nil {
-		errs = append(errs, b.journal.close())
+		errs = append(errs, b.journal.Close())
 	}
 	if b.lock != nil {
-		errs = append(errs, b.lock.release())
+		errs = append(errs, b.lock.Release())
 	}
 	return errors.Join(errs...)
 }
@@ -428,3 +425,6 @@ func (l logger) Logf(level kfake.LogLevel, format string, args ...any) {
 		l.log.Log(context.Background(), at, "embedded broker: "+fmt.Sprintf(format, args...))
 	}
 }
+
+// SecretIn returns the file in a data folder that contains the secret.
+func SecretIn(dir string) string { return filepath.Join(dir, disk.SecretFile) }

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/kafka/txn"
 	"github.com/belfry-cron/belfry/test/harness/platform"
@@ -95,7 +96,7 @@ func TestInMemory(t *testing.T) {
 func TestStartCreatesItsFolder(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "made", "here")
 	start(t, Options{Dir: dir})
-	require.NoError(t, CheckFolder(dir))
+	require.NoError(t, disk.CheckFolder(dir))
 }
 
 func TestDataOutlivesTheBroker(t *testing.T) {
@@ -118,7 +119,7 @@ func TestSecondBrokerOnAFolderIsRefused(t *testing.T) {
 	dir := t.TempDir()
 	start(t, Options{Dir: dir})
 	_, err := Start(t.Context(), Options{Dir: dir})
-	require.ErrorIs(t, err, ErrInUse)
+	require.ErrorIs(t, err, disk.ErrInUse)
 	require.ErrorContains(t, err, fmt.Sprintf("pid %d", os.Getpid()))
 }
 

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
 )
 
 const (
@@ -81,8 +83,8 @@ func (c *cleaner) clean(ctx context.Context, now time.Time) error {
 	b.forgetProducers(func(pid int64) bool { return b.idle.expired(pid, now) })
 	b.roll(rollBytes)
 	positions := sync.OnceValues(func() (Positions, error) { return c.Positions(ctx) })
-	err := eachLog(b.data(), func(t *topicEntry, p *partition) (err error) {
-		for more := len(p.segments) > 1; more && err == nil && ctx.Err() == nil; {
+	err := disk.EachLog(b.data(), func(t *disk.TopicEntry, p *disk.Partition) (err error) {
+		for more := len(p.Segments) > 1; more && err == nil && ctx.Err() == nil; {
 			more, err = b.step(func() (bool, error) { return b.rewriteNext(t, p, now, positions) })
 		}
 		return err
@@ -91,17 +93,17 @@ func (c *cleaner) clean(ctx context.Context, now time.Time) error {
 }
 
 // rewriteNext does the rewrite that is due in a partition, and reports whether there was one.
-func (b *Broker) rewriteNext(t *topicEntry, p *partition, now time.Time, positions func() (Positions, error)) (bool, error) {
-	info := b.cluster.PartitionInfo(p.topic, p.number)
+func (b *Broker) rewriteNext(t *disk.TopicEntry, p *disk.Partition, now time.Time, positions func() (Positions, error)) (bool, error) {
+	info := b.cluster.PartitionInfo(p.Topic, p.Number)
 	if info == nil {
 		return false, nil
 	}
 	var err error
-	if p.segments, err = segments(p.dir, ".dat"); err != nil {
+	if p.Segments, err = disk.Segments(p.Dir, ".dat"); err != nil {
 		return false, err
 	}
-	within := bounds{start: info.LogStartOffset, erased: b.erased[p.dir], pinned: math.MaxInt64, durable: b.durable(p), written: now.Add(-rewriteAfter)}
-	r, err := nextRewrite(t, p, within)
+	within := disk.Bounds{Start: info.LogStartOffset, Erased: b.erased[p.Dir], Pinned: math.MaxInt64, Durable: b.durable(p), Written: now.Add(-rewriteAfter)}
+	r, err := disk.NextRewrite(t, p, within)
 	if r == nil {
 		return false, err
 	}
@@ -109,40 +111,40 @@ func (b *Broker) rewriteNext(t *topicEntry, p *partition, now time.Time, positio
 	if err != nil {
 		return false, err
 	}
-	if pinned, ok := readers.Pinned[p.topic]; ok && pinned[p.number] < r.end {
-		within.pinned = pinned[p.number]
-		if r, err = nextRewrite(t, p, within); r == nil {
+	if pinned, ok := readers.Pinned[p.Topic]; ok && pinned[p.Number] < r.End {
+		within.Pinned = pinned[p.Number]
+		if r, err = disk.NextRewrite(t, p, within); r == nil {
 			return false, err
 		}
 	}
-	if err = r.build(now); err == nil {
+	if err = r.Build(now); err == nil {
 		err = b.install(r)
 	}
-	if errors.Is(err, errOpen) || errors.Is(err, errChanged) {
+	if errors.Is(err, disk.ErrOpen) || errors.Is(err, errChanged) {
 		return false, nil
 	}
 	if err != nil {
 		return false, err
 	}
-	if fromStart := r.bases[0] == p.segments[0] && !r.extends; fromStart {
+	if fromStart := r.Bases[0] == p.Segments[0] && !r.Extends; fromStart {
 		if b.erased == nil {
 			b.erased = map[string]int64{}
 		}
-		b.erased[p.dir] = r.start
+		b.erased[p.Dir] = r.Start
 	}
 	return true, nil
 }
 
 // install replaces the old segments of r by the new one.
-func (b *Broker) install(r *rewrite) error {
+func (b *Broker) install(r *disk.Rewrite) error {
 	// The other half of the reserve is for the markers of open transactions.
-	if free, err := freeSpace(b.o.Dir); err == nil && free < b.o.Reserve/2+uint64(len(r.content)) {
+	if free, err := freeSpace(b.o.Dir); err == nil && free < b.o.Reserve/2+uint64(len(r.Content)) {
 		return fmt.Errorf("the disk of %s is full", b.o.Dir)
 	}
-	if err := r.prepare(b.data()); err != nil {
+	if err := r.Prepare(b.data()); err != nil {
 		return err
 	}
-	return errors.Join(b.swapSegments(r, func() error { return r.commit(b.data()) }), finishPlan(b.data()))
+	return errors.Join(b.swapSegments(r, func() error { return r.Commit(b.data()) }), disk.FinishPlan(b.data()))
 }
 
 // step calls change, which may replace and remove segments, unless the cleaner is paused.
@@ -157,7 +159,7 @@ func (b *Broker) step(change func() (more bool, err error)) (bool, error) {
 		return false, err
 	}
 	defer unlock()
-	if err := finishPlan(b.data()); err != nil { // of a step that has failed
+	if err := disk.FinishPlan(b.data()); err != nil { // of a step that has failed
 		return false, err
 	}
 	return change()

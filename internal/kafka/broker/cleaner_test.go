@@ -20,6 +20,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/repair"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/kafka/txn"
 	"github.com/belfry-cron/belfry/test/harness/repo"
@@ -57,7 +59,7 @@ func indexedBatches(b *Broker) (n int) {
 
 func basesOf(t *testing.T, b *Broker, name string) []int64 {
 	t.Helper()
-	bases, err := segments(filepath.Join(b.data(), partitionName(name, 0)), ".dat")
+	bases, err := disk.Segments(filepath.Join(b.data(), disk.PartitionName(name, 0)), ".dat")
 	require.NoError(t, err)
 	return bases
 }
@@ -185,9 +187,9 @@ func TestMessagesOfJobsArePackedWithGzip(t *testing.T) {
 			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: name, Value: []byte("close")}).FirstErr())
 		}
 		cleanNow(t, b, Positions{})
-		first, err := os.ReadFile(filepath.Join(b.data(), partitionName(name, 0), "0.dat"))
+		first, err := os.ReadFile(filepath.Join(b.data(), disk.PartitionName(name, 0), "0.dat"))
 		require.NoError(t, err)
-		require.EqualValues(t, want, batch(first).attributes()&attrCodec, name)
+		require.EqualValues(t, want, disk.Batch(first).Attributes()&disk.AttrCodec, name)
 	}
 }
 
@@ -232,8 +234,8 @@ func TestCleanerEndsLargeSegments(t *testing.T) {
 	require.Less(t, folderSize(b.data()), int64(3*rollBytes), "of 6 MiB")
 	require.Equal(t, []int64{0, 9}, basesOf(t, b, "state"))
 	require.NoError(t, b.Close())
-	var s snapshot
-	require.NoError(t, json.Unmarshal([]byte(filesOf(t, b.data())["partitions/state-0/"+snapshotFile]), &s))
+	var s disk.Snapshot
+	require.NoError(t, json.Unmarshal([]byte(filesOf(t, b.data())["partitions/state-0/"+disk.SnapshotFile]), &s))
 	require.EqualValues(t, len(filesOf(t, b.data())["partitions/state-0/9.dat"]), s.Segments[1].Size)
 }
 
@@ -255,35 +257,35 @@ func TestInterruptedRewrite(t *testing.T) {
 	require.NoError(t, b.writeCheckpoint())
 	want, data := newestOf(contents(t, b, "state")), b.data()
 	r := dueRewrite(t, b)
-	work := compactingPath(data)
+	work := disk.CompactingPath(data)
 	steps := []func() error{
-		func() error { return r.prepare(data) },
-		func() error { return r.commit(data) },
-		func() error { return os.Rename(filepath.Join(work, newIndex), r.p.path(0, ".idx")) },
-		func() error { return os.Remove(r.p.path(1, ".dat")) },
-		func() error { return os.Remove(r.p.path(1, ".idx")) },
-		func() error { return os.Remove(r.p.path(3, ".dat")) }, // a power cut may keep any of the removals
+		func() error { return r.Prepare(data) },
+		func() error { return r.Commit(data) },
+		func() error { return os.Rename(filepath.Join(work, disk.NewIndex), r.Partition.Path(0, ".idx")) },
+		func() error { return os.Remove(r.Partition.Path(1, ".dat")) },
+		func() error { return os.Remove(r.Partition.Path(1, ".idx")) },
+		func() error { return os.Remove(r.Partition.Path(3, ".dat")) }, // a power cut may keep any of the removals
 	}
 	for i, step := range steps {
 		require.NoError(t, step())
 		crashed := image(t, b.o.Dir)
 		if i == 0 { // and another crash while the next start discards the plan
-			require.NoError(t, os.Remove(filepath.Join(compactingPath(dataIn(crashed)), newData)))
+			require.NoError(t, os.Remove(filepath.Join(disk.CompactingPath(disk.DataIn(crashed)), disk.NewData)))
 		}
 		again := start(t, Options{Dir: crashed})
 		require.Equal(t, want, newestOf(contents(t, again, "state")), "after step %d", i)
-		require.NoDirExists(t, compactingPath(again.data()))
+		require.NoDirExists(t, disk.CompactingPath(again.data()))
 	}
 }
 
 // dueRewrite builds the rewrite of the only partition.
-func dueRewrite(t *testing.T, b *Broker) (r *rewrite) {
+func dueRewrite(t *testing.T, b *Broker) (r *disk.Rewrite) {
 	t.Helper()
-	require.NoError(t, eachLog(b.data(), func(topic *topicEntry, p *partition) (err error) {
-		r, err = nextRewrite(topic, p, bounds{pinned: math.MaxInt64, durable: math.MaxInt64, written: time.Now().Add(time.Hour)})
+	require.NoError(t, disk.EachLog(b.data(), func(topic *disk.TopicEntry, p *disk.Partition) (err error) {
+		r, err = disk.NextRewrite(topic, p, disk.Bounds{Pinned: math.MaxInt64, Durable: math.MaxInt64, Written: time.Now().Add(time.Hour)})
 		return err
 	}))
-	require.NoError(t, r.build(time.Now()))
+	require.NoError(t, r.Build(time.Now()))
 	return r
 }
 
@@ -313,7 +315,7 @@ func TestCleanerDoesNotHideDamage(t *testing.T) {
 		"a record": flipped(sound, len(sound)-2, 0), "an offset": flipped(sound, 7, 0), "a batch": sound[:len(sound)/2],
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(b.data(), name), []byte(damaged), 0o600))
-		require.ErrorIs(t, cleanerOf(b, Positions{}).clean(t.Context(), time.Now().Add(time.Hour)), ErrDamaged, what)
+		require.ErrorIs(t, cleanerOf(b, Positions{}).clean(t.Context(), time.Now().Add(time.Hour)), disk.ErrDamaged, what)
 		require.Equal(t, damaged, filesOf(t, b.data())[name], what)
 	}
 }
@@ -343,7 +345,7 @@ func TestExpiredRecordsLeaveTheFolderOfAQuietTopic(t *testing.T) {
 	// It decodes the segments, because packed ones are compressed.
 	onDisk := func(name string) (values []string) {
 		for file, content := range filesOf(t, b.data()) {
-			if !strings.HasPrefix(file, partitionName(name, 0)) || filepath.Ext(file) != ".dat" {
+			if !strings.HasPrefix(file, disk.PartitionName(name, 0)) || filepath.Ext(file) != ".dat" {
 				continue
 			}
 			raw := &kmsg.FetchResponseTopicPartition{RecordBatches: []byte(content)}
@@ -394,12 +396,12 @@ func TestSearchFindsTheStartOfARewrittenLog(t *testing.T) {
 func TestPackerCoversLargeGaps(t *testing.T) {
 	compressor, err := kgo.DefaultCompressor(kgo.ZstdCompression())
 	require.NoError(t, err)
-	k, offsets := packer{compressor: compressor}, []int64{0, math.MaxInt32 - 1, math.MaxInt32, 5 * math.MaxInt32}
+	k, offsets := disk.Packer{Compressor: compressor}, []int64{0, math.MaxInt32 - 1, math.MaxInt32, 5 * math.MaxInt32}
 	for _, offset := range offsets {
-		k.add(&kgo.Record{Offset: offset})
+		k.Add(&kgo.Record{Offset: offset})
 	}
-	k.cover(8 * math.MaxInt32)
-	fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{}, &kmsg.FetchResponseTopicPartition{RecordBatches: k.content}, kgo.DefaultDecompressor(), nil)
+	k.Cover(8 * math.MaxInt32)
+	fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{}, &kmsg.FetchResponseTopicPartition{RecordBatches: k.Content}, kgo.DefaultDecompressor(), nil)
 	var got []int64
 	for _, r := range fetched.Records {
 		got = append(got, r.Offset)
@@ -438,8 +440,8 @@ func TestMaxSize(t *testing.T) {
 	require.Equal(t, []int{2, 2, 3}, left(record), "what is unread, unsynced or not deletable stays")
 	require.NotZero(t, c.warned)
 
-	crashed := dataIn(image(t, b.o.Dir)) // between kfake's two removals
-	require.NoError(t, (&plan{Partition: "events-0", Remove: []int64{2}}).write(crashed, nil))
+	crashed := disk.DataIn(image(t, b.o.Dir)) // between kfake's two removals
+	require.NoError(t, (&disk.Plan{Partition: "events-0", Remove: []int64{2}}).Write(crashed, nil))
 	require.NoError(t, os.Remove(filepath.Join(crashed, "partitions/events-0/2.dat")))
 	require.Len(t, contents(t, start(t, Options{Dir: filepath.Dir(crashed)}), "events"), 1)
 }
@@ -469,7 +471,7 @@ func TestIdleProducersExpire(t *testing.T) {
 	}
 	transact(t, b, kgo.TryCommit, "a=1")
 	produce(t, idle, "state", "b=1")
-	for _, after := range []time.Duration{0, windowAge} {
+	for _, after := range []time.Duration{0, repair.WindowAge} {
 		produce(t, busy, "state", "c=1")
 		require.NoError(t, c.clean(t.Context(), time.Now().Add(after)))
 	}
@@ -487,8 +489,8 @@ func TestStartAfterACrashWritesSnapshots(t *testing.T) {
 	transact(t, b, kgo.TryAbort, "a=1", "a=2")
 	transact(t, b, kgo.TryCommit, "b=1")
 	again := start(t, Options{Dir: image(t, b.o.Dir)})
-	var s snapshot
-	require.NoError(t, json.Unmarshal([]byte(filesOf(t, again.data())["partitions/state-0/"+snapshotFile]), &s))
+	var s disk.Snapshot
+	require.NoError(t, json.Unmarshal([]byte(filesOf(t, again.data())["partitions/state-0/"+disk.SnapshotFile]), &s))
 	again.eachPartition(func(data reflect.Value) {
 		if created := field(data, "createdAt").Interface().(time.Time); !created.Equal(s.Created) {
 			t.Error("kfake has not used the snapshot")

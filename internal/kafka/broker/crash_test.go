@@ -25,6 +25,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/repair"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/kafka/txn"
 	"github.com/belfry-cron/belfry/test/harness/repo"
@@ -121,7 +123,7 @@ func TestKill9(t *testing.T) {
 		rounds = n
 	}
 	dir, listen := t.TempDir(), freeAddress(t)
-	o := kafka.Options{Brokers: []string{listen}, SASL: kafka.SASL{Mechanism: Mechanism, User: User, PasswordFile: filepath.Join(dir, secretFile)}}
+	o := kafka.Options{Brokers: []string{listen}, SASL: kafka.SASL{Mechanism: Mechanism, User: User, PasswordFile: filepath.Join(dir, disk.SecretFile)}}
 	c := spawn(t, dir, listen)
 	setUp(t, o)
 	plain := newPlainProducer(t, o)
@@ -136,7 +138,7 @@ func TestKill9(t *testing.T) {
 		<-time.After(100*time.Millisecond + rand.N(200*time.Millisecond))
 		c.kill9(t)
 		require.NotContains(t, c.stderr(), "cleaning:")
-		if exists(compactingPath(dataIn(dir))) {
+		if disk.Exists(disk.CompactingPath(disk.DataIn(dir))) {
 			rewriting++
 		}
 		c = spawn(t, dir, listen)
@@ -454,7 +456,7 @@ func TestRepairOfHalfWrittenFiles(t *testing.T) {
 		"an open transaction's batch without its index entry": func(t *testing.T, data string) {
 			info, err := os.Stat(filepath.Join(data, "partitions/out-0/0.idx"))
 			require.NoError(t, err)
-			require.NoError(t, os.Truncate(filepath.Join(data, "partitions/out-0/0.idx"), info.Size()-indexEntrySize))
+			require.NoError(t, os.Truncate(filepath.Join(data, "partitions/out-0/0.idx"), info.Size()-disk.IndexEntrySize))
 		},
 		"no index": func(t *testing.T, data string) {
 			require.NoError(t, os.Remove(filepath.Join(data, "partitions/out-0/0.idx")))
@@ -466,7 +468,7 @@ func TestRepairOfHalfWrittenFiles(t *testing.T) {
 			add(t, data, "pids.log", "\x40\x00\x00\x00\x01\x02")
 		},
 		"a journal cut short": func(t *testing.T, data string) {
-			require.NoError(t, os.WriteFile(journalPath(data), []byte("\x40\x00\x00\x00\x01\x02\x03\x04{"), 0o644))
+			require.NoError(t, os.WriteFile(repair.JournalPath(data), []byte("\x40\x00\x00\x00\x01\x02\x03\x04{"), 0o644))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -484,14 +486,14 @@ func TestRepairOfHalfWrittenFiles(t *testing.T) {
 
 func add(t *testing.T, data, name, content string) {
 	t.Helper()
-	require.NoError(t, extend(filepath.Join(data, name), []byte(content)))
+	require.NoError(t, disk.Extend(filepath.Join(data, name), []byte(content)))
 }
 
 // TestRestartFencesOpenTransactions lets a producer continue after a crash that
 // aborted the first half of its transaction.
 func TestRestartFencesOpenTransactions(t *testing.T) {
 	dir, listen := t.TempDir(), freeAddress(t)
-	o := kafka.Options{Brokers: []string{listen}, SASL: kafka.SASL{Mechanism: Mechanism, User: User, PasswordFile: filepath.Join(dir, secretFile)}}
+	o := kafka.Options{Brokers: []string{listen}, SASL: kafka.SASL{Mechanism: Mechanism, User: User, PasswordFile: filepath.Join(dir, disk.SecretFile)}}
 	c := spawn(t, dir, listen)
 	setUp(t, o)
 	producer, err := txn.NewClient(o, "shard")

@@ -4,39 +4,18 @@
 // It is based on franz-go's kfake, a broker for tests, and adds what is
 // necessary for real use:
 //
-//   - Clients connect to a front (front.go, conn.go). It only passes on
-//     requests that kfake can answer (frame.go), because others make kfake
-//     panic. It limits the number of connections and the time for
-//     authentication, requests, answers and idling. It continues to accept
-//     connections after errors.
-//   - Clients must authenticate with the secret of the data folder
-//     (secret.go) before any other request. Other commands of the same user
-//     find the secret (announce.go).
-//   - Hosts come through a second listener, with mutual TLS (hosts.go). They
-//     can only send the requests of a worker, and ACLs apply (host_requests.go).
-//   - Only its owner can use the data folder, and it must not contain links
-//     (folder.go).
-//   - Only one process can use a data folder (lock.go).
-//   - A data folder states its format. One of a later release is refused before
-//     anything in it is changed (format.go).
-//   - kfake cuts a file at the first byte that it cannot read, and starts empty
-//     if meta.json is missing. So every start inspects the folder first
-//     (inspect.go, inspect_partition.go). Only the torn end of a file is cut,
-//     and only after a crash and beyond the last checkpoint (checkpoint.go).
-//     Other damage stops the start until Salvage has run (salvage.go).
-//   - After a crash, interrupted transactions are completed as a real
-//     coordinator would do it. If the commit had reached any partition, the
-//     transaction is committed everywhere; otherwise it is aborted
-//     everywhere. This includes group offsets, and it fences the producers
-//     (journal.go, repair.go).
+//   - Clients connect to package front, and must authenticate with the secret of
+//     the data folder. Other commands of the same user find it (announce.go).
+//   - Package disk has the files of the data folder, and package repair checks
+//     them at each start. Damage stops the start until Salvage has run (salvage.go).
+//   - Package archive has the backups that Restore reads (restore.go).
 //   - kfake's own compaction loses data when the process is killed, so it is
 //     turned off. Instead, the cleaner (cleaner.go) rewrites old segments of all
 //     topics into large compressed batches, because kfake needs memory for each
-//     batch, and compacts them at that (rewrite.go, pack.go). A plan on disk
-//     lets the next start finish an interrupted rewrite (plan.go). kfake learns
+//     batch, and compacts them at that. kfake learns
 //     of the new segment through its unexported fields (kfake_state.go).
 //   - A start compacts too, and writes the snapshots without which kfake would
-//     load whole partitions into memory (compact.go, snapshot.go).
+//     load whole partitions into memory.
 //   - If the folder is larger than its limit, the cleaner deletes the oldest
 //     records that the caller does not need (max_size.go).
 //   - Producers without a transactional ID expire after an hour (producers.go).
@@ -45,8 +24,6 @@
 //     may be a marker. Without it, kfake would restart the offsets at 0.
 //   - Durable writes are only acknowledged when they are on disk, together with
 //     everything before them (durable.go, sync.go).
-//   - A start undoes the transactions of which a power cut has left only a part
-//     (commit_log.go, rollback.go).
 //   - If the disk is nearly full, the broker accepts no more records, but
 //     open transactions can still be committed (space.go).
 //

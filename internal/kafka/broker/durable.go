@@ -1,9 +1,6 @@
 package broker
 
 import (
-	"bytes"
-	"encoding/binary"
-	"io"
 	"iter"
 	"sync"
 
@@ -39,25 +36,25 @@ func newDurability(b *Broker) *durability {
 	return &durability{syncer: s, isDurable: b.o.Durable, decompressor: kgo.DefaultDecompressor()}
 }
 
-// awaitedSync is a request whose answer must wait for a sync.
-type awaitedSync struct {
-	// transaction is the ID of the transaction that the request ends, if any.
-	transaction *string
-}
-
 // examine returns what the answer to a Produce or an EndTxn waits for, or nil.
-func (d *durability) examine(request kmsg.Request) *awaitedSync {
+func (d *durability) examine(request kmsg.Request) func() error {
 	switch req := request.(type) {
 	case *kmsg.EndTxnRequest:
 		if _, durable := d.transactions.Load(req.TransactionalID); durable {
-			return &awaitedSync{transaction: &req.TransactionalID}
+			return func() error {
+				err := d.sync()
+				if err == nil {
+					d.transactions.Delete(req.TransactionalID)
+				}
+				return err
+			}
 		}
 	case *kmsg.ProduceRequest:
 		if req.Acks == 0 || !d.hasDurable(req) {
 			return nil
 		}
 		if req.TransactionID == nil {
-			return &awaitedSync{}
+			return d.sync
 		}
 		d.transactions.Store(*req.TransactionID, true)
 	}
@@ -85,47 +82,4 @@ func (d *durability) values(records []byte) iter.Seq[[]byte] {
 			}
 		}
 	}
-}
-
-// readWrite reads a whole Produce or EndTxn, and notes whether its answer must wait for a sync. bodyAt is where
-// its body begins.
-func (c *conn) readWrite(h header, bodyAt int, size int64) error {
-	frame := make([]byte, size)
-	if _, err := io.ReadFull(c.r, frame); err != nil {
-		return c.noteTimeout(err, refusedSlow)
-	}
-	c.examined = bytes.NewReader(frame)
-	req := kmsg.RequestForKey(h.key)
-	req.SetVersion(h.version)
-	if err := req.ReadFrom(frame[bodyAt:]); err != nil {
-		return c.front.refuse(refusedFrame, c, err)
-	}
-	if awaited := c.front.durability.examine(req); awaited != nil {
-		c.awaited.Store(h.correlation, awaited)
-	}
-	return nil
-}
-
-// mayBeDurable reports whether the answer to a request may have to wait for a sync.
-func (c *conn) mayBeDurable(h header) bool {
-	writes := h.key == kmsg.Produce.Int16() || h.key == kmsg.EndTxn.Int16()
-	return writes && c.front.durability != nil
-}
-
-// awaitSync returns when an answer may be sent. After an error the connection is closed, and the client sends
-// its request again.
-func (c *conn) awaitSync(answer []byte) error {
-	correlation := int32(binary.BigEndian.Uint32(answer[4:]))
-	found, waits := c.awaited.LoadAndDelete(correlation)
-	if !waits {
-		return nil
-	}
-	d, awaited := c.front.durability, found.(*awaitedSync)
-	if err := d.sync(); err != nil {
-		return err
-	}
-	if awaited.transaction != nil {
-		d.transactions.Delete(*awaited.transaction)
-	}
-	return nil
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// disk has what a power cut leaves of a data folder: a copy from the start, and each file as it was last synced.
-type disk struct {
+// syncedCopy has what a power cut leaves of a data folder: a copy from the start, and each file as it was last synced.
+type syncedCopy struct {
 	dir, left string
 
 	mu     sync.Mutex
@@ -24,9 +24,9 @@ type disk struct {
 }
 
 // startOnDisk starts a broker without checkpoints. Records with the value "durable" are durable.
-func startOnDisk(t *testing.T) (*Broker, *kgo.Client, *disk) {
+func startOnDisk(t *testing.T) (*Broker, *kgo.Client, *syncedCopy) {
 	t.Helper()
-	d := &disk{dir: t.TempDir()}
+	d := &syncedCopy{dir: t.TempDir()}
 	b := start(t, Options{
 		Dir: d.dir, syncFile: d.sync, Bulk: func(topic string) bool { return topic == "output" },
 		Durable: func(w Write) bool {
@@ -43,7 +43,7 @@ func startOnDisk(t *testing.T) (*Broker, *kgo.Client, *disk) {
 	return b, cl, d
 }
 
-func (d *disk) sync(path string) error {
+func (d *syncedCopy) sync(path string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.broken {
@@ -60,14 +60,14 @@ func (d *disk) sync(path string) error {
 }
 
 // takeSynced returns the paths that were synced since the last call.
-func (d *disk) takeSynced() (names []string) {
+func (d *syncedCopy) takeSynced() (names []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	names, d.synced = d.synced, nil
 	return names
 }
 
-func (d *disk) setBroken(broken bool) {
+func (d *syncedCopy) setBroken(broken bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.broken = broken

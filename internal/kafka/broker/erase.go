@@ -50,16 +50,3 @@ func (b *Broker) endSegment(ctx context.Context, cl *kgo.Client, topic string, p
 	}
 	return errors.Join(addErr, err)
 }
-
-// nextErasure returns the rewrite of a first segment that has deleted records, or nil.
-func nextErasure(t *topicEntry, p *partition, within bounds) *rewrite {
-	if len(p.segments) < 2 || t.compacted() {
-		return nil
-	}
-	end := p.segments[1]
-	hasDeleted := p.segments[0] < within.start && within.erased < within.start
-	if !hasDeleted || end > within.pinned || end >= within.durable {
-		return nil
-	}
-	return &rewrite{bounds: within, topic: t, p: p, bases: p.segments[:1], end: end}
-}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/repair"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -61,14 +63,14 @@ func TestFilesAreOpenedWithoutFollowingLinks(t *testing.T) {
 	for _, name := range []string{"LOCK", "secret", "belfry-transaction.journal", "file.tmp", "log"} {
 		require.NoError(t, os.Symlink(target, filepath.Join(dir, name)))
 	}
-	_, err := lockFolder(dir)
+	_, err := disk.LockFolder(dir)
 	require.ErrorContains(t, err, "is a symbolic link")
-	_, err = openSecret(dir)
+	_, err = disk.OpenSecret(dir)
 	require.ErrorContains(t, err, "is a symbolic link")
-	_, err = openJournal(dir, false)
+	_, err = repair.OpenJournal(dir, false)
 	require.ErrorIs(t, err, syscall.ELOOP)
-	require.ErrorIs(t, replace(filepath.Join(dir, "file"), nil), syscall.ELOOP)
-	require.ErrorIs(t, extend(filepath.Join(dir, "log"), []byte("x")), syscall.ELOOP)
+	require.ErrorIs(t, disk.Replace(filepath.Join(dir, "file"), nil), syscall.ELOOP)
+	require.ErrorIs(t, disk.Extend(filepath.Join(dir, "log"), []byte("x")), syscall.ELOOP)
 	requirePrecious(t, target)
 }
 
@@ -82,7 +84,7 @@ func TestOlderFolderBecomesPrivate(t *testing.T) {
 	create(t, cl, "x", 1, nil)
 	produce(t, cl, "x", "a=1")
 	require.NoError(t, b.Close())
-	require.NoError(t, os.Remove(filepath.Join(dir, secretFile)))
+	require.NoError(t, os.Remove(filepath.Join(dir, disk.SecretFile)))
 	widen := func(path string, info os.FileInfo, err error) error {
 		if err != nil {
 			return err
@@ -150,7 +152,7 @@ func TestFolderOfAnotherUserIsRefused(t *testing.T) {
 
 func TestSecretTooShortIsRefused(t *testing.T) {
 	dir := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(dir, secretFile), []byte("admin\n"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, disk.SecretFile), []byte("admin\n"), 0o600))
 	_, err := Start(t.Context(), Options{Dir: dir})
 	require.ErrorContains(t, err, "less than 16 characters")
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
 )
 
 func TestFormatIsWrittenIfMissing(t *testing.T) {
@@ -25,7 +27,7 @@ func TestLaterFormatIsRefusedBeforeAnyChange(t *testing.T) {
 	require.NoError(t, os.Chmod(dir, 0o750))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "FORMAT"), []byte("2\n"), 0o600))
 	_, err := Start(t.Context(), Options{Dir: dir})
-	require.ErrorIs(t, err, errLaterFormat)
+	require.ErrorIs(t, err, disk.ErrLaterFormat)
 	require.ErrorContains(t, err, dir+" has format 2, and this release reads up to 1")
 	entries, err := os.ReadDir(dir)
 	require.NoError(t, err)

@@ -1,12 +1,8 @@
 package broker
 
 import (
-	"log/slog"
-	"net"
 	"os"
 	"strings"
-	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -15,6 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/belfry-cron/belfry/internal/kafka/broker/front"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/repair"
 )
 
 // counted returns the value of a metric. series contains the name and the
@@ -84,9 +83,9 @@ func TestBadFrameEndsItsConnectionOnly(t *testing.T) {
 func TestStrangersMayOnlyAuthenticate(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	b := start(t, Options{Dir: t.TempDir(), Registry: reg})
-	for key, v := range b.front.requests {
+	for key, v := range b.front.Requests {
 		req := kmsg.RequestForKey(key)
-		req.SetVersion(v.max)
+		req.SetVersion(v.Max)
 		c := dial(t, b)
 		c.send(frame(req))
 		switch kmsg.Key(key) {
@@ -97,7 +96,7 @@ func TestStrangersMayOnlyAuthenticate(t *testing.T) {
 			c.requireClosed(kmsg.NameForKey(key))
 		}
 	}
-	require.Equal(t, len(b.front.requests)-3, counted(t, reg, "belfry_broker_refused_total early"))
+	require.Equal(t, len(b.front.Requests)-3, counted(t, reg, "belfry_broker_refused_total early"))
 
 	c := dial(t, b)
 	hello := kmsg.NewPtrSASLHandshakeRequest()
@@ -112,7 +111,7 @@ func TestStrangersMayOnlyAuthenticate(t *testing.T) {
 // written before the broker sees a request.
 func TestStrangerLeavesNoTraceInTheJournal(t *testing.T) {
 	b := start(t, Options{Dir: t.TempDir()})
-	before, err := os.ReadFile(journalPath(b.data()))
+	before, err := os.ReadFile(repair.JournalPath(b.data()))
 	require.NoError(t, err)
 	c := dial(t, b)
 	req := kmsg.NewPtrEndTxnRequest()
@@ -120,7 +119,7 @@ func TestStrangerLeavesNoTraceInTheJournal(t *testing.T) {
 	c.send(frame(req))
 	c.requireClosed("EndTxn")
 	member(t, b).ask(kmsg.NewPtrListGroupsRequest()) // the answer shows that the broker has handled the earlier request
-	content, err := os.ReadFile(journalPath(b.data()))
+	content, err := os.ReadFile(repair.JournalPath(b.data()))
 	require.NoError(t, err)
 	require.Equal(t, before, content)
 }
@@ -139,7 +138,7 @@ func TestWrongSecretIsToldWhereTheRightOneIs(t *testing.T) {
 
 func TestNumberOfConnectionsIsBounded(t *testing.T) {
 	reg := prometheus.NewRegistry()
-	b := start(t, Options{Registry: reg, limits: limits{conns: 3, unauthenticated: 2, auth: time.Minute, frame: time.Minute, idle: time.Minute}})
+	b := start(t, Options{Registry: reg, limits: front.Limits{Conns: 3, Unauthenticated: 2, Auth: time.Minute, Frame: time.Minute, Idle: time.Minute}})
 	one := member(t, b)
 	first, second := dial(t, b), dial(t, b)
 	first.ask(kmsg.NewPtrApiVersionsRequest())
@@ -162,13 +161,13 @@ func TestTimeOfConnectionsIsBounded(t *testing.T) {
 	slow := func(reg *prometheus.Registry) int { return counted(t, reg, "belfry_broker_refused_total slow") }
 	t.Run("authentication", func(t *testing.T) {
 		reg := prometheus.NewRegistry()
-		b := start(t, Options{Registry: reg, limits: limits{conns: 9, unauthenticated: 9, auth: short, frame: time.Minute, idle: time.Minute}})
+		b := start(t, Options{Registry: reg, limits: front.Limits{Conns: 9, Unauthenticated: 9, Auth: short, Frame: time.Minute, Idle: time.Minute}})
 		dial(t, b).requireClosed("it says nothing")
 		require.Equal(t, 1, slow(reg))
 	})
 	t.Run("request", func(t *testing.T) {
 		reg := prometheus.NewRegistry()
-		b := start(t, Options{Registry: reg, limits: limits{conns: 9, unauthenticated: 9, auth: time.Minute, frame: short, idle: time.Minute}})
+		b := start(t, Options{Registry: reg, limits: front.Limits{Conns: 9, Unauthenticated: 9, Auth: time.Minute, Frame: short, Idle: time.Minute}})
 		c := member(t, b)
 		raw := frame(kmsg.NewPtrListGroupsRequest())
 		c.send(raw[:len(raw)-1])
@@ -182,54 +181,10 @@ func TestTimeOfConnectionsIsBounded(t *testing.T) {
 	})
 	t.Run("idle", func(t *testing.T) {
 		reg := prometheus.NewRegistry()
-		b := start(t, Options{Registry: reg, limits: limits{conns: 9, unauthenticated: 9, auth: time.Minute, frame: time.Minute, idle: short}})
+		b := start(t, Options{Registry: reg, limits: front.Limits{Conns: 9, Unauthenticated: 9, Auth: time.Minute, Frame: time.Minute, Idle: short}})
 		member(t, b).requireClosed("it has nothing to ask")
 		require.Equal(t, 1, counted(t, reg, "belfry_broker_refused_total idle"))
 	})
-}
-
-// failing is a listener that returns err while err is set.
-type failing struct {
-	net.Listener
-	mu  sync.Mutex
-	err error
-}
-
-func (f *failing) set(err error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.err = err
-}
-
-func (f *failing) Accept() (net.Conn, error) {
-	f.mu.Lock()
-	err := f.err
-	f.mu.Unlock()
-	if err != nil {
-		return nil, err
-	}
-	return f.Listener.Accept()
-}
-
-func TestAcceptingGoesOnAfterErrors(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	reg := prometheus.NewRegistry()
-	broken := &failing{Listener: l, err: &net.OpError{Op: "accept", Err: syscall.EMFILE}}
-	f := newFront(broken, "", Options{Registry: reg, limits: defaultLimits(), Log: slog.New(slog.DiscardHandler)})
-	go f.run(f.listener, f.enter)
-	t.Cleanup(func() { require.NoError(t, f.Close()) })
-	eventually(t, "three errors are counted", func() bool { return counted(t, reg, "belfry_broker_accept_errors_total") >= 3 })
-	require.False(t, f.accepting.Load())
-
-	broken.set(nil)
-	c, err := net.Dial("tcp", l.Addr().String())
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, c.Close()) })
-	accepted, err := f.Accept()
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, accepted.Close()) })
-	require.True(t, f.accepting.Load())
 }
 
 func TestLoginIsOfferedAsByKafka(t *testing.T) {

@@ -28,7 +28,7 @@ func (b *Broker) WriteFailures() (full, failing time.Time) {
 		full = b.space.full.get()
 	}
 	failing = b.unjournaled.get()
-	if d := b.front.durability; d != nil && failing.IsZero() {
+	if d := b.durability; d != nil && failing.IsZero() {
 		failing = d.failing.get()
 	}
 	return full, failing

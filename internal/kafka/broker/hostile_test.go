@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"pgregory.net/rapid"
 
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )
 
@@ -70,7 +71,7 @@ func (h hostile) bytes() []byte {
 	b := kmsg.RecordBatch{}
 	h.fill(reflect.ValueOf(&b).Elem())
 	b.Records = rapid.SliceOfN(rapid.Byte(), 0, 80).Draw(h.t, "records")
-	raw := []byte(seal(b))
+	raw := []byte(disk.Seal(b))
 	if rapid.Bool().Draw(h.t, "cut") {
 		raw = raw[:rapid.IntRange(0, len(raw)).Draw(h.t, "at")]
 	}
@@ -120,12 +121,12 @@ func (s *serving) requireSurvives(t *testing.T, raw []byte) {
 func TestNoRequestEndsTheBroker(t *testing.T) {
 	repo.Slow(t, "it needs many generated requests")
 	s := newServing(t)
-	keys := slices.Sorted(maps.Keys(s.b.front.requests))
+	keys := slices.Sorted(maps.Keys(s.b.front.Requests))
 	rapid.Check(t, func(rt *rapid.T) {
 		key := rapid.SampledFrom(keys).Draw(rt, "key")
-		v := s.b.front.requests[key]
+		v := s.b.front.Requests[key]
 		req := kmsg.RequestForKey(key)
-		req.SetVersion(rapid.Int16Range(v.min, v.max).Draw(rt, "version"))
+		req.SetVersion(rapid.Int16Range(v.Min, v.Max).Draw(rt, "version"))
 		hostile{rt}.fill(reflect.ValueOf(req).Elem())
 		s.requireSurvives(t, frame(req))
 	})
@@ -151,7 +152,7 @@ func TestTopicsAreBoundedInWidth(t *testing.T) {
 	adm := kadm.NewClient(client(t, b))
 	_, err := adm.CreateTopic(limited(t), math.MaxInt32, 1, nil, "wide")
 	require.ErrorIs(t, err, kerr.InvalidPartitions)
-	_, err = adm.CreateTopic(limited(t), maxPartitions, 1, nil, "wide")
+	_, err = adm.CreateTopic(limited(t), disk.MaxPartitions, 1, nil, "wide")
 	require.NoError(t, err)
 	grown, err := adm.UpdatePartitions(limited(t), math.MaxInt32, "wide")
 	require.NoError(t, err)
@@ -163,7 +164,7 @@ func FuzzFrame(f *testing.F) {
 	f.Add(frame(kmsg.NewPtrApiVersionsRequest()))
 	f.Add(frame(&kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{{Topic: new("x")}}}))
 	f.Add(frame(&kmsg.ProduceRequest{Version: 9, Acks: 1, Topics: []kmsg.ProduceRequestTopic{{
-		Topic: "x", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: seal(kmsg.RecordBatch{NumRecords: 1, Records: []byte{1}})}},
+		Topic: "x", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: disk.Seal(kmsg.RecordBatch{NumRecords: 1, Records: []byte{1}})}},
 	}}}))
 	s := newServing(f)
 	f.Fuzz(func(t *testing.T, raw []byte) {

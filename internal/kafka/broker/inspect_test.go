@@ -18,6 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/repair"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )
@@ -95,7 +97,7 @@ func newSample(t *testing.T) sample {
 	produce(t, cl, "state", "a=1", "b=1", "a=2", "c=1", "c=2")
 	require.NoError(t, b.Close())
 	compactWithGaps(t, dir)
-	require.NoError(t, os.Remove(filepath.Join(dataIn(dir), cleanFile)))
+	require.NoError(t, os.Remove(filepath.Join(disk.DataIn(dir), disk.CleanFile)))
 
 	b = start(t, Options{Dir: dir})
 	b.stop() // only the test writes checkpoints
@@ -124,19 +126,19 @@ func newSample(t *testing.T) sample {
 // compactWithGaps removes offsets 0 and 3 of the topic state, as earlier releases compact it.
 func compactWithGaps(t *testing.T, dir string) {
 	t.Helper()
-	state := partition{dir: filepath.Join(dataIn(dir), partitionName("state", 0))}
-	raw, err := os.ReadFile(state.path(0, ".dat"))
+	state := disk.Partition{Dir: filepath.Join(disk.DataIn(dir), disk.PartitionName("state", 0))}
+	raw, err := os.ReadFile(state.Path(0, ".dat"))
 	require.NoError(t, err)
-	all, _ := split(raw)
+	all, _ := disk.Split(raw)
 	plain, err := kgo.DefaultCompressor(kgo.SnappyCompression())
 	require.NoError(t, err)
-	k := packer{compressor: plain, next: 1}
-	k.add(&kgo.Record{Offset: 1, Key: []byte("b"), Value: []byte("1"), Timestamp: time.Now()})
-	k.add(&kgo.Record{Offset: 2, Key: []byte("a"), Value: []byte("2"), Timestamp: time.Now()})
-	k.cover(3)
-	kept := []batch{k.content, all[4]}
-	require.NoError(t, errors.Join(os.RemoveAll(state.dir), os.Mkdir(state.dir, 0o700),
-		replace(state.path(1, ".dat"), slices.Concat(kept...)), replace(state.path(1, ".idx"), indexOf(kept))))
+	k := disk.Packer{Compressor: plain, Next: 1}
+	k.Add(&kgo.Record{Offset: 1, Key: []byte("b"), Value: []byte("1"), Timestamp: time.Now()})
+	k.Add(&kgo.Record{Offset: 2, Key: []byte("a"), Value: []byte("2"), Timestamp: time.Now()})
+	k.Cover(3)
+	kept := []disk.Batch{k.Content, all[4]}
+	require.NoError(t, errors.Join(os.RemoveAll(state.Dir), os.Mkdir(state.Dir, 0o700),
+		disk.Replace(state.Path(1, ".dat"), slices.Concat(kept...)), disk.Replace(state.Path(1, ".idx"), disk.IndexOf(kept))))
 }
 
 func recordsOf(t *testing.T, b *Broker) (all []*kgo.Record) {
@@ -159,7 +161,7 @@ func texts(records []*kgo.Record) (all []string) {
 	return all
 }
 
-func settleNothing(context.Context, *Broker, []Damage) error { return nil }
+func settleNothing(context.Context, *Broker, []repair.Damage) error { return nil }
 
 // requireSalvage checks that a start refuses the files, and that Salvage keeps them and
 // every record that it does not report as lost.
@@ -167,10 +169,10 @@ func (s *sample) requireSalvage(t *testing.T, f files, what string) {
 	t.Helper()
 	dir := f.folder(t)
 	_, err := Start(t.Context(), Options{Dir: dir})
-	require.ErrorIs(t, err, ErrDamaged, what)
+	require.ErrorIs(t, err, disk.ErrDamaged, what)
 	require.ErrorContains(t, err, "belfry salvage --dir "+dir)
 	require.Equal(t, f, filesOf(t, dir), what)
-	before := filesOf(t, dataIn(dir))
+	before := filesOf(t, disk.DataIn(dir))
 
 	damage, kept, err := Salvage(t.Context(), SalvageOptions{Dir: dir, Settle: settleNothing})
 	require.NoError(t, err, what)
@@ -179,7 +181,7 @@ func (s *sample) requireSalvage(t *testing.T, f files, what string) {
 	require.NoError(t, err, what)
 	defer func() { require.NoError(t, b.Close()) }()
 	sound := slices.DeleteFunc(slices.Clone(s.records), func(r *kgo.Record) bool {
-		return slices.ContainsFunc(damage, func(d Damage) bool {
+		return slices.ContainsFunc(damage, func(d repair.Damage) bool {
 			from := d.From
 			if r.Attrs.IsTransactional() {
 				from-- // its marker follows it
@@ -205,9 +207,9 @@ func TestDamageAnywhere(t *testing.T) {
 	for _, moment := range slices.Sorted(maps.Keys(moments)) {
 		f := moments[moment]
 		dir := f.folder(t)
-		found, err := inspect(dir, "", nil)
+		found, err := repair.Inspect(dir, "", nil)
 		require.NoError(t, err)
-		require.Empty(t, found.damage, moment)
+		require.Empty(t, found.Damage, moment)
 		for _, name := range slices.Sorted(maps.Keys(f)) {
 			if !strings.HasPrefix(name, "kafka/") || f[name] == "" {
 				continue
@@ -220,10 +222,10 @@ func TestDamageAnywhere(t *testing.T) {
 					require.NoError(t, os.Remove(path))
 				}
 				what := fmt.Sprintf("%s, %s, %s at %d", moment, name, kind, at)
-				found, err := inspect(dir, "", nil)
+				found, err := repair.Inspect(dir, "", nil)
 				require.NoError(t, err, what)
-				require.True(t, len(found.damage) > 0 || unprovable(moment, name, kind), what)
-				if random.IntN(salvageOneIn) == 0 && len(found.damage) > 0 {
+				require.True(t, len(found.Damage) > 0 || unprovable(moment, name, kind), what)
+				if random.IntN(salvageOneIn) == 0 && len(found.Damage) > 0 {
 					s.requireSalvage(t, filesOf(t, dir), what)
 				}
 				require.NoError(t, os.WriteFile(path, []byte(f[name]), 0o600))
@@ -239,7 +241,7 @@ func TestSalvageFindsTheOffsetAfterAGap(t *testing.T) {
 	t.Parallel()
 	const name = "kafka/partitions/state-0/1.dat"
 	s := newSample(t)
-	batches, _ := split([]byte(s.clean[name]))
+	batches, _ := disk.Split([]byte(s.clean[name]))
 	for _, at := range []int{1, 6, 7} {
 		f := maps.Clone(s.clean)
 		f[name] = flipped(f[name], len(batches[0])+at, 0)
@@ -249,8 +251,8 @@ func TestSalvageFindsTheOffsetAfterAGap(t *testing.T) {
 
 // legacy returns the folder as an earlier release leaves it at a shutdown.
 func (s *sample) legacy() files {
-	f := s.clean.with(fileOf(cleanFile), legacyMark)
-	delete(f, fileOf(checkpointFile))
+	f := s.clean.with(disk.FileOf(disk.CleanFile), disk.LegacyMark)
+	delete(f, disk.FileOf(disk.CheckpointFile))
 	return f
 }
 
@@ -259,14 +261,14 @@ func unprovable(moment, name, kind string) bool {
 	switch extension := filepath.Ext(name); {
 	case extension == ".dat": // compaction leaves gaps, so another offset may fit too
 		return kind == "flip" && strings.Contains(name, "state-0")
-	case moment == "clean", name == fileOf(checkpointFile), name == fileOf(cleanFile):
-		return kind == "missing" && (moment != "clean" || name == fileOf(cleanFile))
+	case moment == "clean", name == disk.FileOf(disk.CheckpointFile), name == disk.FileOf(disk.CleanFile):
+		return kind == "missing" && (moment != "clean" || name == disk.FileOf(disk.CleanFile))
 	case extension == ".idx": // its checksum has eight bits
 		return kind == "flip"
 	case extension == ".log":
 		return kind == "short"
 	}
-	return name != fileOf(topicsFile) || moment == "legacy" && kind == "flip"
+	return name != disk.FileOf(disk.TopicsFile) || moment == "legacy" && kind == "flip"
 }
 
 // TestDamageThatResemblesATornWrite damages the last writes before a crash, which no checkpoint covers.
@@ -274,9 +276,9 @@ func TestDamageThatResemblesATornWrite(t *testing.T) {
 	t.Parallel()
 	s := newSample(t)
 	f, segment, index := s.unsynced, "kafka/partitions/out-0/0.dat", "kafka/partitions/out-0/0.idx"
-	batches, _ := split([]byte(f[segment]))
+	batches, _ := disk.Split([]byte(f[segment]))
 	last := len(f[segment]) - len(batches[len(batches)-1])
-	groups, journal := fileOf(groupsFile), fileOf(journalFile)
+	groups, journal := disk.FileOf(disk.GroupsFile), disk.FileOf(repair.JournalFile)
 	for what, damaged := range map[string]files{
 		"the length of the last batch": f.with(segment, flipped(f[segment], last+9, 0)),
 		"its offset":                   f.with(segment, flipped(f[segment], last+7, 4)),
@@ -286,7 +288,7 @@ func TestDamageThatResemblesATornWrite(t *testing.T) {
 		"the last entry of a log":      f.with(groups, flipped(f[groups], len(f[groups])-2, 0)),
 		"the length of the journal":    f.with(journal, flipped(f[journal], 2, 0)),
 		"its entry":                    f.with(journal, flipped(f[journal], 20, 0)),
-		"the format":                   f.with(formatFile, "q\n"),
+		"the format":                   f.with(disk.FormatFile, "q\n"),
 		"a torn end after a shutdown":  s.clean.with(segment, s.clean[segment]+f[segment][:20]),
 	} {
 		s.requireSalvage(t, damaged, what)
@@ -314,15 +316,15 @@ func TestPowerCutNeedsNoSalvage(t *testing.T) {
 			case choice == 0:
 				f[name] = whole[:size]
 			case choice == 1:
-				size = max(from, size/sector*sector)
+				size = max(from, size/repair.Sector*repair.Sector)
 				f[name] = whole[:size] + strings.Repeat("\x00", len(whole)-size)
 			}
 			cut[series] = cut[series] || f[name] != whole
 		}
 		dir := f.folder(t)
-		found, err := inspect(dir, "", nil)
+		found, err := repair.Inspect(dir, "", nil)
 		require.NoError(t, err)
-		require.Empty(t, found.damage)
+		require.Empty(t, found.Damage)
 		if round%15 == 0 {
 			b := start(t, Options{Dir: dir})
 			require.Subset(t, texts(recordsOf(t, b)), texts(s.earlyRecords))
@@ -342,23 +344,23 @@ func TestExpiredSegmentIsNotMissed(t *testing.T) {
 	require.NoError(t, cl.ProduceSync(limited(t), &kgo.Record{Topic: "x", Timestamp: time.Now().Add(-2 * time.Hour)}).FirstErr())
 	produce(t, cl, "x", "a=1")
 	crashed := image(t, dir)
-	require.NoError(t, removeIfExists(filepath.Join(crashed, "kafka/partitions/x-0/0.dat")))
+	require.NoError(t, disk.RemoveIfExists(filepath.Join(crashed, "kafka/partitions/x-0/0.dat")))
 	require.Equal(t, []string{"1:a=1"}, contents(t, start(t, Options{Dir: crashed}), "x"))
 }
 
 func TestInterruptedSalvage(t *testing.T) {
 	t.Parallel()
 	s := newSample(t)
-	f := s.clean.with(fileOf(groupsFile), "")
+	f := s.clean.with(disk.FileOf(disk.GroupsFile), "")
 	dir := f.folder(t)
-	_, _, err := Salvage(t.Context(), SalvageOptions{Dir: dir, Settle: func(context.Context, *Broker, []Damage) error { return context.Canceled }})
+	_, _, err := Salvage(t.Context(), SalvageOptions{Dir: dir, Settle: func(context.Context, *Broker, []repair.Damage) error { return context.Canceled }})
 	require.ErrorIs(t, err, context.Canceled)
 	_, err = Start(t.Context(), Options{Dir: dir})
-	require.ErrorIs(t, err, ErrDamaged)
+	require.ErrorIs(t, err, disk.ErrDamaged)
 
 	_, _, err = Salvage(t.Context(), SalvageOptions{Dir: dir, Settle: settleNothing})
 	require.NoError(t, err)
-	require.NoError(t, os.Mkdir(salvagingIn(dir), 0o700)) // as between its two renames
-	require.NoError(t, os.Rename(dataIn(dir), dataIn(salvagingIn(dir))))
+	require.NoError(t, os.Mkdir(disk.SalvagingIn(dir), 0o700)) // as between its two renames
+	require.NoError(t, os.Rename(disk.DataIn(dir), disk.DataIn(disk.SalvagingIn(dir))))
 	require.ElementsMatch(t, texts(s.records), texts(recordsOf(t, start(t, Options{Dir: dir}))))
 }

@@ -7,6 +7,9 @@ import (
 	"math"
 	"reflect"
 	"slices"
+
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/repair"
 )
 
 // kfake keeps 72 bytes in memory for every batch, and has no way to load a segment
@@ -43,7 +46,7 @@ func (b *Broker) unlessStopped(do func(cluster reflect.Value)) {
 		do(cluster)
 	}:
 		<-done
-	case <-b.front.done:
+	case <-b.front.Done():
 	}
 }
 
@@ -92,7 +95,7 @@ var errChanged = errors.New("the partition has changed meanwhile")
 
 // swapSegments calls commit, which puts the new segment of r on disk, and then makes kfake
 // use that in place of the old ones. Fetches see either the old segments or the new one.
-func (b *Broker) swapSegments(r *rewrite, commit func() error) (err error) {
+func (b *Broker) swapSegments(r *disk.Rewrite, commit func() error) (err error) {
 	b.exclusive(func(cluster reflect.Value) {
 		data, from := findSegments(cluster, r)
 		if err = errChanged; from < 0 {
@@ -101,7 +104,7 @@ func (b *Broker) swapSegments(r *rewrite, commit func() error) (err error) {
 		if err = commit(); err != nil {
 			return
 		}
-		all, to, size := field(data, "segments"), from+len(r.bases), field(data, "nbytes")
+		all, to, size := field(data, "segments"), from+len(r.Bases), field(data, "nbytes")
 		for _, old := range all.Slice(from, to).Seq2() {
 			if file, open := reflect.TypeAssert[io.Closer](field(old, "readFile")); open {
 				_ = file.Close() // it was only read
@@ -110,32 +113,32 @@ func (b *Broker) swapSegments(r *rewrite, commit func() error) (err error) {
 				size.SetInt(size.Int() - field(meta, "nbytes").Int())
 			}
 		}
-		size.SetInt(size.Int() + int64(len(r.content)))
+		size.SetInt(size.Int() + int64(len(r.Content)))
 		segments := reflect.AppendSlice(reflect.Zero(all.Type()), all.Slice(0, from+1))
 		segments.Index(from).SetZero()
-		describeSegment(segments.Index(from), r.content)
+		describeSegment(segments.Index(from), r.Content)
 		all.Set(reflect.AppendSlice(segments, all.Slice(to, all.Len())))
 		updateTimestamps(data)
-		forgetAborted(field(data, "abortedTxns"), r.end)
+		forgetAborted(field(data, "abortedTxns"), r.End)
 	})
 	return err
 }
 
 // findSegments returns the partData of r and the position of r's first segment in it. That is
 // -1 if one of r's segments is gone or active.
-func findSegments(cluster reflect.Value, r *rewrite) (data reflect.Value, from int) {
-	name := reflect.ValueOf(r.topic.Name)
+func findSegments(cluster reflect.Value, r *disk.Rewrite) (data reflect.Value, from int) {
+	name := reflect.ValueOf(r.Topic.Name)
 	id := field(cluster, "data", "t2id").MapIndex(name)
-	if !id.IsValid() || id.Convert(reflect.TypeFor[[16]byte]()).Interface() != [16]byte(r.topic.ID) {
+	if !id.IsValid() || id.Convert(reflect.TypeFor[[16]byte]()).Interface() != [16]byte(r.Topic.ID) {
 		return data, -1
 	}
-	data = field(cluster, "data", "tps").MapIndex(name).MapIndex(reflect.ValueOf(r.p.number))
+	data = field(cluster, "data", "tps").MapIndex(name).MapIndex(reflect.ValueOf(r.Partition.Number))
 	var bases []int64
 	for _, segment := range field(data, "segments").Seq2() {
 		bases = append(bases, field(segment, "base").Int())
 	}
-	from = slices.Index(bases, r.bases[0])
-	if to := from + len(r.bases); from < 0 || to >= len(bases) || !slices.Equal(bases[from:to], r.bases) {
+	from = slices.Index(bases, r.Bases[0])
+	if to := from + len(r.Bases); from < 0 || to >= len(bases) || !slices.Equal(bases[from:to], r.Bases) {
 		return data, -1
 	}
 	return data, from
@@ -148,25 +151,25 @@ func describeSegment(segment reflect.Value, content []byte) {
 			field(v, name).SetInt(n)
 		}
 	}
-	batches, _ := split(content)
+	batches, _ := disk.Split(content)
 	index := field(segment, "index")
 	index.Set(reflect.MakeSlice(index.Type(), len(batches), len(batches)))
 	position, newest := int64(0), int64(-1)
 	for i, b := range batches {
 		set(index.Index(i), map[string]int64{
-			"firstOffset": b.firstOffset(), "lastOffsetDelta": b.nextOffset() - 1 - b.firstOffset(), "numRecords": int64(b.records()),
-			"firstTimestamp": b.firstTimestamp(), "maxTimestamp": b.maxTimestamp(), "maxEarlierTimestamp": max(newest, b.maxTimestamp()),
-			"segPos": position, "nbytes": int64(len(b)), "producerID": b.pid(), "epoch": int64(b.leaderEpoch()),
+			"firstOffset": b.FirstOffset(), "lastOffsetDelta": b.NextOffset() - 1 - b.FirstOffset(), "numRecords": int64(b.Records()),
+			"firstTimestamp": b.FirstTimestamp(), "maxTimestamp": b.MaxTimestamp(), "maxEarlierTimestamp": max(newest, b.MaxTimestamp()),
+			"segPos": position, "nbytes": int64(len(b)), "producerID": b.PID(), "epoch": int64(b.LeaderEpoch()),
 		})
-		if position += int64(len(b)); b.maxTimestamp() > newest {
-			newest = b.maxTimestamp()
+		if position += int64(len(b)); b.MaxTimestamp() > newest {
+			newest = b.MaxTimestamp()
 			field(segment, "maxBatch").Set(index.Index(i))
 		}
 	}
 	first, last := batches[0], batches[len(batches)-1]
 	set(segment, map[string]int64{
-		"base": first.firstOffset(), "endOff": last.nextOffset(), "size": position, "maxTimestamp": newest,
-		"minEpoch": int64(first.leaderEpoch()), "maxEpoch": int64(last.leaderEpoch()),
+		"base": first.FirstOffset(), "endOff": last.NextOffset(), "size": position, "maxTimestamp": newest,
+		"minEpoch": int64(first.LeaderEpoch()), "maxEpoch": int64(last.LeaderEpoch()),
 	})
 }
 
@@ -251,9 +254,9 @@ func (b *Broker) logEnds() (ends logEnds) {
 }
 
 // positions returns how far the partitions and the groups are. It may be called while the broker stops, and then returns nil.
-func (b *Broker) positions() (all positions) {
+func (b *Broker) positions() (all repair.Positions) {
 	b.unlessStopped(func(cluster reflect.Value) {
-		all = positions{}
+		all = repair.Positions{}
 		ids := map[string]string{}
 		for name, id := range field(cluster, "data", "t2id").Seq2() {
 			raw := id.Convert(reflect.TypeFor[[16]byte]()).Interface().([16]byte)
@@ -263,16 +266,16 @@ func (b *Broker) positions() (all positions) {
 			bulk := b.o.Bulk(name.String())
 			for number, data := range partitions.Seq2() {
 				if field(data, "segments").Len() > 0 {
-					key := positionKey{TopicID: ids[name.String()], Partition: int32(number.Int())}
-					all[key] = position{positionKey: key, Offset: field(data, "highWatermark").Int(), Bulk: bulk}
+					key := repair.PositionKey{TopicID: ids[name.String()], Partition: int32(number.Int())}
+					all[key] = repair.Position{PositionKey: key, Offset: field(data, "highWatermark").Int(), Bulk: bulk}
 				}
 			}
 		}
 		for group, state := range field(cluster, "groups", "gs").Seq2() {
 			for name, partitions := range field(state, "commits").Seq2() {
 				for number, commit := range partitions.Seq2() {
-					key := positionKey{group.String(), ids[name.String()], int32(number.Int())}
-					all.setOffset(key, field(commit, "offset").Int(), field(commit, "metadata").Interface().(*string))
+					key := repair.PositionKey{group.String(), ids[name.String()], int32(number.Int())}
+					all.SetOffset(key, field(commit, "offset").Int(), field(commit, "metadata").Interface().(*string))
 				}
 			}
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
 )
 
 // BenchmarkLongRun writes b.N runs as `belfry up` does at one run a second, and prints memory
@@ -66,7 +67,7 @@ func BenchmarkLongRun(b *testing.B) {
 	b.ReportMetric(float64(runs), "runs")
 	require.NoError(b, br.Close())
 	measureStart(b, br.o.Dir, "shutdown")
-	require.NoError(b, os.Remove(filepath.Join(br.data(), cleanFile)))
+	require.NoError(b, os.Remove(filepath.Join(br.data(), disk.CleanFile)))
 	measureStart(b, br.o.Dir, "crash")
 }
 
@@ -170,13 +171,13 @@ func (f *feed) write() {
 func (f *feed) add(name string, partition int32, transactional bool, key, value string) {
 	b := kmsg.RecordBatch{
 		FirstTimestamp: f.now.UnixMilli(), MaxTimestamp: f.now.UnixMilli(), ProducerID: -1, NumRecords: 1,
-		Records: appendRecord(nil, kmsg.Record{Key: []byte(key), Value: []byte(value)}),
+		Records: disk.AppendRecord(nil, kmsg.Record{Key: []byte(key), Value: []byte(value)}),
 	}
 	if transactional {
-		b.Attributes, b.ProducerID, b.ProducerEpoch = attrTxn, f.pid, f.epoch
+		b.Attributes, b.ProducerID, b.ProducerEpoch = disk.AttrTxn, f.pid, f.epoch
 	}
 	f.request.Topics = append(f.request.Topics, kmsg.ProduceRequestTopic{
-		Topic: name, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: seal(b)}},
+		Topic: name, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: disk.Seal(b)}},
 	})
 }
 

@@ -9,32 +9,23 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
 )
 
 // defaultMaxSize is the limit of a new data folder.
 const defaultMaxSize = 4 << 30
 
-// maxSizeFile contains the limit of a data folder, as one entry in the format of a state log.
-const maxSizeFile = "max-size"
-
-// MaxSizeOf returns the stored limit of a data folder in bytes, or 0.
-func MaxSizeOf(dir string) (stored int64) {
-	if raw, err := os.ReadFile(filepath.Join(dir, maxSizeFile)); err == nil {
-		readEntry(raw, &stored) // a damaged file counts as none
-	}
-	return stored
-}
-
 // limit returns the limit of the folder, and stores it. A folder without one gets at least twice
 // its size, so that neither an upgrade nor a forgotten flag deletes records.
 func (c *cleaner) limit(size int64) (int64, error) {
-	path, stored := filepath.Join(c.b.o.Dir, maxSizeFile), MaxSizeOf(c.b.o.Dir)
+	path, stored := filepath.Join(c.b.o.Dir, disk.MaxSizeFile), disk.MaxSizeOf(c.b.o.Dir)
 	limit := cmp.Or(c.MaxSize, stored, max(defaultMaxSize, 2*size))
 	if limit == stored {
 		return limit, nil
 	}
 	c.b.o.Log.Info("the data folder now has a size limit. Use --max-size to change it", "max_bytes", limit, "bytes", size)
-	return limit, writeEntry(path, limit)
+	return limit, disk.WriteEntry(path, limit)
 }
 
 // shrink deletes segments while the folder is larger than its limit. The topics may always
@@ -77,23 +68,23 @@ func folderSize(dir string) (size int64) {
 // there was one.
 func (b *Broker) deleteOldest(deletable Offsets) (bool, error) {
 	type candidate struct {
-		p      *partition
+		p      *disk.Partition
 		newest int64 // the time of the last batch in its first segment
 	}
 	var all []candidate
 	sizes := map[string]int64{}
-	err := eachLog(b.data(), func(_ *topicEntry, p *partition) error {
-		before, ok := deletable[p.topic]
+	err := disk.EachLog(b.data(), func(_ *disk.TopicEntry, p *disk.Partition) error {
+		before, ok := deletable[p.Topic]
 		if !ok {
 			return nil
 		}
-		sizes[p.topic] += folderSize(p.dir)
-		if len(p.segments) < 2 || p.segments[1] > before[p.number] || p.segments[1] >= b.durable(p) {
+		sizes[p.Topic] += folderSize(p.Dir)
+		if len(p.Segments) < 2 || p.Segments[1] > before[p.Number] || p.Segments[1] >= b.durable(p) {
 			return nil
 		}
-		idx, err := os.ReadFile(p.path(p.segments[0], ".idx"))
-		if last := entryAt(idx, len(idx)/indexEntrySize-1); validEntry(last) {
-			all = append(all, candidate{p, entryTimestamp(last)})
+		idx, err := os.ReadFile(p.Path(p.Segments[0], ".idx"))
+		if last := disk.EntryAt(idx, len(idx)/disk.IndexEntrySize-1); disk.ValidEntry(last) {
+			all = append(all, candidate{p, disk.EntryTimestamp(last)})
 		}
 		return err
 	})
@@ -101,25 +92,25 @@ func (b *Broker) deleteOldest(deletable Offsets) (bool, error) {
 		return false, err
 	}
 	first := slices.MinFunc(all, func(x, y candidate) int {
-		return cmp.Or(cmp.Compare(sizes[y.p.topic], sizes[x.p.topic]), cmp.Compare(x.newest, y.newest))
+		return cmp.Or(cmp.Compare(sizes[y.p.Topic], sizes[x.p.Topic]), cmp.Compare(x.newest, y.newest))
 	})
 	if err := b.deleteFirstSegment(first.p); err != nil {
 		return false, err
 	}
 	b.o.Log.Info("deleted records before their retention ended, to stay within --max-size",
-		"topic", first.p.topic, "partition", first.p.number, "until", time.UnixMilli(first.newest).UTC())
+		"topic", first.p.Topic, "partition", first.p.Number, "until", time.UnixMilli(first.newest).UTC())
 	return true, nil
 }
 
 // deleteFirstSegment needs a plan because kfake removes two files, and inspect takes an index
 // without its segment for damage.
-func (b *Broker) deleteFirstSegment(p *partition) error {
-	removal := plan{Partition: filepath.Base(p.dir), Remove: p.segments[:1]}
-	if err := removal.write(b.data(), nil); err != nil {
+func (b *Broker) deleteFirstSegment(p *disk.Partition) error {
+	removal := disk.Plan{Partition: filepath.Base(p.Dir), Remove: p.Segments[:1]}
+	if err := removal.Write(b.data(), nil); err != nil {
 		return err
 	}
-	if err := b.cluster.DeleteRecords(p.topic, p.number, p.segments[1]); err != nil {
-		return errors.Join(err, os.RemoveAll(compactingPath(b.data())))
+	if err := b.cluster.DeleteRecords(p.Topic, p.Number, p.Segments[1]); err != nil {
+		return errors.Join(err, os.RemoveAll(disk.CompactingPath(b.data())))
 	}
-	return finishPlan(b.data())
+	return disk.FinishPlan(b.data())
 }

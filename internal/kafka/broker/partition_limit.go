@@ -5,18 +5,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
 )
 
-// maxPartitions limits the partitions of a topic. Without a limit, a single
-// request could keep the broker busy with creating two billion of them.
-const maxPartitions = 1000
-
 func tooManyPartitions(partitions int32, listed int) bool {
-	return partitions > maxPartitions || listed > maxPartitions
+	return partitions > disk.MaxPartitions || listed > disk.MaxPartitions
 }
 
 func tooManyPartitionsMessage() *string {
-	return new(fmt.Sprintf("a topic of the embedded broker can have at most %d partitions", maxPartitions))
+	return new(fmt.Sprintf("a topic of the embedded broker can have at most %d partitions", disk.MaxPartitions))
 }
 
 // boundTopics returns an error response if a new topic would have too many

@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/repair"
 )
 
 // idleProducers finds the producers that have stopped writing. Every command that writes
@@ -20,14 +23,14 @@ func (p *idleProducers) produce(request kmsg.Request) {
 	defer p.mu.Unlock()
 	for _, t := range request.(*kmsg.ProduceRequest).Topics {
 		for _, part := range t.Partitions {
-			if len(part.Records) >= batchHeader {
-				delete(p.since, batch(part.Records).pid())
+			if len(part.Records) >= disk.BatchHeader {
+				delete(p.since, disk.Batch(part.Records).PID())
 			}
 		}
 	}
 }
 
-// expired reports whether a producer has sent nothing for windowAge. It then forgets it.
+// expired reports whether a producer has sent nothing for WindowAge. It then forgets it.
 func (p *idleProducers) expired(pid int64, now time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -35,7 +38,7 @@ func (p *idleProducers) expired(pid int64, now time.Time) bool {
 	switch {
 	case !idle:
 		p.since[pid] = now
-	case now.Sub(since) >= windowAge:
+	case now.Sub(since) >= repair.WindowAge:
 		delete(p.since, pid)
 		return true
 	}

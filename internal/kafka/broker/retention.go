@@ -6,12 +6,13 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
 )
 
 // retain deletes expired records at start-up, except those of ExpireLater. It deletes all of them
@@ -42,12 +43,12 @@ func (b *Broker) expire(ctx context.Context, now time.Time, spared ...string) er
 	}
 	defer cl.Close()
 	adm := kadm.NewClient(cl)
-	topics, err := readTopics(b.data())
+	topics, err := disk.ReadTopics(b.data())
 	if err != nil {
 		return err
 	}
 	for _, t := range topics {
-		before, ok := t.expiresBefore(now)
+		before, ok := t.ExpiresBefore(now)
 		if !ok || slices.Contains(spared, t.Name) {
 			continue
 		}
@@ -61,21 +62,14 @@ func (b *Broker) expire(ctx context.Context, now time.Time, spared ...string) er
 	return nil
 }
 
-// expiresBefore returns the time, in milliseconds since 1970, before which the
-// topic's records have expired, and false if they never do.
-func (t *topicEntry) expiresBefore(now time.Time) (int64, bool) {
-	ms, err := strconv.ParseInt(t.Configs["retention.ms"], 10, 64)
-	return now.UnixMilli() - ms, err == nil && ms >= 0
-}
-
 // endExpiredSegments ends the active segments that have records from before that time (erase.go).
-func (b *Broker) endExpiredSegments(ctx context.Context, cl *kgo.Client, t *topicEntry, before int64) error {
-	if t.compacted() {
+func (b *Broker) endExpiredSegments(ctx context.Context, cl *kgo.Client, t *disk.TopicEntry, before int64) error {
+	if t.Compacted() {
 		return nil
 	}
 	kept, err := kadm.NewClient(cl).ListOffsetsAfterMilli(ctx, before, t.Name)
 	kept.Each(func(first kadm.ListedOffset) {
-		bases, _ := segments(filepath.Join(b.data(), partitionName(t.Name, first.Partition)), ".dat") // an empty partition has no folder
+		bases, _ := disk.Segments(filepath.Join(b.data(), disk.PartitionName(t.Name, first.Partition)), ".dat") // an empty partition has no folder
 		if first.Err == nil && len(bases) > 0 && bases[len(bases)-1] < first.Offset {
 			err = errors.Join(err, b.endSegment(ctx, cl, t.Name, first.Partition))
 		}

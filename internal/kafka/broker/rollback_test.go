@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/repair"
 	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
@@ -30,8 +32,8 @@ func startWithCommit(t *testing.T) (*Broker, *kgo.Client) {
 // takeFrom replaces a file or a partition of the data folder dir by that of another.
 func takeFrom(t *testing.T, other, dir, name string) {
 	t.Helper()
-	require.NoError(t, os.RemoveAll(filepath.Join(dataIn(dir), name)))
-	require.NoError(t, os.Rename(filepath.Join(dataIn(image(t, other)), name), filepath.Join(dataIn(dir), name)))
+	require.NoError(t, os.RemoveAll(filepath.Join(disk.DataIn(dir), name)))
+	require.NoError(t, os.Rename(filepath.Join(disk.DataIn(image(t, other)), name), filepath.Join(disk.DataIn(dir), name)))
 }
 
 // After the last sync, each file keeps what it had at a moment of its own.
@@ -59,13 +61,13 @@ func TestPowerCutKeepsWholeTransactions(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			oldest := random.IntN(len(moments))
 			dir := image(t, moments[0])
-			for _, name := range []string{"partitions/out-0", "partitions/out-1", "partitions/y-0", groupsFile, producersFile, journalFile, commitLogFile} {
+			for _, name := range []string{"partitions/out-0", "partitions/out-1", "partitions/y-0", disk.GroupsFile, disk.ProducersFile, repair.JournalFile, repair.CommitLogFile} {
 				takeFrom(t, moments[oldest+random.IntN(len(moments)-oldest)], dir, name)
 			}
 			if seed%2 == 1 { // the first start is interrupted
-				found, err := inspect(dir, "", nil)
+				found, err := repair.Inspect(dir, "", nil)
 				require.NoError(t, err)
-				_, err = repair(dataIn(dir), found.checkpoint, time.Now())
+				_, err = repair.Run(disk.DataIn(dir), found.Checkpoint, time.Now())
 				require.NoError(t, err)
 			}
 
@@ -108,30 +110,30 @@ func TestCrashIsNotTakenForPowerCut(t *testing.T) {
 			require.EqualValues(t, 7, offsetOf(t, b))
 		},
 		"the commit log has lost entries from before the checkpoint": func(t *testing.T, b *Broker, _ *kgo.Client) {
-			size := b.commits.currentEnd().size
+			size := b.commits.CurrentEnd().Size
 			commit(t, b, 3)
 			b.checkpoint()
-			require.NoError(t, os.Truncate(b.commits.path, size))
+			require.NoError(t, os.Truncate(b.commits.Path, size))
 		},
 		"the commit log has lost entries from before a durable write": func(t *testing.T, b *Broker, cl *kgo.Client) {
-			size := b.commits.currentEnd().size
+			size := b.commits.CurrentEnd().Size
 			commit(t, b, 3)
 			produce(t, cl, "y", "b=durable")
-			require.NoError(t, os.Truncate(b.commits.path, size))
+			require.NoError(t, os.Truncate(b.commits.Path, size))
 		},
 		"a release without checkpoints has committed, and was killed after a restart": func(t *testing.T, b *Broker, _ *kgo.Client) {
-			size := b.commits.currentEnd().size
+			size := b.commits.CurrentEnd().Size
 			commit(t, b, 3)
-			require.NoError(t, os.Truncate(b.commits.path, size))
-			require.NoError(t, os.Truncate(journalPath(b.data()), 0))
+			require.NoError(t, os.Truncate(b.commits.Path, size))
+			require.NoError(t, os.Truncate(repair.JournalPath(b.data()), 0))
 		},
 		"a release without the commit log has used the folder": func(t *testing.T, b *Broker, _ *kgo.Client) {
-			size := b.commits.currentEnd().size
+			size := b.commits.CurrentEnd().Size
 			theirs := *b.lastCheckpoint.Load()
 			theirs.CommitLog = false
-			require.NoError(t, writeEntry(filepath.Join(b.data(), checkpointFile), theirs))
+			require.NoError(t, disk.WriteEntry(filepath.Join(b.data(), disk.CheckpointFile), theirs))
 			commit(t, b, 3)
-			require.NoError(t, os.Truncate(b.commits.path, size))
+			require.NoError(t, os.Truncate(b.commits.Path, size))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -158,15 +160,15 @@ func TestLostOutputUndoesNoCommit(t *testing.T) {
 func TestShortenedCommitLogKeepsLaterEntries(t *testing.T) {
 	b, _ := startWithCommit(t)
 	commit(t, b, 2)
-	synced := b.commits.currentEnd()
+	synced := b.commits.CurrentEnd()
 	commit(t, b, 3)
-	require.NoError(t, b.commits.shorten(synced))
+	require.NoError(t, b.commits.Shorten(synced))
 	before := image(t, b.o.Dir)
 	commit(t, b, 4)
 	dir := image(t, b.o.Dir)
 	takeFrom(t, before, dir, "partitions/out-1")
 
-	entries, _, err := stateLog(b.commits.path)
+	entries, _, err := disk.ReadStateLog(b.commits.Path)
 	require.NoError(t, err)
 	require.Len(t, entries, 3)
 	require.Equal(t, []string{"1", "2", "3"}, valuesOf(t, start(t, Options{Dir: dir}), 0))

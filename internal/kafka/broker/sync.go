@@ -12,6 +12,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
+
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/repair"
 )
 
 // A record is of little use on disk without those before it. The start of a run, for example, needs the
@@ -40,7 +43,7 @@ type syncer struct {
 	ends     func() logEnds
 	skip     func(topic string) bool
 	syncFile func(path string) error
-	commits  *commitLog
+	commits  *repair.CommitLog
 	failing  failureTime
 
 	mu   sync.Mutex
@@ -48,7 +51,7 @@ type syncer struct {
 
 	turn  sync.Mutex // held during a round; it guards the fields below
 	logs  logEnds
-	files synced
+	files disk.Synced
 }
 
 // syncRound is one sync, and its result.
@@ -84,7 +87,7 @@ func (s *syncer) lead(round *syncRound) {
 	s.mu.Unlock()
 
 	round.err = s.syncChanges()
-	if round.err == nil || errors.Is(round.err, errStopped) {
+	if round.err == nil || errors.Is(round.err, repair.ErrStopped) {
 		s.failing.end()
 		return
 	}
@@ -94,14 +97,12 @@ func (s *syncer) lead(round *syncRound) {
 	s.failing.begin(time.Now())
 }
 
-var errStopped = errors.New("the broker has stopped")
-
 // syncChanges syncs what has changed since the last round that succeeded.
 func (s *syncer) syncChanges() error {
-	lastEntry := s.commits.currentEnd().entry.Number
+	lastEntry := s.commits.CurrentEnd().Entry.Number
 	logs := s.ends()
 	if logs == nil {
-		return errStopped
+		return repair.ErrStopped
 	}
 	files, names, err := s.changedFiles()
 	if err != nil {
@@ -121,19 +122,19 @@ func (s *syncer) syncChanges() error {
 		return err
 	}
 	if runtime.GOOS == "darwin" { // see fsync
-		if err := syncPath(s.data); err != nil {
+		if err := disk.SyncPath(s.data); err != nil {
 			return err
 		}
 	}
 	s.logs, s.files = logs, files
-	return s.commits.noteSynced(lastEntry)
+	return s.commits.NoteSynced(lastEntry)
 }
 
 // changedFiles returns the state of the files beside the partitions, and the names of those that have
 // changed. The folder itself changes when kfake replaces the list of topics, or compacts a state log.
-func (s *syncer) changedFiles() (now synced, changed []string, err error) {
-	now = synced{}
-	for _, name := range []string{producersFile, groupsFile, journalFile, commitLogFile, "."} {
+func (s *syncer) changedFiles() (now disk.Synced, changed []string, err error) {
+	now = disk.Synced{}
+	for _, name := range []string{disk.ProducersFile, disk.GroupsFile, repair.JournalFile, repair.CommitLogFile, "."} {
 		info, err := os.Stat(filepath.Join(s.data, name))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
@@ -141,7 +142,7 @@ func (s *syncer) changedFiles() (now synced, changed []string, err error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		now[name] = fileState{info.IsDir(), info.Size(), info.ModTime().UnixNano()}
+		now[name] = disk.StateOf(info)
 		if now[name] != s.files[name] {
 			changed = append(changed, name)
 		}
@@ -152,7 +153,7 @@ func (s *syncer) changedFiles() (now synced, changed []string, err error) {
 // changedSince returns the segments that have grown, oldest first, and then the folders with new entries.
 // A start would take a newer segment after an incomplete one for damage.
 func (e logEnd) changedSince(was logEnd) (names []string) {
-	p := partition{dir: partitionName(e.topic, e.number)}
+	p := disk.Partition{Dir: disk.PartitionName(e.topic, e.number)}
 	var wasActive int64
 	isNew := len(was.bases) == 0
 	if !isNew {
@@ -160,14 +161,14 @@ func (e logEnd) changedSince(was logEnd) (names []string) {
 	}
 	for _, base := range e.bases {
 		if base >= wasActive {
-			names = append(names, p.path(base, ".dat"))
+			names = append(names, p.Path(base, ".dat"))
 		}
 	}
 	if isNew {
-		return append(names, p.dir, filepath.Dir(p.dir))
+		return append(names, p.Dir, filepath.Dir(p.Dir))
 	}
 	if e.bases[len(e.bases)-1] != wasActive {
-		return append(names, p.dir)
+		return append(names, p.Dir)
 	}
 	return names
 }
@@ -183,7 +184,7 @@ func (s *syncer) syncInOrder(names ...string) error {
 	return nil
 }
 
-// fsync is like syncPath, except on macOS. There, syncPath also empties the cache of the drive, which is slow
+// fsync is like SyncPath, except on macOS. There, SyncPath also empties the cache of the drive, which is slow
 // and only needed once for all files.
 func fsync(path string) error {
 	f, err := os.Open(path)
