@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -90,14 +91,29 @@ const embeddedFetchWait = 2 * time.Second
 // Up runs a broker, a scheduler, and a worker for each cluster until ctx ends.
 // It stops the server first, then the workers, the scheduler and the broker, so
 // that the scheduler still receives what the workers return and report.
-func Up(ctx context.Context, o UpOptions) (err error) {
-	st := &stack{log: o.Log}
-	defer func() { err = errors.Join(err, st.close(o.Drain+stopMargin)) }()
-
+//
+// If the disk fails, Up returns at once, and the process must exit. The roles could record nothing
+// while they stop, and the folder must stay locked for as long as a worker lives.
+func Up(ctx context.Context, o UpOptions) error {
 	b, err := broker.Start(ctx, o.brokerOptions())
 	if err != nil {
 		return unlessEnded(ctx, err)
 	}
+	ended := make(chan error, 1)
+	go func() { ended <- o.runOn(ctx, b) }()
+	select {
+	case err := <-ended:
+		return cmp.Or(b.Err(), err)
+	case <-b.Failed():
+		return b.Err()
+	}
+}
+
+// runOn runs the roles on a broker, and closes it.
+func (o *UpOptions) runOn(ctx context.Context, b *broker.Broker) (err error) {
+	st := &stack{log: o.Log}
+	defer func() { err = errors.Join(err, st.close(o.Drain+stopMargin)) }()
+
 	st.push("broker", func(context.Context) error { return b.Close() })
 	o.Kafka.Brokers = b.Addrs()
 	// The broker dies with the workers, so no keeper could send their last heartbeat. But whoever gets

@@ -41,12 +41,12 @@ func (o *UpOptions) brokerOptions() broker.Options {
 	b := broker.Options{Dir: o.Dir, Listen: o.Listen, Registry: o.Registry, Log: o.Log}
 	b.HeartbeatTopics = []string{o.Names.Members(), o.Names.Control()}
 	rules := syncRules{o.Names}
-	b.Durable, b.Bulk = rules.durable, rules.bulk
+	b.Durable, b.SyncSoon, b.Bulk = rules.durable, rules.result, rules.bulk
 	// After a crash, these topics tell the shards which runs have started. If a laptop was off for two days and its
 	// last heartbeats were deleted, every run that it had claimed would count as started.
 	b.ExpireLater = []string{o.Names.Members(), o.Names.Control(), o.Names.Events()}
 	if o.Hosts.Listen != "" {
-		b.HostUsers, b.SyncWrites = host.UserPrefix, true
+		b.HostUsers = host.UserPrefix
 	}
 	return b
 }

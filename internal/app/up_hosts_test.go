@@ -38,7 +38,6 @@ func newHosting(t *testing.T) *hosting {
 	o := UpOptions{Hosts: HostsOptions{Listen: "127.0.0.1:0", Advertise: []string{"127.0.0.1", "localhost"}}, Node: Node{
 		Names: topic.Names{Prefix: "belfry."}, CreateTopics: true, Wait: time.Minute, Registry: prometheus.NewRegistry(), Log: slog.New(slog.DiscardHandler),
 	}}
-	require.True(t, o.brokerOptions().SyncWrites)
 	b, err := broker.Start(t.Context(), o.brokerOptions())
 	require.NoError(t, err)
 	st, h := &stack{log: o.Log}, &hosting{}

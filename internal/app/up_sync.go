@@ -28,6 +28,12 @@ func (r syncRules) durable(w broker.Write) bool {
 	return false
 }
 
+// result reports whether a write may have the result of an attempt. Without that, a power cut makes the run count as lost.
+func (r syncRules) result(w broker.Write) bool {
+	mentionsFinish := func(value []byte) bool { return bytes.Contains(value, []byte(run.EventFinished)) }
+	return w.Topic == r.names.Events() && anyOf(w.Values, mentionsFinish)
+}
+
 // bulk reports whether a topic has the output of commands. One command can write so much of it that
 // a sync would delay the starts of all others.
 func (r syncRules) bulk(name string) bool {

@@ -44,6 +44,8 @@ func TestUpSyncsStartsAndChanges(t *testing.T) {
 	for _, name := range []string{names.Jobs(), names.Commands(), names.Timers(), names.Access(), names.Dead()} {
 		require.True(t, durable(name), name)
 	}
+	require.True(t, options.SyncSoon(broker.Write{Topic: names.Events(), Values: slices.Values([][]byte{event(run.EventFinished)})}))
+	require.False(t, options.SyncSoon(broker.Write{Topic: names.Events(), Values: slices.Values([][]byte{event(run.EventClaimed)})}))
 	require.True(t, options.Bulk(names.Output("a")))
 	require.False(t, options.Bulk(names.Runs("a")))
 	require.Subset(t, options.ExpireLater, []string{names.Members(), names.Control()})

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/clock"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -54,16 +57,13 @@ type Options struct {
 	// interface.
 	Listen string
 
-	// SyncWrites makes the broker sync every record to disk before it
-	// acknowledges it. The data then survives a power cut. This costs two
-	// fsyncs per batch.
-	SyncWrites bool
-
-	// Durable, if set, selects the writes that must survive a power cut even without SyncWrites. Before the broker
+	// Durable, if set, selects the writes that must survive a power cut. Before the broker
 	// acknowledges such a write, or the commit of its transaction, it syncs everything that it has written so far.
 	// That leaves out the topics for which Bulk is true. Bulk may be nil.
 	Durable func(Write) bool
 	Bulk    func(topic string) bool
+	// SyncSoon, if set, selects the writes after which such a sync begins, although nobody waits for it.
+	SyncSoon func(Write) bool
 
 	// ExpireLater are the topics whose expired records stay for expireLaterBy after a start, so that
 	// clients can still read what happened before a long stop.
@@ -98,8 +98,7 @@ type Broker struct {
 	front   *front.Front
 	secret  string
 	lock    *disk.Lock
-	journal *repair.Journal
-	commits *repair.CommitLog // nil unless only durable writes are synced
+	commits *repair.CommitLog
 	space   *space
 	synced  disk.Synced
 	stop    context.CancelFunc
@@ -107,8 +106,13 @@ type Broker struct {
 	close   sync.Once
 	addrs   []string
 
-	durability  *durability
-	unjournaled failureTime
+	durability   *durability
+	transactions repair.OpenTransactions
+	unlogged     failureTime // the commit log cannot be written
+	failure      diskFailure
+	files        fileSyncs
+	closing      chan struct{}
+	retention    *clock.Retention
 
 	lastCheckpoint atomic.Pointer[disk.Checkpoint]
 	cleaning       sync.Mutex       // held during a step
@@ -135,9 +139,22 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	if o.Bulk == nil {
 		o.Bulk = func(string) bool { return false }
 	}
-	b := &Broker{o: o, idle: idleProducers{since: map[int64]time.Time{}}}
-	if err := b.start(ctx); err != nil {
-		return nil, errors.Join(err, b.release())
+	none := func(Write) bool { return false }
+	if o.Durable == nil {
+		o.Durable = none
+	}
+	if o.SyncSoon == nil {
+		o.SyncSoon = none
+	}
+	if o.syncFile == nil {
+		o.syncFile = fsync
+	}
+	b := &Broker{o: o, transactions: repair.OpenTransactions{}, closing: make(chan struct{}), idle: idleProducers{since: map[int64]time.Time{}}}
+	b.failure.failed = make(chan struct{})
+	b.files = fileSyncs{failure: &b.failure, busy: map[string]chan struct{}{}}
+	err := b.failure.check(b.start(ctx))
+	if err != nil {
+		return nil, errors.Join(cmp.Or(b.Err(), err), b.release())
 	}
 	return b, nil
 }
@@ -148,7 +165,7 @@ func (b *Broker) start(ctx context.Context) error {
 	}
 	opts := []kfake.Opt{
 		kfake.NumBrokers(1),
-		kfake.WithLogger(logger{b.o.Log}),
+		kfake.WithLogger(logger{b.o.Log, &b.failure}),
 		kfake.ListenFn(b.listen),
 		kfake.EnableSASL(),
 		kfake.Superuser(Mechanism, User, b.secret),
@@ -166,9 +183,6 @@ func (b *Broker) start(ctx context.Context) error {
 	}
 	if b.o.Dir != "" {
 		opts = append(opts, kfake.DataDir(b.data()))
-		if b.o.SyncWrites {
-			opts = append(opts, kfake.SyncWrites())
-		}
 	}
 	cluster, err := kfake.NewCluster(opts...)
 	if err != nil {
@@ -176,14 +190,12 @@ func (b *Broker) start(ctx context.Context) error {
 	}
 	b.cluster, b.addrs = cluster, cluster.ListenAddrs()
 	var hold front.Hold
-	if b.o.Dir != "" && b.o.Durable != nil && !b.o.SyncWrites {
-		b.commits, err = repair.NewCommitLog(b.data(), b.positions)
-		if err != nil {
+	if b.o.Dir != "" {
+		if err := b.beginWriting(); err != nil {
 			cluster.Close()
 			return fmt.Errorf("preparing %s: %w", b.data(), err)
 		}
-		b.durability = newDurability(b)
-		hold = b.durability.examine
+		hold = b.durability.hold
 	}
 	b.guard()
 	if err := b.front.Serve(hold); err != nil {
@@ -192,7 +204,7 @@ func (b *Broker) start(ctx context.Context) error {
 	}
 	ctx, b.stop = context.WithCancel(context.WithoutCancel(ctx))
 	if b.o.Dir != "" {
-		b.checkpoint()
+		b.done.Go(func() { b.durability.syncWhenWanted(ctx) })
 		b.done.Go(func() { b.retain(ctx) })
 		b.done.Go(func() { b.checkpoints(ctx) })
 	}
@@ -219,7 +231,7 @@ func (b *Broker) listen(network, _ string) (net.Listener, error) {
 	}
 	b.front = front.New(l, front.Options{
 		Mechanism: Mechanism, Login: b.login(l.Addr()), HostUsers: b.o.HostUsers,
-		Limits: b.o.limits, Registry: b.o.Registry, Log: b.o.Log, TransactionOf: b.transactionOf,
+		Limits: b.o.limits, Registry: b.o.Registry, Log: b.o.Log, Failure: b.Err, TransactionOf: b.transactionOf,
 	})
 	return b.front, nil
 }
@@ -233,81 +245,6 @@ func (b *Broker) login(addr net.Addr) string {
 	}
 	return fmt.Sprintf("the broker at %s belongs to \"belfry up\". Log in as user %s with %s. The password is %s",
 		addr, User, Mechanism, at)
-}
-
-// open locks the data folder and prepares it.
-func (b *Broker) open() error {
-	var err error
-	if b.o.Dir == "" {
-		b.secret, err = disk.NewSecret()
-		return err
-	}
-	if b.lock, err = disk.Acquire(b.o.Dir); err != nil {
-		return err
-	}
-	found, err := repair.Inspect(b.o.Dir, "", nil)
-	if err != nil {
-		return err
-	}
-	if len(found.Damage) > 0 {
-		return repair.Damaged(b.o.Dir, found.Damage)
-	}
-	if err := errors.Join(b.lock.Sign(), disk.StampFormat(b.o.Dir)); err != nil {
-		return err
-	}
-	disk.IgnoreInGit(b.o.Dir)
-	if b.secret, err = disk.OpenSecret(b.o.Dir); err != nil {
-		return err
-	}
-	b.synced = disk.Synced{}
-	if found.Manifest != nil {
-		if err := b.synced.Update(b.data(), func(string) error { return nil }); err != nil {
-			return err
-		}
-	} else if err := disk.RemoveSnapshots(b.data()); err != nil {
-		return err
-	}
-	begin := time.Now()
-	repaired, err := repair.Run(b.data(), found.Checkpoint, time.Now())
-	if err != nil {
-		return fmt.Errorf("repairing %s: %w", b.data(), err)
-	}
-	if repaired.Any() {
-		b.o.Log.Warn("the broker was not shut down properly; its data has been repaired", "committed", repaired.Committed,
-			"aborted", repaired.Aborted, "bytes_cut", repaired.Cut, "partitions_rolled_back", repaired.RolledBack, "took", time.Since(begin))
-	}
-	// Otherwise the broker would use the previous secret.
-	if err := disk.RemoveIfExists(filepath.Join(b.data(), "sasl.json")); err != nil {
-		return err
-	}
-	if err := b.prepareLogs(); err != nil {
-		return fmt.Errorf("preparing %s: %w", b.data(), err)
-	}
-	// The space counts only now, since compacting may have made some.
-	if b.space, err = newSpace(b.o.Dir, b.o.Reserve, b.o.Log); err != nil {
-		return err
-	}
-	b.journal, err = repair.OpenJournal(b.data(), b.o.SyncWrites)
-	return err
-}
-
-// prepareLogs keeps the memory low with which kfake loads the repaired partitions.
-func (b *Broker) prepareLogs() error {
-	if err := b.synced.Update(b.data(), disk.SyncPath); err != nil {
-		return err
-	}
-	for _, name := range []string{repair.CommitLogFile, repair.SyncedEntryFile} {
-		if err := disk.RemoveIfExists(filepath.Join(b.data(), name)); err != nil {
-			return err
-		}
-	}
-	if err := disk.Compact(b.data(), time.Now(), b.o.Log); err != nil {
-		return err
-	}
-	if err := disk.EachLog(b.data(), func(_ *disk.TopicEntry, p *disk.Partition) error { return p.WriteSnapshot() }); err != nil {
-		b.o.Log.Warn("cannot index the data folder, so this start takes more memory than usual", "error", err)
-	}
-	return nil
 }
 
 // guard registers functions that see requests before the broker does. They run
@@ -332,16 +269,14 @@ func (b *Broker) guard() {
 	})
 	observe(kmsg.CreateTopics, b.space.createTopics)
 	observe(kmsg.DescribeLogDirs, b.space.describeLogDirs)
-	observe(kmsg.TxnOffsetCommit, b.journal.Offsets)
-	observe(kmsg.EndTxn, b.prepareEnd)
-	if b.commits == nil {
-		return
+	observe(kmsg.DescribeConfigs, b.files.describe)
+	for _, key := range []kmsg.Key{kmsg.InitProducerID, kmsg.EndTxn, kmsg.JoinGroup, kmsg.OffsetCommit} {
+		observe(key, b.space.coordinate)
 	}
+	observe(kmsg.TxnOffsetCommit, b.transactions.Offsets)
+	observe(kmsg.EndTxn, b.prepareEnd)
 	for _, key := range []kmsg.Key{kmsg.OffsetCommit, kmsg.OffsetDelete, kmsg.DeleteGroups, kmsg.DeleteRecords} {
-		observe(key, func(req kmsg.Request) kmsg.Response {
-			_ = b.commits.Append(repair.EntryFor(req)) // deleting must work on a full disk; the next commit reports the error
-			return nil
-		})
+		observe(key, b.prepareChange)
 	}
 }
 
@@ -374,10 +309,11 @@ func (b *Broker) ListenForHosts(ctx context.Context, o front.HostsOptions) (*fro
 }
 
 // Close stops the broker and saves what it needs to start quickly. Further
-// calls do nothing.
+// calls do nothing. After a failure of the disk, it saves nothing and returns that error.
 func (b *Broker) Close() error {
 	var err error
 	b.close.Do(func() {
+		close(b.closing)
 		b.stop()
 		b.done.Wait()
 		if b.o.Dir != "" {
@@ -386,30 +322,32 @@ func (b *Broker) Close() error {
 		}
 		b.cluster.Close()
 		if b.o.Dir != "" {
-			err = b.markClean()
+			err = b.failure.check(b.markClean())
 		}
-		err = errors.Join(err, b.release())
+		err = errors.Join(cmp.Or(b.Err(), err), b.release())
 	})
 	return err
 }
 
 func (b *Broker) release() error {
-	var errs []error
-	if b.journal != nil {
-		errs = append(errs, b.journal.Close())
+	if b.lock == nil {
+		return nil
 	}
-	if b.lock != nil {
-		errs = append(errs, b.lock.Release())
-	}
-	return errors.Join(errs...)
+	return b.lock.Release()
 }
 
 // logger passes on kfake's warnings and errors. Other messages are logged as
 // debug.
-type logger struct{ log *slog.Logger }
+type logger struct {
+	log     *slog.Logger
+	failure *diskFailure
+}
 
 // Logf implements kfake.Logger.
 func (l logger) Logf(level kfake.LogLevel, format string, args ...any) {
+	if l.failure.err() != nil { // every write repeats that error
+		return
+	}
 	at := slog.LevelDebug
 	switch level {
 	case kfake.LogLevelError:

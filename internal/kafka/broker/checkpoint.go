@@ -2,6 +2,7 @@ package broker
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"os"
 	"path/filepath"
@@ -58,7 +59,8 @@ func (b *Broker) idleSinceCheckpoint() bool {
 
 // checkpoint writes a checkpoint. If that fails, the last one remains true.
 func (b *Broker) checkpoint() {
-	if err := b.writeCheckpoint(); err != nil {
+	err := b.failure.check(b.writeCheckpoint())
+	if err != nil && b.Err() == nil {
 		b.o.Log.Warn("cannot sync the data folder to disk, so a power failure may lose recent data. Check the disk", "error", err)
 	}
 }
@@ -73,7 +75,7 @@ func (b *Broker) nextCheckpoint() (disk.Checkpoint, error) {
 	if err != nil {
 		return disk.Checkpoint{}, err
 	}
-	c := disk.Checkpoint{Topics: raw, Ends: map[string]int64{}, CommitLog: b.commits != nil}
+	c := disk.Checkpoint{Topics: raw, Ends: map[string]int64{}, CommitLog: true, Sizes: disk.StateLogSizes(b.data())}
 	for _, t := range topics {
 		for _, p := range b.cluster.PartitionInfos(t.Name) {
 			if p.HighWatermark > p.LogStartOffset {
@@ -87,15 +89,12 @@ func (b *Broker) nextCheckpoint() (disk.Checkpoint, error) {
 // writeCheckpoint syncs the files that have changed, and then records how far the
 // partitions went before that.
 func (b *Broker) writeCheckpoint() error {
-	var commits repair.CommitLogEnd
-	if b.commits != nil {
-		commits = b.commits.CurrentEnd()
-	}
+	commits := b.commits.CurrentEnd()
 	c, err := b.nextCheckpoint()
 	if err != nil {
 		return err
 	}
-	if err := b.synced.Update(b.data(), disk.SyncPath); err != nil {
+	if err := b.syncAll(); err != nil {
 		return err
 	}
 	if err := disk.WriteEntry(filepath.Join(b.data(), disk.CheckpointFile), c); err != nil {
@@ -103,7 +102,7 @@ func (b *Broker) writeCheckpoint() error {
 	}
 	b.lastCheckpoint.Store(&c)
 	if commits.Size > repair.MaxCommitLog {
-		return b.commits.Shorten(commits)
+		return b.commits.Shorten(commits, b.syncPath)
 	}
 	return nil
 }
@@ -118,10 +117,13 @@ func (b *Broker) durable(p *disk.Partition) int64 {
 
 // markClean records that the broker was shut down properly. kfake must have stopped.
 func (b *Broker) markClean() error {
+	if err := b.Err(); err != nil {
+		return err
+	}
 	if err := disk.FinishPlan(b.data()); err != nil {
 		return err
 	}
-	if err := b.synced.Update(b.data(), disk.SyncPath); err != nil {
+	if err := b.syncAll(); err != nil {
 		return err
 	}
 	m := disk.Manifest{}
@@ -140,3 +142,8 @@ func (b *Broker) markClean() error {
 	}
 	return disk.WriteEntry(filepath.Join(b.data(), disk.CleanFile), m)
 }
+
+// syncAll syncs every file that has changed, also the indexes and the bulk topics.
+func (b *Broker) syncAll() error { return cmp.Or(b.synced.Update(b.data(), b.syncPath), b.Err()) }
+
+func (b *Broker) syncPath(path string) error { return b.files.sync(path, disk.SyncPath) }

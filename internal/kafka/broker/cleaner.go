@@ -65,7 +65,7 @@ func (b *Broker) RunCleaner(ctx context.Context, o CleanerOptions) error {
 	ticker := time.NewTicker(cleanEvery)
 	defer ticker.Stop()
 	for {
-		if err := c.clean(ctx, time.Now()); err != nil && ctx.Err() == nil {
+		if err := c.clean(ctx, time.Now()); err != nil && ctx.Err() == nil && b.Err() == nil {
 			b.o.Log.Warn("cannot clean up the data folder, so it may grow. Retrying later", "error", err)
 		}
 		select {
@@ -79,6 +79,7 @@ func (b *Broker) RunCleaner(ctx context.Context, o CleanerOptions) error {
 // clean does one round. Packing comes first, because it may save enough space.
 func (c *cleaner) clean(ctx context.Context, now time.Time) error {
 	b := c.b
+	b.retention.Adjust(now) // it counts the running time, also of a process that ends before the next expiry
 	b.forgetRequests()
 	b.forgetProducers(func(pid int64) bool { return b.idle.expired(pid, now) })
 	b.roll(rollBytes)
@@ -117,7 +118,7 @@ func (b *Broker) rewriteNext(t *disk.TopicEntry, p *disk.Partition, now time.Tim
 			return false, err
 		}
 	}
-	if err = r.Build(now); err == nil {
+	if err = r.Build(b.retention.Adjust(now)); err == nil {
 		err = b.install(r)
 	}
 	if errors.Is(err, disk.ErrOpen) || errors.Is(err, errChanged) {
@@ -151,6 +152,9 @@ func (b *Broker) install(r *disk.Rewrite) error {
 func (b *Broker) step(change func() (more bool, err error)) (bool, error) {
 	b.cleaning.Lock()
 	defer b.cleaning.Unlock()
+	if err := b.Err(); err != nil {
+		return false, err
+	}
 	unlock, err := lockCleaner(b.o.Dir, unix.LOCK_EX|unix.LOCK_NB)
 	if errors.Is(err, unix.EWOULDBLOCK) {
 		return false, nil
@@ -160,9 +164,10 @@ func (b *Broker) step(change func() (more bool, err error)) (bool, error) {
 	}
 	defer unlock()
 	if err := disk.FinishPlan(b.data()); err != nil { // of a step that has failed
-		return false, err
+		return false, b.failure.check(err)
 	}
-	return change()
+	more, err := change()
+	return more, b.failure.check(err)
 }
 
 // PauseCleaner keeps the broker of a data folder from rewriting and deleting records until

@@ -47,7 +47,7 @@ func TestMain(m *testing.M) {
 // serve runs a broker whose cleaner is always busy, reports that it is listening, and waits to be killed.
 func serve(dir string) {
 	log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	b, err := Start(context.Background(), Options{Dir: dir, Listen: os.Getenv("BELFRY_BROKER_LISTEN"), SyncWrites: true, Log: log})
+	b, err := Start(context.Background(), Options{Dir: dir, Listen: os.Getenv("BELFRY_BROKER_LISTEN"), Durable: func(Write) bool { return true }, Log: log})
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -349,7 +349,7 @@ func TestRepairOfACutCommit(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := image(t, open)
-			take := []string{"belfry-transaction.journal"}
+			take := []string{repair.CommitLogFile}
 			for p := range c.markers {
 				take = append(take, fmt.Sprintf("partitions/out-%d/0.dat", p), fmt.Sprintf("partitions/out-%d/0.idx", p))
 			}

@@ -23,7 +23,10 @@
 //     removed from their segments (erase.go). Each partition keeps a last batch, which
 //     may be a marker. Without it, kfake would restart the offsets at 0.
 //   - Durable writes are only acknowledged when they are on disk, together with
-//     everything before them (durable.go, sync.go).
+//     everything before them (durable.go, sync.go). Hosts outlive a power cut, so
+//     they only get answers about what is on disk.
+//   - After a failed write or sync, the broker writes and answers nothing more
+//     (failure.go, kfake_files.go).
 //   - If the disk is nearly full, the broker accepts no more records, but
 //     open transactions can still be committed (space.go).
 //
@@ -37,8 +40,8 @@
 //     the broker.
 //   - The folder can exceed its limit by what is written in two minutes, and by
 //     what may not be deleted.
-//   - A power cut may lose what followed the last durable write, up to 30 seconds,
-//     unless SyncWrites is set. A crash of the process loses nothing.
+//   - A power cut may lose what followed the last sync, up to 30 seconds.
+//     A crash of the process loses nothing.
 //   - After a crash, a state log that was shortened looks like a torn one, and
 //     JSON files other than the topics are only checked for their syntax.
 //   - Every join restarts a group's rebalance timer, so members must not come
@@ -46,6 +49,6 @@
 //   - If the process crashes while a topic is being deleted, the folder may need
 //     Salvage.
 //
-// The package must never import any package of Belfry but metric. Only the code that
+// The package imports nothing of Belfry but metric, topic and clock. Only the code that
 // starts the broker may import it; everything else uses it like any Kafka.
 package broker

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"iter"
+	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -16,60 +17,112 @@ type Write struct {
 	Values iter.Seq[[]byte]
 }
 
-// durability delays the answers to durable writes until they are on disk. Each connection waits on its own
+// durability delays answers until what they tell is on disk. Each connection waits on its own
 // goroutine, so the broker goes on answering others, such as a worker's heartbeats.
 type durability struct {
 	*syncer
-	isDurable    func(Write) bool
-	decompressor kgo.Decompressor
+	isDurable, isResult func(Write) bool
+	decompressor        kgo.Decompressor
 
-	// transactions has the transactional IDs whose next commit is durable.
+	// transactions has the syncNeed of the next commit, by transactional ID.
 	transactions sync.Map
 }
 
+// syncNeed says when a request is followed by a sync.
+type syncNeed int
+
+const (
+	atCheckpoint syncNeed = iota
+	soonAfterAnswer
+	beforeAnswer
+)
+
 func newDurability(b *Broker) *durability {
-	s := &syncer{data: b.data(), log: b.o.Log, ends: b.logEnds, skip: b.o.Bulk, syncFile: b.o.syncFile, commits: b.commits}
-	if s.syncFile == nil {
-		s.syncFile = fsync
+	s := &syncer{
+		data: b.data(), log: b.o.Log, ends: b.logEnds, skip: b.o.Bulk, commits: b.commits, failure: &b.failure,
+		syncFile: func(path string) error { return b.files.sync(path, b.o.syncFile) },
+		wanted:   make(chan struct{}, 1),
 	}
 	s.logs = s.ends() // prepareLogs has synced them
-	return &durability{syncer: s, isDurable: b.o.Durable, decompressor: kgo.DefaultDecompressor()}
+	return &durability{syncer: s, isDurable: b.o.Durable, isResult: b.o.SyncSoon, decompressor: kgo.DefaultDecompressor()}
 }
 
-// examine returns what the answer to a Produce or an EndTxn waits for, or nil.
-func (d *durability) examine(request kmsg.Request) func() error {
+// hold is the front.Hold of the broker.
+func (d *durability) hold(request kmsg.Request, fromHost bool) (wait func() error) {
+	need := d.needOf(request)
+	if fromHost && d.hostReliesOn(request) {
+		need = beforeAnswer
+	}
+	if need == atCheckpoint {
+		return nil
+	}
+	return func() (err error) {
+		if need == beforeAnswer {
+			err = d.sync()
+		} else {
+			d.syncSoon()
+		}
+		if end, ends := request.(*kmsg.EndTxnRequest); ends && err == nil {
+			d.transactions.Delete(end.TransactionalID)
+		}
+		return err
+	}
+}
+
+// hostReliesOn reports whether the answer to a request may tell of something that a power cut can undo. A host
+// outlives the cut. It must not have a run, an offset or an epoch that the broker then gives out again.
+func (d *durability) hostReliesOn(request kmsg.Request) bool {
+	switch req := request.(type) {
+	case *kmsg.ApiVersionsRequest, *kmsg.MetadataRequest, *kmsg.FindCoordinatorRequest, *kmsg.HeartbeatRequest:
+		return false
+	case *kmsg.AddPartitionsToTxnRequest, *kmsg.AddOffsetsToTxnRequest, *kmsg.TxnOffsetCommitRequest:
+		return false // a start aborts the open transactions, and fences their producers
+	case *kmsg.ProduceRequest:
+		isSynced := func(t kmsg.ProduceRequestTopic) bool { return !d.skip(t.Topic) }
+		return req.TransactionID == nil && slices.ContainsFunc(req.Topics, isSynced)
+	}
+	return true
+}
+
+// needOf returns what the records of a request need. For those of a transaction, it passes that on to the commit.
+func (d *durability) needOf(request kmsg.Request) syncNeed {
 	switch req := request.(type) {
 	case *kmsg.EndTxnRequest:
-		if _, durable := d.transactions.Load(req.TransactionalID); durable {
-			return func() error {
-				err := d.sync()
-				if err == nil {
-					d.transactions.Delete(req.TransactionalID)
-				}
-				return err
-			}
-		}
+		return d.needOfCommit(req.TransactionalID)
 	case *kmsg.ProduceRequest:
-		if req.Acks == 0 || !d.hasDurable(req) {
-			return nil
-		}
+		need := d.needOfRecords(req)
 		if req.TransactionID == nil {
-			return d.sync
+			return need
 		}
-		d.transactions.Store(*req.TransactionID, true)
+		if need > d.needOfCommit(*req.TransactionID) {
+			d.transactions.Store(*req.TransactionID, need)
+		}
 	}
-	return nil
+	return atCheckpoint
 }
 
-func (d *durability) hasDurable(req *kmsg.ProduceRequest) bool {
+func (d *durability) needOfCommit(transaction string) syncNeed {
+	stored, _ := d.transactions.Load(transaction)
+	need, _ := stored.(syncNeed)
+	return need
+}
+
+func (d *durability) needOfRecords(req *kmsg.ProduceRequest) (need syncNeed) {
+	if req.Acks == 0 {
+		return atCheckpoint
+	}
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
-			if d.isDurable(Write{Topic: t.Topic, Transactional: req.TransactionID != nil, Values: d.values(p.Records)}) {
-				return true
+			w := Write{Topic: t.Topic, Transactional: req.TransactionID != nil, Values: d.values(p.Records)}
+			if d.isDurable(w) {
+				return beforeAnswer
+			}
+			if need == atCheckpoint && d.isResult(w) {
+				need = soonAfterAnswer
 			}
 		}
 	}
-	return false
+	return need
 }
 
 // values returns the values in a batch. The broker refuses a batch that cannot be decoded.

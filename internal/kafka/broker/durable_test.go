@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -47,7 +48,7 @@ func (d *syncedCopy) sync(path string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.broken {
-		return errors.New("input/output error")
+		return &os.PathError{Op: "open", Path: path, Err: syscall.EMFILE}
 	}
 	name := strings.TrimPrefix(path, d.dir)
 	d.synced = append(d.synced, name)
@@ -112,7 +113,7 @@ func TestSyncCoversOnlyWhatHasChanged(t *testing.T) {
 	require.Equal(t, []string{"/kafka/partitions/y-0/0.dat", "/kafka/partitions/y-0/3.dat", "/kafka/partitions/y-0"}, d.takeSynced())
 }
 
-func TestDurableWriteWaitsWhileSyncFails(t *testing.T) {
+func TestDurableWriteWaitsWhileDescriptorsAreShort(t *testing.T) {
 	b, cl, d := startOnDisk(t)
 	d.setBroken(true)
 	acked := make(chan error, 1)

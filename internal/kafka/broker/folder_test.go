@@ -60,14 +60,14 @@ func TestNoLinkIsFollowed(t *testing.T) {
 // follow links, even if the folder was not checked before.
 func TestFilesAreOpenedWithoutFollowingLinks(t *testing.T) {
 	dir, target := t.TempDir(), preciousFile(t)
-	for _, name := range []string{"LOCK", "secret", "belfry-transaction.journal", "file.tmp", "log"} {
+	for _, name := range []string{"LOCK", "secret", "belfry-transaction.journal.tmp", "file.tmp", "log"} {
 		require.NoError(t, os.Symlink(target, filepath.Join(dir, name)))
 	}
 	_, err := disk.LockFolder(dir)
 	require.ErrorContains(t, err, "is a symbolic link")
 	_, err = disk.OpenSecret(dir)
 	require.ErrorContains(t, err, "is a symbolic link")
-	_, err = repair.OpenJournal(dir, false)
+	err = repair.ResetJournal(dir)
 	require.ErrorIs(t, err, syscall.ELOOP)
 	require.ErrorIs(t, disk.Replace(filepath.Join(dir, "file"), nil), syscall.ELOOP)
 	require.ErrorIs(t, disk.Extend(filepath.Join(dir, "log"), []byte("x")), syscall.ELOOP)

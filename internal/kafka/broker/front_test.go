@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/kafka/broker/front"
-	"github.com/belfry-cron/belfry/internal/kafka/broker/repair"
 )
 
 // counted returns the value of a metric. series contains the name and the
@@ -106,12 +105,12 @@ func TestStrangersMayOnlyAuthenticate(t *testing.T) {
 	c.requireClosed("a request behind the handshake")
 }
 
-// TestStrangerLeavesNoTraceInTheJournal checks that a client that is not
-// authenticated cannot write the end of a transaction to the journal, which is
+// TestStrangerLeavesNoTraceInTheCommitLog checks that a client that is not
+// authenticated cannot write the end of a transaction to the commit log, which is
 // written before the broker sees a request.
-func TestStrangerLeavesNoTraceInTheJournal(t *testing.T) {
+func TestStrangerLeavesNoTraceInTheCommitLog(t *testing.T) {
 	b := start(t, Options{Dir: t.TempDir()})
-	before, err := os.ReadFile(repair.JournalPath(b.data()))
+	before, err := os.ReadFile(b.commits.Path)
 	require.NoError(t, err)
 	c := dial(t, b)
 	req := kmsg.NewPtrEndTxnRequest()
@@ -119,7 +118,7 @@ func TestStrangerLeavesNoTraceInTheJournal(t *testing.T) {
 	c.send(frame(req))
 	c.requireClosed("EndTxn")
 	member(t, b).ask(kmsg.NewPtrListGroupsRequest()) // the answer shows that the broker has handled the earlier request
-	content, err := os.ReadFile(repair.JournalPath(b.data()))
+	content, err := os.ReadFile(b.commits.Path)
 	require.NoError(t, err)
 	require.Equal(t, before, content)
 }

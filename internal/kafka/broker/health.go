@@ -21,13 +21,13 @@ func (s *failureTime) get() time.Time {
 }
 
 // WriteFailures returns since when the broker refuses records because its disk is
-// full, and since when it cannot write its journal or sync. The times are zero if there
+// full, and since when it lacks the space or the descriptors to commit or sync. The times are zero if there
 // is no such problem.
 func (b *Broker) WriteFailures() (full, failing time.Time) {
 	if b.space != nil {
 		full = b.space.full.get()
 	}
-	failing = b.unjournaled.get()
+	failing = b.unlogged.get()
 	if d := b.durability; d != nil && failing.IsZero() {
 		failing = d.failing.get()
 	}

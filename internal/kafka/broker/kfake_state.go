@@ -282,3 +282,12 @@ func (b *Broker) positions() (all repair.Positions) {
 	})
 	return all
 }
+
+// checkFiles puts checkedFS around kfake's file system. No other package can implement kfake's interface, because a
+// method returns an unexported type. But interfaces with the same methods have the same layout, which a test checks.
+func (b *Broker) checkFiles() {
+	b.exclusive(func(cluster reflect.Value) {
+		files := (*kfakeFS)(field(cluster, "fs").Addr().UnsafePointer())
+		*files = checkedFS{kfakeFS: *files, b: b}
+	})
+}

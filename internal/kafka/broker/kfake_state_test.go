@@ -46,3 +46,16 @@ func TestKfakeIsAsReviewed(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, string(want), got.String(), "kfake has changed: see \"Update kfake\" in CONTRIBUTING.md")
 }
+
+func TestFileInterfacesAreThoseOfKfake(t *testing.T) {
+	methods := func(typ reflect.Type) (all []string) {
+		for m := range typ.Methods() {
+			all = append(all, m.Name+strings.ReplaceAll(m.Type.String(), "broker.kfakeFile", "kfake.file"))
+		}
+		return all
+	}
+	for name, ours := range map[string]reflect.Type{"fs": reflect.TypeFor[kfakeFS](), "pidsLogFile": reflect.TypeFor[kfakeFile]()} {
+		theirs, _ := reflect.TypeFor[kfake.Cluster]().FieldByName(name)
+		require.Equal(t, methods(theirs.Type), methods(ours))
+	}
+}

@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/clock"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -20,7 +23,7 @@ import (
 func (b *Broker) retain(ctx context.Context) {
 	spared, wait := b.o.ExpireLater, expireLaterBy
 	for {
-		if err := b.expire(ctx, time.Now(), spared...); err != nil && ctx.Err() == nil {
+		if err := b.expire(ctx, b.retention.Adjust(time.Now()), spared...); err != nil && ctx.Err() == nil {
 			b.o.Log.Warn("cannot delete expired records, so the data folder may grow. Retrying later", "error", err)
 		}
 		select {
@@ -105,4 +108,15 @@ func expireTopic(ctx context.Context, adm *kadm.Client, name string, before int6
 	}
 	_, err = adm.DeleteRecords(ctx, deleted)
 	return err
+}
+
+// openRetention returns the clock by which the records of a data folder expire.
+func openRetention(dir string) *clock.Retention {
+	var lastUse time.Time
+	if info, err := os.Stat(filepath.Join(disk.DataIn(dir), disk.ProducersFile)); err == nil {
+		lastUse = info.ModTime()
+	}
+	r := clock.OpenRetention(filepath.Join(dir, "retention-clock"), lastUse)
+	r.Adjust(time.Now())
+	return r
 }

@@ -67,7 +67,7 @@ func TestPowerCutKeepsWholeTransactions(t *testing.T) {
 			if seed%2 == 1 { // the first start is interrupted
 				found, err := repair.Inspect(dir, "", nil)
 				require.NoError(t, err)
-				_, err = repair.Run(disk.DataIn(dir), found.Checkpoint, time.Now())
+				_, err = repair.Run(found, time.Now())
 				require.NoError(t, err)
 			}
 
@@ -162,7 +162,7 @@ func TestShortenedCommitLogKeepsLaterEntries(t *testing.T) {
 	commit(t, b, 2)
 	synced := b.commits.CurrentEnd()
 	commit(t, b, 3)
-	require.NoError(t, b.commits.Shorten(synced))
+	require.NoError(t, b.commits.Shorten(synced, disk.SyncPath))
 	before := image(t, b.o.Dir)
 	commit(t, b, 4)
 	dir := image(t, b.o.Dir)

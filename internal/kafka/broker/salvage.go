@@ -41,6 +41,9 @@ func Salvage(ctx context.Context, o SalvageOptions) (damage []repair.Damage, kep
 		return nil, "", err
 	}
 	defer func() { err = errors.Join(err, l.Release()) }()
+	if err := repair.SyncAfterCrash(disk.DataIn(o.Dir), disk.Synced{}); err != nil {
+		return nil, "", err
+	}
 	found, err := repair.Inspect(o.Dir, "", nil)
 	if err != nil || len(found.Damage) == 0 {
 		return nil, "", err

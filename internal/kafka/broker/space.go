@@ -10,8 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// space refuses records while the disk is nearly full. kfake acknowledges a
-// commit even if it cannot write the markers. So space refuses new records
+// space refuses records while the disk is nearly full. It does so
 // early enough that transactions can still be ended. Clients retry until there
 // is more space. Only the broker's goroutine uses it.
 type space struct {
@@ -114,4 +113,24 @@ func (s *space) createTopics(request kmsg.Request) kmsg.Response {
 		resp.Topics = append(resp.Topics, refused)
 	}
 	return resp
+}
+
+// coordinate refuses a request that appends to a state log once another program has taken most of the reserve.
+// The broker would otherwise wait for space, and could not tell clients that the disk is full.
+func (s *space) coordinate(req kmsg.Request) kmsg.Response {
+	if s.hasRoom(0) || s.free >= s.reserve/32 {
+		return nil
+	}
+	return coordinatorUnavailable(req)
+}
+
+// confirmFull reports whether the disk is full, after a write has said so. Any goroutine may call it.
+func (s *space) confirmFull() bool {
+	free, err := freeSpace(s.dir)
+	full := err == nil && free < s.reserve || outOfInodes(s.dir)
+	if full && s.full.get().IsZero() {
+		s.full.begin(time.Now())
+		s.log.Error("the disk is full; the embedded broker waits until there is more space", "folder", s.dir)
+	}
+	return full
 }

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"log/slog"
@@ -9,6 +10,8 @@ import (
 	"runtime"
 	"sync"
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/clock"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
@@ -21,8 +24,8 @@ import (
 // transactions that dispatched and claimed the run, their markers, and the epochs of their producers. So a
 // sync covers everything that the broker has written so far. It leaves out the indexes, which repair rebuilds.
 
-// syncsAtOnce is how many files are synced in parallel. A file system commits its journal once for all of them.
-const syncsAtOnce = 16
+// syncSoonAfter is how long a result waits for others, with which it shares a sync.
+const syncSoonAfter = 200 * time.Millisecond
 
 // logEnd says how far kfake has written a partition.
 type logEnd struct {
@@ -44,7 +47,9 @@ type syncer struct {
 	skip     func(topic string) bool
 	syncFile func(path string) error
 	commits  *repair.CommitLog
-	failing  failureTime
+	failure  *diskFailure
+	failing  failureTime   // files cannot be opened
+	wanted   chan struct{} // has a value after syncSoon
 
 	mu   sync.Mutex
 	next *syncRound // the round that has not begun yet, or nil
@@ -77,6 +82,28 @@ func (s *syncer) sync() error {
 	return round.err
 }
 
+// syncSoon asks for a sync, and does not wait for it.
+func (s *syncer) syncSoon() {
+	select {
+	case s.wanted <- struct{}{}:
+	default:
+	}
+}
+
+// syncWhenWanted carries out syncSoon until ctx ends.
+func (s *syncer) syncWhenWanted(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.wanted:
+		}
+		if clock.Sleep(ctx, syncSoonAfter) {
+			_ = s.sync() // lead reports errors
+		}
+	}
+}
+
 // lead carries out a round after the one in progress, which may have missed the caller's records.
 func (s *syncer) lead(round *syncRound) {
 	defer close(round.done)
@@ -86,8 +113,8 @@ func (s *syncer) lead(round *syncRound) {
 	s.next = nil
 	s.mu.Unlock()
 
-	round.err = s.syncChanges()
-	if round.err == nil || errors.Is(round.err, repair.ErrStopped) {
+	round.err = s.failure.check(s.syncChanges())
+	if round.err == nil || errors.Is(round.err, repair.ErrStopped) || s.failure.err() != nil {
 		s.failing.end()
 		return
 	}
@@ -100,6 +127,7 @@ func (s *syncer) lead(round *syncRound) {
 // syncChanges syncs what has changed since the last round that succeeded.
 func (s *syncer) syncChanges() error {
 	lastEntry := s.commits.CurrentEnd().Entry.Number
+	reached := disk.Checkpoint{Ends: map[string]int64{}, Sizes: disk.StateLogSizes(s.data)}
 	logs := s.ends()
 	if logs == nil {
 		return repair.ErrStopped
@@ -108,17 +136,23 @@ func (s *syncer) syncChanges() error {
 	if err != nil {
 		return err
 	}
+	changed := len(names) > 0
 	var all errgroup.Group
-	all.SetLimit(syncsAtOnce)
+	all.SetLimit(disk.SyncsAtOnce)
 	for _, name := range names {
 		all.Go(func() error { return s.syncInOrder(name) })
 	}
 	for key, now := range logs {
-		if was := s.logs[key]; now.next != was.next && !s.skip(now.topic) {
+		if s.skip(now.topic) {
+			continue
+		}
+		reached.Ends[disk.PartitionName(now.topic, now.number)] = now.next
+		if was := s.logs[key]; now.next != was.next {
+			changed = true
 			all.Go(func() error { return s.syncInOrder(now.changedSince(was)...) })
 		}
 	}
-	if err := all.Wait(); err != nil {
+	if err := all.Wait(); err != nil || !changed {
 		return err
 	}
 	if runtime.GOOS == "darwin" { // see fsync
@@ -127,14 +161,18 @@ func (s *syncer) syncChanges() error {
 		}
 	}
 	s.logs, s.files = logs, files
-	return s.commits.NoteSynced(lastEntry)
+	if err := s.failure.err(); err != nil { // kfake's ends may include a write that has failed
+		return err
+	}
+	_ = s.failure.check(s.commits.NoteSynced(lastEntry, reached)) // on a full disk, the older note remains true
+	return nil
 }
 
 // changedFiles returns the state of the files beside the partitions, and the names of those that have
 // changed. The folder itself changes when kfake replaces the list of topics, or compacts a state log.
 func (s *syncer) changedFiles() (now disk.Synced, changed []string, err error) {
 	now = disk.Synced{}
-	for _, name := range []string{disk.ProducersFile, disk.GroupsFile, repair.JournalFile, repair.CommitLogFile, "."} {
+	for _, name := range []string{disk.ProducersFile, disk.GroupsFile, repair.CommitLogFile, "."} {
 		info, err := os.Stat(filepath.Join(s.data, name))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue

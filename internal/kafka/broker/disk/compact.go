@@ -30,12 +30,13 @@ func EachLog(data string, see func(*TopicEntry, *Partition) error) error {
 // Compact rewrites the compacted topics before kfake loads them. Earlier releases leave
 // millions of batches there, which kfake would index and the scheduler would read. The
 // folder must have been repaired and synced. If compact fails, the folder is still sound.
+// now decides which tombstones have expired.
 func Compact(data string, now time.Time, log *slog.Logger) error {
 	err := EachLog(data, func(t *TopicEntry, p *Partition) error {
 		if !t.Compacted() {
 			return nil
 		}
-		r, err := NextRewrite(t, p, Bounds{Pinned: math.MaxInt64, Durable: math.MaxInt64, Written: now})
+		r, err := NextRewrite(t, p, Bounds{Pinned: math.MaxInt64, Durable: math.MaxInt64, Written: time.Now()})
 		if r == nil {
 			return err
 		}

@@ -26,11 +26,13 @@ func Replace(path string, content []byte) error {
 }
 
 // RemoveIfExists removes a file. A missing one is no error.
-func RemoveIfExists(path string) error {
-	if err := os.Remove(path); !errors.Is(err, os.ErrNotExist) {
-		return err
+func RemoveIfExists(path string) error { return unlessMissing(os.Remove(path)) }
+
+func unlessMissing(err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
 	}
-	return nil
+	return err
 }
 
 // Extend appends to a file and syncs it to disk.

@@ -7,9 +7,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 )
+
+// lostAndFound is the folder of fsck in the root of a volume. It belongs to root, and the broker does not use it.
+const lostAndFound = "lost+found"
 
 // secure creates the data folder if necessary and makes sure that only its
 // owner can use it, because its records contain commands that run as the owner.
@@ -32,6 +36,8 @@ func secure(dir string) error {
 			return nil // another process uses the folder; the lock will report that
 		case err != nil || path == root:
 			return err
+		case d.IsDir() && path == filepath.Join(root, lostAndFound):
+			return filepath.SkipDir
 		}
 		return secureEntry(path, d)
 	})
@@ -61,7 +67,7 @@ func secureRoot(dir string) error {
 		if err != nil {
 			return err
 		}
-		if len(entries) > 0 {
+		if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != lostAndFound }) {
 			return fmt.Errorf("other users can write to the data folder %s (mode %04o), which contains commands to run: "+
 				"check its contents, then chmod 700 it, or choose another one with --dir", dir, info.Mode().Perm())
 		}
@@ -97,7 +103,8 @@ func secureEntry(path string, d fs.DirEntry) error {
 		return fmt.Errorf("%s is a hard link, which the data folder must not contain; replace it by a copy or move it away", path)
 	}
 	if uid := Owner(info); uid != os.Geteuid() {
-		return fmt.Errorf("%s belongs to the user with ID %d, but this process runs as %d and must own everything in the data folder", path, uid, os.Geteuid())
+		return fmt.Errorf("%s belongs to the user with ID %d, but this process runs as %d and must own everything in the data folder. "+
+			"Change its owner with chown, or move it away", path, uid, os.Geteuid())
 	}
 	if info.Mode().Perm() == mode {
 		return nil

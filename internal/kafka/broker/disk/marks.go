@@ -5,13 +5,15 @@ const CheckpointFile, CleanFile = "belfry-checkpoint", "belfry-clean"
 
 // Checkpoint says what is known to be on disk. No power cut can take it away, so
 // inspect knows that a partition which ends before is damaged. It has offsets and
-// no sizes, because releases that do not know it may compact the folder.
+// no sizes of segments, because releases that do not know it may compact the folder.
 type Checkpoint struct {
 	Topics []byte           `json:"topics"` // a copy of TopicsFile
 	Ends   map[string]int64 `json:"ends"`   // the next offset, by PartitionName
 
 	// CommitLog means that the process writes a commit log. Releases up to 0.7 leave that file as they find it.
 	CommitLog bool `json:"commit_log,omitempty"`
+	// Sizes are those of the state logs. Releases up to 0.8 do not record how far they have synced, and leave it out.
+	Sizes map[string]int64 `json:"sizes,omitempty"`
 }
 
 // Manifest is the content of CleanFile, the mark of a proper shutdown: the CRC of

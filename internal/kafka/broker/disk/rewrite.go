@@ -65,7 +65,8 @@ func NextRewrite(t *TopicEntry, p *Partition, within Bounds) (*Rewrite, error) {
 				dirty = i - 1
 			}
 		}
-		if dirty >= 0 && info.ModTime().After(within.Written) {
+		byWrongClock := info.ModTime().After(time.Now().Add(time.Minute))
+		if dirty >= 0 && info.ModTime().After(within.Written) && !byWrongClock {
 			break
 		}
 		sizes = append(sizes, info.Size())

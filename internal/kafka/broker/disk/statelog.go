@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
+	"path/filepath"
 )
 
 // The state logs of kfake.
@@ -21,11 +22,7 @@ func ReadStateLog(path string) (entries [][]byte, size int64, err error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	at := 0
-	for n := SoundEntry(raw); n > 0; n = SoundEntry(raw[at:]) {
-		entries = append(entries, raw[at+EntryHeader:at+n])
-		at += n
-	}
+	entries, at := SplitEntries(raw)
 	if at < len(raw) {
 		if err := os.Truncate(path, int64(at)); err != nil {
 			return nil, 0, err
@@ -65,12 +62,17 @@ func StateEntry(v any) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	return FrameEntry(content), nil
+}
+
+// FrameEntry returns the entry with that JSON.
+func FrameEntry(content []byte) []byte {
 	entry := make([]byte, EntryHeader, EntryHeader+len(content))
 	binary.LittleEndian.PutUint32(entry, uint32(2+len(content)))
 	binary.LittleEndian.PutUint16(entry[8:], 1)
 	entry = append(entry, content...)
 	binary.LittleEndian.PutUint32(entry[4:], Castagnoli(entry[8:]))
-	return entry, nil
+	return entry
 }
 
 // WriteEntry replaces a file by one entry in the format of a state log.
@@ -85,4 +87,24 @@ func WriteEntry(path string, v any) error {
 // ReadEntry decodes what WriteEntry wrote, and reports whether it is sound.
 func ReadEntry(raw []byte, v any) bool {
 	return len(raw) > 0 && SoundEntry(raw) == len(raw) && json.Unmarshal(raw[EntryHeader:], v) == nil
+}
+
+// SplitEntries returns the JSON of a state log's entries, up to the first that is not sound. valid is their total length.
+func SplitEntries(raw []byte) (entries [][]byte, valid int) {
+	for n := SoundEntry(raw); n > 0; n = SoundEntry(raw[valid:]) {
+		entries = append(entries, raw[valid+EntryHeader:valid+n])
+		valid += n
+	}
+	return entries, valid
+}
+
+// StateLogSizes returns the sizes of kfake's state logs, by name.
+func StateLogSizes(data string) map[string]int64 {
+	sizes := map[string]int64{}
+	for _, name := range []string{ProducersFile, GroupsFile} {
+		if info, err := os.Stat(filepath.Join(data, name)); err == nil {
+			sizes[name] = info.Size()
+		}
+	}
+	return sizes
 }

@@ -6,7 +6,12 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+
+	"golang.org/x/sync/errgroup"
 )
+
+// SyncsAtOnce is how many files are synced in parallel. A file system commits its journal once for all of them.
+const SyncsAtOnce = 32
 
 // Synced describes the files and folders of kfake, by path, as they were when they
 // were last synced to disk.
@@ -27,6 +32,8 @@ func StateOf(info fs.FileInfo) FileState {
 // remove files meanwhile.
 func (s Synced) Update(data string, sync func(path string) error) error {
 	now := Synced{}
+	var syncs errgroup.Group
+	syncs.SetLimit(SyncsAtOnce)
 	err := fs.WalkDir(os.DirFS(data), ".", func(name string, d fs.DirEntry, err error) error {
 		var info fs.FileInfo
 		if err == nil {
@@ -35,14 +42,12 @@ func (s Synced) Update(data string, sync func(path string) error) error {
 		if err == nil && name != CleanFile {
 			now[name] = StateOf(info)
 			if now[name] != s[name] && filepath.Ext(name) != ".json" { // those are synced before they get their name
-				err = sync(filepath.Join(data, name))
+				syncs.Go(func() error { return unlessMissing(sync(filepath.Join(data, name))) })
 			}
 		}
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil
-		}
-		return err
+		return unlessMissing(err)
 	})
+	err = errors.Join(err, syncs.Wait())
 	if err == nil {
 		clear(s)
 		maps.Copy(s, now)

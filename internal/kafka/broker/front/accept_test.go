@@ -42,7 +42,7 @@ func TestAcceptingGoesOnAfterErrors(t *testing.T) {
 	require.NoError(t, err)
 	reg := prometheus.NewRegistry()
 	broken := &failing{Listener: l, err: &net.OpError{Op: "accept", Err: syscall.EMFILE}}
-	f := New(broken, Options{Registry: reg, Limits: DefaultLimits(), Log: slog.New(slog.DiscardHandler)})
+	f := New(broken, Options{Failure: func() error { return nil }, Registry: reg, Limits: DefaultLimits(), Log: slog.New(slog.DiscardHandler)})
 	go f.run(f.listener, f.enter)
 	t.Cleanup(func() { require.NoError(t, f.Close()) })
 	require.Eventually(t, func() bool { return testutil.ToFloat64(f.metrics.acceptErrors) >= 3 }, time.Minute, time.Millisecond)

@@ -3,6 +3,7 @@ package front
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -132,9 +133,10 @@ func (c *conn) next() error {
 		err = c.checkLogin(h, body.Src)
 	case c.host != nil:
 		err = c.readHostRequest(h, bodyAt, 4+size)
-	case c.mayBeDurable(h):
+	case h.writes() && c.front.hold != nil:
 		err = c.readWrite(h, bodyAt, 4+size)
 	}
+	err = cmp.Or(err, c.front.failure())
 	if err == nil {
 		c.left = int(4 + size)
 	}
@@ -179,7 +181,7 @@ func (c *conn) Write(p []byte) (int, error) {
 	} else if c.host != nil {
 		answer = c.host.advertise(p)
 	}
-	if err := c.awaitSync(p); err != nil {
+	if err := c.awaitRelease(p); err != nil {
 		return 0, err
 	}
 	if err := c.SetWriteDeadline(time.Now().Add(c.front.limits.Frame)); err != nil {
@@ -228,7 +230,8 @@ func (c *conn) Close() error {
 		c.mu.Lock()
 		h, failed := c.asked, c.failed
 		c.mu.Unlock()
-		if h != nil && !failed && kmsg.Key(h.key) == kmsg.SASLAuthenticate && !c.front.ended() {
+		serving := !c.front.ended() && c.front.failure() == nil
+		if h != nil && !failed && kmsg.Key(h.key) == kmsg.SASLAuthenticate && serving {
 			c.deny(*h)
 		}
 		if c.host == nil {

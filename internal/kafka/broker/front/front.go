@@ -69,6 +69,7 @@ type Front struct {
 	ofHosts   atomic.Int64 // connections of hosts, which have limits of their own
 
 	mechanism     string
+	failure       func() error
 	transactionOf func(pid int64) (id string, known bool)
 	hold          Hold // may be nil
 
@@ -94,6 +95,8 @@ type Options struct {
 	Registry  prometheus.Registerer // may be nil
 	Log       *slog.Logger
 
+	// Failure returns an error once no more requests may be passed on or answered.
+	Failure func() error
 	// TransactionOf returns the transactional ID of a producer, or "" if it has none.
 	TransactionOf func(pid int64) (id string, known bool)
 }
@@ -101,7 +104,8 @@ type Options struct {
 // New returns a front that accepts no client before Serve is called.
 func New(l net.Listener, o Options) *Front {
 	f := &Front{
-		listener: l, log: o.Log, limits: o.Limits, login: o.Login, mechanism: o.Mechanism, transactionOf: o.TransactionOf, hostUsers: o.HostUsers,
+		listener: l, log: o.Log, limits: o.Limits, login: o.Login, mechanism: o.Mechanism,
+		transactionOf: o.TransactionOf, failure: o.Failure, hostUsers: o.HostUsers,
 		accepted: make(chan net.Conn), done: make(chan struct{}),
 	}
 	f.accepting.Store(true)

@@ -8,41 +8,51 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Hold sees a request before the broker does. If it returns a function, the answer waits for that.
-type Hold func(kmsg.Request) (wait func() error)
+// Hold sees each Produce and EndTxn before the broker does, and each request of a host. Other requests than
+// those two come without their fields. If it returns a function, the answer waits for that.
+type Hold func(req kmsg.Request, fromHost bool) (wait func() error)
 
-// readWrite reads a whole Produce or EndTxn, and notes whether its answer must wait for a sync. bodyAt is where
-// its body begins.
+func (h header) writes() bool {
+	return h.key == kmsg.Produce.Int16() || h.key == kmsg.EndTxn.Int16()
+}
+
+// readWrite reads a whole Produce or EndTxn, whose body begins at bodyAt.
 func (c *conn) readWrite(h header, bodyAt int, size int64) error {
 	frame := make([]byte, size)
 	if _, err := io.ReadFull(c.r, frame); err != nil {
 		return c.noteTimeout(err, refusedSlow)
 	}
 	c.examined = bytes.NewReader(frame)
+	return c.askHold(h, frame[bodyAt:])
+}
+
+// askHold notes what the answer to a request must wait for.
+func (c *conn) askHold(h header, body []byte) error {
+	if c.front.hold == nil {
+		return nil
+	}
 	req := kmsg.RequestForKey(h.key)
 	req.SetVersion(h.version)
-	if err := req.ReadFrom(frame[bodyAt:]); err != nil {
-		return c.front.refuse(refusedFrame, c, err)
+	if h.writes() {
+		if err := req.ReadFrom(body); err != nil {
+			return c.front.refuse(refusedFrame, c, err)
+		}
 	}
-	if awaited := c.front.hold(req); awaited != nil {
-		c.awaited.Store(h.correlation, awaited)
+	if wait := c.front.hold(req, c.host != nil); wait != nil {
+		c.awaited.Store(h.correlation, wait)
 	}
 	return nil
 }
 
-// mayBeDurable reports whether the answer to a request may have to wait for a sync.
-func (c *conn) mayBeDurable(h header) bool {
-	writes := h.key == kmsg.Produce.Int16() || h.key == kmsg.EndTxn.Int16()
-	return writes && c.front.hold != nil
-}
-
-// awaitSync returns when an answer may be sent. After an error the connection is closed, and the client sends
+// awaitRelease returns when an answer may be sent. After an error the connection is closed, and the client sends
 // its request again.
-func (c *conn) awaitSync(answer []byte) error {
+func (c *conn) awaitRelease(answer []byte) error {
 	correlation := int32(binary.BigEndian.Uint32(answer[4:]))
-	found, waits := c.awaited.LoadAndDelete(correlation)
-	if !waits {
-		return nil
+	wait, held := c.awaited.LoadAndDelete(correlation)
+	if held {
+		if err := wait.(func() error)(); err != nil {
+			return err
+		}
 	}
-	return found.(func() error)()
+	return c.front.failure()
 }

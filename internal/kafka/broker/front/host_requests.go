@@ -79,7 +79,7 @@ func (c *conn) readHostRequest(h header, bodyAt int, size int64) error {
 	c.host.mu.Lock()
 	defer c.host.mu.Unlock()
 	c.host.asked = append(c.host.asked, h)
-	return nil
+	return c.askHold(h, frame.Bytes()[bodyAt:])
 }
 
 // check refuses the requests that a worker never sends. It may change the body.
@@ -129,7 +129,7 @@ func (c *hostConn) checkFields(request kmsg.Request) error {
 	return nil
 }
 
-// checkGroup is needed because groups are created, and offsets go into the journal, before kfake looks at its ACLs.
+// checkGroup is needed because groups are created, and offsets are noted for the commit log, before kfake looks at its ACLs.
 func (c *hostConn) checkGroup(group string) error {
 	if !slices.Contains(c.Groups, group) {
 		return fmt.Errorf("group %.100q does not belong to the host's cluster", group)

@@ -1,7 +1,9 @@
 package repair
 
 import (
+	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"sync"
@@ -120,7 +122,7 @@ type CommitLogEnd struct {
 // NewCommitLog begins a log. Everything in data must be on disk, and the log of the last process removed.
 func NewCommitLog(data string, now func() Positions) (*CommitLog, error) {
 	l := &CommitLog{Path: filepath.Join(data, CommitLogFile), positions: now}
-	return l, errors.Join(l.Append(CommitEntry{}), l.NoteSynced(0))
+	return l, errors.Join(l.Append(CommitEntry{}), l.NoteSynced(0, disk.Checkpoint{}))
 }
 
 // Append adds an entry. It must be called before the broker handles the entry's request.
@@ -154,13 +156,18 @@ func (l *CommitLog) CurrentEnd() CommitLogEnd {
 	return l.end
 }
 
-// NoteSynced writes SyncedEntryFile. That needs no sync, because an older number remains true.
-func (l *CommitLog) NoteSynced(number int64) error {
-	raw, err := disk.StateEntry(number) // never shorter than the one that it overwrites
+// NoteSynced records that an entry and those ends are on disk. That needs no sync, because an older note remains true.
+func (l *CommitLog) NoteSynced(number int64, ends disk.Checkpoint) error {
+	return errors.Join(l.writeNote(SyncedEntryFile, number), l.writeNote(SyncedEndsFile, ends))
+}
+
+// writeNote overwrites the start of a file beside the log.
+func (l *CommitLog) writeNote(name string, v any) error {
+	raw, err := disk.StateEntry(v)
 	if err != nil {
 		return err
 	}
-	f, err := os.OpenFile(filepath.Join(filepath.Dir(l.Path), SyncedEntryFile), os.O_CREATE|os.O_WRONLY|unix.O_NOFOLLOW, 0o600)
+	f, err := os.OpenFile(filepath.Join(filepath.Dir(l.Path), name), os.O_CREATE|os.O_WRONLY|unix.O_NOFOLLOW, 0o600)
 	if err != nil {
 		return err
 	}
@@ -170,13 +177,12 @@ func (l *CommitLog) NoteSynced(number int64) error {
 
 // syncedEntry returns the number in SyncedEntryFile, or 0 if there is none.
 func syncedEntry(data string) (number int64) {
-	raw, _ := os.ReadFile(filepath.Join(data, SyncedEntryFile))
-	disk.ReadEntry(raw, &number)
+	readNote(filepath.Join(data, SyncedEntryFile), &number)
 	return number
 }
 
 // Shorten merges the entries up to synced into one. All that was written before that entry must be on disk.
-func (l *CommitLog) Shorten(synced CommitLogEnd) error {
+func (l *CommitLog) Shorten(synced CommitLogEnd, sync func(path string) error) error {
 	first, err := synced.Entry.encode(nil, synced.positions)
 	if err != nil {
 		return err
@@ -184,7 +190,7 @@ func (l *CommitLog) Shorten(synced CommitLogEnd) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	// The syncer may sync the new file while the folder on disk still names the old one.
-	if err := disk.SyncPath(l.Path); err != nil {
+	if err := sync(l.Path); err != nil {
 		return err
 	}
 	raw, err := os.ReadFile(l.Path)
@@ -198,8 +204,27 @@ func (l *CommitLog) Shorten(synced CommitLogEnd) error {
 		return err
 	}
 	l.end.Size += int64(len(first)) - synced.Size
-	return disk.SyncPath(filepath.Dir(l.Path))
+	return sync(filepath.Dir(l.Path))
 }
 
 // ErrStopped means that the broker handles no more requests.
 var ErrStopped = errors.New("the broker has stopped")
+
+// eachCommitEntry calls see with each sound entry of the commit log, and with the size of the log up to its end.
+func eachCommitEntry(data string, see func(e CommitEntry, size int64)) error {
+	log, err := os.ReadFile(filepath.Join(data, CommitLogFile))
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	entries, _ := disk.SplitEntries(log)
+	var size int64
+	for _, raw := range entries {
+		var e CommitEntry
+		if err := json.Unmarshal(raw, &e); err != nil {
+			return fmt.Errorf("reading %s: %w", CommitLogFile, err)
+		}
+		size += int64(disk.EntryHeader + len(raw))
+		see(e, size)
+	}
+	return nil
+}

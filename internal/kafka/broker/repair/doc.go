@@ -6,6 +6,8 @@
 //     partition, the transaction is committed everywhere, with its group offsets. Otherwise it is aborted.
 //   - It undoes the transactions of which a power cut has left only a part (rollback.go). For that, the running
 //     broker writes a CommitLog.
+//   - It cuts a file where the disk has lost an unsynced write (lost_writes.go), and removes the partial entries
+//     that earlier releases left on a full disk (full_disk.go).
 //
 // Of the broker's packages, it imports only disk.
 package repair

@@ -68,6 +68,13 @@ type Inspection struct {
 	Manifest   disk.Manifest // nil if the mark has none
 	Checkpoint disk.Checkpoint
 
+	// synced says how far the last sync before a crash went. It is nil if that is not known (lost_writes.go).
+	synced *disk.Checkpoint
+
+	// Run cuts the partitions at cuts, and gives the files in rewritten that content (full_disk.go).
+	cuts      []cut
+	rewritten map[string][]byte
+
 	Damage []Damage
 	err    error // the first error that is not damage
 }
@@ -77,7 +84,7 @@ type Inspection struct {
 // inspect writes there what is sound, as a folder of kfake after a crash.
 // defaults is as in SalvageOptions, or nil.
 func Inspect(dir, to string, defaults func(found []string) []Topic) (*Inspection, error) {
-	in := &Inspection{data: disk.DataIn(dir), to: to}
+	in := &Inspection{data: disk.DataIn(dir), to: to, rewritten: map[string][]byte{}}
 	if err := disk.CheckFormat(dir); errors.Is(err, disk.ErrNoFormat) {
 		in.Damage = append(in.Damage, Damage{File: disk.FormatFile, Problem: err.Error()})
 	}
@@ -87,6 +94,7 @@ func Inspect(dir, to string, defaults func(found []string) []Topic) (*Inspection
 	}
 	used := slices.ContainsFunc(folders, func(p disk.Partition) bool { return len(p.Segments) > 0 })
 	in.readMarks()
+	in.readSyncedEnds()
 	in.checkStateLog(disk.ProducersFile, used)
 	in.checkStateLog(disk.GroupsFile, used)
 	if in.Checkpoint.CommitLog {
@@ -116,7 +124,7 @@ func (in *Inspection) reported(name string) bool {
 // report notes the first problem of a file that is not a segment.
 func (in *Inspection) report(name, problem string) {
 	if !in.reported(name) {
-		coordinator := name == disk.ProducersFile || name == disk.GroupsFile || name == JournalFile
+		coordinator := name == disk.ProducersFile || name == disk.GroupsFile || name == JournalFile || name == CommitLogFile
 		in.Damage = append(in.Damage, Damage{File: disk.FileOf(name), Problem: problem, Coordinator: coordinator})
 	}
 }
@@ -226,14 +234,30 @@ func (s span) problem() string {
 
 func (in *Inspection) checkStateLog(name string, required bool) {
 	raw, _ := in.read(name, required)
-	var sound []byte
+	var sound, previous []byte
+	hasPartial := false
 	for s := range spans(raw, disk.SoundEntry) {
-		switch {
-		case s.sound:
-			sound = append(sound, s.bytes...)
-		case !in.crashed || disk.IntactEntry(s.bytes) || !s.torn(raw, disk.DeclaredEntry(s.bytes)):
+		if s.sound {
+			previous = s.bytes
+			if skipped := s.at - len(sound); hasPartial && skipped > 0 {
+				previous = padded(previous, skipped)
+			}
+			sound = append(sound, previous...)
+			continue
+		}
+		interrupted := in.crashed && !disk.IntactEntry(s.bytes)
+		lost := s.torn(raw, disk.DeclaredEntry(s.bytes)) || s.hasHole() && in.unsyncedEntry(name, s.at, previous)
+		if interrupted && lost {
+			break // Run cuts it here
+		}
+		if interrupted && s.cutByFullDisk() && in.mayLackEntries(name) {
+			hasPartial = true
+		} else {
 			in.report(name, s.problem())
 		}
+	}
+	if hasPartial {
+		in.rewritten[name] = sound
 	}
 	in.keep(name, sound)
 }

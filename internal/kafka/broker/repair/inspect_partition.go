@@ -33,7 +33,8 @@ type partitionCheck struct {
 	broken *Damage
 	torn   bool
 
-	kept []disk.Batch // what is sound of the current segment
+	isCut bool         // the rest was lost with an unsynced write
+	kept  []disk.Batch // what is sound of the current segment
 }
 
 func (in *Inspection) checkPartition(t *disk.TopicEntry, number int32) {
@@ -45,6 +46,9 @@ func (in *Inspection) checkPartition(t *disk.TopicEntry, number int32) {
 	for _, base := range c.bases() {
 		c.checkSegment(base)
 		c.keepSegment()
+		if c.isCut {
+			return
+		}
 		last = c.p.Path(base, ".dat")
 	}
 	c.next = max(c.next, 0)
@@ -68,7 +72,8 @@ func (c *partitionCheck) snapshotEnd() int64 {
 	if raw, ok := c.read(name, false); ok && json.Unmarshal(raw, &snapshot) != nil {
 		c.report(name, "is unreadable")
 	}
-	if c.reported(name) || snapshot.Start == snapshot.End {
+	unsynced := c.synced != nil // a shutdown writes the snapshots before its last sync
+	if c.reported(name) || snapshot.Start == snapshot.End || unsynced {
 		return 0
 	}
 	return snapshot.End
@@ -107,21 +112,40 @@ func (c *partitionCheck) checkSegment(base int64) {
 	if c.next < 0 {
 		c.next = base
 	}
+	if problem == "" && base > c.next && c.unsynced() {
+		c.cutAt(base, 0)
+		return
+	}
+	if whole := withoutPartialEntries(idx); len(whole) < len(idx) {
+		idx, c.rewritten[index] = whole, whole
+	}
+	c.checkBatches(base, raw, idx, problem)
+}
+
+// checkBatches checks the content of a segment and of its index. problem is what went wrong while raw was read, or "".
+func (c *partitionCheck) checkBatches(base int64, raw, idx []byte, problem string) {
+	name, index := c.p.Path(base, ".dat"), c.p.Path(base, ".idx")
 	// Entries belong to batches by their position, which is unknown after damage.
 	i, aligned, onDisk := 0, true, written(idx)
 	for s := range spans(raw, disk.SoundBatch) {
 		if !s.sound && !disk.Batch(s.bytes).Intact() {
-			c.unreadable(name, s.problem(), s.torn(raw, disk.DeclaredBatch(s.bytes)))
+			torn := s.torn(raw, disk.DeclaredBatch(s.bytes))
+			if lost := torn || s.hasHole(); lost && problem == "" && c.unsynced() {
+				c.cutAt(base, s.at)
+				return
+			}
+			c.unreadable(name, s.problem(), torn)
 			aligned = false
 			continue
 		}
 		var entry []byte
-		if aligned {
+		if aligned && !c.lostEntry(idx, i) {
 			entry = disk.EntryAt(idx, i)
 		}
 		b := c.checkBatch(name, base, s, entry, raw[s.at+len(s.bytes):])
 		i++
-		unwritten := c.crashed && b.FirstOffset() >= c.durable && i*disk.IndexEntrySize > onDisk
+		absent := entry == nil || i*disk.IndexEntrySize > onDisk
+		unwritten := c.crashed && b.FirstOffset() >= c.durable && absent
 		if aligned && !unwritten && !b.IndexedBy(entry) {
 			c.report(index, fmt.Sprintf("has no valid entry for offset %d", b.FirstOffset()))
 		}

@@ -58,16 +58,47 @@ type crash struct {
 // Run prepares data after a crash, so that the broker can load it. It
 // removes incomplete batches, completes the index, and ends open transactions.
 // After a proper shutdown it does nothing. It can be repeated if it is
-// interrupted itself. inspect must have found no damage, because repair cuts
+// interrupted itself. Inspect must have found no damage, because Run cuts
 // each file at the first byte that it cannot read.
-func Run(data string, onDisk disk.Checkpoint, now time.Time) (Result, error) {
+func Run(found *Inspection, now time.Time) (Result, error) {
+	data := found.data
 	clean, err := wasClean(data)
-	if err != nil || clean {
+	if err != nil {
 		return Result{}, err
+	}
+	for name, content := range found.rewritten {
+		if err := disk.Replace(filepath.Join(data, name), content); err != nil {
+			return Result{}, err
+		}
+	}
+	if clean {
+		return Result{}, nil
 	}
 	if _, err := os.Stat(data); errors.Is(err, os.ErrNotExist) {
 		return Result{}, nil
 	}
+	if err := completeNewFolder(data); err != nil {
+		return Result{}, err
+	}
+	for _, c := range found.cuts {
+		if err := c.apply(); err != nil {
+			return Result{}, err
+		}
+	}
+	done, err := afterCrash(data, found.Checkpoint, now)
+	done.RolledBack += len(found.cuts)
+	return done, err
+}
+
+// completeNewFolder follows a first start that has failed. kfake writes its MetaFile first, and then takes the folder for complete.
+func completeNewFolder(data string) error {
+	if !disk.Exists(filepath.Join(data, disk.TopicsFile)) {
+		return disk.RemoveIfExists(filepath.Join(data, disk.MetaFile))
+	}
+	return disk.Extend(groupsPath(data), nil)
+}
+
+func afterCrash(data string, onDisk disk.Checkpoint, now time.Time) (Result, error) {
 	all, size, err := producers(data)
 	if err != nil {
 		return Result{}, err
@@ -75,7 +106,7 @@ func Run(data string, onDisk disk.Checkpoint, now time.Time) (Result, error) {
 	if _, _, err := disk.ReadStateLog(groupsPath(data)); err != nil {
 		return Result{}, fmt.Errorf("reading the groups' log: %w", err)
 	}
-	last, err := readJournal(data, size)
+	last, err := interruptedCommit(data, size)
 	if err != nil {
 		return Result{}, err
 	}
@@ -229,7 +260,7 @@ func (c *crash) finish(last *Prepared) error {
 }
 
 // wasCommitting reports whether the commit of a transaction that is open in p had begun.
-// After a power cut, the journal may be older or newer than the partitions, so the commit log comes first.
+// After a power cut, last may be older or newer than the partitions, so the rollback comes first.
 func (c *crash) wasCommitting(t transaction, p *disk.Partition, last *Prepared) bool {
 	if r := c.rollback; r != nil {
 		return r.committed && r.isOfEntry(p, t.pid, c.written[writer{p, t.pid}])
@@ -256,6 +287,11 @@ func (c *crash) mark(p *disk.Partition, t transaction, commit bool) error {
 // repeated EndTxn with the outcome of the producer's last transaction.)
 func (c *crash) fence(all map[int64]producer, last *Prepared) error {
 	var entries []byte
+	for t := range c.open { // the log may lack the latest epoch
+		if p, known := all[t.pid]; known && p.epoch < t.epoch {
+			all[t.pid] = producer{epoch: t.epoch, transactional: true}
+		}
+	}
 	for pid, p := range all {
 		if !p.transactional || p.epoch >= math.MaxInt16-1 {
 			continue // the highest epoch cannot be increased; kfake assigns a new ID

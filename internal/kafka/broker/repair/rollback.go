@@ -2,7 +2,6 @@ package repair
 
 import (
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -102,24 +101,13 @@ func (r *rollback) findEntry(logs []disk.Partition) error {
 		}
 		ends[r.keyOf(&p)] = end
 	}
-	entries, _, err := disk.ReadStateLog(filepath.Join(r.data, CommitLogFile))
-	if err != nil {
-		return err
-	}
 	now := Positions{}
-	var size int64
-	for _, raw := range entries {
-		var e CommitEntry
-		if err := json.Unmarshal(raw, &e); err != nil {
-			return fmt.Errorf("reading %s: %w", CommitLogFile, err)
-		}
+	return eachCommitEntry(r.data, func(e CommitEntry, size int64) {
 		now.apply(e)
-		size += int64(disk.EntryHeader + len(raw))
 		if r.reaches(ends, now, e) {
 			r.entry, r.positions, r.logSize = e, maps.Clone(now), size
 		}
-	}
-	return nil
+	})
 }
 
 func (r *rollback) reaches(ends map[PositionKey]int64, wanted Positions, e CommitEntry) bool {
@@ -206,7 +194,7 @@ func (c cut) apply() error {
 		if base == c.segment {
 			break
 		}
-		err := errors.Join(disk.RemoveIfExists(c.p.Path(base, ".idx")), os.Remove(c.p.Path(base, ".dat")), disk.SyncPath(c.p.Dir))
+		err := errors.Join(disk.RemoveIfExists(c.p.Path(base, ".idx")), disk.RemoveIfExists(c.p.Path(base, ".dat")), disk.SyncPath(c.p.Dir))
 		if err != nil {
 			return err
 		}
