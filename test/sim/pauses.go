@@ -65,6 +65,22 @@ func (k *worker) pause(long time.Duration) {
 	k.w.freeze(k.node, long)
 	k.w.trace("fault", "", "", "the monotonic clock of %s stops", k.name)
 	k.born += long
+	k.pauses = append(k.pauses, run.Range{From: k.w.real(k.w.now), To: k.w.real(k.w.now + long)})
+}
+
+// driftSince returns how far the monotonic clock of k has strayed since a time. A wall clock that still lags
+// after an earlier pause counts too.
+func (k *worker) driftSince(since time.Time) time.Duration {
+	var drift time.Duration
+	for _, p := range k.pauses {
+		if p.To.After(since) {
+			drift += p.To.Sub(p.From)
+		}
+	}
+	if k.rate != 0 {
+		drift += time.Duration(float64(k.w.real(k.w.now).Sub(since)) * (k.rate - 1)).Abs()
+	}
+	return drift + k.wallLag
 }
 
 // pauseMachine pauses a worker for a random time. Its wall clock may stop

@@ -30,6 +30,7 @@ type worker struct {
 	incarnation    int64
 	born           time.Duration // when its monotonic clock was zero
 	rate           float64       // of that clock; zero means 1
+	pauses         []run.Range   // when its monotonic clock stood still
 	wallLag        time.Duration // how long its wall clock has stood still
 	eventsLost     time.Duration // until then, its events are lost
 	acksLost       time.Duration // until then, its events are written but not acknowledged
@@ -530,6 +531,6 @@ func (k *worker) reportExit(p *process, outcome run.Outcome) {
 func (k *worker) line(word string, r *run.Run, exit int) {
 	k.w.lines = append(k.w.lines, check.Line{
 		Word: word, Job: r.Job, Run: r.ID, Attempt: r.Attempt, Fence: r.Fence,
-		Host: k.name, At: k.w.real(k.w.now), Exit: exit,
+		Host: k.name, At: k.w.real(k.w.now), Exit: exit, Drift: k.driftSince(r.StagedAt),
 	})
 }

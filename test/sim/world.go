@@ -389,9 +389,6 @@ func (w *world) evidence() check.Evidence {
 	if w.cfg.Lead >= 4*time.Second {
 		e.Limits.Recall = 2500 * time.Millisecond
 	}
-	if w.cfg.Pauses {
-		e.Limits.Drift = time.Minute
-	}
 	if o := w.cfg.Overload; o != nil {
 		e.Load, e.Limits.Late = w.load(o), 0
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/belfry-cron/belfry/internal/core/member"
+
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/dispatch"
@@ -16,7 +18,7 @@ import (
 var depth = flag.Int("depth", 12, "how many events TestAllOrders puts in all orders") //nolint:gochecknoglobals // a flag of the test
 
 // rules leaves one rule out, to show that the search would find its violation.
-type rules struct{ noCheck, noGaps, staleLanes, missingIsUnstarted bool }
+type rules struct{ noCheck, noGaps, noOwnerGaps, staleLanes, missingIsUnstarted bool }
 
 // TestAllOrders runs one run, two workers and two owners through all orders of events. Workers can be paused between
 // any two events, control may never answer, and heartbeats may expire.
@@ -34,6 +36,7 @@ func TestEachRuleIsNeeded(t *testing.T) {
 	for name, without := range map[string]rules{
 		"a worker reads control after its announcement": {noCheck: true},
 		"or else finds no gap in a lane":                {noGaps: true},
+		"an owner needs a gap in each lane":             {noOwnerGaps: true},
 		"an owner reads the lanes after its recall":     {staleLanes: true},
 		"missing heartbeats count as a start":           {missingIsUnstarted: true},
 	} {
@@ -74,7 +77,7 @@ type dispatched struct {
 type workerProcess struct {
 	*node[workerInput, workerOutput]
 	lookUps, heartbeats int
-	timedOut, gap       bool
+	timedOut            bool
 	// looking says that it has looked up the end of control, at which recalled was the highest recalled fence.
 	looking  bool
 	recalled int64
@@ -204,8 +207,8 @@ func (s *searcher) workerEvents(now world, i int) {
 		event(workerInput{what: "time out"}, func(_ *world, p *workerProcess) { p.timedOut = true })
 	}
 	if p.heartbeats < maxHeartbeats {
-		event(workerInput{what: "heartbeat", gap: p.gap}, func(_ *world, p *workerProcess) {
-			p.gap = false
+		event(workerInput{what: "heartbeat", silence: now.lanes.silence[i]}, func(w *world, p *workerProcess) {
+			w.lanes.silence[i] = 0
 			p.heartbeats++
 		})
 	}
@@ -255,14 +258,20 @@ func (s *searcher) ownerEvents(now world) {
 		event("failover", func(w *world, o *ownerProcess) { w.handedOver, *o = true, ownerProcess{node: s.firstOwner} })
 	}
 	if now.handedOver && !now.lanes.expired && d.number > 0 {
-		event("heartbeats expire", func(w *world, _ *ownerProcess) { w.lanes = lanes{expired: true} })
+		event("heartbeats expire", func(w *world, _ *ownerProcess) {
+			w.lanes = lanes{expired: true, silence: [2]int{member.WorkerSilent, member.WorkerSilent}}
+		})
 	}
 	if !o.read && o.snapshots < maxSnapshots {
-		event("read the lanes", func(w *world, o *ownerProcess) {
-			o.read, o.lanes, o.beforeRecall = true, w.lanes, !d.recalled
-			o.snapshots++
-			w.workers[0].gap, w.workers[1].gap = true, true
-		})
+		for _, arrived := range []int{member.FewestInGap - 1, member.FewestInGap} {
+			event(fmt.Sprintf("read the lanes, one with %d heartbeats", arrived), func(w *world, o *ownerProcess) {
+				for i, before := range w.lanes.silence {
+					w.lanes.silence[i] = max(before, arrived)
+				}
+				o.read, o.lanes, o.beforeRecall = true, w.lanes, !d.recalled
+				o.snapshots++
+			})
+		}
 	}
 	switch {
 	case o.decided:

@@ -18,10 +18,12 @@ type ownerInput struct {
 	dispatch          dispatched
 }
 
-// lanes is what an owner has read of the workers' heartbeats. It takes all of them for silent.
+// lanes is what an owner has read of the workers' heartbeats. Lane 1 says that all of them are silent.
 type lanes struct {
 	heartbeats [2]heartbeat
-	expired    bool
+	// silence is how many heartbeats of the scheduler lane 0 has after those. It may have stalled, and dropped others.
+	silence [2]int
+	expired bool
 }
 
 // ownerOutput is a verdict that waits for its commit.
@@ -53,7 +55,7 @@ func (o *owner) take(in ownerInput) ownerOutput {
 	s.Search = &dispatch.Search{Asked: s.LanesRead, Found: member.Workers{"w0": nil, "w1": nil}}
 	for i, name := range []string{"w0", "w1"} {
 		if !in.lanes.expired || o.rules.missingIsUnstarted {
-			s.Workers[name] = silentWorker(name, in.lanes.heartbeats[i])
+			s.Workers[name] = o.silentWorker(name, in.lanes.heartbeats[i], in.lanes.silence[i])
 		}
 	}
 
@@ -68,12 +70,29 @@ func (o *owner) take(in ownerInput) ownerOutput {
 	return ownerOutput{do: v.Do, started: v.Started}
 }
 
-func silentWorker(name string, b heartbeat) *member.Member {
-	m := &member.Member{Status: member.StatusSilent, Heartbeat: member.Heartbeat{ID: name, Incarnation: 1, Seq: b.seq}}
-	if b.announced > 0 {
-		m.Claims.Announced = run.Rows([]int64{b.announced})
+// silentWorker returns what a real member.View makes of the lanes.
+func (o *owner) silentWorker(name string, b heartbeat, silence int) *member.Member {
+	if o.rules.noOwnerGaps {
+		silence = member.WorkerSilent
 	}
-	return m
+	last := member.Heartbeat{ID: name, Role: member.RoleWorker, Incarnation: 1, Seq: max(b.seq, 1), Lanes: 2}
+	if b.announced > 0 {
+		last.Claims.Announced = run.Rows([]int64{b.announced})
+	}
+	var view member.View
+	for lane, n := range []int{silence, member.WorkerSilent} {
+		view.ObserveAt(int32(lane), last, time.Second)
+		for i := range n {
+			view.ObserveAt(int32(lane), schedulerHeartbeat(i), o.mono)
+		}
+	}
+	m, _ := view.Find(name)
+	return new(m.Confirmed(member.Reader{Now: o.mono, LastEcho: []time.Duration{o.mono, o.mono}}))
+}
+
+func schedulerHeartbeat(i int) member.Heartbeat {
+	at := due().Add(time.Duration(i) * member.SchedulerEvery)
+	return member.Heartbeat{ID: "scheduler", Role: member.RoleScheduler, Incarnation: 1, Seq: int64(i + 1), Lanes: 2, At: at}
 }
 
 func (in ownerInput) run() dispatch.Run {

@@ -15,6 +15,7 @@
  *   NO_FENCING    only the latest owner can commit
  *   NO_CHECK      a worker reads control after its announcement
  *   NO_GAP        if it cannot, it starts only if a lane has no gap before its next heartbeat
+ *   NO_SAME_GAP   an owner takes a run only if each lane has what the worker counts as a gap
  *   NO_CLEARED    and only if it has read control since its claim
  *   NO_WAIT       an owner waits for an OLD worker's timeouts
  *
@@ -91,8 +92,13 @@ end:
 /* The owner's timeout is longer than the worker's. */
 inline waitOut(flag) { if :: !NO_WAIT -> flag = false :: PAUSE || NO_WAIT fi }
 
-/* An owner that takes the worker for silent has seen a gap in each lane that it has read. */
-inline readLane(lane) { atomic { may = may || (announced[f] & lane) != 0; gap[holder-1] = gap[holder-1] | lane } }
+/* A lane that has stalled has too few heartbeats for a gap, however long the worker was silent. */
+inline readLane(lane) {
+  atomic {
+    if :: gap[holder-1] = gap[holder-1] | lane :: true fi;
+    may = may || (announced[f] & lane) != 0 || (!NO_SAME_GAP && (gap[holder-1] & lane) == 0)
+  }
+}
 
 inline readAnnouncements() {
   if

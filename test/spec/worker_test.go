@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/claim"
-	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -17,8 +16,8 @@ type workerInput struct {
 	what string
 	// fence is the dispatch that is polled or acknowledged, or the highest that control recalls.
 	fence int64
-	// gap says that a scheduler has taken the worker for silent since its last heartbeat.
-	gap bool
+	// silence is how many heartbeats of a scheduler the lane has since the worker's last one.
+	silence int
 }
 
 // workerOutput is what a worker has done, and what it waits for. Each field has a fence, or zero.
@@ -85,12 +84,12 @@ func (w *worker) take(in workerInput) workerOutput {
 		w.mono += claim.StartAhead
 		w.step(claim.Tick{})
 	case "heartbeat":
-		w.sendHeartbeat(in.gap && !w.rules.noGaps)
+		w.sendHeartbeat(in.silence)
 	}
 	return w.out
 }
 
-func (w *worker) sendHeartbeat(afterGap bool) {
+func (w *worker) sendHeartbeat(silence int) {
 	b := w.state.Heartbeat(w.now())
 	w.out.heartbeat = heartbeat{seq: b.Number}
 	if b.Claims.Announces(w.out.number) {
@@ -99,8 +98,8 @@ func (w *worker) sendHeartbeat(afterGap bool) {
 	appendRecord := func(name string, at time.Time) {
 		w.lane = append(w.lane, claim.LaneRecord{Offset: int64(len(w.lane)), Member: name, At: at})
 	}
-	for i := 0; afterGap && i < member.WorkerSilent; i++ {
-		appendRecord("scheduler", due().Add(time.Duration(i)*member.SchedulerEvery))
+	for i := 0; i < silence && !w.rules.noGaps; i++ {
+		appendRecord("scheduler", schedulerHeartbeat(i).At)
 	}
 	appendRecord("w", w.now().Wall)
 	w.step(claim.HeartbeatAcked{Number: b.Number, Offset: int64(len(w.lane) - 1), Sent: w.mono})

@@ -4,18 +4,15 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/member"
 )
 
 // A worker cannot tell from its own clocks whether its machine was paused, because they may have stopped too.
 // But the lanes show it: between two of its heartbeats, there are several seconds of the heartbeats of others.
-// A shard only takes runs from a worker after such a gap.
+// A shard only takes runs from a worker after such a gap (member.IsGap).
 
 const (
-	// longestGap is how long another member may send heartbeats between two of this worker. A scheduler that
-	// takes the worker for silent has done so for at least 3.75 s.
-	longestGap = 3 * time.Second
-	// fewestInGap is how many heartbeats that scheduler has sent meanwhile. Fewer records need not be read.
-	fewestInGap = 8
 	// maxLaneRead bounds the records of one ReadLane. If there are more, the lane proves nothing.
 	maxLaneRead = 100_000
 	// maxOwnHeartbeats bounds the heartbeats that are remembered for each lane. That is enough for ControlLost.
@@ -120,7 +117,7 @@ func (l *laneGaps) prove(records []LaneRecord) {
 // heartbeats are told by their offsets, because a process that has replaced it would use the same key.
 func withoutGap(after, before int64, records []LaneRecord) bool {
 	count := before - after - 1
-	if count < fewestInGap {
+	if count < member.FewestInGap {
 		return true
 	}
 	byOffset := func(r LaneRecord, offset int64) int { return cmp.Compare(r.Offset, offset) }
@@ -129,12 +126,12 @@ func withoutGap(after, before int64, records []LaneRecord) bool {
 	if int64(to-from) != count { // they were not read, or compaction has removed them
 		return false
 	}
-	first := map[string]time.Time{}
+	times := map[string][]int64{}
 	for _, r := range records[from:to] {
-		since, seen := first[r.Member]
-		if !seen {
-			first[r.Member] = r.At
-		} else if r.At.Sub(since).Abs() > longestGap {
+		times[r.Member] = append(times[r.Member], r.At.UnixMilli())
+	}
+	for _, ofMember := range times {
+		if member.IsGap(int(count), ofMember) {
 			return false
 		}
 	}

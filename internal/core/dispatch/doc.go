@@ -28,7 +28,7 @@
 // A worker that cannot read control must not wait for a dead broker. It may start a run if two things hold. It has read
 // control since its claim, so a shard can only have taken the run from it as a silent holder. And one lane shows no
 // gap between its heartbeats, up to one that follows the announcement, so no shard has found it silent. That gap is
-// measured by the heartbeats of others (claim/gaps.go).
+// measured by the heartbeats of others, and both sides ask member.IsGap.
 //
 // # What still depends on time
 //

@@ -32,10 +32,17 @@ func (t *Tracker) whyGone(r *Run, w *watch) (reason string) {
 	case !t.snapshot.Deaf:
 		w.unseen++
 	}
-	if w.unseen < patience {
+	if w.unseen < patience || t.mayStartUnchecked(r) {
 		return ""
 	}
 	return run.ReasonWorkerLost
+}
+
+// mayStartUnchecked reports whether the holder of r could start it without reading a recall, because a lane has no gap.
+func (t *Tracker) mayStartUnchecked(r *Run) bool {
+	w := t.snapshot.Workers[r.Worker]
+	shown := w != nil && w.Incarnation == r.Incarnation
+	return r.Phase == phase.Claimed && shown && w.WithoutGap && !t.saidGoodbye(r.Holder)
 }
 
 // patience returns after how many snapshots without its holder r counts as lost. It returns zero if

@@ -53,13 +53,16 @@ func (r Reader) StaleLanes(lanes int) []int {
 // instants in heartbeats are written by members whose clocks may be wrong, many heartbeats may be
 // written in a short time, and r may not have read a lane to its end. So r takes a worker
 // for silent or gone only if it knows of one moment at which every lane had been without a
-// heartbeat of that worker for as long as the status takes. The package's documentation proves
-// that this is enough.
+// heartbeat of that worker for as long as the status takes, and if every lane has a gap. The package's
+// documentation proves that this is enough.
 //
 // A scheduler that was gone already when r began to read stays gone: otherwise r would
 // compute other owners than all the others.
 func (m Member) Confirmed(r Reader) Member {
-	m.PreviousActive = len(m.previousHeard) > 0 && !r.silentFor(m.previousHeard, atLeast(WorkerSilent))
+	m.PreviousActive = m.previousWithoutGap
+	if len(m.previousHeard) > 0 && !r.silentFor(m.previousHeard, atLeast(WorkerSilent)) {
+		m.PreviousActive = true
+	}
 	m.PreviousGone = len(m.previousHeard) > 0 && r.silentFor(m.previousHeard, atLeast(WorkerGone))
 	if m.Died || m.Status != StatusGone && m.Status != StatusSilent {
 		return m
@@ -76,10 +79,10 @@ func (m Member) Confirmed(r Reader) Member {
 	}
 	said := m.Status
 	m.Status = StatusLive
-	if seq, ok := r.missing(m.lanes, atLeast(WorkerSilent), StatusSilent, StatusGone); ok {
+	if seq, ok := r.missing(m.lanes, atLeast(WorkerSilent), StatusSilent, StatusGone); ok && !m.WithoutGap {
 		m.Status, m.Behind = StatusSilent, m.Seq-seq
 	}
-	if seq, ok := r.missing(m.lanes, atLeast(WorkerGone), StatusGone); ok && said == StatusGone {
+	if seq, ok := r.missing(m.lanes, atLeast(WorkerGone), StatusGone); ok && !m.WithoutGap && said == StatusGone {
 		m.Status, m.Behind = StatusGone, m.Seq-seq
 	}
 	m.Unheard = m.Status == StatusLive && !slices.ContainsFunc(m.lanes, func(l seen) bool { return l.heard != 0 })

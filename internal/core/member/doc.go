@@ -35,7 +35,8 @@
 //	scheduler   in most lanes
 //
 // A majority will do for schedulers, since Kafka itself lets only one owner of a shard
-// commit. Nothing stops a command that has been started: workers need a proof.
+// commit. Nothing stops a command that has been started: workers need a proof. So a
+// scheduler acts on the status of a worker only once every lane has a gap (IsGap).
 //
 // # When a worker is silent
 //

@@ -8,7 +8,7 @@ type Finder struct{ views map[string]*View }
 func NewFinder(ids []string) Finder {
 	f := Finder{views: map[string]*View{}}
 	for _, id := range ids {
-		f.views[id] = &View{}
+		f.views[id] = &View{searches: true}
 	}
 	return f
 }

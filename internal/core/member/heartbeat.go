@@ -82,6 +82,8 @@ type Heartbeat struct {
 	Drains []Drain `json:"drains,omitempty"`
 	// LateStarts lists the latest late starts that this scheduler has seen.
 	LateStarts []LateStart `json:"late_starts,omitempty"`
+	// ClockJump is the latest jump of this scheduler's clock within a day, or nil.
+	ClockJump *ClockJump `json:"clock_jump,omitzero" required:"false"`
 	// JobFiles is nil unless this scheduler watches job files that it does not apply.
 	JobFiles *JobFiles `json:"job_files,omitempty"`
 	// NoTimerTopics says that this scheduler finds no topics for timers, and may not create them.

@@ -76,6 +76,27 @@ func (l *lanes) believed(t require.TestingT, id string) member.Member {
 	return m.Confirmed(member.Reader{Now: l.now, LastEcho: l.own})
 }
 
+func TestStalledLaneNeedsAGap(t *testing.T) {
+	for _, replaced := range []bool{false, true} {
+		l := newLanes(2)
+		l.pass(2*time.Second, 0, 1)
+		l.heartbeat("w", 2, 0, 1)
+		if replaced {
+			l.view.ObserveAt(1, member.Heartbeat{ID: "w", Role: member.RoleWorker, Incarnation: 9, Seq: 1, Lanes: 2}, l.now)
+		}
+		l.pass(time.Minute, 1)
+		for arrived := 1; arrived <= member.FewestInGap; arrived++ {
+			l.pass(member.SchedulerEvery, 0, 1)
+			m := l.believed(t, "w")
+			keepsRuns := m.Status == member.StatusLive
+			if replaced {
+				keepsRuns = m.PreviousActive
+			}
+			require.Equal(t, arrived < member.FewestInGap, keepsRuns, "%d heartbeats", arrived)
+		}
+	}
+}
+
 func TestLanesCondemnAWorker(t *testing.T) {
 	const live, silent, gone = member.StatusLive, member.StatusSilent, member.StatusGone
 	all := []int{0, 1, 2}
@@ -89,14 +110,14 @@ func TestLanesCondemnAWorker(t *testing.T) {
 		{"two lanes go on without it, one stands still", func(l *lanes) { l.pass(time.Minute, 0, 1) }, live},
 		{"and goes on at last", func(l *lanes) {
 			l.pass(time.Minute, 0, 1)
-			l.pass(2*time.Second, all...)
+			l.pass(4*time.Second, all...)
 		}, gone},
 		{"one lane goes on, and at last the others, with heartbeats of long ago", func(l *lanes) {
 			l.deaf[0], l.deaf[2] = true, true
 			l.heartbeat("w", 3, all...)
 			l.pass(10*time.Second, 1)
 			l.deaf = map[int]bool{}
-			l.pass(2*time.Second, all...)
+			l.pass(4*time.Second, all...)
 		}, silent},
 		{"all stand still and go on", func(l *lanes) {
 			l.now += time.Minute
@@ -342,7 +363,7 @@ func TestRepeatedAnnouncements(t *testing.T) {
 	}
 	first := member.Announcement{Incarnation: 1, Seq: 7, Starts: []run.Row{{3, 5}}}
 	second := member.Heartbeat{Incarnation: 2, Seq: 1, Previous: []member.Announcement{first}}
-	both := []member.Announcement{{Incarnation: 2, Seq: 1}, first}
+	both := []member.Announcement{{Incarnation: 2, Seq: 1, After: 1}, first}
 
 	require.Equal(t, []member.Announcement{{Incarnation: 1, Seq: 7}}, repeatedAfter(member.Heartbeat{Incarnation: 1, Seq: 7}), "it has announced nothing")
 	require.Equal(t, both, repeatedAfter(second))

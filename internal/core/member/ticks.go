@@ -14,6 +14,7 @@ const (
 type tickHistory struct {
 	scheduler string
 	positions [WorkerGone]int64 // a ring
+	times     [WorkerGone]int64 // the instants in them, in milliseconds since 1970
 	n         int64             // heartbeats counted so far
 	period    int64             // of the lane, at the latest of them
 }
@@ -57,6 +58,7 @@ func (l *lane) count(was *position, b *Heartbeat) bool {
 	}
 	was.counted, was.timed = b.At, true
 	p.positions[p.n%WorkerGone] = l.at
+	p.times[p.n%WorkerGone] = b.At.UnixMilli()
 	p.n++
 	if p.period == l.period {
 		l.period++

@@ -30,6 +30,8 @@ type View struct {
 	deadCount int   // members in dead
 	deaths    int64 // all there ever were
 	dropped   int64 // members forgotten for want of room
+	// searches says that the view belongs to a Finder, and remembers maxSearched incarnations.
+	searches bool
 }
 
 // known is what a view knows about a member: its latest heartbeat and its position in
@@ -42,9 +44,9 @@ type known struct {
 	// among the dead, 0 while it lives.
 	period, death int64
 	// supersededIn is the cluster of the incarnation before this one, if that incarnation has not sent
-	// its last heartbeat and may still run. previousHeard says when it was last heard in each lane.
-	supersededIn  string
-	previousHeard []time.Duration
+	// its last heartbeat and may still run. previous has its last positions.
+	supersededIn string
+	previous     []position
 	// departed is the latest incarnation before this one that has sent its last heartbeat.
 	departed int64
 	// announced holds the starts that earlier incarnations announced.
@@ -68,10 +70,13 @@ type Member struct {
 	// Unheard says that a worker is live only because the reader has just begun. By the log it is silent
 	// or gone, and the reader has not heard it since. It keeps its runs, but is not back.
 	Unheard bool
+	// WithoutGap says that some lane has no gap after the worker's latest heartbeat, so it may still start its runs (IsGap).
+	WithoutGap bool
 
-	lanes         []seen
-	previousHeard []time.Duration
-	announced     []Announcement
+	lanes              []seen
+	previousHeard      []time.Duration
+	previousWithoutGap bool
+	announced          []Announcement
 }
 
 // seen is the state of a member in one lane.
@@ -107,7 +112,7 @@ func (v *View) observe(number int32, b Heartbeat, now time.Duration) {
 	case b.Incarnation > k.heartbeat.Incarnation:
 		v.beginNext(k, &b, now)
 	case b.Incarnation < k.heartbeat.Incarnation:
-		k.observePrevious(int(number), &b, now)
+		v.observePrevious(k, int(number), &b, now)
 		return
 	case int(number) >= len(k.positions) || b.Seq <= k.positions[number].seq:
 		return
@@ -133,7 +138,7 @@ func (v *View) begin(k *known, b *Heartbeat, now time.Duration) {
 // take folds in a heartbeat that its lane has not held before.
 func (v *View) take(k *known, number int, b *Heartbeat, now time.Duration) {
 	l, p := v.lane(number), &k.positions[number]
-	k.remember(b.Previous...)
+	v.remember(k, b.Previous...)
 	l.at++
 	counts := b.Role == RoleScheduler && l.count(p, b)
 	k.period = v.period()
@@ -217,10 +222,14 @@ func (v *View) Find(id string) (Member, bool) {
 }
 
 func (v *View) member(k *known) Member {
-	m := Member{Heartbeat: k.heartbeat, Departed: k.departed, lanes: make([]seen, len(k.positions)), previousHeard: slices.Clone(k.previousHeard), announced: k.announced}
+	m := Member{Heartbeat: k.heartbeat, Departed: k.departed, lanes: make([]seen, len(k.positions)), announced: k.announced}
 	for i := range k.positions {
 		m.lanes[i] = v.seenIn(k, i)
 	}
+	for i := range k.previous {
+		m.previousHeard = append(m.previousHeard, k.previous[i].heard)
+	}
+	m.WithoutGap, m.previousWithoutGap = !v.gapInEachLane(k.positions), !v.gapInEachLane(k.previous)
 	m.Status = k.heartbeat.status(m.lanes)
 	return m
 }

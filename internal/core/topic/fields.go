@@ -394,6 +394,10 @@ func (b *bounds) heartbeat(m *member.Heartbeat) {
 		b.instant("drains.since", d.Since)
 		b.count("drains.running", int64(d.Running))
 	}
+	if j := m.ClockJump; j != nil {
+		b.instant("clock_jump.from", j.From)
+		b.instant("clock_jump.to", j.To)
+	}
 	b.length("late_starts", len(m.LateStarts), member.MaxLateStarts)
 	for _, s := range m.LateStarts {
 		b.text("late_starts.job", s.Job, maxWho)
@@ -422,6 +426,8 @@ func (b *bounds) heartbeat(m *member.Heartbeat) {
 	for _, a := range m.Previous {
 		b.count("previous.incarnation", a.Incarnation)
 		b.count("previous.seq", a.Seq)
+		b.count("previous.after", a.After)
+		b.count("previous.quiet_through", a.QuietThrough)
 		b.rows("previous.announced", a.Starts)
 	}
 	b.length("closed", len(m.Closed), MaxListed)

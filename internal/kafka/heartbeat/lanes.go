@@ -61,10 +61,10 @@ func (l *Lanes) Close() {
 // Send writes a record to each lane. It returns how many lanes are busy with an
 // earlier record; these write the new one later or not at all. It calls done
 // for each lane that writes the record, once that is acknowledged or has
-// failed.
-func (l *Lanes) Send(ctx context.Context, key, value []byte, done func(*kgo.Record, error)) (busy int) {
+// failed. at must be the time in the heartbeat: workers find gaps by the former, and schedulers by the latter.
+func (l *Lanes) Send(ctx context.Context, key, value []byte, at time.Time, done func(*kgo.Record, error)) (busy int) {
 	write := func(lane int) {
-		r := &kgo.Record{Topic: l.topic, Partition: int32(lane), Key: key, Value: value}
+		r := &kgo.Record{Topic: l.topic, Partition: int32(lane), Key: key, Value: value, Timestamp: at}
 		// The next record is written from a promise, which must not block.
 		l.writers[lane].TryProduce(ctx, r, func(r *kgo.Record, err error) {
 			done(r, err)
@@ -120,7 +120,7 @@ const lastRecordGrace = 300 * time.Millisecond
 // shortly after the first one has it, or when ctx ends. It reports whether any has it.
 func (l *Lanes) SendLast(ctx context.Context, key, value []byte) (sent bool) {
 	acknowledged := make(chan struct{}, len(l.lanes))
-	l.Send(ctx, key, value, func(_ *kgo.Record, err error) {
+	l.Send(ctx, key, value, time.Now(), func(_ *kgo.Record, err error) {
 		if err == nil {
 			acknowledged <- struct{}{}
 		}

@@ -53,7 +53,7 @@ func TestLanesAreIndependent(t *testing.T) {
 	var mu sync.Mutex
 	took := map[int][]string{}
 	send := func(value string) (busy int) {
-		return lanes.Send(t.Context(), []byte("w"), []byte(value), func(r *kgo.Record, err error) {
+		return lanes.Send(t.Context(), []byte("w"), []byte(value), time.Now(), func(r *kgo.Record, err error) {
 			lane := int(r.Partition)
 			mu.Lock()
 			defer mu.Unlock()

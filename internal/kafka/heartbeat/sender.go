@@ -96,7 +96,7 @@ func (b *Sender) send(ctx context.Context, heartbeat *member.Heartbeat) {
 		return
 	}
 	seq, sent := heartbeat.Seq, time.Now()
-	busy := b.lanes.Send(ctx, []byte(heartbeat.ID), value, func(r *kgo.Record, err error) {
+	busy := b.lanes.Send(ctx, []byte(heartbeat.ID), value, heartbeat.At, func(r *kgo.Record, err error) {
 		lane := int(r.Partition)
 		if err == nil {
 			b.o.Heartbeats.Inc()

@@ -117,7 +117,7 @@ func (j *judge) judgeAdmission(b *jobRecord, h *history, l *Line, handed *run.Ev
 		if handed.Trigger == run.TriggerCatchUp {
 			deadline = later(deadline, h.due.Add(d.CatchUp.Window))
 		}
-		return d.StartDeadline == 0 || !l.At.After(deadline.Add(skew+j.e.Limits.Drift+startSlack))
+		return d.StartDeadline == 0 || !l.At.After(deadline.Add(skew+l.Drift+startSlack))
 	}
 	if o == bySchedule && len(j.possible(b, handed.At)) > 0 && !j.anyDefinition(b, handed.At, inTime) {
 		j.addViolation(RuleDeadline, h, l.At, "started %s after it was ready", l.At.Sub(ready))

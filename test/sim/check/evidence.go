@@ -76,6 +76,9 @@ type Line struct {
 	At      time.Time
 	// Exit is the exit code in the line about the end.
 	Exit int
+	// Drift is how far the monotonic clock of the worker has strayed since the run was staged. Workers do not trust
+	// their wall clocks alone, so the run can start that much before its time or after its deadline.
+	Drift time.Duration
 }
 
 // Fault is a fault that was caused on purpose. If it had no effect, the
@@ -95,9 +98,6 @@ type Limits struct {
 	MinNeeds int
 	// Skew is the maximum difference between any two clocks.
 	Skew time.Duration
-	// Drift is how far a monotonic clock can stray while a worker holds a run. Workers do not trust their
-	// wall clocks alone, so a run can start that much before its time or after its deadline.
-	Drift time.Duration
 	// Late is how late a first attempt may start without a fault. Zero disables
 	// this check.
 	Late time.Duration

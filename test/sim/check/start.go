@@ -81,12 +81,12 @@ func (j *judge) judgeStart(b *jobRecord, h *history, l *Line) {
 			j.addViolation(RuleZombie, h, l.At, "fence %d started on %s after it was %s at %s (%s)", l.Fence, l.Host, t, stamp(ev.At), ev.Reason)
 		}
 	}
-	if l.At.Add(skew + j.e.Limits.Drift).Before(handed.NotBefore) {
+	if l.At.Add(skew + l.Drift).Before(handed.NotBefore) {
 		j.addViolation(RuleEarly, h, l.At, "started %s before %s", handed.NotBefore.Sub(l.At), stamp(handed.NotBefore))
 	}
 	first := l.Attempt == 1 && handed.Trigger == run.TriggerSchedule && j.originOf(h, handed) == bySchedule // a backfill may have adopted it
 	if limit, ok := j.largest(b, handed.At, func(d *job.Job) time.Duration { return d.StartDeadline }); ok && first {
-		if over := l.At.Sub(handed.NotBefore.Add(limit)); over > skew+j.e.Limits.Drift+startSlack {
+		if over := l.At.Sub(handed.NotBefore.Add(limit)); over > skew+l.Drift+startSlack {
 			j.addViolation(RuleDeadline, h, l.At, "started %s after its deadline", over)
 		}
 	}
