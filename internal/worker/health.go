@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -17,6 +18,15 @@ import (
 // unhealthyExecutors holds what is wrong with executors. It is replaced, never changed.
 type unhealthyExecutors map[job.Kind]readiness.Executor
 
+// unavailableFor is how long an executor counts as unhealthy after it could not begin an attempt. A lack of file
+// descriptors does not show in its Health, and the run would come back at once.
+const unavailableFor = 2 * time.Second
+
+type unavailability struct {
+	err   error
+	until time.Duration
+}
+
 // unhealthy returns the result of the latest checkHealth.
 func (w *worker) unhealthy() unhealthyExecutors {
 	if all := w.readiness.unhealthy.Load(); all != nil {
@@ -32,6 +42,9 @@ func (w *worker) checkHealth() {
 		var err error
 		if reporter, ok := e.(executor.HealthReporter); ok {
 			err = reporter.Health()
+		}
+		if last := w.unavailable[kind]; err == nil && w.mono() < last.until {
+			err = last.err
 		}
 		healthy := 1.0
 		state, was := before[kind]
@@ -76,6 +89,10 @@ func (w *worker) returnUnavailable(r *run.Run, o *run.Outcome) bool {
 		return false
 	}
 	w.inLoop(func() {
+		if w.unavailable == nil {
+			w.unavailable = map[job.Kind]unavailability{}
+		}
+		w.unavailable[r.Kind()] = unavailability{errors.New(o.StartFailure), w.mono() + unavailableFor}
 		w.checkHealth()
 		w.forgetRunner(r.Key())
 		w.step(claim.Unavailable{Key: r.Key()})

@@ -44,7 +44,11 @@ func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 		outcome.Reason = run.ReasonNeverFits
 		w.ended(r, outcome)
 	case missing != nil:
-		w.ended(r, executor.NotStarted(missing))
+		outcome := executor.CannotStart(missing)
+		returned := w.returnUnavailable(&r, &outcome)
+		if !returned {
+			w.ended(r, outcome)
+		}
 	case e.Keep && (ctx.Err() == nil || errors.Is(context.Cause(ctx), shim.ErrLeft)):
 		w.startDetached(ctx, r, a)
 	case w.o.Executors[a.Kind()].Capabilities().Adoptable:

@@ -169,6 +169,8 @@ type worker struct {
 	callKinds   []job.Kind       // likewise: the kinds that take call slots
 	// previousAnnouncements, likewise, are the starts that only heartbeats of earlier incarnations may have announced.
 	previousAnnouncements []member.Announcement
+	// unavailable says why each executor last could not begin an attempt. Only the loop uses it.
+	unavailable map[job.Kind]unavailability
 	// endedFrom and restartsFile are set by recordRestart.
 	endedFrom    int64
 	restartsFile *os.File

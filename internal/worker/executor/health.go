@@ -1,7 +1,9 @@
 package executor
 
 import (
+	"errors"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -33,4 +35,13 @@ func Unavailable(err error) run.Outcome {
 	o := NotStarted(err)
 	o.Reason = run.ReasonUnhealthy
 	return o
+}
+
+// CannotStart is NotStarted for an attempt that has done nothing. If the worker has only run out of file
+// descriptors, it is Unavailable, so that the run waits.
+func CannotStart(err error) run.Outcome {
+	if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+		return Unavailable(err)
+	}
+	return NotStarted(err)
 }

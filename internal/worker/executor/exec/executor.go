@@ -227,7 +227,7 @@ func (e *Executor) Run(ctx context.Context, c executor.Attempt, out executor.Out
 	}
 	who, err := e.accountOf(&c)
 	if err != nil {
-		return executor.NotStarted(err)
+		return executor.CannotStart(err)
 	}
 	if who.groupsErr != nil {
 		e.options.Log.Warn("group lookup failed, so a command runs with only the groups of /etc/group", "job", c.Identity.Job, "user", who.name, "error", who.groupsErr)
@@ -236,7 +236,7 @@ func (e *Executor) Run(ctx context.Context, c executor.Attempt, out executor.Out
 	var folder *outputFolder
 	if len(c.Outputs) > 0 {
 		if folder, err = newOutputFolder(e.outputPrefix, who.credential); err != nil {
-			return executor.NotStarted(fmt.Errorf("creating $BELFRY_OUTPUT in the worker's TMPDIR: %w", err))
+			return executor.CannotStart(fmt.Errorf("creating $BELFRY_OUTPUT in the worker's TMPDIR: %w", err))
 		}
 		defer func() {
 			if err := folder.remove(); err != nil {
@@ -250,7 +250,7 @@ func (e *Executor) Run(ctx context.Context, c executor.Attempt, out executor.Out
 		return executor.Cancelled(ctx)
 	}
 	if err != nil {
-		return executor.NotStarted(err)
+		return executor.CannotStart(err)
 	}
 	o := p.settle(p.attend(ctx, c.Timeout, c.TimeLeft))
 	if e.interrupted(&o) {

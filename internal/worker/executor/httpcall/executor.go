@@ -232,5 +232,5 @@ func notSent(ctx context.Context, err error, out *output) (run.Outcome, result) 
 	case refusesCertificate(err):
 		err = fmt.Errorf("%w; the job needs a client_cert that the service trusts", err)
 	}
-	return executor.NotStarted(err), resultNotSent
+	return executor.CannotStart(err), resultNotSent
 }
