@@ -74,14 +74,6 @@ func checkReplaceable(file string) error {
 	return fmt.Errorf("%s exists and is not a backup; choose another name", file)
 }
 
-// partial creates a private file beside file. remove closes and removes it.
-func partial(file string) (f *os.File, remove func(), err error) {
-	if f, err = os.CreateTemp(filepath.Dir(file), filepath.Base(file)+".partial-*"); err != nil {
-		return nil, nil, fmt.Errorf("writing beside %s: %w", file, err)
-	}
-	return f, func() { _, _ = f.Close(), os.Remove(f.Name()) }, nil
-}
-
 // writeBackup copies the history before the topics, so that it has read nothing that they lack.
 func writeBackup(ctx context.Context, o kafka.Options, dir, file string) (done BackedUp, err error) {
 	resume, err := broker.PauseCleaner(dir)
@@ -89,14 +81,17 @@ func writeBackup(ctx context.Context, o kafka.Options, dir, file string) (done B
 		return done, err
 	}
 	defer resume()
+	f, remove, err := newPartial(file)
+	if err != nil {
+		return done, fmt.Errorf("writing beside %s: %w", file, err)
+	}
+	defer remove()
 	original, copied := filepath.Join(dir, archive.HistoryFile), ""
 	if _, err := os.Stat(original); !errors.Is(err, fs.ErrNotExist) {
-		f, remove, err := partial(file)
-		if err != nil {
+		copied = f.Name() + historySuffix
+		if err := os.WriteFile(copied, nil, 0o600); err != nil {
 			return done, err
 		}
-		defer remove()
-		copied = f.Name()
 		if err := history.Copy(ctx, original, copied); err != nil {
 			return done, err
 		}
@@ -106,11 +101,6 @@ func writeBackup(ctx context.Context, o kafka.Options, dir, file string) (done B
 		return done, err
 	}
 	defer cl.Close()
-	f, remove, err := partial(file)
-	if err != nil {
-		return done, err
-	}
-	defer remove()
 	at, err := archive.Backup(ctx, cl, dir, copied, f)
 	if err != nil {
 		return done, fmt.Errorf("writing %s: %w", file, err)

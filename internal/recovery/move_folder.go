@@ -47,7 +47,7 @@ func ReadMove(dir string) (*topicadmin.MoveRecord, error) {
 
 func writeMove(m *topicadmin.MoveRecord, dir string) error {
 	path := filepath.Join(dir, moveFile)
-	f, remove, err := partial(path)
+	f, remove, err := newPartial(path)
 	if err != nil {
 		return err
 	}
