@@ -292,6 +292,9 @@ func (a *Admin) checkDisks(ctx context.Context) Finding {
 	for _, d := range all.Sorted() {
 		f.checkDisk(d)
 	}
+	if f.Problem == "" && len(all) == 1 {
+		f.checkSyncTime(a.syncTime(ctx))
+	}
 	return f
 }
 
