@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/kafka/broker"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -122,6 +124,8 @@ type serving struct {
 	local   *access.Principal
 	notices *notify.Settings
 	ensure  func(context.Context, []string) error
+	// endsAtStart is as in ingest.Options.
+	endsAtStart broker.Offsets
 }
 
 // startServer starts the history and everything that answers from it, and
@@ -144,7 +148,7 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 		return "", err
 	}
 	n.stack.push("history", func(context.Context) error { return db.Close() })
-	ingester := ingest.New(ingest.Options{Kafka: n.Kafka, Names: n.Names, History: db, Log: n.Log})
+	ingester := ingest.New(ingest.Options{Kafka: n.Kafka, Names: n.Names, History: db, Log: n.Log, EndsAtStart: o.endsAtStart})
 	n.roles.start(ctx, "history", ingester.Run)
 	health.observe(func(now time.Time) []readiness.Reason {
 		p := ingester.Progress()

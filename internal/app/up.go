@@ -232,7 +232,9 @@ func (o *UpOptions) serve(ctx context.Context, n *process, b *broker.Broker, ens
 		}
 		n.stack.push("folder of the history", func(context.Context) error { return os.RemoveAll(data) })
 	}
-	url, err := n.startServer(ctx, serving{HTTPOptions: o.HTTP, data: data, key: key, oidc: o.OIDC, local: &o.Who, notices: o.Notices, ensure: ensure})
+	url, err := n.startServer(ctx, serving{
+		HTTPOptions: o.HTTP, data: data, key: key, oidc: o.OIDC, local: &o.Who, notices: o.Notices, ensure: ensure, endsAtStart: b.EndsAtStart(),
+	})
 	if err != nil {
 		return err
 	}

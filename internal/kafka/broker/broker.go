@@ -114,6 +114,7 @@ type Broker struct {
 	closing      chan struct{}
 	retention    *clock.Retention
 
+	endsAtStart    Offsets
 	lastCheckpoint atomic.Pointer[disk.Checkpoint]
 	cleaning       sync.Mutex       // held during a step
 	erased         map[string]int64 // bounds.erased by the partition's folder; guarded by cleaning
@@ -282,6 +283,9 @@ func (b *Broker) guard() {
 
 // Addrs returns the addresses to connect to.
 func (b *Broker) Addrs() []string { return b.addrs }
+
+// EndsAtStart returns where the partitions of the data folder ended before the first request.
+func (b *Broker) EndsAtStart() Offsets { return b.endsAtStart }
 
 // Secret returns the password with which clients authenticate as User.
 func (b *Broker) Secret() string { return b.secret }

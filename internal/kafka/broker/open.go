@@ -89,8 +89,19 @@ func (b *Broker) prepareLogs() error {
 }
 
 // beginWriting prepares what must be on disk before the first request. kfake must have loaded the folder.
-func (b *Broker) beginWriting() (err error) {
+func (b *Broker) beginWriting() error {
 	b.checkFiles()
+	topics, err := disk.ReadTopics(b.data())
+	if err != nil {
+		return err
+	}
+	b.endsAtStart = Offsets{}
+	for _, t := range topics {
+		b.endsAtStart[t.Name] = map[int32]int64{}
+		for _, p := range b.cluster.PartitionInfos(t.Name) {
+			b.endsAtStart[t.Name][p.Partition] = p.HighWatermark
+		}
+	}
 	b.commits, err = repair.NewCommitLog(b.data(), b.positions)
 	if err != nil {
 		return err

@@ -230,7 +230,7 @@ func (f *jobFold) skip(ctx context.Context, e *logged[run.Event]) error {
 	f.summary.skips++
 	f.summary.newest = max(f.summary.newest, micros(s.Through))
 	f.counts.skip(f.job, e.value.Cluster, micros(s.Due), int64(max(s.Count, 1)))
-	f.counts.days.addSkip(&s, e.value.Cluster)
+	f.counts.days.addSkip(&s, e.value.Cluster, 1)
 	if s.Count == 0 {
 		if err := f.w.noteGap(ctx, f.name, s.Due, s.Through, gapUnknownSkip); err != nil {
 			return err

@@ -4,7 +4,10 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"path/filepath"
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/clock"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -37,7 +40,8 @@ func (d *DB) Prune(ctx context.Context, now time.Time) (more bool, err error) {
 	d.folding.Lock()
 	defer d.folding.Unlock()
 	p := &d.pruning
-	if p.stage == 0 && now.Before(p.next) {
+	clockWentBack := p.next.Sub(now) > pruneEvery
+	if p.stage == 0 && now.Before(p.next) && !clockWentBack {
 		return false, nil
 	}
 	d.using.RLock()
@@ -56,6 +60,11 @@ func (d *DB) Prune(ctx context.Context, now time.Time) (more bool, err error) {
 	}
 	*p = pruning{next: now.Add(pruneEvery)}
 	return false, err
+}
+
+// OpenRetention returns the clock whose time Prune should get. Call it before anything is folded.
+func (d *DB) OpenRetention() *clock.Retention {
+	return clock.OpenRetention(filepath.Join(filepath.Dir(d.o.Path), "retention-clock"), d.LastHeartbeat())
 }
 
 // stages returns the stages of a round. Each call does one step and reports

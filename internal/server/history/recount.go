@@ -112,7 +112,7 @@ func (d *DB) countRow(into dailyTotals, v *Visibility, scan func(...any) error) 
 		s := ledger.Skip{Job: r.Job}
 		err := d.packer.unpackSkip(body, &s)
 		if err == nil && v.Skip(&s) {
-			into.addSkip(&s, r.Cluster)
+			into.addSkip(&s, r.Cluster, 1)
 		}
 		return err
 	}

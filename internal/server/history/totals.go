@@ -238,12 +238,13 @@ func (d dailyTotals) addRun(r *ledger.Run, c *columns, by int64) {
 
 // addSkip adds due times that were skipped together. An outage can last several days, but its event only has the
 // first and the last due time, so the others are taken to be evenly spaced. An unknown number counts as one.
-func (d dailyTotals) addSkip(s *ledger.Skip, cluster string) {
+// It subtracts them if by is -1.
+func (d dailyTotals) addSkip(s *ledger.Skip, cluster string, by int64) {
 	result, left := resultOfSkip(s.Reason, s.MissedBy), int64(max(s.Count, 1))
 	add := func(day, n int64) {
 		t := d.of(totalsKey{day, s.Job, cluster})
-		t.figures[result] += n
-		t.figures[missedDeadlines] += n * one(health.MissedStartDeadline(s.Reason, s.MissedBy))
+		t.figures[result] += n * by
+		t.figures[missedDeadlines] += n * by * one(health.MissedStartDeadline(s.Reason, s.MissedBy))
 		left -= n
 	}
 	step := (micros(s.Through) - micros(s.Due)) / max(left-1, 1)

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/clock"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -41,11 +43,16 @@ type Options struct {
 	Names   topic.Names
 	History *history.DB
 	Log     *slog.Logger // may be nil
+
+	// EndsAtStart, if set, says where the partitions ended when the embedded broker started. After a power cut, they
+	// may have grown past the history's offsets again before the Ingester looks.
+	EndsAtStart map[string]map[int32]int64
 }
 
 // Ingester reads all topics into the history and informs listeners.
 type Ingester struct {
-	o Options
+	o         Options
+	retention *clock.Retention
 
 	mu sync.Mutex
 	broadcaster
@@ -72,6 +79,8 @@ func New(o Options) *Ingester {
 // only be called once.
 func (t *Ingester) Run(ctx context.Context) error {
 	defer t.end()
+	t.retention = t.o.History.OpenRetention()
+	t.retention.Adjust(time.Now())
 	for {
 		err := t.session(ctx)
 		switch {
@@ -136,6 +145,9 @@ func (t *Ingester) session(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := w.rewindToLostRecords(ctx); err != nil {
+		return err
+	}
 	t.mu.Lock()
 	t.rewind(w.from)
 	t.mu.Unlock()
@@ -196,7 +208,7 @@ func endsSession(ctx context.Context, err error) bool {
 // prune does one step of pruning and reports whether there are more. It returns
 // the errors that end the session, and logs all others.
 func (t *Ingester) prune(ctx context.Context) (more bool, err error) {
-	more, err = t.o.History.Prune(ctx, time.Now())
+	more, err = t.o.History.Prune(ctx, t.retention.Adjust(time.Now()))
 	if err == nil || endsSession(ctx, err) {
 		return more, err
 	}

@@ -3,6 +3,7 @@ package ingest_test
 import (
 	"context"
 	"database/sql"
+	"encoding/binary"
 	"fmt"
 	"path/filepath"
 	"runtime"
@@ -476,4 +477,34 @@ func TestARecreatedTopicKeepsTheHistory(t *testing.T) {
 	page, err := s.history.SearchRuns(t.Context(), history.RunSearch{})
 	require.NoError(t, err)
 	require.Len(t, page.Runs, 1)
+}
+
+func TestHistoryAheadOfItsOwnTopicsIsKept(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	path, events, partition := filepath.Join(t.TempDir(), "history.db"), w.names.Events(), topic.Partition("a", 2)
+	d, err := history.Open(t.Context(), history.Options{Path: path, Shards: 2})
+	require.NoError(t, err)
+	id := w.broker.TopicInfo(events).TopicID
+	require.NoError(t, d.SetTopicIDs(t.Context(), history.TopicIDs{events: int64(binary.BigEndian.Uint64(id[:]) >> 1)}, nil))
+	for offset, e := range []run.Event{
+		{Type: run.EventEnqueued, Run: "kept", Attempt: 1},
+		{Type: run.EventSkipped, Through: w.due.Add(time.Minute), Count: 2, Reason: run.ReasonMissed},
+	} {
+		e.Job, e.At, e.Due = "a", w.due, w.due
+		value, err := topic.EncodeEvent(e)
+		require.NoError(t, err)
+		_, err = d.Fold(t.Context(), []history.Record{{Topic: events, Partition: partition, Offset: int64(offset), Value: value}})
+		require.NoError(t, err)
+	}
+	require.NoError(t, d.Close())
+
+	s := w.serverAt(path)
+	l := w.ready(s, ingest.Filter{})
+	w.event(w.client, "a", "new", run.EventEnqueued)
+
+	require.Equal(t, run.ID("new"), w.next(l).Change.Run)
+	page, err := s.history.SearchRuns(t.Context(), history.RunSearch{})
+	require.NoError(t, err)
+	require.Len(t, page.Runs, 2, "both runs, and not the skips that Kafka has lost")
 }

@@ -38,13 +38,15 @@ func (w *watch) adoptTopics(ctx context.Context) error {
 		return err
 	}
 	ids, names := idsOf(topics), w.o.Names
+	unchanged := func(name string) bool { return ids[name] != 0 && ids[name] == w.ids[name] }
+	w.unchanged = maps.Clone(topics)
+	maps.DeleteFunc(w.unchanged, func(name string, _ kadm.TopicDetail) bool { return !unchanged(name) })
 	changed := ids.Changed(w.ids)
 	if len(changed) == 0 {
 		return nil
 	}
 
 	w.forgetWritesTo(changed)
-	unchanged := func(name string) bool { return ids[name] != 0 && ids[name] == w.ids[name] }
 	switch {
 	case !unchanged(names.Events()) || !unchanged(names.State()):
 		// A restore gives all topics new IDs and keeps their offsets. If they are shorter, beyond finds that.

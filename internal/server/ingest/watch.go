@@ -38,6 +38,8 @@ type watch struct {
 	cl   *kgo.Client
 	from offsets          // where the history continues
 	ids  history.TopicIDs // of the topics to which from belongs
+	// unchanged has the topics whose IDs the history knew when the session began.
+	unchanged kadm.TopicDetails
 }
 
 // run returns errRecreated when the session must begin again, or nil when ctx ends.
@@ -68,30 +70,6 @@ func (w *watch) onlyHeartbeats() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return time.Since(w.heartbeatAt) < refreshEvery && time.Since(w.changedAt) > idleRefreshEvery
-}
-
-// errBeyond means that the history was read further than the log goes. It would ignore
-// all new records up to there.
-var errBeyond = errors.New("it belongs to another Kafka, or this one has lost records")
-
-// beyond returns errBeyond if the history continues after the end of a partition.
-func (w *watch) beyond(ctx context.Context, stable offsets) error {
-	for name, partitions := range w.from {
-		for partition, at := range partitions {
-			if before, known := stable[name][partition]; !known || at <= before {
-				continue
-			}
-			// The stable offset may be lower for a while, and a rebuild loses what Kafka has deleted.
-			end, err := fetch.HighWatermark(ctx, w.cl, name, partition)
-			if err != nil {
-				return err
-			}
-			if at > end {
-				return fmt.Errorf("%w: it has read %s/%d to offset %d, and that ends at %d", errBeyond, name, partition, at, end)
-			}
-		}
-	}
-	return nil
 }
 
 // wanted reports whether the history needs a topic. It does not need the
