@@ -499,3 +499,18 @@ func TestStartAfterACrashWritesSnapshots(t *testing.T) {
 	produce(t, client(t, again), "state", "c=1")
 	require.Equal(t, []string{"3:b=1", "5:c=1"}, contents(t, again, "state"))
 }
+
+func TestStartWithAClockFarAheadDeletesNothing(t *testing.T) {
+	b, cl := startIdle(t)
+	trueTime := time.Now().Add(-100 * 24 * time.Hour)
+	create(t, cl, "x", 1, map[string]string{"retention.ms": "86400000"})
+	for _, age := range []time.Duration{48 * time.Hour, time.Hour} {
+		require.NoError(t, cl.ProduceSync(limited(t), &kgo.Record{Topic: "x", Timestamp: trueTime.Add(-age)}).FirstErr())
+	}
+	dir := image(t, b.o.Dir)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "retention-clock"), fmt.Appendln(nil, trueTime.Unix()), 0o600))
+
+	after := start(t, Options{Dir: dir})
+	eventually(t, "the older record expires", func() bool { return after.cluster.PartitionInfo("x", 0).LogStartOffset > 0 })
+	require.Equal(t, []string{"1:="}, contents(t, after, "x"))
+}

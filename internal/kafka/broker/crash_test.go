@@ -19,6 +19,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/belfry-cron/belfry/test/harness/baddisk"
+
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -34,6 +36,7 @@ import (
 
 // TestMain runs a broker if the process was started by TestKill9.
 func TestMain(m *testing.M) {
+	baddisk.Main()
 	if dir := os.Getenv("BELFRY_BROKER_CHILD"); dir != "" {
 		serve(dir)
 		return
@@ -56,10 +59,16 @@ func serve(dir string) {
 	b.done.Wait()
 	go func() {
 		for range time.Tick(10 * time.Millisecond) {
-			if err := errors.Join(b.writeCheckpoint(), cleanerOf(b, Positions{}).clean(context.Background(), time.Now().Add(rewriteAfter))); err != nil {
+			if err := errors.Join(b.failure.check(b.writeCheckpoint()), cleanerOf(b, Positions{}).clean(context.Background(), time.Now().Add(rewriteAfter))); err != nil {
 				fmt.Fprintln(os.Stderr, "cleaning:", err)
 			}
 		}
+	}()
+	go func() {
+		<-b.Failed()
+		<-time.After(50 * time.Millisecond) // it must not acknowledge anything meanwhile
+		fmt.Fprintln(os.Stderr, b.Err())
+		os.Exit(1)
 	}()
 	fmt.Println("listening")
 	_, _ = io.Copy(io.Discard, os.Stdin)

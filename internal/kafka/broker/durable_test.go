@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -147,4 +149,35 @@ func TestStartSparesTopicsThatExpireLater(t *testing.T) {
 	after.stop()
 	after.done.Wait()
 	require.Equal(t, []string{"0:worker=1", "1:scheduler=1"}, contents(t, after, "members"))
+}
+
+func TestResultIsSyncedSoon(t *testing.T) {
+	var synced sync.Map
+	b := start(t, Options{Dir: t.TempDir(), SyncSoon: func(Write) bool { return true }, syncFile: func(path string) error {
+		synced.Store(filepath.Base(path), true)
+		return nil
+	}})
+	create(t, client(t, b), "state", 1, nil)
+	transact(t, b, kgo.TryCommit, "a=1")
+	eventually(t, "the segment is synced", func() bool {
+		_, found := synced.Load("0.dat")
+		return found
+	})
+}
+
+func TestHostLearnsOnlyWhatIsOnDisk(t *testing.T) {
+	b, cl, d := startOnDisk(t)
+	produceTo := func(name string) kmsg.Request {
+		return &kmsg.ProduceRequest{Acks: -1, Topics: []kmsg.ProduceRequestTopic{{Topic: name}}}
+	}
+	for _, req := range []kmsg.Request{
+		produceTo("y"), &kmsg.FetchRequest{}, &kmsg.ListOffsetsRequest{}, &kmsg.OffsetFetchRequest{}, &kmsg.InitProducerIDRequest{}, &kmsg.EndTxnRequest{},
+	} {
+		require.Nil(t, b.durability.hold(req, false))
+		wait := b.durability.hold(req, true)
+		produce(t, cl, "state", "a=1")
+		require.NoError(t, wait())
+		require.Contains(t, d.takeSynced(), "/kafka/partitions/state-0/0.dat", "%T", req)
+	}
+	require.Nil(t, b.durability.hold(produceTo("output"), true))
 }

@@ -237,3 +237,10 @@ func TestWordOfOthersIsNotHeard(t *testing.T) {
 	_, ok = SecretFile([]string{link}, "127.0.0.1:1")
 	require.False(t, ok)
 }
+
+func TestLostAndFoundOfAVolumeIsLeftAlone(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "lost+found"), 0o700))
+	require.NoError(t, os.Symlink("/", filepath.Join(dir, "lost+found", "#12")))
+	start(t, Options{Dir: dir})
+}

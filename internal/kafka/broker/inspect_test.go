@@ -253,6 +253,7 @@ func TestSalvageFindsTheOffsetAfterAGap(t *testing.T) {
 func (s *sample) legacy() files {
 	f := s.clean.with(disk.FileOf(disk.CleanFile), disk.LegacyMark)
 	delete(f, disk.FileOf(disk.CheckpointFile))
+	delete(f, disk.FileOf(repair.CommitLogFile))
 	return f
 }
 
@@ -266,7 +267,7 @@ func unprovable(moment, name, kind string) bool {
 	case extension == ".idx": // its checksum has eight bits
 		return kind == "flip"
 	case extension == ".log":
-		return kind == "short"
+		return kind == "short" || kind == "missing" && name == disk.FileOf(repair.CommitLogFile) // each start removes that
 	}
 	return name != disk.FileOf(disk.TopicsFile) || moment == "legacy" && kind == "flip"
 }

@@ -1,9 +1,13 @@
 package vm
 
 import (
+	"encoding/base64"
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -22,8 +26,6 @@ func TestMain(m *testing.M) {
 }
 
 func option(name string) uint64 { return flag.Lookup(name).Value.(flag.Getter).Get().(uint64) }
-
-const listDead = "dead list -o json"
 
 func upTo(rng *rand.Rand, most time.Duration) time.Duration {
 	return time.Duration(rng.Int64N(int64(most)))
@@ -69,17 +71,60 @@ func TestPowerCutOfUp(t *testing.T) {
 	first := m.awaitStart(inGuest).Add(period)
 
 	for round := range option("rounds") {
-		backAt := m.now().Add(4 * period)
 		site.Until(t, time.Now().Add(upTo(rng, 3*period)))
 		t.Logf("power cut %d after %d starts", round+1, len(m.starts()))
-		m.cutPower()
-		m.boot()
-		m.setClock(backAt)
+		m.cutAndBoot(func(cut time.Time) time.Time { return cut.Add(2 * period) })
 		m.shell(up)
 		m.awaitStart(inGuest)
 		m.requireAtMostOnce()
 	}
 	m.requireEachDueTime(first, func() string { return m.shell("belfry " + listDead + " --brokers 127.0.0.1:9092") })
+}
+
+// The hosts remember what they have read and written, so up must not have told them anything that it loses.
+func TestPowerCutOfUpWithHosts(t *testing.T) {
+	m, rng := newMachine(t), rand.New(rand.NewPCG(option("seed"), 0))
+	m.forwardedPort = site.FreePort(t)
+	up := "ip link set lo up; ip address add 10.0.2.15/24 dev eth0; ip link set eth0 up; " +
+		"belfry up --dir /data --no-workers --lead 8s --jobs /jobs.yaml --listen 127.0.0.1:9092 --http '' " +
+		fmt.Sprintf("--hosts-listen :%d --hosts-advertise 127.0.0.1 >/dev/null &", m.forwardedPort)
+	m.boot()
+	m.setClock(time.Now())
+	m.shell("cat >/jobs.yaml <<'END'\n" + m.jobFile() + "END\nsync")
+	m.shell(up)
+	joinHost(m, "web1")
+	joinHost(m, "web2")
+	first := m.awaitStart(onHost).Add(period)
+
+	for round := range option("rounds") {
+		site.Until(t, time.Now().Add(upTo(rng, 3*period)))
+		t.Logf("power cut %d after %d starts", round+1, len(m.starts()))
+		m.cutAndBoot(func(time.Time) time.Time { return time.Now() })
+		m.shell(up)
+		m.awaitStart(onHost)
+		m.requireAtMostOnce()
+	}
+	m.requireEachDueTime(first, func() string { return m.shell("belfry " + listDead + " --brokers 127.0.0.1:9092") })
+}
+
+// joinHost starts a worker on the host, which joins the up in the guest.
+func joinHost(m *machine, name string) {
+	m.shell("until belfry host add " + name + " --replace --cluster cluster-a --brokers 127.0.0.1:9092 >/tmp/join; do sleep 1; done")
+	m.shell("echo " + name + "=$(base64 -w0 /tmp/join) >/dev/ttyS1") // on the console, the log of up could interrupt it
+	var found []string
+	site.Await(m.t, patience, "the join file", func() bool {
+		found = regexp.MustCompile(name + `=(\S+)\s`).FindStringSubmatch(m.read(journalFile))
+		return found != nil
+	})
+	file, err := base64.StdEncoding.DecodeString(found[1])
+	require.NoError(m.t, err)
+	require.NoError(m.t, os.WriteFile(m.path(name+".join"), file, 0o600))
+	log, err := os.Create(m.path(name + ".log"))
+	require.NoError(m.t, err)
+	worker := exec.CommandContext(m.t.Context(), m.belfry, "worker", "--join", m.path(name+".join"), "--allow-root")
+	worker.Env, worker.Stderr = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + m.dir}, log
+	require.NoError(m.t, worker.Start())
+	m.t.Cleanup(func() { _, _ = worker.Wait(), log.Close() })
 }
 
 // In its heartbeats, a host after a power cut looks like the replacement of one that is cut off and still uses its lock.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -23,14 +24,14 @@ const (
 
 // start is a line of the journal.
 type start struct {
-	id    run.ID
-	due   time.Time
-	where string
+	id      run.ID
+	due, at time.Time
+	where   string
 }
 
 // jobFile returns jobs that must never be repeated, and that catch up on every due time.
 func (m *machine) jobFile() string {
-	const line = "echo start $BELFRY_RUN_ID $BELFRY_DUE"
+	const line = "echo start $BELFRY_RUN_ID $BELFRY_DUE $(date +%s)"
 	// QEMU appends single bytes, so commands on the host need a file of their own.
 	command := fmt.Sprintf("if [ -d %[2]s ]; then %[1]s host >>%[2]s/host-journal; else %[1]s guest >/dev/ttyS1; fi", line, m.dir)
 	var file strings.Builder
@@ -43,11 +44,13 @@ func (m *machine) jobFile() string {
 }
 
 func (m *machine) starts() (all []start) {
-	line := regexp.MustCompile(`start (\S+) (\S+) (guest|host)`)
+	line := regexp.MustCompile(`start (\S+) (\S+) (\d+) (guest|host)`)
 	for _, words := range line.FindAllStringSubmatch(m.read(journalFile)+m.read("host-journal"), -1) {
 		due, err := time.Parse(time.RFC3339, words[2])
 		require.NoError(m.t, err)
-		all = append(all, start{run.ID(words[1]), due, words[3]})
+		seconds, err := strconv.ParseInt(words[3], 10, 64)
+		require.NoError(m.t, err)
+		all = append(all, start{run.ID(words[1]), due, time.Unix(seconds, 0), words[4]})
 	}
 	return all
 }
@@ -80,7 +83,7 @@ func (m *machine) requireAtMostOnce() map[run.ID]bool {
 	return started
 }
 
-// requireEachDueTime waits until each due time from the first until now has started once, or has a dead letter.
+// requireEachDueTime waits until each due time from the first until now has started once, or is dead because of a fault.
 func (m *machine) requireEachDueTime(first time.Time, deadLetters func() string) {
 	var all []run.ID
 	now := m.now()
@@ -94,9 +97,9 @@ func (m *machine) requireEachDueTime(first time.Time, deadLetters func() string)
 		m.t.Logf("of %d due times, %d did not start. Without a dead letter: %v", len(all), len(notStarted), missing)
 	}()
 	site.Await(m.t, patience, "a start or a dead letter for each due time", func() bool {
-		dead, started := deadLetters(), m.requireAtMostOnce()
+		dead, started := m.requireExcused(deadLetters()), m.requireAtMostOnce()
 		notStarted = slices.DeleteFunc(slices.Clone(all), func(id run.ID) bool { return started[id] })
-		missing = slices.DeleteFunc(slices.Clone(notStarted), func(id run.ID) bool { return strings.Contains(dead, string(id)) })
+		missing = slices.DeleteFunc(slices.Clone(notStarted), func(id run.ID) bool { return dead[id] })
 		return len(missing) == 0
 	})
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/run"
+
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/test/harness/site"
@@ -28,6 +30,10 @@ type machine struct {
 	kernel, belfry string
 	// virtualTime makes the guest's clocks count instructions, so that a busy host causes no timeouts.
 	virtualTime bool
+	// forwardedPort, if set, is a port of the guest that the host reaches at 127.0.0.1. The guest then reaches nothing.
+	forwardedPort int
+	// faults are the pauses and the times without power.
+	faults []run.Range
 
 	qemu    *exec.Cmd
 	console io.Writer
@@ -74,12 +80,16 @@ func (m *machine) boot() {
 	if m.virtualTime {
 		options += " tsc_early_khz=1000000"
 	}
+	// The guest reaches the host as 127.0.0.1, which is the address that the brokers advertise.
+	network := "net=127.0.0.0/24,host=127.0.0.1"
+	if m.forwardedPort != 0 {
+		network = fmt.Sprintf("restrict=on,hostfwd=tcp:127.0.0.1:%[1]d-:%[1]d", m.forwardedPort)
+	}
 	m.qemu = exec.Command("qemu-system-x86_64",
 		"-machine", "q35", "-accel", "tcg", "-m", "1024", "-nodefaults", "-no-user-config", "-no-reboot", "-display", "none",
 		"-kernel", m.kernel, "-append", options,
 		"-drive", "id=disk,if=none,format=raw,file="+m.path("disk"), "-device", "nvme,serial=belfry,drive=disk",
-		// The guest reaches the host as 127.0.0.1, which is the address that the brokers advertise.
-		"-nic", "user,model=virtio-net-pci,ipv6=off,net=127.0.0.0/24,host=127.0.0.1",
+		"-nic", "user,model=virtio-net-pci,ipv6=off,"+network,
 		"-serial", "stdio",
 		"-chardev", "file,id=journal,append=on,path="+m.path(journalFile), "-serial", "chardev:journal",
 		"-monitor", "unix:"+m.path("monitor")+",server=on,wait=off",
@@ -129,11 +139,22 @@ func (m *machine) now() time.Time {
 
 // pause stops the machine and all of its clocks for a while.
 func (m *machine) pause(long time.Duration) {
+	m.faults = append(m.faults, run.Range{From: m.now(), To: time.Now().Add(long + clockStep)})
 	_, err := fmt.Fprintln(m.monitor, "stop")
 	require.NoError(m.t, err)
 	site.Until(m.t, time.Now().Add(long))
 	_, err = fmt.Fprintln(m.monitor, "cont")
 	require.NoError(m.t, err)
+}
+
+// cutAndBoot cuts the power and boots again. It sets the clock to what backAt returns for the time of the cut.
+func (m *machine) cutAndBoot(backAt func(cut time.Time) time.Time) {
+	cut := m.now()
+	m.cutPower()
+	m.boot()
+	back := backAt(cut)
+	m.setClock(back)
+	m.faults = append(m.faults, run.Range{From: cut, To: back.Add(-clockStep)})
 }
 
 // cutPower loses everything that the guest has not written to its disk.

@@ -129,7 +129,7 @@ func (in *Inspection) report(name, problem string) {
 	}
 }
 
-const missing = "is missing"
+const missing, readFailed = "is missing", "cannot be read from the disk"
 
 // load returns the content of a file, or else what is wrong with it.
 func (in *Inspection) load(name string) (raw []byte, problem string) {
@@ -138,7 +138,7 @@ func (in *Inspection) load(name string) (raw []byte, problem string) {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, missing
 	case errors.Is(err, syscall.EIO):
-		return raw, "cannot be read from the disk"
+		return raw, readFailed
 	}
 	in.err = cmp.Or(in.err, err)
 	return raw, ""
@@ -233,7 +233,7 @@ func (s span) problem() string {
 }
 
 func (in *Inspection) checkStateLog(name string, required bool) {
-	raw, _ := in.read(name, required)
+	raw, incomplete := in.readAppended(name, required)
 	var sound, previous []byte
 	hasPartial := false
 	for s := range spans(raw, disk.SoundEntry) {
@@ -256,7 +256,10 @@ func (in *Inspection) checkStateLog(name string, required bool) {
 			in.report(name, s.problem())
 		}
 	}
-	if hasPartial {
+	if incomplete && !in.unsyncedEntry(name, len(sound), previous) {
+		in.report(name, readFailed)
+	}
+	if hasPartial || incomplete {
 		in.rewritten[name] = sound
 	}
 	in.keep(name, sound)

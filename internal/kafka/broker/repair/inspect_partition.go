@@ -105,18 +105,18 @@ func (c *partitionCheck) bases() []int64 {
 func (c *partitionCheck) checkSegment(base int64) {
 	name, index := c.p.Path(base, ".dat"), c.p.Path(base, ".idx")
 	raw, problem := c.load(name)
-	idx, _ := c.read(index, false)
+	idx, incomplete := c.readAppended(index, false)
 	if problem == "" && len(raw)+len(idx) == 0 || problem == missing && c.next < 0 && c.expired(idx) {
 		return
 	}
 	if c.next < 0 {
 		c.next = base
 	}
-	if problem == "" && base > c.next && c.unsynced() {
+	if problem != missing && base > c.next && c.unsynced() {
 		c.cutAt(base, 0)
 		return
 	}
-	if whole := withoutPartialEntries(idx); len(whole) < len(idx) {
+	if whole := withoutPartialEntries(idx); len(whole) < len(idx) || incomplete {
 		idx, c.rewritten[index] = whole, whole
 	}
 	c.checkBatches(base, raw, idx, problem)
@@ -130,7 +130,7 @@ func (c *partitionCheck) checkBatches(base int64, raw, idx []byte, problem strin
 	for s := range spans(raw, disk.SoundBatch) {
 		if !s.sound && !disk.Batch(s.bytes).Intact() {
 			torn := s.torn(raw, disk.DeclaredBatch(s.bytes))
-			if lost := torn || s.hasHole(); lost && problem == "" && c.unsynced() {
+			if lost := torn || s.hasHole(); lost && c.unsynced() {
 				c.cutAt(base, s.at)
 				return
 			}
@@ -151,6 +151,8 @@ func (c *partitionCheck) checkBatches(base int64, raw, idx []byte, problem strin
 		}
 	}
 	switch {
+	case problem == readFailed && c.unsynced():
+		c.cutAt(base, len(raw))
 	case problem != "":
 		c.unreadable(name, problem, false)
 	case aligned && len(idx) > i*disk.IndexEntrySize && !c.crashed:

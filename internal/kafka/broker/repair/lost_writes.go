@@ -114,3 +114,16 @@ func (c *partitionCheck) lostEntry(idx []byte, i int) bool {
 	holeFollows := next != nil && next[0] == 0 // an entry begins with its version
 	return entry[0] == 0 || holeFollows
 }
+
+// readAppended is like read, for a file that the broker appends to. Until the next reboot, Linux may fail to
+// read the place of a lost write. readAppended then returns what comes before, and the caller checks that this is enough.
+func (in *Inspection) readAppended(name string, required bool) (raw []byte, incomplete bool) {
+	raw, problem := in.load(name)
+	switch {
+	case problem == readFailed && in.synced != nil:
+		return raw, true
+	case problem == readFailed, problem == missing && required:
+		in.report(name, problem)
+	}
+	return raw, false
+}

@@ -1,0 +1,3 @@
+// Package disk runs `belfry up` on a disk that fails one write, sync or rename, and on one that is slow.
+// `make test-disk` tries many failures, and `make bench-disk` measures the slow disk.
+package disk
