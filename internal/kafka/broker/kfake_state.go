@@ -289,5 +289,7 @@ func (b *Broker) checkFiles() {
 	b.exclusive(func(cluster reflect.Value) {
 		files := (*kfakeFS)(field(cluster, "fs").Addr().UnsafePointer())
 		*files = checkedFS{kfakeFS: *files, b: b}
+		// The linker sees no call of OpenFile with this result type, and drops the method unless it is asked for by name.
+		_ = reflect.ValueOf(*files).MethodByName("OpenFile")
 	})
 }
