@@ -49,3 +49,7 @@ bench-longrun: ## Print memory and disk of the embedded broker over ten million 
 .PHONY: bench-live
 bench-live: ## How soon a browser shows a line, and the memory of a server with 1,000 listeners; needs chromium and a Kafka (Java, Maven).
 	$(GO) run ./test/bench/live
+
+.PHONY: bench-disk
+bench-disk: build ## Measure how late 32 hosts start a job if each sync of up takes 40 ms; needs root.
+	$(WITH_BINARY) $(GO) test -run '^$$' -bench Hosts -benchtime 1x -timeout 1h ./test/faults/disk/

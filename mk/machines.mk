@@ -19,12 +19,10 @@ test-systemd: build ## Start, restart and upgrade the systemd units in an emulat
 
 FAILURES ?= 20
 
-.PHONY: test-disk bench-disk
+.PHONY: test-disk
 test-disk: build ## Fail the Nth write, sync and rename of the broker and of up, for FAILURES (20) values of N each; needs root.
 	BELFRY_FAILURES=$$((5 * $(FAILURES))) $(GO) test -count=1 -timeout 2h -run NthCallFails ./internal/kafka/broker/
 	$(WITH_BINARY) BELFRY_FAILURES=$(FAILURES) $(GO) test -count=1 -timeout 2h ./test/faults/disk/
-bench-disk: build ## Measure how late 32 hosts start a job if each sync of up takes 40 ms; needs root.
-	$(WITH_BINARY) $(GO) test -run '^$$' -bench Hosts -benchtime 1x -timeout 1h ./test/faults/disk/
 
 .PHONY: test-vm
 test-vm: build ## Pause a worker's machine and cut the power of up's, 20 times each; VM="-rounds 3 -seed 7" (apt: qemu-system-x86 e2fsprogs).

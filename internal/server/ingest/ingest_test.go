@@ -494,7 +494,7 @@ func TestHistoryAheadOfItsOwnTopicsIsKept(t *testing.T) {
 		e.Job, e.At, e.Due = "a", w.due, w.due
 		value, err := topic.EncodeEvent(e)
 		require.NoError(t, err)
-		_, err = d.Fold(t.Context(), []history.Record{{Topic: events, Partition: partition, Offset: int64(offset), Value: value}})
+		_, err = d.Fold(t.Context(), []history.Record{{Topic: events, Partition: partition, Offset: int64(offset), Key: []byte("a"), Value: value}})
 		require.NoError(t, err)
 	}
 	require.NoError(t, d.Close())
