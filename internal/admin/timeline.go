@@ -152,6 +152,8 @@ func noteWord(t run.EventType) string {
 		return "reattached after a worker restart"
 	case run.EventMarked:
 		return "marked as succeeded"
+	case run.EventClockSetBack:
+		return "ran early; the clock was set back"
 	case run.EventEnqueued, run.EventSkipped, run.EventEnded, run.EventSignal, run.EventBackfill, run.EventStarting, run.EventFinished:
 	}
 	return string(t)

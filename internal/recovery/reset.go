@@ -416,6 +416,7 @@ func (r *shardReset) clearStates() {
 			st.SetPaused(true) // a pause with an end would let the job run on both Kafkas
 		}
 		st.Through, st.Step = r.Now, r.step
+		st.ForgetUnstarted(func(jobstate.Period) bool { return true }) // the lost records may have reopened them
 		r.states[name] = st
 	}
 	r.raiseFences()

@@ -49,7 +49,7 @@ func (s *scheduler) wallTime(ctx context.Context) (time.Time, error) {
 const clockJump = 2 * time.Second
 
 // checkClockJump warns if the wall clock was set. Due times that the clock skips
-// are late or missed. Due times to which it goes back are already decided.
+// are late or missed. If it comes back, the shards reopen those that have not started.
 func (w *watcher) checkClockJump(now time.Time) {
 	last := w.ticked
 	w.ticked = now
@@ -60,5 +60,37 @@ func (w *watcher) checkClockJump(now time.Time) {
 	if jump.Abs() > clockJump {
 		w.metrics.clockJumps.Inc()
 		w.o.Log.Warn("the clock of this host jumped. If nobody changed it, check time synchronization (NTP)", "by", jump)
+		w.noteJump(now.Add(-jump), now)
 	}
+}
+
+// checkClockSinceLastStart notices a clock that was set back while this scheduler was down.
+func (w *watcher) checkClockSinceLastStart(now time.Time) {
+	for _, m := range w.view.Members() {
+		if m.ID == w.o.Name && m.At.After(now) {
+			w.noteJump(m.At, now)
+		}
+	}
+}
+
+// Heartbeats report a jump of at least reportedJump, for jumpReportedFor.
+const (
+	reportedJump    = time.Minute
+	jumpReportedFor = 24 * time.Hour
+)
+
+func (s *scheduler) noteJump(from, to time.Time) {
+	jump := member.ClockJump{From: from.UTC(), To: to.UTC()}
+	if jump.To.Sub(jump.From).Abs() >= reportedJump {
+		s.jump.Store(&jump)
+	}
+}
+
+// recentJump returns the jump for the next heartbeat, or nil.
+func (s *scheduler) recentJump() *member.ClockJump {
+	jump := s.jump.Load()
+	if jump == nil || time.Since(jump.To) > jumpReportedFor {
+		return nil
+	}
+	return jump
 }

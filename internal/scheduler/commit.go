@@ -274,7 +274,7 @@ func (t *term) count(ev *run.Event) {
 	case run.EventLate:
 		t.metrics.countLate(ev)
 		t.late.note(ev, time.Now())
-	case run.EventEnqueued, run.EventDeferred, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventSignal, run.EventBackfill, run.EventClaimed, run.EventStarting,
+	case run.EventEnqueued, run.EventDeferred, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventClockSetBack, run.EventSignal, run.EventBackfill, run.EventClaimed, run.EventStarting,
 		run.EventFinished, run.EventReturned, run.EventDropped:
 	}
 }

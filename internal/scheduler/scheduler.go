@@ -72,6 +72,8 @@ type Options struct {
 // scheduler is a running scheduler.
 type scheduler struct {
 	late lateStarts
+	// jump is the latest large jump of the clock, or nil.
+	jump atomic.Pointer[member.ClockJump]
 
 	o           Options
 	born        time.Time
@@ -168,6 +170,7 @@ func (s *scheduler) run(ctx context.Context) error {
 	s.incarnation = w.view.Incarnation(s.o.Name, s.born)
 	w.clocks = member.NewClocks(s.o.Host, w.view.Members(), time.Now(), time.Since(s.born))
 	w.checkClockQuorum()
+	w.checkClockSinceLastStart(time.Now())
 	heartbeats := make(chan struct{})
 	heartbeating, stopHeartbeats := context.WithCancel(context.WithoutCancel(ctx))
 	go func() {
@@ -204,6 +207,7 @@ func (s *scheduler) self(seq int64) member.Heartbeat {
 		StartedAt: s.born.UTC().Round(0), Lanes: s.heartbeater.Lanes(), Shards: *s.owned.Load(),
 		Closed: closed, ClosedMore: more, JobFiles: files, Drains: s.drains(), LateStarts: s.late.listed(time.Now()),
 		NoTimerTopics: s.anyShard(func(l *loop) bool { return l.status.noTimerTopics.Load() }),
+		ClockJump:     s.recentJump(),
 		TimersWait:    s.anyShard((*loop).timersWait),
 	}
 }

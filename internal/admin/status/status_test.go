@@ -2,12 +2,14 @@ package status_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/admin/status"
+	"github.com/belfry-cron/belfry/internal/core/member"
 )
 
 func TestOutageOfKafkaIsNotBlamedOnMembers(t *testing.T) {
@@ -41,4 +43,14 @@ func TestLateJobInAnOutageOfKafkaIsNotBlamedOnTheScheduler(t *testing.T) {
 	}
 	require.Contains(t, whyLate(), "a scheduler")
 	require.Equal(t, "no start is recorded, and Kafka does not answer", whyLate(admin.Problem{Check: diagnosis.ReachableCheck, Problem: "Kafka is down"}))
+}
+
+func TestJumpOfAClockIsReported(t *testing.T) {
+	right := time.Date(2026, 1, 10, 12, 0, 0, 0, time.UTC)
+	var v status.Survey
+	jump := &member.ClockJump{From: right.Add(8 * time.Hour), To: right}
+	v.Facts.Members.Members = []member.Listed{{Heartbeat: member.Heartbeat{ID: "s1", Role: member.RoleScheduler, ClockJump: jump}}}
+	s, err := status.Of(t.Context(), nil, &v)
+	require.NoError(t, err)
+	require.Contains(t, s.Problems[len(s.Problems)-1].Problem, "the clock of s1 jumped back, from 2026-01-10T20:00:00Z to 2026-01-10T12:00:00Z")
 }

@@ -278,6 +278,8 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 		last, _ := v.Entry.Run.Last()
 		because = run.Why(v.Entry.Run.Reason, last.Outcome)
 		switch text := admin.NeedsText(v.Entry.Run, cmdutil.ClockIn(zone)); {
+		case v.Entry.Run.RanEarly():
+			return became, strings.TrimSuffix("ran early, while the clock was ahead, and does not run again; "+because, "; ")
 		case v.Entry.Run.Marked != nil:
 			return became, strings.TrimSuffix(text+"; "+because, "; ")
 		case text != "":

@@ -28,6 +28,9 @@ type JobState struct {
 	// even if the clock is set back, because it does not know the due times of the schedule before.
 	Floor time.Time `json:"floor,omitzero"`
 
+	// Clock lets the job continue after a clock that was ahead has come back.
+	Clock Clock `json:"clock,omitzero"`
+
 	// Rescheduled is when the job last lost a schedule under which it had runs, by an edit or its
 	// deletion. Which due times it had before that is not known.
 	Rescheduled time.Time `json:"rescheduled,omitzero"`
@@ -179,7 +182,7 @@ func (st *JobState) Concerns(ev *run.Event) *Active {
 			return nil
 		}
 	case run.EventStarting, run.EventEnqueued, run.EventSkipped, run.EventRecalling, run.EventRetrying,
-		run.EventLost, run.EventEnded, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventSignal, run.EventBackfill, run.EventDeferred:
+		run.EventLost, run.EventEnded, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventClockSetBack, run.EventSignal, run.EventBackfill, run.EventDeferred:
 	}
 	return a
 }
@@ -257,6 +260,7 @@ func (st *JobState) Remember(sum Summary, reason string) {
 	if sum.State == run.StateSkipped && reason == run.ReasonEdited {
 		return
 	}
+	st.forgetEarlyResults(sum)
 	st.Recent = append(st.Recent, sum)
 	over := len(st.Recent) - MaxRecent
 	newest, last := st.decisive()

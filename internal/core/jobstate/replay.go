@@ -58,7 +58,7 @@ func (st *JobState) Replay(ev *run.Event) {
 				st.DropBackfill(ev.Backfill)
 			}
 		}
-	case run.EventLost, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventSignal, // their consequences have their own events
+	case run.EventLost, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventClockSetBack, run.EventSignal, // their consequences have their own events
 		run.EventClaimed, run.EventStarting, run.EventFinished, run.EventReturned, run.EventDropped:
 	}
 }

@@ -15,6 +15,8 @@ func (l *Ledger) Fold(e run.Event) {
 		switch {
 		case e.Type == run.EventSkipped:
 			l.skip(&e)
+		case e.Type == run.EventClockSetBack:
+			l.setBack(&e)
 		case e.Request != "":
 			l.refuse(&e, e.Request, e.RequestType)
 		case e.Type == run.EventBackfill && e.Reason != "" && e.AskedBy != "":
@@ -76,7 +78,7 @@ func (r *Run) decide(e *run.Event) {
 			r.State, r.EndedAt = e.State, e.At // the log no longer contains its end
 		}
 		r.note(e)
-	case run.EventRecalling, run.EventLate, run.EventWithdrawn, run.EventSignal, run.EventBackfill, run.EventClaimed, run.EventStarting, run.EventFinished, run.EventReturned, run.EventDropped:
+	case run.EventRecalling, run.EventLate, run.EventWithdrawn, run.EventClockSetBack, run.EventSignal, run.EventBackfill, run.EventClaimed, run.EventStarting, run.EventFinished, run.EventReturned, run.EventDropped:
 		fallthrough
 	default: // recalling, late_report, and types of later releases
 		r.note(e)
@@ -159,7 +161,7 @@ func (r *Run) report(e *run.Event) {
 		a.State, a.Worker = run.StateQueued, ""
 		r.advance(run.StateQueued)
 		r.note(e)
-	case run.EventEnqueued, run.EventSkipped, run.EventRecalling, run.EventRetrying, run.EventLost, run.EventDeferred, run.EventEnded, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventSignal, run.EventBackfill, run.EventDropped:
+	case run.EventEnqueued, run.EventSkipped, run.EventRecalling, run.EventRetrying, run.EventLost, run.EventDeferred, run.EventEnded, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventClockSetBack, run.EventSignal, run.EventBackfill, run.EventDropped:
 		fallthrough
 	default: // dropped: the shard will end the run
 		r.note(e)

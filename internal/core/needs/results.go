@@ -182,3 +182,19 @@ func joinable(a, b *Entry) bool {
 	sameReason := a.Reason == b.Reason && a.Cause == b.Cause && a.Missed == b.Missed
 	return plain(a) && plain(b) && a.Result == b.Result && sameReason && a.Chain == b.Chain
 }
+
+// Reopen removes the skips of the due times in a range, which are decided again.
+func (r Results) Reopen(open run.Range, times DueTimes) Results {
+	skipped := func(e *Entry) bool { return e.Result == run.ResultSkipped || e.Result == run.ResultNotDue }
+	r = slices.DeleteFunc(r, func(e Entry) bool { return skipped(&e) && open.Contains(e.Due) && open.Contains(e.last()) })
+	for i := range r {
+		switch e := &r[i]; {
+		case !skipped(e):
+		case open.Contains(e.last()):
+			e.Through, e.Run = instant.Latest(e.Due, times.Previous(open.From)), ""
+		case open.Contains(e.Due):
+			e.Due = instant.Sooner(times.Next(open.To), e.Through)
+		}
+	}
+	return r
+}

@@ -44,8 +44,19 @@ const (
 	// EventMarked: somebody decided that a run that ended without success counts as
 	// a success for the jobs that need it.
 	EventMarked EventType = "marked"
+	// EventClockSetBack: the due times from Due through Through were decided by a clock that was ahead. It has no
+	// Run. Its reason is ClockReopened or ClockRanEarly.
+	EventClockSetBack EventType = "clock_set_back"
 	// EventSignal carries a Signal to Job from the shard of another job. It is no part of the ledger.
 	EventSignal EventType = "signal"
+)
+
+// The reasons of EventClockSetBack.
+const (
+	// ClockReopened takes the skips of these due times back. The shard decides them again.
+	ClockReopened = "reopened"
+	// ClockRanEarly says that the runs among them that have started did so before their time.
+	ClockRanEarly = "ran_early"
 )
 
 // Events written by workers.
@@ -73,7 +84,7 @@ func (t EventType) FromWorker() bool {
 	case EventClaimed, EventStarting, EventFinished, EventReturned, EventDropped:
 		return true
 	case EventEnqueued, EventSkipped, EventRecalling, EventRetrying, EventLost, EventEnded,
-		EventLate, EventDeferred, EventWithdrawn, EventDiscarded, EventBackfill, EventMarked, EventSignal:
+		EventLate, EventDeferred, EventWithdrawn, EventDiscarded, EventBackfill, EventMarked, EventClockSetBack, EventSignal:
 		return false
 	}
 	return false

@@ -22,8 +22,9 @@ type auditor struct {
 	lead time.Duration
 	// latest is the latest time so far. setBack means that the clock was set
 	// back.
-	latest  time.Time
-	setBack bool
+	latest    time.Time
+	setBack   bool
+	lastEvent run.Event
 
 	defs    map[string][]*term
 	life    map[string]int
@@ -61,7 +62,10 @@ type fateKey struct {
 	id   run.ID
 }
 
-type fate struct{ deferred, enqueued, skipped, ended int }
+type fate struct {
+	deferred, enqueued, skipped, ended int
+	unstarted                          bool
+}
 
 type startKey struct {
 	life    int
@@ -118,6 +122,11 @@ func (a *auditor) follow(changes []shard.JobChanged, now time.Time) {
 
 // event compares an event with the earlier ones.
 func (a *auditor) event(ev run.Event) {
+	if ev.Type == run.EventClockSetBack {
+		a.reopen(ev)
+		return
+	}
+	a.lastEvent = ev
 	if ev.Type == run.EventSkipped && !ev.Through.IsZero() {
 		a.span(ev)
 		return
@@ -164,12 +173,34 @@ func (a *auditor) event(ev run.Event) {
 			break
 		}
 		f.ended++
+		f.unstarted = ev.State == run.StateSkipped
 		a.ended(&ev)
 	default:
 		return
 	}
 	if ev.Run == run.NewID(ev.Job, ev.Due, "") {
 		a.name(ev.Job, ev.Due)
+	}
+}
+
+// reopen forgets the skips that ev takes back. Everything else stays decided.
+func (a *auditor) reopen(ev run.Event) {
+	require.True(a.t, a.setBack, "the clock was never set back")
+	for due := range a.named[ev.Job] {
+		if ev.Reason != run.ClockReopened || due.Before(ev.Due) || due.After(ev.Through) {
+			continue
+		}
+		id := run.NewID(ev.Job, due, "")
+		skipped := a.lastEvent.Run == id && a.lastEvent.State == run.StateSkipped
+		decided := skipped
+		for life := range a.life[ev.Job] + 1 { // a run can outlive a deletion
+			if f := a.fates[fateKey{life, id}]; f != nil && *f != (fate{}) {
+				skipped, decided = skipped || f.skipped > 0 || f.unstarted, true
+				*f = fate{}
+			}
+		}
+		require.Equal(a.t, decided, skipped, "%s of %s is reopened, but was not skipped", due, ev.Job)
+		a.recent[ev.Job] = slices.DeleteFunc(a.recent[ev.Job], func(other run.ID) bool { return other == id })
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 func (s *Shard) decideMissed(j *shardJob, until time.Time, burst int, now time.Time) (more bool) {
 	var missed []time.Time
 	newer := false
-	for due, ok := j.next(); ok && !due.After(until); due, ok = j.sched.Next(due) {
+	for due, ok := j.next(); ok && !due.After(until); due, ok = j.nextAfter(due) {
 		late := now.Sub(due) > grace
 		if !late || len(missed) == maxWalk {
 			newer, more = j.runsLater(due, until), late
@@ -25,6 +25,7 @@ func (s *Shard) decideMissed(j *shardJob, until time.Time, burst int, now time.T
 		return false
 	}
 	s.outage.resumedAt = now
+	s.noteCatchUp(j, missed[0], now)
 	first := s.caughtUp(j, missed, newer, now)
 	runs := 0
 	for i, due := range missed {
@@ -51,7 +52,7 @@ func (j *shardJob) runsLater(due, until time.Time) bool {
 		if j.except.Reason(due) == "" {
 			return true
 		}
-		due, ok = j.sched.Next(due)
+		due, ok = j.nextAfter(due)
 	}
 	return true
 }
@@ -63,7 +64,8 @@ func (s *Shard) settleMissed(j *shardJob, missed []time.Time, first int, now tim
 	why := ""
 	for i, due := range missed {
 		reason, single := j.whyMissed(due, i >= first || s.excused(j, due, now))
-		if reason != why || single {
+		known := j.st.Knows(run.NewID(j.st.Job, due, ""))
+		if reason != why || single || known || j.interrupts(row, due) {
 			s.skip(j, row, why, now)
 			row, why = span{}, reason
 		}
@@ -73,7 +75,7 @@ func (s *Shard) settleMissed(j *shardJob, missed []time.Time, first int, now tim
 		switch {
 		case single:
 			s.decideAs(j, due, run.TriggerCatchUp, reason, now)
-		case j.st.Knows(run.NewID(j.st.Job, due, "")):
+		case known:
 			s.write(j)
 		default:
 			row.add(due)

@@ -287,9 +287,12 @@ func (s *Shard) skipRest(j *shardJob, until time.Time, reason string, now time.T
 	if !until.After(j.st.Through) || j.def != nil && j.sched == nil {
 		return
 	}
+	if until.Sub(j.st.Through) > jobstate.ClockTolerance {
+		j.st.Clock.CaughtUp = now.UTC()
+	}
 	var rest []time.Time
 	due, ok := j.next()
-	for ; ok && !due.After(until) && len(rest) < maxWalk; due, ok = j.sched.Next(due) {
+	for ; ok && !due.After(until) && len(rest) < maxWalk; due, ok = j.nextAfter(due) {
 		if !j.st.Knows(run.NewID(j.st.Job, due, "")) {
 			rest = append(rest, due)
 		}
@@ -310,6 +313,10 @@ func (s *Shard) skipRest(j *shardJob, until time.Time, reason string, now time.T
 func (s *Shard) skipAll(j *shardJob, dues []time.Time, reason string, now time.Time) {
 	row, why := span{}, reason
 	for _, due := range dues {
+		if j.interrupts(row, due) {
+			s.skip(j, row, why, now)
+			row = span{}
+		}
 		if next := cmp.Or(j.except.Reason(due), reason); next != why && j.st.Links != nil {
 			s.skip(j, row, why, now)
 			row, why = span{}, next
@@ -331,7 +338,9 @@ func (j *shardJob) over() bool {
 }
 
 // forgetAt returns the time at which the state of such a job is deleted.
-func (j *shardJob) forgetAt() time.Time { return j.st.Through.Add(forgetAfter) }
+func (j *shardJob) forgetAt() time.Time {
+	return instant.Latest(j.st.Through, j.st.Clock.Reached).Add(forgetAfter)
+}
 
 // deleteJob recalls the staged runs of a deleted job. Its state is deleted
 // forgetAfter after the last decision, when no run is unfinished.

@@ -118,6 +118,7 @@ func (s *Shard) writeCheckpoint(now time.Time) {
 // writeState adds the state of j to the transaction of this Step.
 func (s *Shard) writeState(j *shardJob) {
 	j.dirty = false
+	j.st.TidyClock()
 	j.st.Step, j.st.Read = s.step, s.read
 	s.out.States = append(s.out.States, jobstate.Snapshot(*j.st))
 	s.close(j)

@@ -92,6 +92,7 @@
 //     policies queue and replace).
 //   - skipped (edited) is the only final state that can change. If an edit removes a due time and a
 //     later edit brings it back before it has passed, the shard decides it again under its old ID.
+//     Apart from that, a clock that comes back from the future takes its skips back (clock.go).
 //   - Jitter can move a run beyond the lead. The run then waits in the shard's state and is staged one
 //     lead before its own start.
 //   - A lost run of an on_lost: retry job gets at least three attempts, even with retries: 0. That is

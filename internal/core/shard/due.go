@@ -23,7 +23,7 @@ func (j *shardJob) next() (time.Time, bool) {
 	if j.sched == nil {
 		return time.Time{}, false
 	}
-	return j.sched.Next(j.st.Through)
+	return j.nextAfter(j.st.Through)
 }
 
 // decidable returns the time from which the shard may decide the next due time of j. That is ahead
@@ -68,6 +68,7 @@ func (s *Shard) scheduleWake(j *shardJob, now time.Time) {
 			earlier(due)
 		}
 	}
+	earlier(j.followsClockAt(now))
 	s.wakeLinks(j, earlier)
 	if j.st.Lock != nil {
 		earlier(j.st.Lock.RepeatAt)
@@ -96,6 +97,7 @@ func (s *Shard) scheduleWake(j *shardJob, now time.Time) {
 // stage the runs of a second batch window, because other jobs may have earlier runs. Workers claim in
 // the order of the queue, and after an outage a late run must not stand behind a lead of others.
 func (s *Shard) advance(j *shardJob, now time.Time) (more bool) {
+	s.followClock(j, now)
 	s.endExpiredHolds(j, now, now)
 	s.repeatDrain(j, now)
 	s.noteLate(j, now)

@@ -79,6 +79,7 @@ func (s *Shard) event(e run.Event, now time.Time) {
 	e.By = s.cfg.By
 	e.Step, e.Read = s.step, s.read
 	s.noteEnd(&e)
+	s.noteSkip(&e, now)
 	s.out.Events = append(s.out.Events, e)
 	s.record(&e, now)
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // wrongClock is how far ahead due times are decided only by a scheduler with a wrong
-// clock. The job would stand still for as long. Resuming it corrects that.
+// clock. If that was a release up to 0.8, the job would stand still for as long. Resuming it corrects that.
 const wrongClock = 24 * time.Hour
 
 // paused reports whether the job is paused.
@@ -60,8 +60,9 @@ func (s *Shard) resume(j *shardJob, lastPaused, now time.Time) {
 		s.decidePast(j, lastPaused, now)
 	}
 	j.st.SetPaused(false)
-	if j.st.Through.Sub(now) > wrongClock {
-		j.st.Through, j.st.Floor = now.UTC(), time.Time{}
+	knowsEarlyRuns := !j.st.Clock.Reached.IsZero() || j.rewindsAt(now).Equal(now)
+	if j.st.Through.Sub(now) > wrongClock && !knowsEarlyRuns {
+		j.st.Through, j.st.Floor, j.st.Clock = now.UTC(), time.Time{}, jobstate.Clock{}
 	}
 	s.health(j).Changed(j.def, was, now)
 }

@@ -29,6 +29,7 @@ func pack(st *jobstate.JobState) packedState {
 	p.int(st.Read)
 	p.time(st.Floor)
 	p.time(st.Rescheduled)
+	p.clock(&st.Clock)
 	p.int(int64(len(st.Recent)))
 	for _, r := range st.Recent {
 		p.id(r.ID)
@@ -55,6 +56,7 @@ func (packed packedState) unpack(name string) *jobstate.JobState {
 	st := &jobstate.JobState{V: int(u.int()), Job: name, Version: u.hex(), Through: u.time(), Paused: u.bool(), Fence: u.int()}
 	st.Step, st.Read = u.int(), u.int()
 	st.Floor, st.Rescheduled = u.time(), u.time()
+	st.Clock = u.clock()
 	if n := u.int(); n > 0 {
 		st.Recent = make([]jobstate.Summary, n, max(n+1, 4))
 		for i := range st.Recent {
@@ -231,4 +233,32 @@ func (u *unpacker) state() run.State {
 		return finalStates()[i-1]
 	}
 	return run.State(u.text())
+}
+
+func (p *packer) clock(c *jobstate.Clock) {
+	p.time(c.CaughtUp)
+	p.periods(c.Unstarted)
+	p.time(c.Reached)
+	p.periods(c.Reopened)
+}
+
+func (u *unpacker) clock() jobstate.Clock {
+	return jobstate.Clock{CaughtUp: u.time(), Unstarted: u.periods(), Reached: u.time(), Reopened: u.periods()}
+}
+
+func (p *packer) periods(all []jobstate.Period) {
+	p.int(int64(len(all)))
+	for _, period := range all {
+		p.time(period.From)
+		p.time(period.To)
+		p.time(period.At)
+		p.bool(period.Skipped)
+	}
+}
+
+func (u *unpacker) periods() (all []jobstate.Period) {
+	for range u.int() {
+		all = append(all, jobstate.Period{From: u.time(), To: u.time(), At: u.time(), Skipped: u.bool()})
+	}
+	return all
 }

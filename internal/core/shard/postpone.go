@@ -21,7 +21,7 @@ func (s *Shard) waitingRoom(j *shardJob) int {
 
 // nextPostponed returns the first due time of j that is neither decided nor looked at.
 func (j *shardJob) nextPostponed() (time.Time, bool) {
-	return j.sched.Next(instant.Latest(j.st.Through, j.st.Links.Postponed.Until))
+	return j.nextAfter(instant.Latest(j.st.Through, j.st.Links.Postponed.Until))
 }
 
 // postpone notes the undecided due times of j that have just come, and forgets those that are decided.

@@ -303,6 +303,9 @@ func (w *world) commit(changes []shard.JobChanged, effects shard.Effects) {
 	}
 	for _, ev := range effects.Events {
 		w.ledger.event(ev)
+		if ev.Type == run.EventClockSetBack {
+			clear(w.told) // a reopened due time can be missed again
+		}
 	}
 	for _, ev := range effects.Succeeded {
 		w.ledger.success(ev)

@@ -53,7 +53,14 @@ func dispatchesAgain(reason string) bool {
 
 // reopen moves Through after a change of j.
 func (s *Shard) reopen(j *shardJob, since, now time.Time) {
-	j.st.Through = s.stillDecided(j, since, now)
+	through := s.stillDecided(j, since, now)
+	if through.After(j.st.Through) {
+		j.noteNotDue(through, now)
+	}
+	if through.Before(j.st.Through) {
+		j.st.ForgetUnstarted(func(p jobstate.Period) bool { return p.To.After(through) })
+	}
+	j.st.Through = through
 	if j.sched != nil {
 		j.st.Floor = j.st.Through
 	}
@@ -94,6 +101,10 @@ func (s *Shard) revise(j *shardJob, now time.Time) {
 // if the job's schedule still contains its due time and the catch-up policy
 // still covers it. Otherwise it ends.
 func (s *Shard) reconsider(j *shardJob, a *jobstate.Active, reason string, now time.Time) {
+	if j.withdrawable(a, now) {
+		s.withdrawEarly(j, a, now)
+		return
+	}
 	if !j.schedules(a.Due) || s.admissionJob(j).Missed(a.NotBefore, false, now) {
 		s.endUnstarted(j, a, j.whyGivenUp(a, reason), now)
 		return

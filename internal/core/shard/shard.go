@@ -99,6 +99,8 @@ type Shard struct {
 	// before, and treats later definitions as changes.
 	loaded   bool
 	loadedAt time.Time
+	// steppedAt is the time of the last Step.
+	steppedAt time.Time
 	// gaps are the periods in which jobs may have run that the shard does not know.
 	gaps run.Gaps
 }
@@ -178,6 +180,7 @@ func (s *Shard) Step(inputs []Input, now time.Time) Effects {
 	s.out = Effects{}
 	s.step++
 	s.staleReasons = nil
+	s.checkClock(now)
 	for _, in := range inputs {
 		s.take(in, now)
 	}

@@ -39,6 +39,10 @@ func (b *bounds) state(st *jobstate.JobState) {
 	b.word("version", st.Version)
 	b.instant("through", st.Through)
 	b.instant("floor", st.Floor)
+	b.instant("clock.caught_up", st.Clock.CaughtUp)
+	b.instant("clock.reached", st.Clock.Reached)
+	b.periods("clock.unstarted", st.Clock.Unstarted, jobstate.MaxUnstartedPeriods)
+	b.periods("clock.reopened", st.Clock.Reopened, jobstate.MaxReopenedPeriods)
 	b.instant("rescheduled", st.Rescheduled)
 	b.instant("holds.paused_until", st.Holds.PausedUntil)
 	b.count("holds.paused_after_failures", int64(st.Holds.PausedAfterFailures))
@@ -271,4 +275,13 @@ func (b *bounds) own(field string, o *jobstate.Override) {
 	b.hosts(field+".hosts", o.Hosts)
 	b.text(field+".timer_key", o.TimerKey, run.MaxTimerKey)
 	b.word(field+".version", o.Version)
+}
+
+func (b *bounds) periods(field string, all []jobstate.Period, most int) {
+	b.length(field, len(all), most)
+	for _, p := range all {
+		b.instant(field, p.From)
+		b.instant(field, p.To)
+		b.instant(field, p.At)
+	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/signature"
@@ -21,7 +22,7 @@ import (
 // TestRecordsOfTheReleaseKeepTheirBytes compares versions, signatures and records with those
 // that release b836665 made of the same jobs. Only the order of a run's keys is free, and
 // runs have gained due_offset_ms and unsigned_labels, which that release ignores. So it does with the start of
-// a deadline that no rule asks for.
+// a deadline that no rule asks for, and with a state's clock.
 func TestRecordsOfTheReleaseKeepTheirBytes(t *testing.T) {
 	set, err := jobfile.Parse([]jobfile.File{{Name: "jobs.yaml", Data: read(t, "testdata/released/jobs.yaml")}})
 	require.NoError(t, err)
@@ -74,6 +75,8 @@ func recordsOf(t *testing.T, j job.Job, now time.Time) string {
 			require.Equal(t, []time.Time{now, now}, []time.Time{w.ExpectFrom, w.DoneByFrom})
 			w.ExpectFrom, w.DoneByFrom = time.Time{}, time.Time{}
 		}
+		require.Equal(t, []jobstate.Period{{To: now, At: now}}, effects.States[0].Clock.Unstarted)
+		effects.States[0].Clock.Unstarted = nil
 		value, err = topic.EncodeState(effects.States[0])
 		add("state", value, err)
 	}

@@ -53,7 +53,8 @@ func columnsOf(r *ledger.Run) columns {
 		c.begun = c.begun || !a.StartedAt.IsZero() || a.Outcome != nil
 	}
 	c.begun = c.begun || r.Ended() && classOf(r.State) != classSkipped
-	if r.OtherParams && r.State == run.StateSucceeded {
+	didOtherWork := r.OtherParams && r.State == run.StateSucceeded
+	if didOtherWork || r.RanEarly() { // an early run would stay the newest, and hide later failures
 		c.begun, c.aside = false, true
 	}
 	a, _ := r.Last()

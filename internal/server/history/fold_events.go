@@ -95,6 +95,10 @@ func (f *jobFold) write(ctx context.Context, events []logged[run.Event]) error {
 			}
 		}
 	}
+	return f.storeAll(ctx)
+}
+
+func (f *jobFold) storeAll(ctx context.Context) error {
 	for _, t := range f.order {
 		if err := f.store(ctx, t); err != nil {
 			return err
@@ -192,6 +196,8 @@ func (f *jobFold) aboutJob(ctx context.Context, e *logged[run.Event]) error {
 	switch {
 	case e.value.Type == run.EventSkipped:
 		return f.skip(ctx, e)
+	case e.value.Type == run.EventClockSetBack:
+		return f.setBack(ctx, e)
 	case e.value.Type == run.EventBackfill && e.value.Progress != nil:
 		return f.backfill(ctx, e)
 	}

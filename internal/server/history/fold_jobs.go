@@ -183,6 +183,7 @@ type stateRecord struct {
 	verdict    verdict
 	unreadable bool      // schedulers set the job aside
 	through    time.Time // the newest decided due time
+	rewound    bool      // through was moved back
 	blocked    *jobstate.Blocked
 }
 
@@ -222,7 +223,7 @@ func (b *batch) jobState(r *Record, name string) error {
 	s, err := topic.DecodeState(r.Value)
 	_, notInTime := health.Overdue(&s)
 	b.states = append(b.states, logged[stateRecord]{stateRecord{
-		paused: s.Paused, holds: s.Holds, notInTime: notInTime, unreadable: err != nil, through: s.Through, blocked: s.Links.Blocked(), roster: rosterRowOf(&s), lock: s.Lock, timers: s.Timers,
+		paused: s.Paused, holds: s.Holds, notInTime: notInTime, unreadable: err != nil, through: s.Through, rewound: s.Rewound(), blocked: s.Links.Blocked(), roster: rosterRowOf(&s), lock: s.Lock, timers: s.Timers,
 		backlog: timerBacklog{s.UnstartedTimers(), s.Timers.WhyDueWait()}, verdict: verdictOf(&s),
 	}, r})
 	return err
@@ -259,7 +260,7 @@ func (b *batch) writeStates(ctx context.Context) error {
 		if n, err := changed.RowsAffected(); err == nil && n > 0 {
 			b.publish(Change{Kind: KindJob, Job: string(s.at.Key)}, s.at)
 		}
-		if err := cmp.Or(b.w.decided(ctx, id, s.value.through), b.storeBlocked(ctx, s.value.blocked, s.at), b.storeNotInTime(ctx, s.value.notInTime, s.at),
+		if err := cmp.Or(b.w.decided(ctx, id, s.value.through, s.value.rewound), b.storeBlocked(ctx, s.value.blocked, s.at), b.storeNotInTime(ctx, s.value.notInTime, s.at),
 			b.storeRoster(ctx, s.value.roster, s.at), b.storeTimers(ctx, s.value.timers, s.at), b.storeVerdict(ctx, s.value.verdict, s.at),
 			b.storeTimerBacklog(ctx, s.value.backlog, s.at), b.storeHolds(ctx, s.value.holds, s.at)); err != nil {
 			return err
@@ -280,13 +281,16 @@ func (b *batch) writeStates(ctx context.Context) error {
 
 // decided notes the newest decided due time of a job. The event about it may be gone:
 // the log keeps events for a month, and a job can be due once a year.
-func (w *writer) decided(ctx context.Context, id int64, through time.Time) error {
+func (w *writer) decided(ctx context.Context, id int64, through time.Time, rewound bool) error {
 	if through.IsZero() {
 		return nil
 	}
 	s, err := w.loadSummary(ctx, id)
-	if err != nil || micros(through) <= s.newest {
+	if err != nil {
 		return err
+	}
+	if micros(through) <= s.newest && !rewound {
+		return nil
 	}
 	s.newest = micros(through)
 	w.changed[id] = s

@@ -104,7 +104,7 @@ func (j *judge) event(b *jobRecord, h *history, ev *run.Event) {
 			})
 			j.counts.Ended++
 		}
-	case run.EventRecalling, run.EventClaimed, run.EventStarting, run.EventLate, run.EventDiscarded, run.EventSignal, run.EventBackfill:
+	case run.EventRecalling, run.EventClaimed, run.EventStarting, run.EventLate, run.EventDiscarded, run.EventClockSetBack, run.EventSignal, run.EventBackfill:
 	}
 }
 
@@ -197,7 +197,7 @@ func (j *judge) enqueued(b *jobRecord, h *history, ev *run.Event) {
 func (j *judge) reverted(b *jobRecord, h *history, ev *run.Event) bool {
 	switch ev.Type {
 	case run.EventEnqueued, run.EventDeferred, run.EventSkipped, run.EventEnded:
-	case run.EventRecalling, run.EventRetrying, run.EventLost, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventSignal, run.EventBackfill,
+	case run.EventRecalling, run.EventRetrying, run.EventLost, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventClockSetBack, run.EventSignal, run.EventBackfill,
 		run.EventLate, run.EventClaimed, run.EventStarting, run.EventFinished, run.EventReturned, run.EventDropped:
 		return false
 	}

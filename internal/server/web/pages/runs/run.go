@@ -317,7 +317,7 @@ func stepTone(s admin.Step) view.Tone {
 		return view.Late
 	case run.EventMarked:
 		return view.Good
-	case run.EventSkipped, run.EventDiscarded, run.EventSignal, run.EventBackfill:
+	case run.EventSkipped, run.EventDiscarded, run.EventClockSetBack, run.EventSignal, run.EventBackfill:
 	}
 	return view.Neutral
 }

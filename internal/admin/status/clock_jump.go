@@ -1,0 +1,38 @@
+package status
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/member"
+)
+
+const clockJumpCheck = "clock jump"
+
+// addClockJumps adds a problem for each scheduler whose clock has jumped. They do not change the level,
+// because the jump may have been the correction, or the end of a suspend.
+func addClockJumps(roster *member.Roster, s *admin.Status) {
+	problems := len(s.Problems)
+	for i := range roster.Members {
+		if m := &roster.Members[i]; m.ClockJump != nil {
+			s.Problems = append(s.Problems, clockJump(m.ID, m.ClockJump))
+		}
+	}
+	if len(s.Problems) > problems {
+		s.Sentence += " A clock has jumped in the last 24 hours."
+	}
+}
+
+func clockJump(scheduler string, jump *member.ClockJump) admin.Problem {
+	direction, effect := "ahead", "Unless the clock comes back, catch_up applies to the due times in between"
+	if jump.To.Before(jump.From) {
+		direction, effect = "back", "Jobs continue with the due times that have not started yet"
+	}
+	return admin.Problem{
+		Check: clockJumpCheck,
+		Problem: fmt.Sprintf("the clock of %s jumped %s, from %s to %s. %s",
+			scheduler, direction, jump.From.Format(time.RFC3339), jump.To.Format(time.RFC3339), effect),
+		Remedy: `check the time of its host with "timedatectl", unless that was only suspended. While a clock is ahead, timers fire and timed pauses end early`,
+	}
+}

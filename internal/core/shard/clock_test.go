@@ -1,0 +1,64 @@
+package shard_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard"
+)
+
+// TestClockComesBack lets a clock be ahead a few times. The world checks that nothing starts twice.
+// In the end, the ledger must have each due time once, and none may be missed after the last correction.
+func TestClockComesBack(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		w := newWorld(t)
+		j := job.Default()
+		j.Name, j.Cluster, j.Command, j.Schedule, j.Overlap = "b", "cluster-a", []string{"true"}, "* * * * *", w.overlap["b"]
+		j.CatchUp.Policy = rapid.SampledFrom([]job.CatchUpPolicy{job.CatchUpNone, job.CatchUpLast, job.CatchUpAll}).Draw(t, "catch up")
+		j.CatchUp.Window = 5 * time.Minute
+		w.jobs = append(w.jobs, shard.JobChanged{Name: j.Name, Job: new(j.WithDefaults()), AppliedAt: w.now})
+		w.step()
+
+		actions := []func(*rapid.T){w.pass, w.claim, w.start, w.finish, w.drop, w.abort}
+		work := func() {
+			for range rapid.IntRange(0, 12).Draw(t, "actions") {
+				actions[rapid.IntRange(0, len(actions)-1).Draw(t, "action")](t)
+			}
+		}
+		setClock := func(by time.Duration) {
+			w.now = w.now.Add(by)
+			if rapid.Bool().Draw(t, "while down") {
+				w.requireReplay()
+				w.rebuild()
+			}
+			w.settle()
+		}
+		w.ledger.setBack = true
+		for range rapid.IntRange(1, 3).Draw(t, "jumps") {
+			by := time.Duration(rapid.IntRange(600, 1800).Draw(t, "seconds")) * time.Second
+			setClock(by)
+			work()
+			setClock(-by)
+			work()
+		}
+		corrected := w.now
+		w.advance(w.now.Add(40 * time.Minute))
+
+		l := ledger.New(ledger.Options{})
+		for _, r := range w.log {
+			l.Fold(r.Event)
+		}
+		for due := midnight().Add(time.Minute); due.Before(w.now.Add(-time.Second)); due = due.Add(time.Minute) {
+			entries := l.Entries(j.Name, due, due)
+			require.Len(t, entries, 1, due)
+			missed := entries[0].Skip != nil || entries[0].Run.Reason == run.ReasonMissed
+			require.False(t, missed && due.After(corrected), due)
+		}
+	})
+}
