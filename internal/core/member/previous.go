@@ -99,7 +99,7 @@ func (v *View) remember(k *known, all ...Announcement) {
 	}
 }
 
-// withAnnouncement adds what a says beyond all, and returns at most most entries. It does not change
+// withAnnouncement adds what a says beyond all, and returns up to most entries. It does not change
 // the elements of all, which a Member shares with its View.
 func withAnnouncement(all []Announcement, a Announcement, most int) []Announcement {
 	i, known := slices.BinarySearchFunc(all, a, func(x, y Announcement) int { return cmp.Compare(x.Incarnation, y.Incarnation) })

@@ -25,7 +25,12 @@ func TestClockComesBack(t *testing.T) {
 		w.jobs = append(w.jobs, shard.JobChanged{Name: j.Name, Job: new(j.WithDefaults()), AppliedAt: w.now})
 		w.step()
 
-		actions := []func(*rapid.T){w.pass, w.claim, w.start, w.finish, w.drop, w.abort}
+		complete := func(t *rapid.T) {
+			w.claim(t)
+			w.start(t)
+			w.finish(t)
+		}
+		actions := []func(*rapid.T){complete, w.pass, w.claim, w.start, w.finish, w.drop, w.abort}
 		work := func() {
 			for range rapid.IntRange(0, 12).Draw(t, "actions") {
 				actions[rapid.IntRange(0, len(actions)-1).Draw(t, "action")](t)
@@ -48,7 +53,10 @@ func TestClockComesBack(t *testing.T) {
 			work()
 		}
 		corrected := w.now
-		w.advance(w.now.Add(40 * time.Minute))
+		for range 40 { // with results, so that the job forgets those of the early runs
+			w.advance(w.now.Add(time.Minute))
+			complete(t)
+		}
 
 		l := ledger.New(ledger.Options{})
 		for _, r := range w.log {

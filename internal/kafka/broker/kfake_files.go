@@ -26,7 +26,7 @@ type kfakeFS interface { //nolint:interfacebloat // a copy
 	Stat(name string) (os.FileInfo, error)
 }
 
-type kfakeFile interface {
+type kfakeFile interface { //nolint:interfacebloat // a copy
 	io.ReadWriteSeeker
 	io.Closer
 	Truncate(size int64) error
@@ -71,6 +71,7 @@ func (c checkedFS) change(do func() error) error {
 	return b.Err()
 }
 
+// OpenFile implements kfakeFS.
 func (c checkedFS) OpenFile(name string, flag int, perm os.FileMode) (kfakeFile, error) {
 	if flag == os.O_RDONLY {
 		return c.kfakeFS.OpenFile(name, flag, perm)
@@ -98,14 +99,17 @@ func (c checkedFS) Rename(from, to string) error {
 	return errors.Join(sync(from), c.change(rename), sync(filepath.Dir(to)))
 }
 
+// Remove implements kfakeFS.
 func (c checkedFS) Remove(name string) error {
 	return c.change(func() error { return disk.RemoveIfExists(name) })
 }
 
+// RemoveAll implements kfakeFS.
 func (c checkedFS) RemoveAll(path string) error {
 	return c.change(func() error { return c.kfakeFS.RemoveAll(path) })
 }
 
+// MkdirAll implements kfakeFS.
 func (c checkedFS) MkdirAll(path string, perm fs.FileMode) error {
 	return c.change(func() error { return c.kfakeFS.MkdirAll(path, perm) })
 }
@@ -125,8 +129,10 @@ func (f *checkedFile) Write(p []byte) (written int, err error) {
 	return written, err
 }
 
+// Truncate implements kfakeFile.
 func (f *checkedFile) Truncate(size int64) error {
 	return f.fs.change(func() error { return f.kfakeFile.Truncate(size) })
 }
 
+// Sync implements kfakeFile.
 func (f *checkedFile) Sync() error { return f.fs.b.failure.check(f.kfakeFile.Sync()) }

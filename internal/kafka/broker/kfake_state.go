@@ -274,7 +274,7 @@ func (b *Broker) positions() (all repair.Positions) {
 		for group, state := range field(cluster, "groups", "gs").Seq2() {
 			for name, partitions := range field(state, "commits").Seq2() {
 				for number, commit := range partitions.Seq2() {
-					key := repair.PositionKey{group.String(), ids[name.String()], int32(number.Int())}
+					key := repair.PositionKey{Group: group.String(), TopicID: ids[name.String()], Partition: int32(number.Int())}
 					all.SetOffset(key, field(commit, "offset").Int(), field(commit, "metadata").Interface().(*string))
 				}
 			}

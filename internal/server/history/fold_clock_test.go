@@ -13,7 +13,7 @@ import (
 func TestReopenedDueTimesCountOnce(t *testing.T) {
 	now := daysLater(1)
 	d := opened(t, Options{Path: filepath.Join(t.TempDir(), "h.db"), Now: func() time.Time { return now }})
-	minute := func(n time.Duration) time.Time { return day().Add(n * time.Minute) }
+	minute := func(n int) time.Time { return day().Add(time.Duration(n) * time.Minute) }
 	wrong, early := minute(10), run.NewID("a", minute(10), "")
 	success := &run.Outcome{State: run.StateSucceeded, StartedAt: wrong, EndedAt: minute(11)}
 	for _, e := range []run.Event{
@@ -33,5 +33,5 @@ func TestReopenedDueTimesCountOnce(t *testing.T) {
 	total := january(t, d, "", now).Total
 	require.EqualValues(t, 11, total.Due)
 	require.EqualValues(t, 1, total.Succeeded)
-	require.EqualValues(t, 1, count(t, d, "stands WHERE failures = 10"), "the early success hides no failure")
+	require.Equal(t, 1, count(t, d, "stands WHERE failures = 10"), "the early success hides no failure")
 }

@@ -1,6 +1,7 @@
 package vm
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -33,21 +34,17 @@ type deadRun struct {
 // announcement of each, and before it had been over for resultSafeAfter.
 func (m *machine) requireExcused(output string) map[run.ID]bool {
 	dead, starts := map[run.ID]bool{}, m.starts()
-	for line := range strings.Lines(output) {
-		var r deadRun
-		if json.Unmarshal([]byte(line), &r) != nil || len(r.Attempts) == 0 {
-			continue // the console has other lines too
-		}
+	for _, r := range m.parseDead(output) {
 		dead[r.ID] = true
 		if i := slices.IndexFunc(starts, func(s start) bool { return s.id == r.ID }); i >= 0 {
 			over := m.faultAfter(starts[i].at).Sub(starts[i].at)
-			require.LessOrEqual(m.t, over, resultSafeAfter, "this run had ended long before the fault: %s", line)
+			require.LessOrEqual(m.t, over, resultSafeAfter, "this run had ended long before the fault: %+v", r)
 			continue
 		}
 		// A start that only a heartbeat has announced has no event, but its time must have come.
 		a := r.Attempts[0]
 		wasDue := r.Due.Sub(m.faultAfter(a.EnqueuedAt)) <= claim.StartAhead+clockStep
-		require.True(m.t, !a.StartedAt.IsZero() || wasDue, "the start of this run was never announced: %s", line)
+		require.True(m.t, !a.StartedAt.IsZero() || wasDue, "the start of this run was never announced: %+v", r)
 	}
 	return dead
 }
@@ -57,4 +54,11 @@ func (m *machine) faultAfter(at time.Time) time.Time {
 	i := slices.IndexFunc(m.faults, func(f run.Range) bool { return !f.To.Before(at) })
 	require.GreaterOrEqual(m.t, i, 0, "a run is dead although there was no fault after %s", at)
 	return m.faults[i].From
+}
+
+// parseDead reads the indented array in the output of listDead. The console has other lines, too.
+func (m *machine) parseDead(output string) (all []deadRun) {
+	elements := regexp.MustCompile(`(?m)^\t.*`).FindAllString(output, -1)
+	require.NoError(m.t, json.Unmarshal([]byte("["+strings.Join(elements, "")+"]"), &all), output)
+	return all
 }

@@ -125,6 +125,7 @@ func joinHost(m *machine, name string) {
 	worker.Env, worker.Stderr = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + m.dir}, log
 	require.NoError(m.t, worker.Start())
 	m.t.Cleanup(func() { _, _ = worker.Wait(), log.Close() })
+	site.Await(m.t, patience, name+" to connect", func() bool { return strings.Contains(m.read(name+".log"), "worker connected") })
 }
 
 // In its heartbeats, a host after a power cut looks like the replacement of one that is cut off and still uses its lock.

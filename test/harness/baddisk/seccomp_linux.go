@@ -46,7 +46,7 @@ func launch(args []string) error {
 	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
 	// Without WAIT_KILLABLE_RECV, each signal of the Go runtime would repeat a call that the test has seen.
 	const flags = unix.SECCOMP_FILTER_FLAG_NEW_LISTENER | unix.SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV
-	listener, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags, uintptr(unsafe.Pointer(&program)))
+	listener, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags, uintptr(unsafe.Pointer(&program))) //nolint:gosec // x/sys has no wrapper
 	if errno != 0 {
 		return errno
 	}
@@ -61,7 +61,7 @@ func launch(args []string) error {
 // receiveListener returns the descriptor that launch has sent.
 func receiveListener(socket int) (int, error) {
 	control := make([]byte, unix.CmsgSpace(4))
-	_, n, _, _, err := unix.Recvmsg(socket, make([]byte, 1), control, unix.MSG_CMSG_CLOEXEC)
+	_, n, _, _, err := unix.Recvmsg(socket, make([]byte, 1), control, unix.MSG_CMSG_CLOEXEC) //nolint:dogsled // only the control message matters
 	if err != nil {
 		return 0, err
 	}
@@ -102,7 +102,7 @@ func next(listener int) *notification {
 			return nil
 		}
 		var n notification
-		_, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(listener), unix.SECCOMP_IOCTL_NOTIF_RECV, uintptr(unsafe.Pointer(&n)))
+		_, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(listener), unix.SECCOMP_IOCTL_NOTIF_RECV, uintptr(unsafe.Pointer(&n))) //nolint:gosec // x/sys has no wrapper
 		if errno == 0 {
 			return &n
 		}
@@ -116,7 +116,7 @@ func (n *notification) answer(listener int, errno unix.Errno) {
 		r.flags = unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE
 	}
 	for result := unix.EINTR; result == unix.EINTR; { // any other error means that the program has died
-		_, _, result = unix.Syscall(unix.SYS_IOCTL, uintptr(listener), unix.SECCOMP_IOCTL_NOTIF_SEND, uintptr(unsafe.Pointer(&r)))
+		_, _, result = unix.Syscall(unix.SYS_IOCTL, uintptr(listener), unix.SECCOMP_IOCTL_NOTIF_SEND, uintptr(unsafe.Pointer(&r))) //nolint:gosec // x/sys has no wrapper
 	}
 }
 

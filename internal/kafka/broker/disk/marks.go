@@ -1,7 +1,10 @@
 package disk
 
 // CheckpointFile and CleanFile each contain one entry in the format of a state log.
-const CheckpointFile, CleanFile = "belfry-checkpoint", "belfry-clean"
+const (
+	CheckpointFile = "belfry-checkpoint"
+	CleanFile      = "belfry-clean"
+)
 
 // Checkpoint says what is known to be on disk. No power cut can take it away, so
 // inspect knows that a partition which ends before is damaged. It has offsets and

@@ -26,7 +26,11 @@ type newSegment struct {
 }
 
 // The files in CompactingPath.
-const planFile, NewData, NewIndex = "plan", "segment", "index"
+const (
+	planFile = "plan"
+	NewData  = "segment"
+	NewIndex = "index"
+)
 
 // CompactingPath returns the folder of the Plan.
 func CompactingPath(data string) string { return filepath.Join(data, "belfry-compacting") }

@@ -9,7 +9,10 @@ import (
 )
 
 // The state logs of kfake.
-const ProducersFile, GroupsFile = "pids.log", "groups.log"
+const (
+	ProducersFile = "pids.log"
+	GroupsFile    = "groups.log"
+)
 
 // ReadStateLog reads one of kfake's append-only logs ([length][CRC][version][JSON],
 // little endian). It removes an incomplete entry at the end, because kfake
