@@ -85,9 +85,10 @@ func TestPowerCutOfUp(t *testing.T) {
 func TestPowerCutOfUpWithHosts(t *testing.T) {
 	m, rng := newMachine(t), rand.New(rand.NewPCG(option("seed"), 0))
 	m.forwardedPort = site.FreePort(t)
+	// The guest runs in real time, so a start can time out on a busy machine. systemd would repeat it, too.
 	up := "ip link set lo up; ip address add 10.0.2.15/24 dev eth0; ip link set eth0 up; " +
-		"belfry up --dir /data --no-workers --lead 8s --jobs /jobs.yaml --listen 127.0.0.1:9092 --http '' " +
-		fmt.Sprintf("--hosts-listen :%d --hosts-advertise 127.0.0.1 >/dev/null &", m.forwardedPort)
+		"until belfry up --dir /data --no-workers --lead 8s --jobs /jobs.yaml --listen 127.0.0.1:9092 --http '' " +
+		fmt.Sprintf("--hosts-listen :%d --hosts-advertise 127.0.0.1 >/dev/null; do sleep 1; done &", m.forwardedPort)
 	m.boot()
 	m.setClock(time.Now())
 	m.shell("cat >/jobs.yaml <<'END'\n" + m.jobFile() + "END\nsync")
