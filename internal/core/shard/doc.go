@@ -11,6 +11,8 @@
 //	                                 ▲
 //	   states, then events beyond them (Restore, Replay) at take-over
 //
+// ARCHITECTURE.md draws the layers below Shard.
+//
 // # The states of a run
 //
 // Package phase names the phases of a run. Records only tell waiting, queued, claimed and started apart.
@@ -41,21 +43,21 @@
 //	⁵ if it is not due yet, or is overdue
 //	⁶ it is asked back first
 //
-// A run of a job with needs comes to this table only when they are met (links.go). One with a lock waits
-// for a permit before each attempt (locks.go). With each, the table is that of its children (fan_out.go).
+// A run of a job with needs comes to this table only when they are met (due_links.go). One with a lock waits
+// for a permit before each attempt (locks.go). With each, the table is that of its children (runs/fan_out.go).
 //
 // # What holds at all times
 //
 //   - A run ID and a fence name one dispatch.
 //   - A run gets a new fence only when no worker can start it under the old one. Package dispatch
-//     says when that is, and track.go applies its verdicts.
+//     says when that is, and reports_verdicts.go applies its verdicts.
 //   - A run has one end. The exception is a due time skipped because of an edit:
 //     a later edit may bring it back.
-//   - No attempt is dispatched unless package admission has said so in the same Step (admit.go).
+//   - No attempt is dispatched unless package admission has said so in the same Step (runs.Admit).
 //   - A run of a job with needs is enqueued only after each upstream job has answered that its
-//     need is met, unless its request ignores them. Until then it is no overlap (waiting.go).
+//     need is met, unless its request ignores them. Until then it is no overlap (runs/needs_wait.go).
 //   - The written states and the events beyond them say everything that the shard
-//     knows: a new owner decides as the last one would have (replay.go).
+//     knows: a new owner decides as the last one would have (Replay).
 //
 // # Bounds
 //
@@ -72,7 +74,7 @@
 //	time of a run on a queue        24 hours, then it is dispatched again
 //
 // The package is pure: it must never import a clock, a context, the network, a lock
-// or a random source; of Belfry only job, schedule, signature, run, member, needs, lock, timer,
+// or a random source; of Belfry only its layers, job, schedule, signature, run, member, needs, lock, timer,
 // phase, jobstate, admission, dispatch, placement, health and notice.
 //
 // # What you might not expect
@@ -92,7 +94,7 @@
 //     policies queue and replace).
 //   - skipped (edited) is the only final state that can change. If an edit removes a due time and a
 //     later edit brings it back before it has passed, the shard decides it again under its old ID.
-//     Apart from that, a clock that comes back from the future takes its skips back (clock.go).
+//     Apart from that, a clock that comes back from the future takes its skips back (due_clock.go).
 //   - Jitter can move a run beyond the lead. The run then waits in the shard's state and is staged one
 //     lead before its own start.
 //   - A lost run of an on_lost: retry job gets at least three attempts, even with retries: 0. That is
@@ -103,9 +105,9 @@
 //     workers, dead workers, restarted workers, and claims that their worker never learned of (because
 //     no heartbeat lists them).
 //   - A Kubernetes Job outlives its worker. The shard dispatches the same attempt again instead of
-//     asking on_lost (handOver), and the next worker adopts the Job.
+//     asking on_lost (runs.HandOver), and the next worker adopts the Job.
 //   - Values of parameters are in events, unlike variables, and are checked again at each dispatch
-//     (paramsFor).
+//     (runs/params.go).
 //   - Not every step has a transaction. Effects for which no run waits join the next one, within a
 //     second (Commits).
 //   - The shards of a scheduler take turns with the steps that a run waits for (TurnWait), so that load

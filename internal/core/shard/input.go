@@ -5,9 +5,31 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/dispatch"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/timer"
 )
+
+// TimersLoaded gives a shard what its partition of timer-state has.
+type TimersLoaded struct {
+	Store  *timer.Store
+	Parked jobstate.ParkedByJob
+	Cursor timer.Cursor
+}
+
+// NoTimers returns the TimersLoaded of an empty partition.
+func NoTimers() TimersLoaded {
+	return TimersLoaded{Store: &timer.Store{}, Parked: jobstate.ParkedByJob{}}
+}
+
+// TimersRead has further records of the timers topic: the shard's own requests, and the markers. Next is how
+// far each partition is read. With them, the shard has all that was in the log at AsOf, by its own clock.
+type TimersRead struct {
+	Records []*timer.Record
+	Next    map[int32]int64
+	AsOf    time.Time
+}
 
 // Input is information for a shard.
 type Input interface{ input() }
@@ -79,14 +101,28 @@ type Unreadable struct {
 	Replayed bool
 }
 
-func (JobChanged) input()    {}
-func (JobsLoaded) input()    {}
-func (Requested) input()     {}
-func (Reported) input()      {}
-func (EventsRead) input()    {}
-func (Refused) input()       {}
-func (SetAside) input()      {}
-func (WasAside) input()      {}
+func (JobChanged) input() {}
+
+func (JobsLoaded) input() {}
+
+func (Requested) input() {}
+
+func (Reported) input() {}
+
+func (EventsRead) input() {}
+
+func (Refused) input() {}
+
+func (SetAside) input() {}
+
+func (WasAside) input() {}
+
 func (ClusterClosed) input() {}
-func (Heartbeats) input()    {}
-func (Unreadable) input()    {}
+
+func (Heartbeats) input() {}
+
+func (Unreadable) input() {}
+
+func (TimersLoaded) input() {}
+
+func (TimersRead) input() {}

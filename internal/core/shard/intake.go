@@ -1,6 +1,8 @@
 package shard
 
-import "time"
+import (
+	"time"
+)
 
 const (
 	// commitEvery is the minimum time between two transactions of a shard that

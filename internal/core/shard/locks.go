@@ -11,6 +11,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/lock"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard/runs"
+	"github.com/belfry-cron/belfry/internal/core/shard/store"
 )
 
 // A lock is an entry of its shard like a job without a definition, under its run.LockKey.
@@ -23,137 +25,138 @@ import (
 // Both sides repeat their lists every minute, because a move loses signals, and so does a job that is
 // set aside. Replay knows nothing of tickets: a Step that changes them writes the whole state.
 
-// awaitsPermit reports whether a has a ticket for the lock of its job, and no permit yet.
-func (j *shardJob) awaitsPermit(a *jobstate.Active) bool {
-	return a.Permit != nil && a.Permit.Lock == j.def.Lock && a.Permit.Fence == 0
+// locks is the layer that exchanges these signals.
+type locks struct {
+	store *store.Store
 }
 
-// takeTicket makes sure that a has a ticket for the lock of its job, and for no other. An attempt that
-// goes on without its worker keeps what it has.
-func (s *Shard) takeTicket(j *shardJob, a *jobstate.Active, now time.Time) {
-	if a.Takeovers > 0 || a.Permit == nil && j.def.Lock == "" || a.Permit != nil && a.Permit.Lock == j.def.Lock {
-		return
+// publish sends the signals of a lock, or of a job that wants one.
+func (ls *locks) publish(j *store.Job, now time.Time) (changed bool) {
+	if !ls.store.Loaded || ls.store.IsAside(j.Name) {
+		return false
 	}
-	s.write(j)
-	if a.Permit = nil; j.def.Lock != "" {
-		j.st.Fence++
-		a.Permit = &jobstate.Permit{Lock: j.def.Lock, Number: j.st.Fence, Since: now.UTC(), Permits: j.def.LockPermits}
+	if _, isLock := run.LockOf(j.Name); isLock {
+		return ls.publishGrants(j, now)
 	}
+	return ls.publishWants(j, now)
 }
 
 // renewTickets gives the tickets of j the permits of its definition, and the waiting ones new numbers.
 // The job may have been set aside and have given up the old ones, for which grants may still come.
-func (s *Shard) renewTickets(j *shardJob) {
-	for _, id := range unfinished(j.st, func(a *jobstate.Active) bool { return a.Permit != nil }) {
-		a := j.st.Find(id)
+func (ls *locks) renewTickets(j *store.Job, now time.Time) {
+	if l := j.State.Lock; l != nil {
+		j.State.Lock = &jobstate.LockState{Queue: l.Queue, Wanted: l.Wanted, RepeatAt: now.UTC()} // signals may be lost
+	}
+	for _, id := range store.Unfinished(j.State, func(a *jobstate.Active) bool { return a.Permit != nil }) {
+		a := j.State.Find(id)
 		a.Permit = new(*a.Permit)
 		if a.Permit.Fence == 0 {
-			j.st.Fence++
-			a.Permit.Number = j.st.Fence
+			j.State.Fence++
+			a.Permit.Number = j.State.Fence
 		}
-		if j.def != nil && j.def.Lock == a.Permit.Lock {
-			a.Permit.Permits = j.def.LockPermits
+		if j.Def != nil && j.Def.Lock == a.Permit.Lock {
+			a.Permit.Permits = j.Def.LockPermits
 		}
-		s.write(j)
+		ls.store.Write(j)
 	}
 }
 
 // publishWants sends the lists of j that have changed, or are to be repeated.
-func (s *Shard) publishWants(j *shardJob, now time.Time) {
-	wanted := j.st.Wanted()
-	if wanted == nil && j.st.Lock == nil {
-		return
+func (ls *locks) publishWants(j *store.Job, now time.Time) (changed bool) {
+	wanted := j.State.Wanted()
+	if wanted == nil && j.State.Lock == nil {
+		return false
 	}
-	was := cmp.Or(j.st.Lock, &jobstate.LockState{})
+	was := cmp.Or(j.State.Lock, &jobstate.LockState{})
 	same := func(a, b lock.Queue) bool {
 		return slices.EqualFunc(a, b, func(a, b run.Ticket) bool { return a.Number == b.Number && a.Permits == b.Permits })
 	}
 	if maps.EqualFunc(was.Wanted, wanted, same) && now.Before(was.RepeatAt) {
-		return
+		return false
 	}
 	names := slices.AppendSeq(slices.Collect(maps.Keys(was.Wanted)), maps.Keys(wanted))
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		s.signal(j, run.LockKey(name), run.Signal{Kind: run.SignalLockWants, Tickets: wanted[name]}, now)
+		ls.store.Signal(j, run.LockKey(name), run.Signal{Kind: run.SignalLockWants, Tickets: wanted[name]}, now)
 	}
-	if j.st.Lock = nil; wanted != nil {
-		j.st.Lock = &jobstate.LockState{Wanted: wanted, RepeatAt: now.Add(retryEvery).UTC()}
+	if j.State.Lock = nil; wanted != nil {
+		j.State.Lock = &jobstate.LockState{Wanted: wanted, RepeatAt: now.Add(runs.RetryEvery).UTC()}
 	}
-	s.write(j)
-	s.scheduleWake(j, now)
+	ls.store.Write(j)
+	return true
 }
 
 // receiveGrants gives the runs of a job their permits. If the lock has a holder that the job does not
 // know, the job answers with its list. So does a job that no longer exists.
-func (s *Shard) receiveGrants(to string, sig *run.Signal, now time.Time) {
+func (ls *locks) receiveGrants(to string, sig *run.Signal, now time.Time) {
 	name, isLock := run.LockOf(sig.From)
-	if !isLock || !s.loaded || s.aside[to] == run.ReasonUnreadableState {
+	if !isLock || !ls.store.Loaded || ls.store.WhyAside(to) == run.ReasonUnreadableState {
 		return
 	}
-	j := cmp.Or(s.job(to), &shardJob{name: to, st: &jobstate.JobState{}})
+	j := cmp.Or(ls.store.Job(to), &store.Job{Name: to, State: &jobstate.JobState{}})
 	stale := false
 	for _, t := range sig.Tickets {
-		switch a := j.st.Find(t.Run); {
-		case a == nil || a.Permit == nil || a.Permit.Number != t.Number || s.aside[to] != "":
+		switch a := j.State.Find(t.Run); {
+		case a == nil || a.Permit == nil || a.Permit.Number != t.Number || ls.store.IsAside(to):
 			stale = true
 		case a.Permit.Fence == 0:
 			a.Permit = new(*a.Permit)
 			a.Permit.Fence = t.Fence
-			s.write(j)
+			ls.store.Write(j)
 		}
 	}
 	if !stale {
 		return
 	}
-	tickets := j.st.Wanted()[name]
-	if s.aside[to] != "" { // it starts nothing
+	tickets := j.State.Wanted()[name]
+	if ls.store.IsAside(to) { // it starts nothing
 		tickets = tickets.Holders()
 	}
-	s.signal(j, sig.From, run.Signal{Kind: run.SignalLockWants, Tickets: tickets}, now)
+	ls.store.Signal(j, sig.From, run.Signal{Kind: run.SignalLockWants, Tickets: tickets}, now)
 }
 
 // receiveWants replaces the tickets of a job in the queue of a lock.
-func (s *Shard) receiveWants(key string, sig *run.Signal, now time.Time) {
-	if _, isLock := run.LockOf(key); !isLock || s.aside[key] != "" {
+func (ls *locks) receiveWants(key string, sig *run.Signal, now time.Time) {
+	if _, isLock := run.LockOf(key); !isLock || ls.store.IsAside(key) {
 		return
 	}
-	l := s.jobOrNew(key, now)
-	state := *cmp.Or(l.st.Lock, &jobstate.LockState{RepeatAt: now.Add(retryEvery).UTC()})
+	l := ls.store.JobOrNew(key, now)
+	state := *cmp.Or(l.State.Lock, &jobstate.LockState{RepeatAt: now.Add(runs.RetryEvery).UTC()})
 	state.Queue = state.Queue.Replace(sig.From, sig.Tickets)
-	l.st.Lock, l.st.Through = &state, instant.Latest(l.st.Through, now).UTC() // it keeps its fence as long as a deleted job
-	s.write(l)
+	l.State.Lock, l.State.Through = &state, instant.Latest(l.State.Through, now).UTC() // it keeps its fence as long as a deleted job
+	ls.store.Write(l)
 }
 
 // publishGrants grants the free permits of the lock l, and tells the jobs.
-func (s *Shard) publishGrants(l *shardJob, now time.Time) {
-	if l.st.Lock == nil {
-		return
+func (ls *locks) publishGrants(l *store.Job, now time.Time) (changed bool) {
+	if l.State.Lock == nil {
+		return false
 	}
-	state := *l.st.Lock
+	state := *l.State.Lock
 	var told lock.Queue
-	if from := s.grantsFrom(); now.Before(from) {
+	if from := ls.grantsFrom(); now.Before(from) {
 		state.RepeatAt = from
 	} else {
-		state.Queue, told = state.Queue.Grant(l.st.Fence)
+		state.Queue, told = state.Queue.Grant(l.State.Fence)
 	}
-	l.st.Fence += int64(len(told))
+	l.State.Fence += int64(len(told))
 	if !now.Before(state.RepeatAt) {
-		told, state.RepeatAt = state.Queue.Holders(), now.Add(retryEvery).UTC()
+		told, state.RepeatAt = state.Queue.Holders(), now.Add(runs.RetryEvery).UTC()
 	}
 	for _, name := range told.Jobs() {
-		s.signal(l, name, run.Signal{Kind: run.SignalLockGrants, Tickets: state.Queue.Holders().Of(name)}, now)
+		ls.store.Signal(l, name, run.Signal{Kind: run.SignalLockGrants, Tickets: state.Queue.Holders().Of(name)}, now)
 	}
-	if l.st.Lock = nil; len(state.Queue) > 0 {
-		l.st.Lock = &state
+	if l.State.Lock = nil; len(state.Queue) > 0 {
+		l.State.Lock = &state
 	}
-	s.write(l)
-	s.scheduleWake(l, now)
+	ls.store.Write(l)
+	return true
 }
 
 // grantsFrom returns when the holders have ended of which a restore or a salvage has left no record.
 // Their workers were cut off, and kill them as in any other outage.
-func (s *Shard) grantsFrom() (from time.Time) {
-	for _, g := range s.gaps {
+func (ls *locks) grantsFrom() (from time.Time) {
+	for _, g := range ls.store.Gaps {
 		if g.Reason == run.ReasonRestored || g.Reason == run.ReasonSalvaged {
 			from = instant.Latest(from, g.To.Add(member.WorkerGone*member.SchedulerEvery))
 		}

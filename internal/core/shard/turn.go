@@ -1,6 +1,8 @@
 package shard
 
-import "time"
+import (
+	"time"
+)
 
 // The shards of a scheduler take turns with their urgent Steps. All at once, they would fill the
 // brokers with small transactions, behind which the claims of workers wait. A shard that waits for its

@@ -1,0 +1,121 @@
+package shard
+
+import (
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/admission"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard/store"
+)
+
+// decideMissed decides the due times up to until that are older than the grace,
+// according to the catch-up policy, until burst of them have become runs. It reports whether there are more.
+func (dt *dueTimes) decideMissed(j *store.Job, until time.Time, burst int, now time.Time) (more bool) {
+	var missed []time.Time
+	newer := false
+	for due, ok := j.Next(); ok && !due.After(until); due, ok = j.NextAfter(due) {
+		late := now.Sub(due) > admission.Grace
+		if !late || len(missed) == maxWalk {
+			newer, more = runsLater(j, due, until), late
+			break
+		}
+		missed = append(missed, due)
+	}
+	if len(missed) == 0 {
+		return false
+	}
+	dt.store.Outage.ResumedAt = now
+	dt.store.NoteCatchUp(j, missed[0], now)
+	first := dt.caughtUp(j, missed, newer, now)
+	runs := 0
+	for i, due := range missed {
+		if _, single := whyMissed(j, due, i >= first || dt.excused(j, due, now)); single {
+			runs++
+		}
+		if runs > burst {
+			missed, more = missed[:i], true
+			break
+		}
+	}
+	dt.settleMissed(j, missed, first, now)
+	return more
+}
+
+// runsLater reports whether a due time from due to until will run. It looks at
+// up to maxWalk of them, and assumes so if there are more.
+func runsLater(j *store.Job, due, until time.Time) bool {
+	ok := true
+	for range maxWalk {
+		if !ok || due.After(until) {
+			return false
+		}
+		if j.Exclusions.Reason(due) == "" {
+			return true
+		}
+		due, ok = j.NextAfter(due)
+	}
+	return true
+}
+
+// settleMissed decides the missed due times. It skips those before first. It
+// runs the others unless a pause, a calendar or a blackout excludes them.
+func (dt *dueTimes) settleMissed(j *store.Job, missed []time.Time, first int, now time.Time) {
+	var row span
+	why := ""
+	for i, due := range missed {
+		reason, single := whyMissed(j, due, i >= first || dt.excused(j, due, now))
+		known := j.State.Knows(run.NewID(j.State.Job, due, ""))
+		if reason != why || single || known || interrupts(j, row, due) {
+			dt.skip(j, row, why, now)
+			row, why = span{}, reason
+		}
+		// A query tells the upstream job that the results up to Through are no longer wanted. If Through
+		// were the last missed due time already, that job could forget them before it reads the next query.
+		j.State.Through = due
+		switch {
+		case single:
+			dt.decideAs(j, due, run.TriggerCatchUp, reason, now)
+		case known:
+			dt.store.Write(j)
+		default:
+			row.add(due)
+		}
+	}
+	dt.skip(j, row, why, now)
+}
+
+// whyMissed returns why a missed due time is skipped, or "". single says that it becomes a run, if
+// only to ask whether it counts.
+func whyMissed(j *store.Job, due time.Time, caughtUp bool) (reason string, single bool) {
+	reason = whySkipped(j, due)
+	if j.Inherits() && !jobstate.Excluded(reason) && !due.After(j.State.Links.Passed.Through) {
+		if passed := j.State.Links.Passed.Reason; reason == "" || jobstate.Excluded(passed) {
+			reason = passed
+		}
+		return reason, false
+	}
+	if reason == "" && !caughtUp {
+		reason = run.ReasonMissed
+	}
+	return reason, reason == "" || asksFirst(j, reason)
+}
+
+// caughtUp returns the index of the first of the overdue due times that runs, or their number if none
+// does. newer means that a later due time runs anyway.
+func (dt *dueTimes) caughtUp(j *store.Job, overdue []time.Time, newer bool, now time.Time) int {
+	first := len(overdue)
+	if j.Paused() {
+		return first
+	}
+	if j.Follows() && j.Def.CatchUp.Policy != job.CatchUpNone {
+		return 0 // the job that it follows decides
+	}
+	rules := dt.runs.AdmissionJob(j)
+	for first > 0 && !rules.Missed(overdue[first-1], newer, now) {
+		first--
+		newer = newer || j.Exclusions.Reason(overdue[first]) == ""
+	}
+	return first
+}

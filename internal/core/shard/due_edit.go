@@ -1,0 +1,179 @@
+package shard
+
+import (
+	"cmp"
+	"reflect"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/instant"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard/runs"
+	"github.com/belfry-cron/belfry/internal/core/shard/store"
+)
+
+// appliesFrom returns the time from which a definition applies. That is when it was written, however late the
+// shard reads it. Only if that time cannot be right, because the writer's clock is off, it is now.
+func (dt *dueTimes) appliesFrom(applied, now time.Time) time.Time {
+	if applied.IsZero() || applied.After(now) {
+		return now.UTC()
+	}
+	// Within PastAtWindow, the shard still knows the due times of a deleted job of the same name.
+	recent := now.Sub(applied) <= PastAtWindow
+	unattended := !dt.store.Loaded || dt.store.Outage.JustEndedAfter(applied, now)
+	if recent || unattended {
+		return applied.UTC()
+	}
+	return now.UTC()
+}
+
+// PastAtWindow is how long ago the time of a new @at may be and still count. Within it, the shard
+// knows whether a deleted job of the same name has had that due time.
+const PastAtWindow = store.ForgetAfter - time.Minute
+
+// includeAt moves since before the time of an @at that has just passed, if nothing of j is decided or
+// due from that time on.
+func (dt *dueTimes) includeAt(j *store.Job, d store.Definition, since, now time.Time) time.Time {
+	at, once := d.Schedule.Once()
+	gap := dt.store.Gaps.At(at)
+	mayHaveRun := gap != nil && gap.Reason != run.GapMoving
+	if !once || at.After(since) || since.Sub(at) > PastAtWindow || mayHaveRun {
+		return since
+	}
+	before := at.Add(-time.Millisecond)
+	if due, ok := j.Next(); ok && !due.After(since) || dt.stillDecided(j, before, now).After(before) {
+		return since
+	}
+	return before
+}
+
+// staysBehind reports whether the new definition d takes over the undecided due times of j. With needs,
+// they may be more than can wait at once. Without, a job that was corrected during an outage
+// must not catch up as it was before.
+func (dt *dueTimes) staysBehind(j *store.Job, d store.Definition, since time.Time) bool {
+	if due, ok := j.Next(); !ok || !due.Before(since) || j.Paused() || j.Def.Waits() != d.Def.Waits() || j.Def.Follows() != d.Def.Follows() {
+		return false
+	}
+	sameTimes := j.Follows() || job.TimingOf(j.Schedule) == job.TimingOf(d.Schedule)
+	return sameTimes && (j.Def.Waits() || !dt.store.Loaded && reflect.DeepEqual(j.Exclusions, d.Exclusions))
+}
+
+// leaveOld decides the remaining due times of the old definition. The new one
+// decides from since on.
+func (dt *dueTimes) leaveOld(j *store.Job, since, now time.Time) {
+	switch {
+	case j.Def != nil:
+		dt.endTimedPause(j, since, now)
+		dt.decidePast(j, since, now)
+	case j.State.Version != "":
+		// The old definition was removed by compaction, so its due times are
+		// unknown.
+		dt.skipRest(j, since, run.ReasonEdited, now)
+	}
+	dt.runs.RecallAll(j, run.ReasonEdited, now)
+	dt.reopen(j, since, now)
+}
+
+// decidePast decides the due times of j up to until with the old definition. It
+// skips those that do not fit into one transaction.
+func (dt *dueTimes) decidePast(j *store.Job, until, now time.Time) {
+	for _, id := range store.Unfinished(j.State, func(a *jobstate.Active) bool {
+		return j.Paused() && a.Phase.InShard() && runs.Affects(j, run.ReasonPaused, a, now) && !a.NotBefore.After(until)
+	}) {
+		dt.runs.EndUnstarted(j, j.State.Find(id), run.ReasonPaused, now) // the pause has taken it back, and may end next
+	}
+	for dt.decideMissed(j, until, runs.MaxBurst, now) {
+		if dt.runs.AdmitArrivals(j, now); dt.store.Full() {
+			dt.skipRest(j, until, run.ReasonEdited, now)
+			return
+		}
+	}
+	for due, ok := j.Next(); ok && !due.After(until); due, ok = j.Next() {
+		j.State.Through = due
+		dt.decide(j, due, run.TriggerSchedule, now)
+	}
+	dt.runs.AdmitArrivals(j, now)
+}
+
+// skipRest skips the undecided due times up to until. The ledger contains their
+// number, unless there is no schedule or there are more than maxWalk.
+func (dt *dueTimes) skipRest(j *store.Job, until time.Time, reason string, now time.Time) {
+	if !until.After(j.State.Through) || j.Def != nil && j.Schedule == nil {
+		return
+	}
+	if until.Sub(j.State.Through) > jobstate.ClockTolerance {
+		j.State.Clock.CaughtUp = now.UTC()
+	}
+	var rest []time.Time
+	due, ok := j.Next()
+	for ; ok && !due.After(until) && len(rest) < maxWalk; due, ok = j.NextAfter(due) {
+		if !j.State.Knows(run.NewID(j.State.Job, due, "")) {
+			rest = append(rest, due)
+		}
+	}
+	if j.Schedule == nil || ok && !due.After(until) {
+		dt.store.Event(run.Event{
+			Type: run.EventSkipped, Job: j.State.Job, Through: until,
+			Due:    j.State.Through.Truncate(time.Second).Add(time.Second), // the earliest possible one
+			Reason: reason, State: run.StateSkipped,
+		}, now)
+	} else {
+		dt.skipAll(j, rest, reason, now)
+	}
+	j.State.Through = until
+}
+
+// skipAll skips consecutive due times. Dependants must still see which of them are excluded.
+func (dt *dueTimes) skipAll(j *store.Job, dues []time.Time, reason string, now time.Time) {
+	row, why := span{}, reason
+	for _, due := range dues {
+		if interrupts(j, row, due) {
+			dt.skip(j, row, why, now)
+			row = span{}
+		}
+		if next := cmp.Or(j.Exclusions.Reason(due), reason); next != why && j.State.Links != nil {
+			dt.skip(j, row, why, now)
+			row, why = span{}, next
+		}
+		row.add(due)
+	}
+	dt.skip(j, row, why, now)
+}
+
+// reopen moves Through after a change of j.
+func (dt *dueTimes) reopen(j *store.Job, since, now time.Time) {
+	through := dt.stillDecided(j, since, now)
+	if through.After(j.State.Through) {
+		j.NoteNotDue(through, now)
+	}
+	if through.Before(j.State.Through) {
+		j.State.ForgetUnstarted(func(p jobstate.Period) bool { return p.To.After(through) })
+	}
+	j.State.Through = through
+	if j.Schedule != nil {
+		j.State.Floor = j.State.Through
+	}
+}
+
+// stillDecided returns the newest due time that remains decided after a change. The new
+// definition applies from since on, so what the old one decided ahead is open again: the
+// new one may name due times in between. A run that the shard knows does not run twice.
+func (dt *dueTimes) stillDecided(j *store.Job, since, now time.Time) time.Time {
+	decided := instant.Latest(j.State.Through, since)
+	switch {
+	case !decided.After(now):
+		return decided
+	case decided.Sub(now) > dt.store.Config.Lead+dt.store.Config.BatchWindow:
+		return decided // the clock was set back, so future due times have already been decided
+	case j.Schedule == nil:
+		return instant.Latest(now.UTC(), j.State.Floor) // earlier due times are not known any more
+	}
+	through := instant.Latest(since, j.State.Floor)
+	for due, ok := j.Schedule.Next(through); ok && !due.After(decided); due, ok = j.Schedule.Next(due) {
+		if !due.After(now) || !j.State.Remembers(run.NewID(j.State.Job, due, "")) { // cancelled, or decided before the clock was set back
+			through = due
+		}
+	}
+	return through
+}

@@ -1,0 +1,135 @@
+package shard
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/admission"
+	"github.com/belfry-cron/belfry/internal/core/instant"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/phase"
+	"github.com/belfry-cron/belfry/internal/core/placement"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard/runs"
+	"github.com/belfry-cron/belfry/internal/core/shard/store"
+)
+
+// placed describes a dispatched run that has not started.
+func (rp *reports) placed(j *store.Job, a *jobstate.Active) placement.Run {
+	return placement.Run{
+		ID: a.ID, Job: j.Name, Target: rp.runs.QueueOf(j, a), Backfill: a.Backfill != "",
+		NotBefore: a.NotBefore, Staged: a.Staged, Placed: a.Placed, Holder: a.Holder,
+		Movable: a.Phase == phase.Claimed && !a.Recalled() && rp.store.Workers.Lives(a.Holder, a.Incarnation),
+	}
+}
+
+// notePolled handles the first report about a dispatch, which shows that a worker has taken it from its queue.
+func (rp *reports) notePolled(j *store.Job, a *jobstate.Active, ev *run.Event, now time.Time) {
+	rp.placer.NotePolled(ev.By, a.Staged, now)
+	if ev.Type == run.EventReturned {
+		rp.placer.NoteReturned(rp.runs.QueueOf(j, a), a.Placed, ev)
+	}
+	rp.runs.Settled(a)
+}
+
+// noteLate notes which runs of j are late.
+func (rp *reports) noteLate(j *store.Job, now time.Time) {
+	for i := range j.State.Active {
+		if a := &j.State.Active[i]; a.Phase == phase.Dispatched && !now.Before(runs.OverdueAt(a)) {
+			rp.late[a.Key()] = j
+		}
+	}
+}
+
+// recallLate recalls the runs that should have left their queue, and are better off elsewhere.
+func (rp *reports) recallLate(now time.Time) {
+	for _, key := range slices.SortedFunc(maps.Keys(rp.late), compareKeys) {
+		j := rp.late[key]
+		a := j.State.FindDispatch(key)
+		if a == nil || a.Phase != phase.Dispatched || a.Recalled() || !rp.store.Decides(j) {
+			delete(rp.late, key)
+			continue
+		}
+		late := rp.placed(j, a)
+		reason := rp.placer.MoveLate(&late, now)
+		if reason != "" {
+			rp.store.Touch(j)
+			rp.runs.Recall(j, a, reason, now)
+			delete(rp.late, key)
+		}
+	}
+}
+
+func compareKeys(a, b run.Key) int {
+	return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.Fence, b.Fence))
+}
+
+// rebalance recalls the overdue runs that would start sooner on another worker.
+func (rp *reports) rebalance(now time.Time) {
+	for _, r := range rp.placer.Rebalance(rp.overdueRuns(now), now) {
+		j := rp.store.Job(r.Job)
+		rp.store.Touch(j)
+		rp.runs.Recall(j, j.State.Find(r.ID), run.ReasonUnclaimed, now)
+	}
+}
+
+// overdueRuns returns the dispatched runs that are due and could move, by job and time.
+func (rp *reports) overdueRuns(now time.Time) (runs []placement.Run) {
+	if len(rp.store.Workers) < 2 {
+		return nil
+	}
+	for j, a := range rp.store.Active.Unstarted(now) {
+		if !a.Phase.InShard() && !a.IsChild() && rp.store.Decides(j) {
+			runs = append(runs, rp.placed(j, a))
+		}
+	}
+	slices.SortFunc(runs, func(a, b placement.Run) int {
+		return cmp.Or(cmp.Compare(a.Job, b.Job), a.NotBefore.Compare(b.NotBefore), cmp.Compare(a.ID, b.ID))
+	})
+	return runs
+}
+
+// nextLate returns when noteLate finds another run of j, or zero.
+func (rp *reports) nextLate(j *store.Job) (at time.Time) {
+	for i := range j.State.Active {
+		if a := &j.State.Active[i]; a.Phase == phase.Dispatched && rp.late[a.Key()] == nil {
+			at = instant.Sooner(at, runs.OverdueAt(a))
+		}
+	}
+	return at
+}
+
+// onHold reports whether the dispatched run a would now start during a blackout, or as a timer during a pause.
+func (rp *reports) onHold(j *store.Job, a *jobstate.Active, now time.Time) bool {
+	return a.Attempt == 1 && !now.Before(a.NotBefore) && rp.runs.AdmissionJob(j).Hold(j.State.OriginOf(a), now).Do == admission.Wait
+}
+
+// recallOnHold recalls the runs that have waited for a slot until a blackout or a pause began. When a
+// blackout begins, the runs in the shard are decided again too, because they are not late during it.
+func (rp *reports) recallOnHold(lastSnapshot, now time.Time) {
+	var jobs []*store.Job
+	for _, j := range rp.store.Active.List {
+		if j.MayHold && rp.store.Decides(j.Job) {
+			jobs = append(jobs, j.Job)
+		}
+	}
+	slices.SortFunc(jobs, func(a, b *store.Job) int { return cmp.Compare(a.Name, b.Name) })
+	for _, j := range jobs {
+		rp.runs.RecallUnstarted(j, func(a *jobstate.Active) bool { return rp.onHold(j, a, now) }, now)
+		before, _ := j.Exclusions.Blackout(lastSnapshot)
+		if current, _ := j.Exclusions.Blackout(now); current != before && j.State.HasWaiting() {
+			rp.store.Touch(j)
+		}
+	}
+}
+
+// outdated reports whether a run that its worker wants confirmed must be admitted again instead.
+func (rp *reports) outdated(j *store.Job, a *jobstate.Active, now time.Time) bool {
+	if j.Def == nil || !runs.Recallable(a) {
+		return false
+	}
+	delayedByOutage := rp.store.Outage.Covers(a, now) && now.Sub(a.NotBefore) > admission.Grace
+	return delayedByOutage || rp.onHold(j, a, now)
+}

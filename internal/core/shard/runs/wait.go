@@ -1,0 +1,175 @@
+package runs
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/admission"
+	"github.com/belfry-cron/belfry/internal/core/instant"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/phase"
+	"github.com/belfry-cron/belfry/internal/core/placement"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard/store"
+)
+
+// wait carries out the decision that a must not start yet. It reports whether that may change the
+// answers about other runs.
+func (rs *Runs) wait(j *store.Job, a *jobstate.Active, d *admission.Decision, now time.Time) (changed bool) {
+	switch {
+	case !a.Phase.InShard():
+		if !a.Recalled() {
+			rs.Recall(j, a, string(d.Reason), now)
+		}
+		return false
+	case d.Reason == run.ReasonNeeds && rs.WaitingRoom(j) > 0:
+		rs.awaitNewNeeds(j, a, now)
+		return true
+	case d.Reason == run.ReasonOverlap && !d.Until.IsZero():
+		rs.displace(j, a, now)
+		return false
+	case d.Reason == "", d.Reason == run.ReasonJitter:
+		rs.awaitTime(j, a, d.Reason, now)
+		return false
+	}
+	return rs.hold(j, a, d, now)
+}
+
+// displace lets a, which is not due yet, give its place to another run.
+func (rs *Runs) displace(j *store.Job, a *jobstate.Active, now time.Time) {
+	if a.Phase == phase.Displaced {
+		return
+	}
+	if a.Unseen() {
+		rs.store.Event(rs.deferredEvent(j, a, run.ReasonOverlap), now)
+	}
+	a.Displace()
+	rs.store.Write(j)
+}
+
+// awaitTime lets a wait for its own start time. With the reason jitter, it has a place meanwhile.
+func (rs *Runs) awaitTime(j *store.Job, a *jobstate.Active, reason run.Reason, now time.Time) {
+	waitsAlready := a.Reason == "" && !a.Phase.Transient()
+	regainsPlace := a.Phase == phase.Displaced && reason == run.ReasonJitter
+	if waitsAlready && !regainsPlace {
+		return
+	}
+	if a.Phase == phase.Arrived { // it is a new child, whose host the ledger must show
+		rs.store.Event(rs.deferredEvent(j, a, reason), now)
+	}
+	a.Wait("")
+	rs.store.Write(j)
+}
+
+// hold lets a wait although its time has come. It reports whether the reason is new.
+func (rs *Runs) hold(j *store.Job, a *jobstate.Active, d *admission.Decision, now time.Time) (changed bool) {
+	reason := d.Reason
+	var until time.Time
+	switch reason.Word() {
+	case run.ReasonLock:
+		if a.Permit == nil { // the wait so far ends here
+			rs.delay(j, a, lateFrom(a, d.Run, now))
+		}
+		rs.takeTicket(j, a, now)
+	case run.ReasonBlackout:
+		until = d.Until.UTC()
+	case run.ReasonReplaced, run.ReasonNeeds:
+		reason = run.ReasonOverlap
+	}
+	sameReason := a.Reason == reason && !a.Phase.Transient()
+	sameEnd := until.IsZero() || a.HeldUntil.Equal(until)
+	if sameReason && sameEnd {
+		return false
+	}
+	if reason.LacksWorker() && rs.wasBacklog(j, a, d.Run.Reason) {
+		a.Stranded = now.UTC()
+		rs.store.Write(j)
+	}
+	rs.recordWait(j, a, reason, until, now)
+	return true
+}
+
+// wasBacklog reports whether a, which has just lost its last worker, waited for something else
+// while that worker was alive. Such a run was not missed.
+func (rs *Runs) wasBacklog(j *store.Job, a *jobstate.Active, waited run.Reason) bool {
+	if waited == "" || waited.LacksWorker() {
+		return false
+	}
+	// A frozen worker is noticed late. The due times since its last heartbeat belong to the outage.
+	heard := rs.lastHeardFor(rs.nextQueue(j, a))
+	return heard.IsZero() || !a.Due.After(heard)
+}
+
+// lastHeardFor returns the time of the newest heartbeat of any worker that fits q, live or not, or zero.
+func (rs *Runs) lastHeardFor(q placement.Target) (at time.Time) {
+	for id, w := range rs.store.Workers {
+		rightHost := q.Host == "" || q.Host == id
+		if rightHost && w.Cluster == q.Cluster && q.MetBy(&w.Heartbeat) {
+			at = instant.Latest(at, w.At)
+		}
+	}
+	return at
+}
+
+// recordWait tells the state and the ledger why a waits. until is the end of a blackout, or zero.
+func (rs *Runs) recordWait(j *store.Job, a *jobstate.Active, reason run.Reason, until, now time.Time) {
+	legacy := j.State.LegacyOf(a, reason, j.Def.AtOnce() > 0)
+	if !a.ReplaysWait(reason) || legacy != a.Legacy || a.Phase == phase.Displaced {
+		rs.store.Write(j)
+	}
+	a.Wait(reason)
+	a.Legacy, a.HeldUntil = legacy, until
+	a.Cluster = j.RulesFor(a).Cluster
+	rs.store.Event(rs.deferredEvent(j, a, reason), now)
+}
+
+func (rs *Runs) deferredEvent(j *store.Job, a *jobstate.Active, reason run.Reason) run.Event {
+	ev := rs.EventOn(j, a, run.EventDeferred)
+	ev.Trigger, ev.Hops = a.Trigger, a.Hops
+	ev.NotBefore = instant.Latest(a.NotBefore, a.HeldUntil).UTC()
+	ev.Reason = string(reason)
+	return ev
+}
+
+// WakeWaiting wakes the jobs with runs that a worker can take now, or whose reason has changed. The
+// first snapshot wakes all jobs with waiting runs.
+func (rs *Runs) WakeWaiting(first bool) {
+	names := maps.Keys(rs.waiting)
+	if first {
+		names = maps.Keys(rs.nextAdmission)
+	}
+	for _, name := range slices.Sorted(names) {
+		j := rs.store.Job(name)
+		if !rs.store.Decides(j) {
+			continue
+		}
+		facts := rs.factsOf(j)
+		changed := func(a *jobstate.Active) bool {
+			if a.Reason == run.ReasonNoSlot {
+				return !rs.retrySlotsBusy(j, a)
+			}
+			return a.Reason.LacksWorker() && rs.whyNoWorker(j, a, facts) != a.Reason
+		}
+		if first || j.Count(changed) > 0 {
+			rs.store.Touch(j)
+		}
+	}
+}
+
+// CountWaiting returns the number of runs that no queue can take, by the label of their reason.
+func (rs *Runs) CountWaiting() map[string]int {
+	byReason := map[string]int{}
+	for _, j := range rs.waiting {
+		for i := range j.State.Active {
+			if a := &j.State.Active[i]; a.Reason.LacksWorker() || a.Reason.AwaitsTurn() {
+				byReason[string(a.Reason)]++
+			}
+		}
+	}
+	byLabel := map[string]int{}
+	for reason, n := range byReason {
+		byLabel[run.ReasonLabel(reason)] += n
+	}
+	return byLabel
+}

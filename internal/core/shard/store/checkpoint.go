@@ -1,0 +1,122 @@
+package store
+
+import (
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// The events contain most changes to a job's runs, so the shard does not have
+// to write the state of a job for each run. A job is dirty while its written
+// state is older than its events. A checkpoint writes the states of all jobs
+// that were dirty when it began. After that, a new owner only replays the
+// events from this point on.
+
+const (
+	// checkpointEvery and checkpointEvents limit how many events a new owner
+	// replays. A checkpoint begins after this time or this number of changes to
+	// jobs.
+	checkpointEvery  = time.Minute
+	checkpointEvents = 50_000
+	// checkpointRuns limits how many states of a checkpoint one Step writes.
+	// Each job counts, with its unfinished runs.
+	checkpointRuns = 1000
+)
+
+// checkpoint contains the progress of writing states.
+type checkpoint struct {
+	// from is the offset in events from which a new owner replays.
+	from int64
+	// stateless contains the jobs that had events in the replay, but no state.
+	stateless map[string]bool
+	// dirty contains the jobs that changed since the current round began. round
+	// contains those that this round still has to write. At its end, from
+	// becomes next.
+	dirty, round []*Job
+	running      bool
+	next         int64
+	// began is when the last round began. changes counts the changes to jobs
+	// since then.
+	began   time.Time
+	changes int
+}
+
+// MarkDirty marks the written state of j as older than its events.
+func (s *Store) MarkDirty(j *Job) {
+	s.point.changes++
+	if !j.dirty {
+		j.dirty = true
+		s.point.dirty = append(s.point.dirty, j)
+	}
+}
+
+// noteStateless records that the replay had an event of a job without a state.
+func (c *checkpoint) noteStateless(job string) {
+	if c.stateless == nil {
+		c.stateless = map[string]bool{}
+	}
+	c.stateless[job] = true
+}
+
+// replayPinned reports whether the replay had events of a job whose state cannot
+// be read. No checkpoint includes these events, so the replay must keep its start
+// for an owner that can read the state. It would repeat their runs otherwise.
+func (s *Store) replayPinned() bool {
+	for job := range s.point.stateless {
+		if s.aside[job] == run.ReasonUnreadableState {
+			return true
+		}
+	}
+	return false
+}
+
+// dueAt returns when the next round begins, or zero if there is nothing to
+// write.
+func (c *checkpoint) dueAt() time.Time {
+	switch {
+	case c.running:
+		return c.began
+	case len(c.dirty) == 0:
+		return time.Time{}
+	}
+	return c.began.Add(checkpointEvery)
+}
+
+// writeCheckpoint begins a round when it is due, and continues it.
+func (s *Store) writeCheckpoint(now time.Time) {
+	c := &s.point
+	if now.Before(c.began) || c.began.IsZero() {
+		c.began = now // the clock was set back, or this is a new owner
+	}
+	if !c.running {
+		if len(c.dirty) == 0 || c.changes < checkpointEvents && now.Sub(c.began) < checkpointEvery {
+			return
+		}
+		c.round, c.dirty = c.dirty, nil
+		c.running, c.next, c.began, c.changes = true, s.read, now, 0
+	}
+	for weight := 0; len(c.round) > 0 && weight < checkpointRuns; c.round = c.round[1:] {
+		if j := c.round[0]; j.dirty && s.jobs[j.Name] == j {
+			s.Open(j)
+			weight += 1 + len(j.State.Active)
+			s.writeState(j)
+		}
+	}
+	if len(c.round) == 0 {
+		c.running, c.round = false, nil
+		if !s.replayPinned() {
+			c.from = c.next
+		}
+		s.Out.Checkpoint = true
+	}
+}
+
+// writeState adds the state of j to the transaction of this Step.
+func (s *Store) writeState(j *Job) {
+	j.dirty = false
+	j.State.TidyClock()
+	j.State.Step, j.State.Read = s.step, s.read
+	s.Out.States = append(s.Out.States, jobstate.Snapshot(*j.State))
+	s.Close(j)
+}

@@ -1,0 +1,13 @@
+// Package store is the lowest layer of a shard. It has the jobs, and collects the effects of a Step.
+//
+// A layer that changes the state of a job must say so:
+//
+//   - Touch is enough if the events of the Step describe the change. A new owner replays them, and a
+//     checkpoint writes the state later.
+//   - Write puts the whole state into the transaction of the Step.
+//
+// The state of an idle job is packed. Job and Open unpack it until the end of the Step.
+//
+// Event does more than append. It also updates the job's health, the results that dependants see, and what a
+// wrong clock may have skipped, so that no higher layer can forget one of them.
+package store

@@ -1,0 +1,60 @@
+package store
+
+import (
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/health"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/notice"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Health returns j as package health needs it.
+func (s *Store) Health(j *Job) health.Job {
+	return health.Job{
+		Def: j.Def, State: j.State, Schedule: j.Schedule, Exclusions: j.Exclusions,
+		Workers: s.Workers, LoadedAt: s.LoadedAt,
+	}
+}
+
+// noteEnd tells the health of a job of due times that ev skips or cancels.
+func (s *Store) noteEnd(ev *run.Event) {
+	if !jobstate.EndsWithoutResult(ev) {
+		return
+	}
+	if j := s.Job(ev.Job); j != nil {
+		s.Touch(j)
+		s.WriteIf(j, s.Health(j).NoteEnd(ev))
+	}
+}
+
+// NoteNewDueTimes follows a change of the schedule or the calendars of j, which were those of old until since.
+func (s *Store) NoteNewDueTimes(j *Job, old Definition, since time.Time) {
+	before := s.Health(j)
+	before.Schedule, before.Exclusions = old.Schedule, old.Exclusions
+	s.WriteIf(j, before.DueTimesChanged(since, j.Schedule))
+}
+
+// Notices returns j as package notice needs it.
+func (s *Store) Notices(j *Job) notice.Job {
+	return notice.Job{Job: s.Health(j), ReportedMissed: s.Outage.reported[j.Name]}
+}
+
+// Notify writes the notices of j in the transaction of the state that remembers them.
+func (s *Store) Notify(j *Job, r notice.Result) {
+	s.WriteIf(j, r.StateChanged)
+	for i := range r.Notices {
+		n := &r.Notices[i]
+		n.By = s.Config.By
+		s.Out.Notices = append(s.Out.Notices, *n)
+		if notice.ReportsOutage(n) {
+			s.Outage.noteReported(j.Name, n.At)
+		}
+	}
+}
+
+// NotifySkipped counts due times that did not run, and writes their notices.
+func (s *Store) NotifySkipped(j *Job, ev *run.Event, now time.Time) {
+	j.State.Watch.NoteSkipped(ev)
+	s.Notify(j, s.Notices(j).Skipped(ev, now))
+}

@@ -1,0 +1,100 @@
+package store
+
+import (
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/instant"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+)
+
+// Job is one job of the shard: its definition, if it has one, and its
+// state. A shard may have a million jobs, of which few are busy at a time. So
+// jobs share what their definitions have in common, and the state of an idle
+// job is packed.
+type Job struct {
+	Name string
+	Definition
+	// State is the state, or nil while only packed holds it. While st is set,
+	// packed is the state as it was when it was last closed.
+	State  *jobstate.JobState
+	packed packedState
+	// Wake is when the job has something to decide, zero if never. index is its
+	// place in the heap of wakes, -1 if it is not there.
+	Wake  UnixNano
+	index int32
+	// touched says that this Step changes the state, whole that it must write
+	// the state, since the log alone does not tell what has changed. dirty says
+	// that the state in the topic is older than the log.
+	touched, whole, dirty bool
+	// Unreadable says that the job's definition could not be decoded: it is
+	// not deleted, but nothing can be decided for it.
+	Unreadable bool
+}
+
+// Open unpacks the state of j until the end of the Step.
+func (s *Store) Open(j *Job) {
+	if j.State == nil {
+		j.State = j.packed.unpack(j.Name)
+		s.opened = append(s.opened, j)
+	}
+}
+
+// idle reports whether the state of j can be packed: no run or backfill is
+// under way, it has no links, hosts, tickets, timers, holds, drain or rules to recheck, this Step does not change it, and it has no fields of a later
+// release, which the packed form cannot hold.
+func (j *Job) idle() bool {
+	awaitsSync := j.State.Watch != nil && len(j.State.Watch.Recheck) > 0
+	return !j.touched && !awaitsSync && j.State.Links == nil && j.State.Roster == nil && j.State.Lock == nil && j.State.Timers == nil && !j.State.Starved && j.State.Holds.IsZero() && j.State.Drain == nil &&
+		len(j.State.Active)+len(j.State.Backfills)+len(j.State.Deferred)+len(j.State.LostCommands)+len(j.State.Unknown) == 0
+}
+
+// Close packs the state of j if it rests.
+func (s *Store) Close(j *Job) {
+	if j.State == nil || !j.idle() {
+		return
+	}
+	j.packed, j.State = pack(j.State), nil
+}
+
+// CloseOpened closes the states that were only looked at, whose packed form is
+// still right. A state that has changed is closed once it is written.
+func (s *Store) CloseOpened() {
+	for _, j := range s.opened {
+		if j.State != nil && j.packed != "" && j.idle() {
+			j.State = nil
+		}
+		s.Close(j)
+	}
+	clear(s.opened)
+	s.opened = s.opened[:0]
+}
+
+// Paused reports whether the job is paused.
+func (j *Job) Paused() bool { return j.State.Paused || j.Def.Paused }
+
+// PausedAt reports whether the job is paused, and that does not end before a due time.
+func (j *Job) PausedAt(due time.Time) bool { return j.Def.Paused || j.State.PausedThrough(due) }
+
+// PausedUntil returns when the job resumes by itself, or zero.
+func (j *Job) PausedUntil() time.Time {
+	if j.Def.Paused {
+		return time.Time{}
+	}
+	return j.State.Holds.PausedUntil
+}
+
+// ForgetAfter is how long the state of a deleted job is kept after its last
+// decided due time. It must be longer than the difference between clocks.
+// Otherwise a host whose clock is behind could create the job again, and due
+// times would run twice.
+const ForgetAfter = 5 * time.Minute
+
+// Forgettable reports whether j is deleted and has no unfinished run and no dependant.
+func (j *Job) Forgettable() bool {
+	return j.Def == nil && !j.Unreadable && len(j.State.Active) == 0 && j.State.Links == nil && j.State.Lock == nil && j.State.Timers == nil && j.State.Drain == nil
+}
+
+// ForgetAt returns the time at which the state of such a job is deleted.
+func (j *Job) ForgetAt() time.Time {
+	return instant.Latest(j.State.Through, j.State.Clock.Reached).Add(ForgetAfter)
+}
