@@ -173,9 +173,9 @@ func TestCancelRunOfDeletedJob(t *testing.T) {
 			require.Contains(t, page, "/runs/"+string(running.ID), path)
 		}
 
-		_, err := as(access.Viewer).Cancel(t.Context(), running)
+		_, err := as(access.Viewer).Cancel(t.Context(), running, nil)
 		require.ErrorContains(t, err, "needs the role operator")
-		_, err = as(access.Operator).Cancel(t.Context(), running)
+		_, err = as(access.Operator).Cancel(t.Context(), running, nil)
 		require.NoError(t, err)
 		b.send(http.MethodPost, "/act", url.Values{"action": {"cancel"}, "run": {string(running.ID)}, "confirm": {"1"}}.Encode())
 		require.Len(t, b.requests("a"), 2)
@@ -183,9 +183,9 @@ func TestCancelRunOfDeletedJob(t *testing.T) {
 		of := func(cluster string) admin.Writer {
 			return b.served.As(access.Principal{Name: "eve", Role: access.Operator, Scope: access.Scope{Clusters: []string{cluster}}})
 		}
-		_, err = of("west").Cancel(t.Context(), running)
+		_, err = of("west").Cancel(t.Context(), running, nil)
 		require.Equal(t, &admin.NoJobError{Job: "a"}, err)
-		_, err = of("east").Cancel(t.Context(), running)
+		_, err = of("east").Cancel(t.Context(), running, nil)
 		require.NoError(t, err)
 	})
 }

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/chain"
@@ -91,8 +90,9 @@ type Writer interface {
 type JobWriter interface {
 	// PutJob creates or replaces a job. If nothing changes, it writes nothing.
 	PutJob(ctx context.Context, j job.Job, seen string) (Put, error)
-	// DeleteJob deletes a job. Its started runs go on, and its other runs end.
-	DeleteJob(ctx context.Context, name, seen string) error
+	// DeleteJob deletes a job. Its started runs go on, and its other runs end. It does not wait
+	// for those, but adds them to recalls, which may be nil.
+	DeleteJob(ctx context.Context, name, seen string, recalls *Recalls) error
 	// Apply writes the jobs of a set that differ, whatever their version, and returns
 	// the changes. With dryRun it writes nothing.
 	Apply(ctx context.Context, s JobSet, dryRun bool) ([]Change, error)
@@ -104,28 +104,18 @@ type JobWriter interface {
 // sent; the ledger says what the shard decided. A key makes a request safe to repeat:
 // the same one from the same principal has no further effect for 24 hours.
 type Requester interface {
-	// Pause makes a job skip its due times, also those that wait to start.
-	// The reason, which may be empty, goes into the audit record.
-	Pause(ctx context.Context, name, reason string) (Receipt, error)
-	// PauseUntil is like Pause, but the job resumes by itself at until, unless that is zero.
-	PauseUntil(ctx context.Context, name, reason string, until time.Time) (Receipt, error)
-	// Resume ends a requested pause, or one after failures.
-	Resume(ctx context.Context, name string) (Receipt, error)
-	// Skip skips the job's next due time, and Unskip undoes that. The receipt has that time.
-	Skip(ctx context.Context, name string) (Receipt, error)
-	Unskip(ctx context.Context, name string) (Receipt, error)
-	// Mute holds back the job's notices until then. Unmute ends that early.
-	Mute(ctx context.Context, name string, until time.Time) (Receipt, error)
-	Unmute(ctx context.Context, name string) (Receipt, error)
+	// Hold pauses, skips or mutes a job, or undoes that.
+	Hold(ctx context.Context, h HoldRequest) (Receipt, error)
 	// Drain has a worker start no more runs, and Undrain ends that. They return a *NoWorkerError.
 	Drain(ctx context.Context, worker string) error
 	Undrain(ctx context.Context, worker string) error
 	// Trigger runs a job now.
 	Trigger(ctx context.Context, name string, o RunOptions) (Receipt, error)
 	// Cancel ends a run, whether it has started or not. Its job may have been deleted.
-	Cancel(ctx context.Context, r RunRef) (Receipt, error)
+	// recalls is as in SendOptions.
+	Cancel(ctx context.Context, r RunRef, recalls *Recalls) (Receipt, error)
 	// CancelBacklog cancels the runs of a job that wait for an attempt, except those of backfills.
-	CancelBacklog(ctx context.Context, name string) (Receipt, error)
+	CancelBacklog(ctx context.Context, name string, recalls *Recalls) (Receipt, error)
 	// Requeue runs the due time of an ended run again, however often that was done. The
 	// new run keeps the variables of the old one, and its definition if that was a replay.
 	// If it cannot, Requeue and Replay return a *RerunError.
@@ -138,7 +128,7 @@ type Requester interface {
 	SettleDead(ctx context.Context, letters []DeadLetter, o SettleOptions) ([]Settled, error)
 	// Discard decides that a dead run will not run again. Its job may have been deleted. Given the run of a
 	// due time that was lost by a need, it dismisses that due time and the lost ones before it.
-	Discard(ctx context.Context, r RunRef) (Receipt, error)
+	Discard(ctx context.Context, r RunRef, o SendOptions) (Receipt, error)
 	// MarkSucceeded lets a run that has ended without success count as a success for the jobs
 	// that need it. outputs are values for outputs that its job declares.
 	MarkSucceeded(ctx context.Context, r RunRef, outputs map[string]string) (Receipt, error)

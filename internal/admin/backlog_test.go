@@ -44,7 +44,7 @@ func (b *backends) pileUp() {
 func TestBacklogIsCancelledAndPaused(t *testing.T) {
 	eachBackend(t, func(t *testing.T, b *backends, _ admin.Inspector, w admin.Writer) {
 		b.pileUp()
-		sent, err := w.CancelBacklog(t.Context(), "greedy")
+		sent, err := w.CancelBacklog(t.Context(), "greedy", nil)
 		require.NoError(t, err)
 		var cancelled []run.ID
 		for _, r := range b.requests("greedy") {
@@ -55,11 +55,11 @@ func TestBacklogIsCancelledAndPaused(t *testing.T) {
 		require.Equal(t, run.ID("deferred"), cancelled[0], "the end of another run would dispatch it")
 		require.Equal(t, 5, sent.Stopped)
 
-		sent, err = w.Pause(t.Context(), "greedy", "")
+		sent, err = w.Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldPause, Job: "greedy"})
 		require.NoError(t, err)
 		require.Equal(t, 3, sent.Stopped, "deferred, caught-up and claimed")
 
-		_, err = w.CancelBacklog(t.Context(), "absent")
+		_, err = w.CancelBacklog(t.Context(), "absent", nil)
 		require.ErrorAs(t, err, new(*admin.NoJobError))
 	})
 }

@@ -37,38 +37,30 @@ type readResult struct {
 	began time.Time
 }
 
-type batch struct {
+// Batch connects the requests of one command.
+type Batch struct {
 	began time.Time
 	reads *SharedReads
 }
 
-type batchInContext struct{}
+// NewBatch returns a batch that begins now.
+func NewBatch() *Batch { return new(SharedReads).JoinBatch(0) }
 
-// WithBatch returns the context for the requests of a batch that begins now.
-func WithBatch(ctx context.Context) context.Context { return new(SharedReads).JoinBatch(ctx, 0) }
-
-// JoinBatch returns the context for a request of a client's batch that has the given age.
-func (s *SharedReads) JoinBatch(ctx context.Context, age time.Duration) context.Context {
-	return context.WithValue(ctx, batchInContext{}, batch{began: time.Now().Add(-age), reads: s})
+// JoinBatch returns the batch for a request of a client's batch that has the given age.
+func (s *SharedReads) JoinBatch(age time.Duration) *Batch {
+	return &Batch{began: time.Now().Add(-age), reads: s}
 }
 
-// BatchAge returns how long ago the batch of ctx began.
-func BatchAge(ctx context.Context) (age time.Duration, inBatch bool) {
-	b, inBatch := ctx.Value(batchInContext{}).(batch)
-	return time.Since(b.began), inBatch
-}
-
-// InBatch reports whether ctx belongs to a batch.
-func InBatch(ctx context.Context) bool { return ctx.Value(batchInContext{}) != nil }
+// Age returns how long ago b began.
+func (b *Batch) Age() time.Duration { return time.Since(b.began) }
 
 // ShareRead returns the result of read, or in a batch that of a recent read with the same key. The result must not
-// be changed, and must not depend on the principal or decide its rights.
+// be changed, and must not depend on the principal or decide its rights. b may be nil.
 //
 // A batch takes turns among similar reads, such as one for each shard. In an overload, the first result
 // would expire before the last is there, so it is kept for reuseFactor times as long as all of them take.
-func ShareRead[T any](ctx context.Context, key string, similar int, read func(context.Context) (T, error)) (value T, err error) {
-	b, inBatch := ctx.Value(batchInContext{}).(batch)
-	if !inBatch {
+func ShareRead[T any](ctx context.Context, b *Batch, key string, similar int, read func(context.Context) (T, error)) (value T, err error) {
+	if b == nil {
 		return read(ctx)
 	}
 	entry, _ := b.reads.byKey.LoadOrStore(key, &sharedRead{busy: make(chan struct{}, 1)})

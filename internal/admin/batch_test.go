@@ -36,23 +36,23 @@ func TestBatchDoesNotReadKafkaForEachJob(t *testing.T) {
 	}
 	b.readers()
 	for way, w := range map[string]admin.Writer{"kafka": b.steer.As(ann()), "server": b.client} {
-		for verb, send := range map[string]func(context.Context, string) (admin.Receipt, error){
-			"pause": func(ctx context.Context, name string) (admin.Receipt, error) {
-				return w.PauseUntil(ctx, name, "", b.ago(-60))
-			},
-			"mute": func(ctx context.Context, name string) (admin.Receipt, error) { return w.Mute(ctx, name, b.ago(-60)) },
-			"run": func(ctx context.Context, name string) (admin.Receipt, error) {
-				return w.Trigger(ctx, name, admin.RunOptions{})
-			},
-			"skip":   w.Skip,
-			"unskip": w.Unskip,
-		} {
+		for _, verb := range []admin.HoldVerb{"pause", "mute", "run", "skip", "unskip"} {
+			send := func(name string, o admin.SendOptions) (admin.Receipt, error) {
+				if verb == "run" {
+					return w.Trigger(t.Context(), name, admin.RunOptions{SendOptions: o})
+				}
+				h := admin.HoldRequest{Verb: verb, Job: name, SendOptions: o}
+				if verb == "pause" || verb == "mute" {
+					h.Until = b.ago(-60)
+				}
+				return w.Hold(t.Context(), h)
+			}
 			reads.Store(0)
-			ctx, _ := admin.CollectRecalls(admin.WithBatch(t.Context()))
+			o := admin.SendOptions{Batch: admin.NewBatch(), Recalls: &admin.Recalls{}}
 			for i := range jobs {
-				_, err := send(admin.WithDryRun(ctx), fmt.Sprint("job-", i))
+				_, err := send(fmt.Sprint("job-", i), admin.SendOptions{DryRun: true, Batch: o.Batch})
 				require.ErrorIs(t, err, admin.ErrWouldSend)
-				sent, err := send(ctx, fmt.Sprint("job-", i))
+				sent, err := send(fmt.Sprint("job-", i), o)
 				require.NoError(t, err)
 				if verb == "pause" {
 					require.Regexp(t, fmt.Sprintf("replaces the end of an earlier pause of job-%d ", i), sent.Warnings)
@@ -68,8 +68,8 @@ func TestBatchOnlyUsesRecentReadsThatBeganAfterIt(t *testing.T) {
 		var server admin.SharedReads
 		pass := func(d time.Duration) { <-time.After(d) }
 		reads, takes := 0, time.Millisecond
-		read := func(ctx context.Context) int {
-			n, err := admin.ShareRead(ctx, "key", 8, func(context.Context) (int, error) {
+		read := func(b *admin.Batch) int {
+			n, err := admin.ShareRead(t.Context(), b, "key", 8, func(context.Context) (int, error) {
 				pass(takes)
 				reads++
 				return reads, nil
@@ -77,14 +77,14 @@ func TestBatchOnlyUsesRecentReadsThatBeganAfterIt(t *testing.T) {
 			require.NoError(t, err)
 			return n
 		}
-		first := server.JoinBatch(t.Context(), 0)
-		_, err := admin.ShareRead(first, "key", 8, func(context.Context) (int, error) { return 0, admin.ErrBusy })
+		first := server.JoinBatch(0)
+		_, err := admin.ShareRead(t.Context(), first, "key", 8, func(context.Context) (int, error) { return 0, admin.ErrBusy })
 		require.ErrorIs(t, err, admin.ErrBusy)
 		require.Equal(t, 1, read(first), "an error is not kept")
 		pass(2 * time.Second)
-		require.Equal(t, 1, read(server.JoinBatch(t.Context(), 3*time.Second)))
-		require.Equal(t, 2, read(server.JoinBatch(t.Context(), time.Second)), "a later command")
-		require.Equal(t, 3, read(t.Context()), "a single request")
+		require.Equal(t, 1, read(server.JoinBatch(3*time.Second)))
+		require.Equal(t, 2, read(server.JoinBatch(time.Second)), "a later command")
+		require.Equal(t, 3, read(nil), "a single request")
 
 		pass(6 * time.Second)
 		takes = time.Second
@@ -98,14 +98,14 @@ func TestLongBatchDoesNotTakeItsSchedulerForSilent(t *testing.T) {
 	b := newBroker(t)
 	b.define(hourly("a", "east"))
 	w := mutate.New(mutate.Options{Topics: b.kafka, Now: b.kafka.Now}).As(ann())
-	ctx, _ := admin.CollectRecalls(admin.WithBatch(t.Context()))
+	o := admin.SendOptions{Batch: admin.NewBatch(), Recalls: &admin.Recalls{}}
 	for seq := range int64(2) {
 		b.now = b.now.Add(30 * time.Second)
 		value, err := topic.EncodeHeartbeat(member.Heartbeat{
 			ID: "s", Role: member.RoleScheduler, Incarnation: 1, Seq: seq + 1, At: b.now, Reads: job.Version8, Shards: []int32{0, 1},
 		})
 		b.put(b.kafka.Names.Members(), "s", value, err)
-		sent, err := w.Skip(ctx, "a")
+		sent, err := w.Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldSkip, Job: "a", SendOptions: o})
 		require.NoError(t, err)
 		require.Empty(t, sent.Warnings)
 	}
@@ -115,8 +115,9 @@ func TestServerPassesOnThatAPauseKeepsALongerOne(t *testing.T) {
 	b := newBackends(t)
 	b.define(hourly("a", "east"))
 	b.readers()
-	ctx, _ := admin.CollectRecalls(admin.KeepLongerPause(t.Context()))
-	_, err := b.client.PauseUntil(ctx, "a", "", b.ago(-60))
+	h := admin.HoldRequest{Verb: admin.HoldPause, Job: "a", Until: b.ago(-60), KeepLonger: true}
+	h.Recalls = &admin.Recalls{}
+	_, err := b.client.Hold(t.Context(), h)
 	require.NoError(t, err)
 	require.True(t, b.requests("a")[0].KeepLonger)
 }

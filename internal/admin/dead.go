@@ -97,6 +97,8 @@ type SettleOptions struct {
 	IgnoreNeeds bool
 	// To is the job that gets the timers which have not fired, in place of their own.
 	To string
+	// DryRun writes nothing. SettleDead then returns the results that it would have, or ErrWouldSend.
+	DryRun bool
 }
 
 // Settled is the result for one letter. Err is a *RerunError, a *SettledError or a *NoJobError.

@@ -180,7 +180,7 @@ func TestStatusCountsManyLostDueTimesUntilTheyAreDismissed(t *testing.T) {
 		p.about(run.RequestMarkSucceeded, "load", first)
 		p.expect("load: 39 runs skipped because of a dependency")
 	}
-	_, err := p.client.Discard(t.Context(), admin.RunRef{ID: run.NewID("load", last, "")})
+	_, err := p.client.Discard(t.Context(), admin.RunRef{ID: run.NewID("load", last, "")}, admin.SendOptions{})
 	require.NoError(t, err)
 	p.request(p.requests("load")[0])
 	p.expect()

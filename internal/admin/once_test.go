@@ -42,9 +42,9 @@ func TestLostRunCanBeCancelledWhileItsCommandIsListed(t *testing.T) {
 	_, page = b.send(http.MethodGet, "/runs/"+string(failed.ID), "")
 	require.NotContains(t, page, `value="cancel"`)
 
-	_, err = b.client.Cancel(t.Context(), failed)
+	_, err = b.client.Cancel(t.Context(), failed, nil)
 	require.ErrorContains(t, err, "has already ended")
-	_, err = b.client.Cancel(t.Context(), lost)
+	_, err = b.client.Cancel(t.Context(), lost, nil)
 	require.NoError(t, err)
 	requests := b.requests("a")
 	require.Len(t, requests, 1)
@@ -87,12 +87,12 @@ func TestClientWaitsOnceForTheRecallsOfManyChanges(t *testing.T) {
 	}
 	b.readers()
 
-	ctx, recalls := admin.CollectRecalls(t.Context())
+	ctx, recalls := t.Context(), &admin.Recalls{}
 	for _, name := range []string{"a", "idle"} {
-		_, err := b.client.Pause(ctx, name, "")
+		_, err := b.client.Hold(ctx, admin.HoldRequest{Verb: admin.HoldPause, Job: name, SendOptions: admin.SendOptions{Recalls: recalls}})
 		require.NoError(t, err)
 	}
-	require.NoError(t, b.client.DeleteJob(ctx, "b", admin.AnyVersion))
+	require.NoError(t, b.client.DeleteJob(ctx, "b", admin.AnyVersion, recalls))
 	warnings := recalls.Warnings(t.Context())
 	require.Len(t, warnings, 2)
 	require.Contains(t, warnings[0], " of a may still start, because the pause ")

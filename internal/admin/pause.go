@@ -2,7 +2,6 @@ package admin
 
 import (
 	"bytes"
-	"context"
 	"strings"
 	"time"
 
@@ -84,17 +83,3 @@ func (p *Pause) Text(clock func(time.Time) string) string {
 	}
 	return strings.Join(strings.Fields(terminal.Plain(text)), " ")
 }
-
-// PreferLongerPause is the value of the header Prefer that stands for KeepLongerPause. Older servers ignore it.
-const PreferLongerPause = "keep-longer"
-
-type longerPauseInContext struct{}
-
-// KeepLongerPause returns a context with which PauseUntil does not shorten a pause. The shard decides that, because
-// the state lacks a pause that still waits for a scheduler.
-func KeepLongerPause(ctx context.Context) context.Context {
-	return context.WithValue(ctx, longerPauseInContext{}, true)
-}
-
-// KeepsLongerPause reports whether ctx comes from KeepLongerPause.
-func KeepsLongerPause(ctx context.Context) bool { return ctx.Value(longerPauseInContext{}) != nil }

@@ -205,7 +205,7 @@ func TestReaderDeadLetterMarks(t *testing.T) {
 	want[d.ID] = ledger.Marks{SkippedRequeues: 2}
 
 	d = b.died("a", 55) // a request alone marks nothing
-	_, err := b.steer.As(ann()).Discard(t.Context(), d)
+	_, err := b.steer.As(ann()).Discard(t.Context(), d, admin.SendOptions{})
 	require.NoError(t, err)
 	want[d.ID] = ledger.Marks{}
 

@@ -116,24 +116,11 @@ type Recalls struct {
 	read RecallReader
 }
 
-type recallsInContext struct{}
-
-// CollectRecalls returns a context with which changes do not wait for their recalls, and do not warn of them.
-// The caller gets those warnings from Wait. DeleteJob has no other way to return one.
-func CollectRecalls(ctx context.Context) (context.Context, *Recalls) {
-	collected := &Recalls{}
-	return context.WithValue(ctx, recallsInContext{}, collected), collected
-}
-
-// CollectedRecalls returns the Recalls of CollectRecalls, or nil.
-func CollectedRecalls(ctx context.Context) *Recalls {
-	collected, _ := ctx.Value(recallsInContext{}).(*Recalls)
-	return collected
-}
-
-// Add adds the recalls of a change that Kafka has acknowledged.
+// Add adds the recalls of a change that Kafka has acknowledged. It does nothing if r is nil.
 func (r *Recalls) Add(read RecallReader, recalls ...Recall) {
-	r.all, r.read = append(r.all, recalls...), read
+	if r != nil {
+		r.all, r.read = append(r.all, recalls...), read
+	}
 }
 
 // RecallWarning is the warning about a job whose runs are not back.

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"context"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -50,6 +49,7 @@ type RunOptions struct {
 	// At, unless it is zero, makes the request set a timer. It only goes with Key and Params.
 	At time.Time
 	NeedsOptions
+	SendOptions
 }
 
 // MaxDownstream is how many downstream jobs a run or a backfill can include.
@@ -67,6 +67,7 @@ type RerunOptions struct {
 	Key string
 	// IgnoreNeeds lets the new run start without its needs.
 	IgnoreNeeds bool
+	SendOptions
 }
 
 // BackfillOptions selects due times of the past to run.
@@ -125,19 +126,6 @@ type Backfill struct {
 	Total     int      `json:"total,omitzero" doc:"Number of its runs, including those that have yet to begin."`
 	Blocked   int      `json:"blocked,omitzero" doc:"Number of runs that are blocked until a user intervenes."`
 	BlockedBy []string `json:"blocked_by,omitempty" doc:"The jobs that the blocked runs wait for."`
-}
-
-type keyInContext struct{}
-
-// WithKey gives an idempotency key to a request that has no options, such as a pause.
-func WithKey(ctx context.Context, key string) context.Context {
-	return context.WithValue(ctx, keyInContext{}, key)
-}
-
-// KeyOf returns the key of WithKey, or "".
-func KeyOf(ctx context.Context) string {
-	key, _ := ctx.Value(keyInContext{}).(string)
-	return key
 }
 
 // KeyReused is the warning about a request under the idempotency key of a different one.

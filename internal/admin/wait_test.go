@@ -228,10 +228,10 @@ func TestPauseSaysWhoWhenAndWhy(t *testing.T) {
 	}
 	b.readers()
 	for name, reason := range map[string]string{"a-reason": " new \x1b[31mdisk\nuntil Monday ", "b-plain": ""} {
-		_, err := b.client.Pause(t.Context(), name, reason)
+		_, err := b.client.Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldPause, Job: name, Reason: reason})
 		require.NoError(t, err)
 	}
-	_, err := b.client.Pause(t.Context(), "b-plain", strings.Repeat("x", admin.MaxPauseReason+1))
+	_, err := b.client.Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldPause, Job: "b-plain", Reason: strings.Repeat("x", admin.MaxPauseReason+1)})
 	require.ErrorContains(t, err, "at most 500")
 	b.ends[b.kafka.Names.Audit()] = map[int32]int64{0: 2}
 

@@ -43,7 +43,7 @@ func TestWriterJobs(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, admin.Put{Version: j.Digest(), Fields: []string{"retries"}}, put)
 		var stale *admin.VersionError
-		require.ErrorAs(t, w.DeleteJob(ctx, j.Name, made.Version), &stale)
+		require.ErrorAs(t, w.DeleteJob(ctx, j.Name, made.Version, nil), &stale)
 		require.Equal(t, put.Version, stale.Current)
 
 		set := admin.JobSet{Jobs: []job.Job{hourly("b", "east")}, Prune: []string{"/jobs"}}
@@ -62,8 +62,8 @@ func TestWriterJobs(t *testing.T) {
 			require.Len(t, states.Jobs, 1)
 			require.Equal(t, c.left, states.Jobs[0].Job.Job.Name)
 		}
-		require.NoError(t, w.DeleteJob(ctx, "b", admin.AnyVersion))
-		require.Equal(t, &admin.NoJobError{Job: "b"}, w.DeleteJob(ctx, "b", admin.AnyVersion))
+		require.NoError(t, w.DeleteJob(ctx, "b", admin.AnyVersion, nil))
+		require.Equal(t, &admin.NoJobError{Job: "b"}, w.DeleteJob(ctx, "b", admin.AnyVersion, nil))
 	})
 }
 
@@ -80,13 +80,13 @@ func TestWriterRequests(t *testing.T) {
 			receipts = append(receipts, r)
 		}
 		keyed := admin.RunOptions{Key: "k", Env: map[string]string{"A": "b"}}
-		sent(w.Pause(ctx, "a", ""))
-		sent(w.Resume(ctx, "a"))
+		sent(w.Hold(ctx, admin.HoldRequest{Verb: admin.HoldPause, Job: "a"}))
+		sent(w.Hold(ctx, admin.HoldRequest{Verb: admin.HoldResume, Job: "a"}))
 		sent(w.Trigger(ctx, "a", keyed))
-		sent(w.Cancel(ctx, queued))
+		sent(w.Cancel(ctx, queued, nil))
 		sent(w.Requeue(ctx, dead, admin.RerunOptions{}))
 		sent(w.Replay(ctx, dead, j, admin.RerunOptions{}))
-		sent(w.Discard(ctx, dead))
+		sent(w.Discard(ctx, dead, admin.SendOptions{}))
 		backfill, err := w.Backfill(ctx, "a", admin.BackfillOptions{From: b.ago(180).Add(time.Millisecond), To: b.ago(60)})
 		sent(admin.Receipt{Request: backfill.Backfill}, err)
 		require.Equal(t, 2, backfill.DueTimes)
@@ -104,11 +104,11 @@ func TestWriterRequests(t *testing.T) {
 		}
 		require.Equal(t, []run.RequestType{"pause", "resume", "run", "cancel", "requeue", "replay", "discard", "backfill", "backfill_pause"}, types)
 
-		_, err = w.Pause(ctx, "deleted", "")
+		_, err = w.Hold(ctx, admin.HoldRequest{Verb: admin.HoldPause, Job: "deleted"})
 		require.Equal(t, &admin.NoJobError{Job: "deleted"}, err)
 		_, err = w.Requeue(ctx, orphan, admin.RerunOptions{})
 		require.Equal(t, &admin.NoJobError{Job: "deleted"}, err)
-		sent(w.Discard(ctx, orphan))
+		sent(w.Discard(ctx, orphan, admin.SendOptions{}))
 	})
 }
 

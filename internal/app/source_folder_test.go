@@ -67,7 +67,7 @@ func (f *watched) edit(name, command string) {
 }
 
 func (f *watched) delete(name string) {
-	require.NoError(f.t, f.person.DeleteJob(f.t.Context(), name, admin.AnyVersion))
+	require.NoError(f.t, f.person.DeleteJob(f.t.Context(), name, admin.AnyVersion, nil))
 }
 
 // has checks the names and the commands of all jobs.

@@ -48,7 +48,7 @@ func TestALegacyWindowLastsUntilItsEntryChanges(t *testing.T) {
 	edited.Command = []string{"mended"}
 	_, err := editor.PutJob(t.Context(), edited, admin.AnyVersion)
 	require.NoError(t, err)
-	require.NoError(t, editor.DeleteJob(t.Context(), "deleted", admin.AnyVersion))
+	require.NoError(t, editor.DeleteJob(t.Context(), "deleted", admin.AnyVersion, nil))
 	before := current(t, s)
 
 	restartWith := func(text string) map[string]topic.Job {

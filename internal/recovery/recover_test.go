@@ -38,7 +38,7 @@ func TestRecoverRevivesNoRefusedOrDeletedTimer(t *testing.T) {
 	}
 	setTimer(t, east, "deleted", time.Hour)
 	awaitTimer(t, east, "deleted")
-	require.NoError(t, writerOn(east).DeleteJob(t.Context(), "asked", admin.AnyVersion))
+	require.NoError(t, writerOn(east).DeleteJob(t.Context(), "asked", admin.AnyVersion, nil))
 	awaitLetters(1)
 	setTimer(t, east, "refused", time.Hour)
 	awaitLetters(2)

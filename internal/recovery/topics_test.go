@@ -161,7 +161,7 @@ func TestTimersAndPausesOutliveTheJobsTopic(t *testing.T) {
 	schedule(t, topics)
 	awaitLetters(3)
 	applyJobs(t, topics, movedJobs)
-	_, err = writerOn(topics).Pause(t.Context(), "asked", "")
+	_, err = writerOn(topics).Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldPause, Job: "asked"})
 	require.NoError(t, err)
 	site.Await(t, 2*time.Minute, "the pause", func() bool { return stateOf(t, topics).Paused })
 	awaitTimer(t, topics, "first")
@@ -200,6 +200,6 @@ func TestChangesOnAPassiveKafkaAreWarnedOf(t *testing.T) {
 
 	var warnings []string
 	m := mutate.New(mutate.Options{Topics: topics, OnPassive: func(text string) { warnings = append(warnings, text) }})
-	require.NoError(t, m.As(access.Principal{Name: "ann", Role: access.Admin, Via: access.CLI}).DeleteJob(t.Context(), "asked", admin.AnyVersion))
+	require.NoError(t, m.As(access.Principal{Name: "ann", Role: access.Admin, Via: access.CLI}).DeleteJob(t.Context(), "asked", admin.AnyVersion, nil))
 	require.Equal(t, sent.Warnings, warnings)
 }

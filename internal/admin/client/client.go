@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -237,12 +236,6 @@ func (c *Client) request(ctx context.Context, method, path string, body any) (*h
 		r.Header.Set("Content-Type", "application/json")
 	}
 	r.Header.Set("User-Agent", c.o.Agent)
-	if prefer := preferences(ctx); prefer != "" {
-		r.Header.Set("Prefer", prefer)
-	}
-	if age, inBatch := admin.BatchAge(ctx); inBatch && method == http.MethodPost {
-		r.Header.Set(admin.BatchAgeHeader, strconv.FormatInt(age.Milliseconds(), 10))
-	}
 	if c.o.Token != "" {
 		r.Header.Set("Authorization", "Bearer "+c.o.Token)
 	}
@@ -292,16 +285,4 @@ func limitsOf(path string) jsonlimit.Limits {
 		n = allJobsFactor
 	}
 	return jsonlimit.Limits{Bytes: n * maxAnswer, ItemBytes: maxRow, Items: n * maxRows, Values: n * maxValues}
-}
-
-// preferences returns the header Prefer for the options in ctx.
-func preferences(ctx context.Context) string {
-	var all []string
-	if admin.CollectedRecalls(ctx) != nil {
-		all = append(all, "respond-async")
-	}
-	if admin.KeepsLongerPause(ctx) {
-		all = append(all, admin.PreferLongerPause)
-	}
-	return strings.Join(all, ", ")
 }

@@ -15,47 +15,21 @@ type holdBody struct {
 	Until  time.Time `json:"until,omitzero"`
 }
 
-// Pause implements admin.Writer.
-func (c *Client) Pause(ctx context.Context, name, reason string) (admin.Receipt, error) {
-	return c.PauseUntil(ctx, name, reason, time.Time{})
-}
-
-// PauseUntil implements admin.Writer.
-func (c *Client) PauseUntil(ctx context.Context, name, reason string, until time.Time) (admin.Receipt, error) {
-	var body any
-	if reason != "" || !until.IsZero() { // the first releases take no body
-		body = holdBody{Reason: reason, Until: until.UTC()}
+// Hold implements admin.Writer.
+func (c *Client) Hold(ctx context.Context, h admin.HoldRequest) (admin.Receipt, error) {
+	p := post{path: "/" + string(h.Verb), key: h.Key, keepLonger: h.KeepLonger, SendOptions: h.SendOptions}
+	if h.Reason != "" || !h.Until.IsZero() || h.Verb == admin.HoldMute { // the first releases take no body
+		p.body = holdBody{Reason: h.Reason, Until: h.Until.UTC()}
 	}
-	sent, err := c.postJob(ctx, name, "/pause", "", body)
-	c.collect(ctx, admin.Recall{Job: name, Cause: admin.ByPause, At: until}, err)
+	sent, err := c.postJob(ctx, h.Job, p)
+	switch {
+	case err != nil:
+	case h.Verb == admin.HoldPause:
+		h.Recalls.Add(c.dispatchedRuns, admin.Recall{Job: h.Job, Cause: admin.ByPause, At: h.Until})
+	case h.Verb == admin.HoldSkip:
+		h.Recalls.Add(c.dispatchedRuns, admin.Recall{Job: h.Job, Cause: admin.BySkip, At: sent.Skip})
+	}
 	return sent, err
-}
-
-// Resume implements admin.Writer.
-func (c *Client) Resume(ctx context.Context, name string) (admin.Receipt, error) {
-	return c.postJob(ctx, name, "/resume", "", nil)
-}
-
-// Skip implements admin.Writer.
-func (c *Client) Skip(ctx context.Context, name string) (admin.Receipt, error) {
-	sent, err := c.postJob(ctx, name, "/skip", "", nil)
-	c.collect(ctx, admin.Recall{Job: name, Cause: admin.BySkip, At: sent.Skip}, err)
-	return sent, err
-}
-
-// Unskip implements admin.Writer.
-func (c *Client) Unskip(ctx context.Context, name string) (admin.Receipt, error) {
-	return c.postJob(ctx, name, "/unskip", "", nil)
-}
-
-// Mute implements admin.Writer.
-func (c *Client) Mute(ctx context.Context, name string, until time.Time) (admin.Receipt, error) {
-	return c.postJob(ctx, name, "/mute", "", holdBody{Until: until.UTC()})
-}
-
-// Unmute implements admin.Writer.
-func (c *Client) Unmute(ctx context.Context, name string) (admin.Receipt, error) {
-	return c.postJob(ctx, name, "/unmute", "", nil)
 }
 
 // Drain implements admin.Writer.

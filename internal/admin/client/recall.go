@@ -9,14 +9,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// collect adds the recall of a change to those that the caller collects, if it does. The server
-// was then asked not to wait for it.
-func (c *Client) collect(ctx context.Context, recall admin.Recall, err error) {
-	if collected := admin.CollectedRecalls(ctx); err == nil && collected != nil {
-		collected.Add(c.dispatchedRuns, recall)
-	}
-}
-
 // dispatchedRuns is an admin.RecallReader for all changes but edits.
 func (c *Client) dispatchedRuns(ctx context.Context, recalls []admin.Recall) ([]ledger.Run, error) {
 	f := admin.RunFilter{States: []run.State{run.StateQueued, run.StateClaimed}, Since: time.Now().Add(-dispatchedWithin)}

@@ -47,7 +47,9 @@ func (c *Client) settleLetters(ctx context.Context, letters []admin.DeadLetter, 
 			NoJob  bool   `json:"no_job"`
 		} `json:"refused"`
 	}
-	if err := c.postOrCheck(ctx, path, nil, map[string]any{"letters": ids, "to": o.To, "ignore_needs": o.IgnoreNeeds}, &answer); err != nil {
+	p := post{path: path, body: map[string]any{"letters": ids, "to": o.To, "ignore_needs": o.IgnoreNeeds}}
+	p.DryRun = o.DryRun
+	if err := c.postOrCheck(ctx, p, &answer); err != nil {
 		return nil, err
 	}
 	results, asked, refused := make([]admin.Settled, len(letters)), answer.Asked, answer.Refused
@@ -79,8 +81,9 @@ func (c *Client) settleRuns(ctx context.Context, letters []admin.DeadLetter, o a
 }
 
 func (c *Client) settleRun(ctx context.Context, l *admin.DeadLetter, o admin.SettleOptions) (admin.Receipt, error) {
+	sending := admin.SendOptions{DryRun: o.DryRun}
 	if o.Discard {
-		return c.Discard(ctx, l.Ref())
+		return c.Discard(ctx, l.Ref(), sending)
 	}
 	if !l.Open() {
 		return admin.Receipt{}, &admin.SettledError{Letter: l}
@@ -92,7 +95,7 @@ func (c *Client) settleRun(ctx context.Context, l *admin.DeadLetter, o admin.Set
 		Runs        []run.ID `json:"runs"`
 		IgnoreNeeds bool     `json:"ignore_needs,omitzero"`
 	}{[]run.ID{l.Run.ID}, o.IgnoreNeeds}
-	if err := c.postOrCheck(ctx, "/dead/requeue", nil, body, &bulk); err != nil {
+	if err := c.postOrCheck(ctx, post{path: "/dead/requeue", body: body, SendOptions: sending}, &bulk); err != nil {
 		return admin.Receipt{}, ifNotRepeated(err, l.Run.ID)
 	}
 	if len(bulk.Asked) == 0 {

@@ -24,9 +24,13 @@ func (c *Client) PutJob(ctx context.Context, j job.Job, seen string) (admin.Put,
 }
 
 // DeleteJob implements admin.Writer.
-func (c *Client) DeleteJob(ctx context.Context, name, seen string) error {
-	err := c.do(ctx, http.MethodDelete, jobPath(name), precondition(seen), nil, nil)
-	c.collect(ctx, admin.Recall{Job: name, Cause: admin.ByDeletion}, err)
+func (c *Client) DeleteJob(ctx context.Context, name, seen string, recalls *admin.Recalls) error {
+	header := precondition(seen)
+	header.Set("Prefer", admin.PreferAsync)
+	err := c.do(ctx, http.MethodDelete, jobPath(name), header, nil, nil)
+	if err == nil {
+		recalls.Add(c.dispatchedRuns, admin.Recall{Job: name, Cause: admin.ByDeletion})
+	}
 	return ifMissing(ifStale(err, name, seen), &admin.NoJobError{Job: name})
 }
 
@@ -85,27 +89,27 @@ func (c *Client) Trigger(ctx context.Context, name string, o admin.RunOptions) (
 			admin.NeedsOptions
 		}{o.Env, o.Params, o.Hosts, o.At, o.NeedsOptions}
 	}
-	return c.postJob(ctx, name, "/run", o.Key, body)
+	return c.postJob(ctx, name, post{path: "/run", key: o.Key, body: body, SendOptions: o.SendOptions})
 }
 
-// Cancel implements admin.Writer.
-func (c *Client) Cancel(ctx context.Context, r admin.RunRef) (admin.Receipt, error) {
-	return c.postRun(ctx, r, "/cancel", "", nil)
+// Cancel implements admin.Writer. The server waits for the recall, so its warning is in the receipt.
+func (c *Client) Cancel(ctx context.Context, r admin.RunRef, _ *admin.Recalls) (admin.Receipt, error) {
+	return c.postRun(ctx, r, post{path: "/cancel"})
 }
 
-// CancelBacklog implements admin.Writer.
-func (c *Client) CancelBacklog(ctx context.Context, name string) (admin.Receipt, error) {
-	return c.postJob(ctx, name, "/cancel", "", nil)
+// CancelBacklog implements admin.Writer, like Cancel.
+func (c *Client) CancelBacklog(ctx context.Context, name string, _ *admin.Recalls) (admin.Receipt, error) {
+	return c.postJob(ctx, name, post{path: "/cancel"})
 }
 
 // Requeue implements admin.Writer.
 func (c *Client) Requeue(ctx context.Context, r admin.RunRef, o admin.RerunOptions) (admin.Receipt, error) {
-	return c.postRun(ctx, r, "/requeue"+rerunQuery(o), o.Key, nil)
+	return c.postRun(ctx, r, post{path: "/requeue" + rerunQuery(o), key: o.Key, SendOptions: o.SendOptions})
 }
 
 // Replay implements admin.Writer.
 func (c *Client) Replay(ctx context.Context, r admin.RunRef, _ job.Job, o admin.RerunOptions) (admin.Receipt, error) {
-	return c.postRun(ctx, r, "/replay"+rerunQuery(o), o.Key, nil)
+	return c.postRun(ctx, r, post{path: "/replay" + rerunQuery(o), key: o.Key, SendOptions: o.SendOptions})
 }
 
 func rerunQuery(o admin.RerunOptions) string {
@@ -117,9 +121,9 @@ func rerunQuery(o admin.RerunOptions) string {
 
 // MarkSucceeded implements admin.Writer.
 func (c *Client) MarkSucceeded(ctx context.Context, r admin.RunRef, outputs map[string]string) (admin.Receipt, error) {
-	return c.postRun(ctx, r, "/mark-succeeded", "", struct {
+	return c.postRun(ctx, r, post{path: "/mark-succeeded", body: struct {
 		Outputs map[string]string `json:"outputs,omitempty"`
-	}{outputs})
+	}{outputs}})
 }
 
 // DeleteOutput implements admin.Writer.
@@ -130,8 +134,8 @@ func (c *Client) DeleteOutput(ctx context.Context, r admin.RunRef) (admin.Output
 }
 
 // Discard implements admin.Writer.
-func (c *Client) Discard(ctx context.Context, r admin.RunRef) (admin.Receipt, error) {
-	return c.postRun(ctx, r, "/discard", "", nil)
+func (c *Client) Discard(ctx context.Context, r admin.RunRef, o admin.SendOptions) (admin.Receipt, error) {
+	return c.postRun(ctx, r, post{path: "/discard", SendOptions: o})
 }
 
 // Backfill implements admin.Writer.
@@ -143,7 +147,7 @@ func (c *Client) Backfill(ctx context.Context, name string, o admin.BackfillOpti
 
 // ChangeBackfill implements admin.Writer.
 func (c *Client) ChangeBackfill(ctx context.Context, name, id string, step admin.BackfillStep) (admin.Receipt, error) {
-	return c.postJob(ctx, name, "/backfills/"+url.PathEscape(id)+"/"+string(step), "", nil)
+	return c.postJob(ctx, name, post{path: "/backfills/" + url.PathEscape(id) + "/" + string(step)})
 }
 
 // CreateToken implements admin.Writer.
@@ -178,47 +182,6 @@ func (c *Client) RotateToken(ctx context.Context, id string, r admin.Rotation) (
 // RevokeToken implements admin.Writer.
 func (c *Client) RevokeToken(ctx context.Context, id string) error {
 	return ifMissing(c.do(ctx, http.MethodDelete, "/tokens/"+url.PathEscape(id), nil, nil, nil), &access.NoTokenError{ID: id})
-}
-
-// postJob sends a request about a job.
-func (c *Client) postJob(ctx context.Context, name, action, key string, body any) (admin.Receipt, error) {
-	sent, err := c.postRequest(ctx, jobPath(name)+action, key, body)
-	return sent, ifMissing(err, &admin.NoJobError{Job: name})
-}
-
-// postRequest sends a request whose answer is a receipt.
-func (c *Client) postRequest(ctx context.Context, path, key string, body any) (sent admin.Receipt, err error) {
-	err = c.postOrCheck(ctx, path, keyed(key), body, &sent)
-	if err == nil && admin.IsDryRun(ctx) {
-		return admin.Receipt{}, admin.ErrWouldSend
-	}
-	return sent, err
-}
-
-// postOrCheck posts a change, or in a dry run asks only for its checks. Servers up to 0.7 refuse
-// the unknown parameter, so they send nothing either.
-func (c *Client) postOrCheck(ctx context.Context, path string, header http.Header, body, answer any) error {
-	if !admin.IsDryRun(ctx) {
-		return c.do(ctx, http.MethodPost, path, header, body, answer)
-	}
-	separator := "?"
-	if strings.Contains(path, "?") {
-		separator = "&"
-	}
-	err := c.do(ctx, http.MethodPost, path+separator+"dry_run=true", nil, body, answer)
-	if err != nil && strings.Contains(err.Error(), "unknown query parameter") {
-		return admin.ErrWouldSend
-	}
-	return err
-}
-
-// postRun sends a request about a run.
-func (c *Client) postRun(ctx context.Context, r admin.RunRef, action, key string, body any) (admin.Receipt, error) {
-	sent, err := c.postRequest(ctx, runPath(r.ID)+action, key, body)
-	if noJob := (&admin.NoJobError{Job: r.Job}); err != nil && strings.HasSuffix(err.Error(), noJob.Error()) {
-		return sent, noJob
-	}
-	return sent, ifMissing(ifNotRepeated(err, r.ID), &admin.NoRunError{Prefix: string(r.ID)})
 }
 
 // ifNotRepeated returns an *admin.RerunError if the server answered with one about the

@@ -13,7 +13,8 @@ import (
 
 // CancelBacklog implements admin.Writer. It sends an ordinary request for each run, so schedulers
 // of all releases understand it, and the audit log names each run.
-func (s *writer) CancelBacklog(ctx context.Context, name string) (admin.Receipt, error) {
+func (s *writer) CancelBacklog(ctx context.Context, name string, recalls *admin.Recalls) (admin.Receipt, error) {
+	s = s.with(admin.SendOptions{Recalls: recalls})
 	if _, err := s.allowed(ctx, name); err != nil {
 		return admin.Receipt{}, err
 	}
@@ -39,6 +40,6 @@ func (s *writer) CancelBacklog(ctx context.Context, name string) (admin.Receipt,
 	if err := s.writeRequests(ctx, requests...); err != nil {
 		return admin.Receipt{}, err
 	}
-	sent.Warnings = append(sent.Warnings, s.recalls(ctx, recall).Warnings(ctx)...)
+	sent.Warnings = append(sent.Warnings, s.recalls(recall).Warnings(ctx)...)
 	return sent, nil
 }

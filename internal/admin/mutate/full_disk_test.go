@@ -50,7 +50,7 @@ func TestChangesFailOnAFullDisk(t *testing.T) {
 			_, err := w.Trigger(t.Context(), "a", admin.RunOptions{})
 			return err
 		},
-		"edit": func(t *testing.T, w admin.Writer) error { return w.DeleteJob(t.Context(), "a", admin.AnyVersion) },
+		"edit": func(t *testing.T, w admin.Writer) error { return w.DeleteJob(t.Context(), "a", admin.AnyVersion, nil) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

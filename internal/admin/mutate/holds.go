@@ -20,23 +20,42 @@ const maxHoldDays = 366
 // countWait is how long counting the runs may delay a pause.
 const countWait = 3 * time.Second
 
-// Pause implements admin.Writer.
-func (s *writer) Pause(ctx context.Context, name, reason string) (admin.Receipt, error) {
-	return s.PauseUntil(ctx, name, reason, time.Time{})
+// Hold implements admin.Writer.
+func (s *writer) Hold(ctx context.Context, h admin.HoldRequest) (admin.Receipt, error) {
+	s = s.with(h.SendOptions)
+	switch h.Verb {
+	case admin.HoldPause:
+		return s.pause(ctx, &h)
+	case admin.HoldResume:
+		return s.send(ctx, holdDraft(&h, audit.JobResume, run.RequestResume))
+	case admin.HoldSkip:
+		return s.skip(ctx, &h)
+	case admin.HoldUnskip:
+		return s.unskip(ctx, &h)
+	case admin.HoldMute:
+		return s.mute(ctx, &h)
+	case admin.HoldUnmute:
+		return s.send(ctx, holdDraft(&h, audit.JobUnmute, run.RequestMute))
+	}
+	return admin.Receipt{}, fmt.Errorf("unknown verb %q", h.Verb)
 }
 
-// PauseUntil implements admin.Writer.
-func (s *writer) PauseUntil(ctx context.Context, name, reason string, until time.Time) (admin.Receipt, error) {
-	q := draft{action: audit.JobPause, request: run.Request{Type: run.RequestPause, Job: name, Until: until.UTC()}}
-	q.request.KeepLonger = admin.KeepsLongerPause(ctx) && !until.IsZero()
-	reason = strings.ToValidUTF8(strings.TrimSpace(reason), "\uFFFD")
+func holdDraft(h *admin.HoldRequest, action audit.Action, kind run.RequestType) draft {
+	return draft{action: action, key: h.Key, request: run.Request{Type: kind, Job: h.Job}}
+}
+
+func (s *writer) pause(ctx context.Context, h *admin.HoldRequest) (admin.Receipt, error) {
+	q := holdDraft(h, audit.JobPause, run.RequestPause)
+	q.request.Until = h.Until.UTC()
+	q.request.KeepLonger = h.KeepLonger && !h.Until.IsZero()
+	reason := strings.ToValidUTF8(strings.TrimSpace(h.Reason), "\uFFFD")
 	if len(reason) > admin.MaxPauseReason {
 		return admin.Receipt{}, invalid("", "reason", fmt.Sprintf("has %d bytes", len(reason)), fmt.Sprintf("at most %d", admin.MaxPauseReason))
 	}
 	if reason != "" {
 		q.fields = map[string]any{"reason": reason}
 	}
-	if err := s.checkUntil(until); err != nil && !until.IsZero() {
+	if err := s.checkUntil(h.Until); err != nil && !h.Until.IsZero() {
 		return admin.Receipt{}, err
 	}
 	return s.send(ctx, q)
@@ -74,13 +93,9 @@ func (s *writer) replacedPause(ctx context.Context, name string) string {
 	return fmt.Sprintf("this replaces the end of an earlier pause of %s (%s)", name, earlier)
 }
 
-// Resume implements admin.Writer.
-func (s *writer) Resume(ctx context.Context, name string) (admin.Receipt, error) {
-	return s.send(ctx, draft{action: audit.JobResume, request: run.Request{Type: run.RequestResume, Job: name}})
-}
-
-// Skip implements admin.Writer. Until that due time has passed, repeating it skips no further one.
-func (s *writer) Skip(ctx context.Context, name string) (admin.Receipt, error) {
+// skip skips the next due time. Until that has passed, repeating it skips no further one.
+func (s *writer) skip(ctx context.Context, h *admin.HoldRequest) (admin.Receipt, error) {
+	name := h.Job
 	if _, err := s.allowed(ctx, name); err != nil {
 		return admin.Receipt{}, err
 	}
@@ -94,7 +109,8 @@ func (s *writer) Skip(ctx context.Context, name string) (admin.Receipt, error) {
 	case due.IsZero():
 		return admin.Receipt{}, invalid("", "", "job "+name+" has no next due time to skip", "")
 	}
-	q := draft{action: audit.JobSkip, request: run.Request{Type: run.RequestSkip, Job: name, Due: due.UTC()}}
+	q := holdDraft(h, audit.JobSkip, run.RequestSkip)
+	q.request.Due = due.UTC()
 	q.fields = map[string]any{"due": due.UTC()}
 	sent, err := s.send(ctx, q)
 	if i := slices.IndexFunc(backlog, func(r jobstate.Unstarted) bool { return r.Pausable }); i >= 0 && err == nil && due.After(now) {
@@ -103,34 +119,29 @@ func (s *writer) Skip(ctx context.Context, name string) (admin.Receipt, error) {
 	return sent, err
 }
 
-// Unskip implements admin.Writer.
-func (s *writer) Unskip(ctx context.Context, name string) (admin.Receipt, error) {
-	if _, err := s.allowed(ctx, name); err != nil {
+func (s *writer) unskip(ctx context.Context, h *admin.HoldRequest) (admin.Receipt, error) {
+	if _, err := s.allowed(ctx, h.Job); err != nil {
 		return admin.Receipt{}, err
 	}
-	j, err := s.topics.JobStatus(ctx, name)
+	j, err := s.topics.JobStatus(ctx, h.Job)
 	if err != nil {
 		return admin.Receipt{}, err
 	}
 	// The request is sent whatever the state says, because a skip may be on its way.
-	sent, err := s.send(ctx, draft{action: audit.JobUnskip, request: run.Request{Type: run.RequestSkip, Job: name}})
+	sent, err := s.send(ctx, holdDraft(h, audit.JobUnskip, run.RequestSkip))
 	if j.Holds.Skip.After(s.now()) {
 		sent.Skip = j.Holds.Skip
 	}
 	return sent, err
 }
 
-// Mute implements admin.Writer.
-func (s *writer) Mute(ctx context.Context, name string, until time.Time) (admin.Receipt, error) {
-	if err := s.checkUntil(until); err != nil {
+func (s *writer) mute(ctx context.Context, h *admin.HoldRequest) (admin.Receipt, error) {
+	if err := s.checkUntil(h.Until); err != nil {
 		return admin.Receipt{}, err
 	}
-	return s.send(ctx, draft{action: audit.JobMute, request: run.Request{Type: run.RequestMute, Job: name, Until: until.UTC()}})
-}
-
-// Unmute implements admin.Writer.
-func (s *writer) Unmute(ctx context.Context, name string) (admin.Receipt, error) {
-	return s.send(ctx, draft{action: audit.JobUnmute, request: run.Request{Type: run.RequestMute, Job: name}})
+	q := holdDraft(h, audit.JobMute, run.RequestMute)
+	q.request.Until = h.Until.UTC()
+	return s.send(ctx, q)
 }
 
 // holdWarnings says when a timed pause or a skip does not do what its sender expects.

@@ -24,14 +24,15 @@ import (
 
 // Mutator changes jobs and sends requests.
 type Mutator struct {
-	hooksUnderWay atomic.Int32
-	accepted      acceptedHooks
+	*shared
+	// sending is zero, except in the copy for one request (with).
+	sending admin.SendOptions
 
 	topics     *query.Topics
 	writer     *kafka.Writer
 	ensure     func(ctx context.Context, clusters []string) error
 	job        func(ctx context.Context, name string) (topic.Job, error)
-	state      func(ctx context.Context, name string) (query.StateAt, error)
+	readState  func(ctx context.Context, name string) (query.StateAt, error)
 	history    func(ctx context.Context, id run.ID) (ledger.Run, *job.Job, error)
 	hiddenSkip func(ctx context.Context, s *ledger.Skip) bool
 	letters    func(context.Context, admin.DeadFilter) (admin.DeadPage, error)
@@ -43,7 +44,14 @@ type Mutator struct {
 	onPassive  func(warning string)
 	moved      func(context.Context) bool
 	onWritten  func(context.Context, []*kgo.Record)
-	firstWrite sync.Once
+}
+
+// shared is what all copies of a Mutator have in common.
+type shared struct {
+	hooksUnderWay atomic.Int32
+	accepted      acceptedHooks
+	firstWrite    sync.Once
+	stateTimedOut atomic.Pointer[time.Time]
 
 	unneeded    atomic.Pointer[unneeded]
 	answers     timerAnswers
@@ -94,15 +102,13 @@ type Options struct {
 func New(o Options) *Mutator {
 	s := &Mutator{
 		topics: o.Topics, writer: cmp.Or(o.Topics.Writer, o.Topics.Kafka.Writer(o.Topics.Client)),
-		ensure: o.Ensure, job: o.Job, state: o.State, history: o.History, now: o.Now, maxPlanned: cmp.Or(o.MaxPlanned, math.MaxInt),
+		ensure: o.Ensure, job: o.Job, readState: o.State, history: o.History, now: o.Now, maxPlanned: cmp.Or(o.MaxPlanned, math.MaxInt),
 		hiddenSkip: o.HiddenSkip, targets: o.Targets, onStall: o.OnStall, onPassive: o.OnPassive, onWritten: o.OnWritten,
-		moved: o.Moved, letters: o.Letters, recent: newRecent(), editing: map[int32]chan struct{}{}, answers: timerAnswers{topics: o.Topics},
+		moved: o.Moved, letters: o.Letters, recent: newRecent(),
+		shared: &shared{editing: map[int32]chan struct{}{}, answers: timerAnswers{topics: o.Topics}},
 	}
 	if s.job == nil {
 		s.job = o.Topics.Job
-	}
-	if s.state == nil {
-		s.state = o.Topics.State
 	}
 	if s.onWritten == nil {
 		s.onWritten = func(context.Context, []*kgo.Record) {}
@@ -110,7 +116,6 @@ func New(o Options) *Mutator {
 	if s.now == nil {
 		s.now = time.Now
 	}
-	s.state = unlessSlow(s.state, s.now)
 	return s
 }
 
@@ -144,6 +149,14 @@ func (s *writer) as(role access.Role) *writer {
 	return &narrowed
 }
 
+// with returns the writer for one request.
+func (s *writer) with(o admin.SendOptions) *writer {
+	own := *s
+	own.Mutator = new(*s.Mutator)
+	own.sending, own.topics = o, s.topics.InBatch(o.Batch)
+	return &own
+}
+
 // outOfScope returns the error about a job that a principal's scope does not cover. Unless another
 // grant lets it see the job, the job counts as missing.
 func outOfScope(who access.Principal, needed access.Role, j *job.Job) error {
@@ -175,7 +188,7 @@ func (s *Mutator) write(ctx context.Context, records ...*kgo.Record) error {
 	if err := s.refuseIfMoved(ctx, records); err != nil { // before the audit log says that it was done
 		return err
 	}
-	if admin.IsDryRun(ctx) {
+	if s.sending.DryRun {
 		return admin.ErrWouldSend
 	}
 	ofAudit := func(r *kgo.Record) bool { return r.Topic == s.topics.Names.Audit() }

@@ -117,9 +117,9 @@ func TestAJobIsPutByWhoSawIt(t *testing.T) {
 	require.Equal(t, put.Version, same.Version)
 	require.Len(t, w.audits(), 2, "what is current already is no change")
 
-	require.ErrorAs(t, s.As(ann).DeleteJob(t.Context(), "backup", made.Version), &stale)
-	require.NoError(t, s.As(ann).DeleteJob(t.Context(), "backup", put.Version))
-	require.ErrorAs(t, s.As(ann).DeleteJob(t.Context(), "backup", admin.AnyVersion), new(*admin.NoJobError))
+	require.ErrorAs(t, s.As(ann).DeleteJob(t.Context(), "backup", made.Version, nil), &stale)
+	require.NoError(t, s.As(ann).DeleteJob(t.Context(), "backup", put.Version, nil))
+	require.ErrorAs(t, s.As(ann).DeleteJob(t.Context(), "backup", admin.AnyVersion, nil), new(*admin.NoJobError))
 	_, err = s.As(ann).PutJob(t.Context(), backup(), put.Version)
 	require.ErrorContains(t, err, "no longer exists")
 
@@ -214,18 +214,24 @@ func TestOnlyWhoMay(t *testing.T) {
 			_, err := s.As(p).PutJob(t.Context(), j, admin.AnyVersion)
 			return err
 		}},
-		"delete": {access.Editor, func(p access.Principal) error { return s.As(p).DeleteJob(t.Context(), "backup", admin.AnyVersion) }},
+		"delete": {access.Editor, func(p access.Principal) error { return s.As(p).DeleteJob(t.Context(), "backup", admin.AnyVersion, nil) }},
 		"apply": {access.Editor, func(p access.Principal) error {
 			return s.Write(t.Context(), p, mutate.Changes(map[string]topic.Job{"backup": {Job: j}}, []job.Job{stolen}, mutate.Keep))
 		}},
-		"pause":  {access.Operator, func(p access.Principal) error { _, err := s.As(p).Pause(t.Context(), "backup", ""); return err }},
-		"resume": {access.Operator, func(p access.Principal) error { _, err := s.As(p).Resume(t.Context(), "backup"); return err }},
+		"pause": {access.Operator, func(p access.Principal) error {
+			_, err := s.As(p).Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldPause, Job: "backup"})
+			return err
+		}},
+		"resume": {access.Operator, func(p access.Principal) error {
+			_, err := s.As(p).Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldResume, Job: "backup"})
+			return err
+		}},
 		"run": {access.Operator, func(p access.Principal) error {
 			_, err := s.As(p).Trigger(t.Context(), "backup", admin.RunOptions{})
 			return err
 		}},
 		"cancel": {access.Operator, func(p access.Principal) error {
-			_, err := s.As(p).Cancel(t.Context(), admin.RunRef{ID: "r", Job: "backup"})
+			_, err := s.As(p).Cancel(t.Context(), admin.RunRef{ID: "r", Job: "backup"}, nil)
 			return err
 		}},
 		"requeue": {access.Operator, func(p access.Principal) error {
@@ -237,7 +243,7 @@ func TestOnlyWhoMay(t *testing.T) {
 			return err
 		}},
 		"discard": {access.Operator, func(p access.Principal) error {
-			_, err := s.As(p).Discard(t.Context(), admin.RunRef{ID: "r", Job: "backup"})
+			_, err := s.As(p).Discard(t.Context(), admin.RunRef{ID: "r", Job: "backup"}, admin.SendOptions{})
 			return err
 		}},
 		"backfill": {access.Operator, func(p access.Principal) error {
@@ -292,7 +298,7 @@ func TestWhatIsAskedIsNoted(t *testing.T) {
 	require.ErrorContains(t, err, "env.2X")
 	_, err = s.As(ann).Trigger(t.Context(), "backup", admin.RunOptions{Env: map[string]string{"X": strings.Repeat("y", run.MaxOwnEnv)}})
 	require.ErrorContains(t, err, "at most")
-	_, err = s.As(ann).Pause(t.Context(), "nothing", "")
+	_, err = s.As(ann).Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldPause, Job: "nothing"})
 	require.ErrorAs(t, err, new(*admin.NoJobError))
 
 	all := w.audits()
@@ -477,16 +483,16 @@ func TestDeadRunsOfADeletedJobCanBeDiscarded(t *testing.T) {
 	w := newWorld(t)
 	s, ann := w.mutator(), editor("ann")
 	dead := admin.RunRef{ID: "r", Job: "gone", Due: time.Now()}
-	_, err := s.As(ann).Discard(t.Context(), dead)
+	_, err := s.As(ann).Discard(t.Context(), dead, admin.SendOptions{})
 	require.NoError(t, err)
 	_, err = s.As(ann).Requeue(t.Context(), dead, admin.RerunOptions{})
 	require.ErrorAs(t, err, new(*admin.NoJobError))
 
 	limited, viewer := ann, ann
 	limited.Scope, viewer.Role = access.Scope{Clusters: []string{"cluster-a"}}, access.Viewer
-	_, err = s.As(limited).Discard(t.Context(), dead)
+	_, err = s.As(limited).Discard(t.Context(), dead, admin.SendOptions{})
 	require.ErrorAs(t, err, new(*admin.NoJobError))
-	_, err = s.As(viewer).Discard(t.Context(), dead)
+	_, err = s.As(viewer).Discard(t.Context(), dead, admin.SendOptions{})
 	require.ErrorAs(t, err, new(*access.DeniedError))
 	require.Len(t, w.requests(), 1)
 }

@@ -35,7 +35,7 @@ func TestWritesCheckNeeds(t *testing.T) {
 
 	refused(`needs[0]: there is no job "bakup" (did you mean backup?)`)(ann.PutJob(ctx, follower("copy", "bakup"), admin.NoVersion))
 	refused("makes a cycle: backup needs verify needs backup")(ann.PutJob(ctx, follower("backup", "verify"), admin.AnyVersion))
-	refused("backup would be deleted, but verify needs it")(nil, ann.DeleteJob(ctx, "backup", admin.AnyVersion))
+	refused("backup would be deleted, but verify needs it")(nil, ann.DeleteJob(ctx, "backup", admin.AnyVersion, nil))
 	refused("backup would be deleted")(ann.Apply(ctx, admin.JobSet{Prune: []string{"/jobs"}}, false))
 	refused("backup would be deleted")(ann.Plan(ctx, admin.JobSet{Prune: []string{"/jobs"}}, plan.Window{}))
 
@@ -48,8 +48,8 @@ func TestWritesCheckNeeds(t *testing.T) {
 	}
 	require.Len(t, w.audits(), written)
 
-	require.NoError(t, ann.DeleteJob(ctx, "verify", admin.AnyVersion))
-	require.NoError(t, ann.DeleteJob(ctx, "backup", admin.AnyVersion))
+	require.NoError(t, ann.DeleteJob(ctx, "verify", admin.AnyVersion, nil))
+	require.NoError(t, ann.DeleteJob(ctx, "backup", admin.AnyVersion, nil))
 }
 
 func TestNeedsAcrossScopes(t *testing.T) {

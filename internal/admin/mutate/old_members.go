@@ -83,7 +83,7 @@ type rosterAt struct {
 }
 
 func (s *Mutator) liveMembersAt(ctx context.Context) (rosterAt, error) {
-	return admin.ShareRead(ctx, "members", 1, func(ctx context.Context) (rosterAt, error) {
+	return admin.ShareRead(ctx, s.topics.Batch, "members", 1, func(ctx context.Context) (rosterAt, error) {
 		at := s.now()
 		roster, err := s.topics.Members(ctx, admin.MemberFilter{})
 		// Without a scheduler, a dead member stays silent for ever.

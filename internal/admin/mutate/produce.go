@@ -46,7 +46,7 @@ const nothingRunsHere = "this Kafka is passive, so nothing runs here; if the job
 
 // passive reports whether the Kafka is known to be passive.
 func (s *Mutator) passive(ctx context.Context) bool {
-	passive, err := admin.ShareRead(ctx, "passive", 1, s.topics.Admin().Passive)
+	passive, err := admin.ShareRead(ctx, s.topics.Batch, "passive", 1, s.topics.Admin().Passive)
 	return err == nil && passive
 }
 

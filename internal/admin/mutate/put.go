@@ -73,7 +73,7 @@ func (s *writer) PutJob(ctx context.Context, j job.Job, seen string) (admin.Put,
 }
 
 // DeleteJob implements admin.Writer.
-func (s *writer) DeleteJob(ctx context.Context, name, seen string) error {
+func (s *writer) DeleteJob(ctx context.Context, name, seen string, recalls *admin.Recalls) error {
 	s = s.as(access.Editor)
 	if err := s.who.May(access.Editor); err != nil {
 		return err
@@ -84,8 +84,8 @@ func (s *writer) DeleteJob(ctx context.Context, name, seen string) error {
 		}
 		return &admin.Change{Kind: admin.Removed, Name: name, Job: have.Job, Before: &have.Job}
 	})
-	if collected := admin.CollectedRecalls(ctx); err == nil && collected != nil {
-		collected.Add(s.recalledRuns, admin.Recall{Job: name, Cause: admin.ByDeletion})
+	if err == nil {
+		recalls.Add(s.recalledRuns, admin.Recall{Job: name, Cause: admin.ByDeletion})
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package mutate
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -30,7 +31,7 @@ func recallsOfRequest(r *run.Request) []admin.Recall {
 
 // AwaitRecalls waits briefly until workers have given back the runs that written changes concern. It warns of the others.
 func (s *Mutator) AwaitRecalls(ctx context.Context, changes ...admin.Change) []admin.RecallWarning {
-	return s.recalls(ctx, recallsOfChanges(changes, s.now())...).Wait(ctx)
+	return s.recalls(recallsOfChanges(changes, s.now())...).Wait(ctx)
 }
 
 // recallsOfChanges returns which dispatched runs the changes should stop or alter.
@@ -53,13 +54,9 @@ func recallsOfChanges(changes []admin.Change, now time.Time) (recalls []admin.Re
 }
 
 // recalls returns the recalls for which a change must wait. There are none if the caller collects them.
-func (s *Mutator) recalls(ctx context.Context, all ...admin.Recall) *admin.Recalls {
+func (s *Mutator) recalls(all ...admin.Recall) *admin.Recalls {
 	own := &admin.Recalls{}
-	if collected := admin.CollectedRecalls(ctx); collected != nil {
-		collected.Add(s.recalledRuns, all...)
-	} else {
-		own.Add(s.recalledRuns, all...)
-	}
+	cmp.Or(s.sending.Recalls, own).Add(s.recalledRuns, all...)
 	return own
 }
 

@@ -74,20 +74,20 @@ func TestChangeThatNoSchedulerReadsWarnsOfTheStagedRun(t *testing.T) {
 		warns  bool
 	}{
 		"pause": {func(w *world, ann admin.Writer, r admin.RunRef) (any, error) {
-			return ofReceipt(ann.Pause(w.t.Context(), r.Job, ""))
+			return ofReceipt(ann.Hold(w.t.Context(), admin.HoldRequest{Verb: admin.HoldPause, Job: r.Job}))
 		}, true},
 		"skip": {func(w *world, ann admin.Writer, r admin.RunRef) (any, error) {
-			return ofReceipt(ann.Skip(w.t.Context(), r.Job))
+			return ofReceipt(ann.Hold(w.t.Context(), admin.HoldRequest{Verb: admin.HoldSkip, Job: r.Job}))
 		}, true},
 		"cancel": {func(w *world, ann admin.Writer, r admin.RunRef) (any, error) {
-			return ofReceipt(ann.Cancel(w.t.Context(), r))
+			return ofReceipt(ann.Cancel(w.t.Context(), r, nil))
 		}, true},
 		"apply": {func(w *world, ann admin.Writer, _ admin.RunRef) (any, error) {
 			return ann.Apply(w.t.Context(), admin.JobSet{Jobs: []job.Job{edited}}, false)
 		}, true},
 		"delete": {func(w *world, ann admin.Writer, r admin.RunRef) (any, error) {
-			ctx, recalls := admin.CollectRecalls(w.t.Context())
-			err := ann.DeleteJob(ctx, r.Job, admin.AnyVersion)
+			ctx, recalls := w.t.Context(), &admin.Recalls{}
+			err := ann.DeleteJob(ctx, r.Job, admin.AnyVersion, recalls)
 			return recalls.Warnings(ctx), err
 		}, true},
 		"edit":            {put(edited), true},

@@ -25,7 +25,7 @@ import (
 
 // Trigger implements admin.Writer. Variables need the role editor; parameters do not.
 func (s *writer) Trigger(ctx context.Context, name string, o admin.RunOptions) (admin.Receipt, error) {
-	s = s.as(roleToRun(o.Env))
+	s = s.as(roleToRun(o.Env)).with(o.SendOptions)
 	if !o.At.IsZero() {
 		return s.triggerAt(ctx, name, &o)
 	}
@@ -68,13 +68,14 @@ func envProblems(env map[string]string) job.Problems {
 }
 
 // Cancel implements admin.Writer.
-func (s *writer) Cancel(ctx context.Context, r admin.RunRef) (admin.Receipt, error) {
+func (s *writer) Cancel(ctx context.Context, r admin.RunRef, recalls *admin.Recalls) (admin.Receipt, error) {
+	s = s.with(admin.SendOptions{Recalls: recalls})
 	return s.send(ctx, draft{action: audit.RunCancel, request: run.Request{Type: run.RequestCancel, Job: r.Job, Run: r.ID}})
 }
 
 // Discard implements admin.Writer.
-func (s *writer) Discard(ctx context.Context, r admin.RunRef) (admin.Receipt, error) {
-	return s.send(ctx, discardOf(r))
+func (s *writer) Discard(ctx context.Context, r admin.RunRef, o admin.SendOptions) (admin.Receipt, error) {
+	return s.with(o).send(ctx, discardOf(r))
 }
 
 func discardOf(r admin.RunRef) draft {
@@ -98,13 +99,12 @@ type draft struct {
 
 // send sends a request to the job's shard, with an audit record.
 func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
-	q.key = cmp.Or(q.key, admin.KeyOf(ctx))
 	j, sent, err := s.complete(ctx, &q)
 	if err != nil || q.again {
 		return sent, err
 	}
 	r := &q.request
-	if r.Type == run.RequestPause && !admin.IsDryRun(ctx) {
+	if r.Type == run.RequestPause && !s.sending.DryRun {
 		s.describePause(ctx, r, &sent)
 	}
 	if err := s.writeRequests(ctx, q); err != nil {
@@ -117,7 +117,7 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 		sent.Warnings = append(sent.Warnings, nothingRunsHere)
 	}
 	sent.Warnings = slices.Concat(sent.Warnings, s.holdWarnings(ctx, r, &j), s.stranded(ctx, r), s.warnOfSuperseded(ctx, r))
-	sent.Warnings = append(sent.Warnings, s.recalls(ctx, recallsOfRequest(r)...).Warnings(ctx)...)
+	sent.Warnings = append(sent.Warnings, s.recalls(recallsOfRequest(r)...).Warnings(ctx)...)
 	return sent, nil
 }
 

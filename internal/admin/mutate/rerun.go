@@ -19,7 +19,7 @@ import (
 
 // Requeue implements admin.Writer.
 func (s *writer) Requeue(ctx context.Context, r admin.RunRef, o admin.RerunOptions) (admin.Receipt, error) {
-	return s.send(ctx, draft{
+	return s.with(o.SendOptions).send(ctx, draft{
 		action: audit.RunRequeue, key: o.Key,
 		request: run.Request{Type: run.RequestRequeue, Job: r.Job, Run: r.ID, Due: r.Due, IgnoreNeeds: o.IgnoreNeeds},
 	})
@@ -37,7 +37,7 @@ func (s *writer) Replay(ctx context.Context, r admin.RunRef, then job.Job, o adm
 			Hint:    "requeue uses the current definition",
 		}}}
 	}
-	return s.send(ctx, draft{
+	return s.with(o.SendOptions).send(ctx, draft{
 		action: audit.RunReplay, key: o.Key,
 		request: run.Request{Type: run.RequestReplay, Job: r.Job, Run: r.ID, Due: r.Due, Definition: &then, IgnoreNeeds: o.IgnoreNeeds},
 	})

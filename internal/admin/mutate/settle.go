@@ -47,7 +47,7 @@ func (s *writer) SettleDead(ctx context.Context, letters []admin.DeadLetter, o a
 	if err := s.who.May(access.Operator); err != nil {
 		return nil, err
 	}
-	b := settling{writer: new(*s), o: o, batches: s.timerBatches(ctx, letters), resent: map[timer.Name]*run.TimerRequest{}, pauseChecked: map[string]bool{}}
+	b := settling{writer: s.with(admin.SendOptions{DryRun: o.DryRun}), o: o, batches: s.timerBatches(ctx, letters), resent: map[timer.Name]*run.TimerRequest{}, pauseChecked: map[string]bool{}}
 	b.cannotClose = slices.ContainsFunc(letters, func(l admin.DeadLetter) bool { return l.Run == nil }) &&
 		topicadmin.NewAdmin(s.topics.Client, s.topics.Names).WriteDenied(ctx, s.topics.Names.Dead())
 	if len(letters) > 1 {
@@ -207,7 +207,7 @@ func (s *Mutator) closingOf(l *admin.DeadLetter, by string, action audit.Action)
 // flush writes what was gathered. A letter is closed only once Kafka has its timer.
 func (b *settling) flush(ctx context.Context) error {
 	defer func() { b.drafts, b.timers, b.notes, b.closings = nil, nil, nil, nil }()
-	if admin.IsDryRun(ctx) { // it goes on, to check the remaining letters
+	if b.sending.DryRun { // it goes on, to check the remaining letters
 		return b.refuseIfMoved(ctx, []*kgo.Record{{Topic: b.topics.Names.Commands()}})
 	}
 	if err := b.writeRequests(ctx, b.drafts...); err != nil || len(b.closings) == 0 {

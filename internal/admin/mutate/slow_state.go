@@ -3,7 +3,6 @@ package mutate
 import (
 	"context"
 	"errors"
-	"sync/atomic"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin/query"
@@ -14,20 +13,19 @@ const slowStateFor = 30 * time.Second
 
 var errSlowState = errors.New("reading the state has just timed out")
 
-type stateReader = func(ctx context.Context, name string) (query.StateAt, error)
-
-// unlessSlow returns a reader that fails at once for a while after a timeout. Otherwise, in an overload,
+// state reads the state of a job. After a timeout, it fails at once for a while. Otherwise, in an overload,
 // a pause of a hundred jobs would wait a hundred times for a count that it does not get.
-func unlessSlow(read stateReader, now func() time.Time) stateReader {
-	var timedOut atomic.Pointer[time.Time]
-	return func(ctx context.Context, name string) (query.StateAt, error) {
-		if at := timedOut.Load(); at != nil && now().Sub(*at) < slowStateFor {
-			return query.StateAt{}, errSlowState
-		}
-		st, err := read(ctx, name)
-		if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			timedOut.Store(new(now()))
-		}
-		return st, err
+func (s *Mutator) state(ctx context.Context, name string) (query.StateAt, error) {
+	if at := s.stateTimedOut.Load(); at != nil && s.now().Sub(*at) < slowStateFor {
+		return query.StateAt{}, errSlowState
 	}
+	read := s.readState
+	if read == nil {
+		read = s.topics.State
+	}
+	st, err := read(ctx, name)
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		s.stateTimedOut.Store(new(s.now()))
+	}
+	return st, err
 }

@@ -53,7 +53,7 @@ func TestFencedEditIsMadeOnce(t *testing.T) {
 			require.Len(t, w.audits(), 1)
 
 			w.failNextCommit(kerr.ProducerFenced, meanwhile)
-			require.NoError(t, ann.DeleteJob(t.Context(), "backup", made.Version))
+			require.NoError(t, ann.DeleteJob(t.Context(), "backup", made.Version, nil))
 			require.Len(t, w.audits(), 2)
 			_, err = w.Job(t.Context(), "backup")
 			require.ErrorAs(t, err, new(*admin.NoJobError))

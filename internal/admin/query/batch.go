@@ -10,11 +10,18 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
+// InBatch returns a copy of t for the requests of b, which may be nil.
+func (t *Topics) InBatch(b *admin.Batch) *Topics {
+	shared := *t
+	shared.Batch = b
+	return &shared
+}
+
 // readForJob reads the records of one job from its shard. In a batch, it reads those of all jobs of the shard
 // for the other requests too. what names the kind of records.
 func readForJob[T any](ctx context.Context, t *Topics, what, name string, read func(context.Context, []int32, func(string) bool) (T, error)) (T, error) {
-	shard, inBatch := []int32{topic.Partition(name, t.Shards)}, admin.InBatch(ctx)
-	return admin.ShareRead(ctx, fmt.Sprint(what, shard), int(t.Shards), func(ctx context.Context) (T, error) {
+	shard, inBatch := []int32{topic.Partition(name, t.Shards)}, t.Batch != nil
+	return admin.ShareRead(ctx, t.Batch, fmt.Sprint(what, shard), int(t.Shards), func(ctx context.Context) (T, error) {
 		return read(ctx, shard, func(other string) bool { return inBatch || other == name })
 	})
 }

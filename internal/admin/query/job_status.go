@@ -86,7 +86,7 @@ func (t *Topics) jobWithState(ctx context.Context, name string) (topic.Job, Stat
 
 // jobSources returns sources without Holds.
 func (t *Topics) jobSources(ctx context.Context) admin.JobSources {
-	pauses := sync.OnceValues(func() (map[string]audit.Record, error) { return admin.ShareRead(ctx, "pauses", 1, t.pauses) })
+	pauses := sync.OnceValues(func() (map[string]audit.Record, error) { return admin.ShareRead(ctx, t.Batch, "pauses", 1, t.pauses) })
 	return admin.JobSources{
 		Job: func(name string) (*job.Job, error) { return admin.JobOrNil(t.sharedJob(ctx, name)) },
 		LastPause: func(name string) (audit.Record, error) {

@@ -39,6 +39,8 @@ type Topics struct {
 	TimerCache *TimerCache
 	// Searches, if set, limits the reads of runs, states and timers, and Downloads those of output.
 	Searches, Downloads *Budget
+	// Batch, if set, lets the reads about one job serve the other requests of a command.
+	Batch *admin.Batch
 
 	// OnTopic is called when Belfry starts to read a topic, and OnRecord for
 	// each record. Both may be nil. They are not called while following.

@@ -151,6 +151,8 @@ type JobTargets struct {
 	BulkFlags
 
 	withState bool
+	batch     *admin.Batch
+	recalls   admin.Recalls
 }
 
 // KnowsState reports whether the jobs that Choose has returned have their state, such as a pause.
@@ -195,11 +197,11 @@ func (c *JobTargets) Choose(ctx context.Context, s *Session, from admin.Inspecto
 }
 
 // Each calls act for the jobs and prints the results. An error that only concerns one job does not
-// stop the others.
+// stop the others. act is also called in a dry run, so its requests must have SendOptions.
 func (c *JobTargets) Each(ctx context.Context, s *Session, verb string, jobs []admin.JobStatus, act func(*admin.JobStatus) (JobResult, error)) error {
 	results, failures := []JobResult{}, 0
 	var stopped error
-	checks := admin.IsDryRun(ctx)
+	checks := c.DryRun
 	for i := range jobs {
 		name := jobs[i].Job.Job.Name
 		r, err := JobResult{Result: "selected", Text: name}, error(nil)
@@ -227,7 +229,7 @@ func (c *JobTargets) Each(ctx context.Context, s *Session, verb string, jobs []a
 		}
 		results = append(results, r)
 	}
-	warnOfRecalls(ctx, s, results)
+	c.warnOfRecalls(ctx, s, results)
 	if c.Output == "json" && len(results) > 0 {
 		stopped = cmp.Or(stopped, s.PrintJSON(results))
 	}
@@ -258,24 +260,30 @@ func warnOfRefusal(s *Session, verb, name string, err error) (warnings []string,
 	return []string{warning}, concernsOneJob(err)
 }
 
-// Context returns the context for the requests of Each and Act. With --dry-run, they then only make their checks.
-func (c *JobTargets) Context(ctx context.Context) context.Context {
-	if !c.Single() {
-		ctx = admin.WithBatch(ctx)
+// SendOptions returns the options for the requests of Each and Act. With --dry-run, they only make their checks.
+func (c *JobTargets) SendOptions() admin.SendOptions {
+	if c.batch == nil && !c.Single() {
+		c.batch = admin.NewBatch()
 	}
-	if c.DryRun {
-		return admin.WithDryRun(ctx)
-	}
-	return ctx
+	return admin.SendOptions{DryRun: c.DryRun, Batch: c.batch, Recalls: &c.recalls}
 }
 
-// warnOfRecalls waits once for the runs that all the requests recall, if ctx collects them.
-func warnOfRecalls(ctx context.Context, s *Session, results []JobResult) {
-	recalls := admin.CollectedRecalls(ctx)
-	if recalls == nil {
-		return
+// HoldRequest returns the request for one of the jobs.
+func (c *JobTargets) HoldRequest(verb admin.HoldVerb, name string) admin.HoldRequest {
+	return admin.HoldRequest{Verb: verb, Job: name, SendOptions: c.SendOptions()}
+}
+
+// StatusOf reads the status of one of the jobs. From Kafka, one read serves all jobs of its shard.
+func (c *JobTargets) StatusOf(ctx context.Context, from admin.Inspector, name string) (admin.JobState, error) {
+	if direct, ok := from.(*kafkaBackend); ok {
+		from = direct.InBatch(c.SendOptions().Batch)
 	}
-	for _, w := range recalls.Wait(ctx) {
+	return from.JobStatus(ctx, name)
+}
+
+// warnOfRecalls waits once for the runs that all the requests recall.
+func (c *JobTargets) warnOfRecalls(ctx context.Context, s *Session, results []JobResult) {
+	for _, w := range c.recalls.Wait(ctx) {
 		s.NoteAll([]string{"warning: " + w.Text})
 		if i := slices.IndexFunc(results, func(r JobResult) bool { return r.Job == w.Job }); i >= 0 {
 			results[i].Warnings = append(results[i].Warnings, w.Text)

@@ -45,8 +45,8 @@ func (c *DeleteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			return cmp.Or(err, errors.New("nothing was deleted"))
 		}
 	}
-	collecting, recalls := admin.CollectRecalls(ctx)
-	if err := k.DeleteJob(collecting, c.Job, admin.AnyVersion); err != nil {
+	var recalls admin.Recalls
+	if err := k.DeleteJob(ctx, c.Job, admin.AnyVersion, &recalls); err != nil {
 		return err
 	}
 	s.Printf("%s is deleted\n", c.Job)

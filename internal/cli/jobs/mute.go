@@ -25,7 +25,6 @@ func (MuteCmd) Help() string {
 
 // Run sends the requests.
 func (c *MuteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	ctx = c.Context(ctx)
 	until, err := c.end(time.Now())
 	switch {
 	case err != nil:
@@ -35,7 +34,7 @@ func (c *MuteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	case c.Undo:
 		return c.Act(ctx, s, "unmute", func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
 			name := j.Job.Job.Name
-			sent, err := k.Unmute(ctx, name)
+			sent, err := k.Hold(ctx, c.HoldRequest(admin.HoldUnmute, name))
 			s.NoteAll(sent.Warnings)
 			return cmdutil.JobResult{Result: "unmuted", Warnings: sent.Warnings, Text: name + " is not muted"}, err
 		})
@@ -44,7 +43,9 @@ func (c *MuteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	return c.Act(ctx, s, "mute", func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
 		name := j.Job.Job.Name
-		sent, err := k.Mute(ctx, name, until)
+		h := c.HoldRequest(admin.HoldMute, name)
+		h.Until = until
+		sent, err := k.Hold(ctx, h)
 		s.NoteAll(sent.Warnings)
 		return cmdutil.JobResult{Result: "muted", Until: until.UTC(), Warnings: sent.Warnings, Text: name + " is muted until " + render.When(until)}, err
 	})

@@ -32,26 +32,26 @@ func (c *PauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return err
 	}
-	ctx, _ = admin.CollectRecalls(c.Context(ctx)) // Act waits for them
 	return c.Act(ctx, s, "pause", func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
-		request := ctx
-		if !until.IsZero() && !slices.Contains(c.Jobs, j.Job.Job.Name) {
-			request = admin.KeepLongerPause(ctx)
+		name := j.Job.Job.Name
+		h := c.HoldRequest(admin.HoldPause, name)
+		h.Reason, h.Until = c.Reason, until
+		h.KeepLonger = !until.IsZero() && !slices.Contains(c.Jobs, name)
+		if h.KeepLonger {
 			longer, err := c.longerPause(ctx, k, j, until)
 			if err != nil {
 				return cmdutil.JobResult{}, err
 			}
 			if longer != nil {
-				text := fmt.Sprintf("%s keeps its longer pause (%s)", j.Job.Job.Name, longer.Text(render.When))
+				text := fmt.Sprintf("%s keeps its longer pause (%s)", name, longer.Text(render.When))
 				return cmdutil.JobResult{Result: "unchanged", Until: longer.Until, Text: text}, nil
 			}
 		}
 		// The request is sent whatever the state says, because a resume may be on its way.
-		name, reason := j.Job.Job.Name, c.Reason
-		if reason == "" && j.Pause != nil {
-			reason = j.Pause.Reason
+		if h.Reason == "" && j.Pause != nil {
+			h.Reason = j.Pause.Reason
 		}
-		sent, err := k.PauseUntil(request, name, reason, until)
+		sent, err := k.Hold(ctx, h)
 		s.NoteAll(sent.Warnings)
 		r := cmdutil.JobResult{Result: "paused", Stopped: sent.Stopped, Warnings: sent.Warnings, Text: name + " is paused"}
 		switch {
@@ -70,7 +70,7 @@ func (c *PauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 // for a reason that a maintenance window does not end.
 func (c *PauseCmd) longerPause(ctx context.Context, from admin.Inspector, j *admin.JobStatus, until time.Time) (*admin.Pause, error) {
 	if !c.KnowsState() {
-		state, err := from.JobStatus(ctx, j.Job.Job.Name)
+		state, err := c.StatusOf(ctx, from, j.Job.Job.Name)
 		if err != nil {
 			return nil, err
 		}

@@ -20,7 +20,6 @@ func (ResumeCmd) Help() string {
 
 // Run sends the requests.
 func (c *ResumeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	ctx = c.Context(ctx)
 	return c.Act(ctx, s, "resume", func(k admin.Backend, j *admin.JobStatus) (_ cmdutil.JobResult, err error) {
 		withState := c.KnowsState()
 		if c.Single() {
@@ -31,7 +30,7 @@ func (c *ResumeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		}
 		// The request is sent whatever the state says, because a pause may be on its way.
 		def := &j.Job.Job
-		_, err = k.Resume(ctx, def.Name)
+		_, err = k.Hold(ctx, c.HoldRequest(admin.HoldResume, def.Name))
 		switch {
 		case def.Paused:
 			return cmdutil.JobResult{Result: "unchanged", Text: fmt.Sprintf("%s stays paused, because it is paused in its definition (%s)", def.Name, render.OrDash(def.Source))}, err

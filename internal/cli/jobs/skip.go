@@ -23,11 +23,10 @@ func (SkipCmd) Help() string {
 
 // Run sends the requests.
 func (c *SkipCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	verb, act := "skip", skip
+	verb, act := "skip", c.skip
 	if c.Undo {
-		verb, act = "unskip", unskip
+		verb, act = "unskip", c.unskip
 	}
-	ctx, _ = admin.CollectRecalls(c.Context(ctx)) // Act waits for them
 	return c.Act(ctx, s, verb, func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
 		r, err := act(ctx, k, j.Job.Job.Name)
 		s.NoteAll(r.Warnings)
@@ -35,14 +34,14 @@ func (c *SkipCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	})
 }
 
-func skip(ctx context.Context, k admin.Writer, name string) (cmdutil.JobResult, error) {
-	sent, err := k.Skip(ctx, name)
+func (c *SkipCmd) skip(ctx context.Context, k admin.Writer, name string) (cmdutil.JobResult, error) {
+	sent, err := k.Hold(ctx, c.HoldRequest(admin.HoldSkip, name))
 	text := fmt.Sprintf("%s will skip its run at %s", name, render.When(sent.Skip))
 	return cmdutil.JobResult{Result: "skipped", Due: sent.Skip, Warnings: sent.Warnings, Text: text}, err
 }
 
-func unskip(ctx context.Context, k admin.Writer, name string) (cmdutil.JobResult, error) {
-	sent, err := k.Unskip(ctx, name)
+func (c *SkipCmd) unskip(ctx context.Context, k admin.Writer, name string) (cmdutil.JobResult, error) {
+	sent, err := k.Hold(ctx, c.HoldRequest(admin.HoldUnskip, name))
 	r := cmdutil.JobResult{Result: "unskipped", Due: sent.Skip, Warnings: sent.Warnings, Text: name + " will not skip its next run"}
 	if !sent.Skip.IsZero() {
 		r.Text = fmt.Sprintf("%s will not skip its run at %s", name, render.When(sent.Skip))

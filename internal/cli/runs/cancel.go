@@ -74,7 +74,7 @@ func (c *CancelCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		s.Printf("%s of %s has already ended: %s\n", render.Short(f.ID), f.Job, cmdutil.StateWord(f.State, s.OutTTY))
 		return nil
 	}
-	sent, err := k.Cancel(ctx, admin.RefOf(&f))
+	sent, err := k.Cancel(ctx, admin.RefOf(&f), nil)
 	if err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ func cancelNote(r *ledger.Run, a *job.Action) string {
 }
 
 func (c *CancelCmd) cancelBacklog(ctx context.Context, s *cmdutil.Session, to admin.Requester) error {
-	sent, err := to.CancelBacklog(ctx, c.Job)
+	sent, err := to.CancelBacklog(ctx, c.Job, nil)
 	switch {
 	case err != nil:
 		return err

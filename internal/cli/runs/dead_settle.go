@@ -83,11 +83,12 @@ func (c *deadRequeueCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 
 func (c *deadRequeueCmd) send(ctx context.Context, to admin.Writer, requests []admin.DeadRequest) error {
 	if c.Again {
-		if err := admin.RequeueAgain(ctx, to, requests, admin.RerunOptions{IgnoreNeeds: c.IgnoreNeeds}); err != nil {
+		o := admin.RerunOptions{IgnoreNeeds: c.IgnoreNeeds, SendOptions: admin.SendOptions{DryRun: c.DryRun}}
+		if err := admin.RequeueAgain(ctx, to, requests, o); err != nil {
 			return err
 		}
 	}
-	return admin.SendDeadRequests(ctx, to, requests, admin.SettleOptions{IgnoreNeeds: c.IgnoreNeeds, To: c.To})
+	return admin.SendDeadRequests(ctx, to, requests, admin.SettleOptions{IgnoreNeeds: c.IgnoreNeeds, To: c.To, DryRun: c.DryRun})
 }
 
 // requeueResult returns what became of a requeue, as a word and as the end of a sentence.
@@ -126,12 +127,12 @@ func (c *deadDiscardCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	if c.DryRun {
-		warnOfRefusals(ctx, k, "discard", requests, sendDiscards)
+		warnOfRefusals(ctx, k, "discard", requests, c.send)
 		return c.list(s, "discard", requests)
 	}
 	began := time.Now()
 	s.Progress.Say("sending requests")
-	if err := sendDiscards(ctx, k, requests); err != nil {
+	if err := c.send(ctx, k, requests); err != nil {
 		return err
 	}
 	requests = withoutDenied(s, requests)
@@ -153,15 +154,15 @@ func (c *deadDiscardCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}))
 }
 
-func sendDiscards(ctx context.Context, to admin.Writer, requests []admin.DeadRequest) error {
-	return admin.SendDeadRequests(ctx, to, requests, admin.SettleOptions{Discard: true})
+func (c *deadDiscardCmd) send(ctx context.Context, to admin.Writer, requests []admin.DeadRequest) error {
+	return admin.SendDeadRequests(ctx, to, requests, admin.SettleOptions{Discard: true, DryRun: c.DryRun})
 }
 
-// warnOfRefusals calls send as a dry run. Programs rely on the exit code of that, so a refusal becomes a
+// warnOfRefusals calls send in a dry run. Programs rely on the exit code of that, so a refusal becomes a
 // warning of its request. The first request gets one that all share, such as a missing role.
 func warnOfRefusals(ctx context.Context, to admin.Writer, verb string, requests []admin.DeadRequest, send func(context.Context, admin.Writer, []admin.DeadRequest) error) {
 	checked := slices.Clone(requests) // the list must not show receipts for runs that will not exist
-	err := send(admin.WithDryRun(ctx), to, checked)
+	err := send(ctx, to, checked)
 	if err != nil && !errors.Is(err, admin.ErrWouldSend) {
 		requests[0].Warnings = []string{fmt.Sprintf("warning: could not %s %s: %v", verb, cmdutil.Counted(len(requests), "dead run"), cmdutil.Explain(err))}
 		return

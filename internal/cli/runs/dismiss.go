@@ -61,7 +61,7 @@ func dismiss(ctx context.Context, s *cmdutil.Session, k admin.Backend, name stri
 		return nil
 	}
 	ref, done := admin.RunRef{ID: b.LastLost, Job: name, Due: b.LastLostDue}, false
-	if _, err := k.Discard(ctx, ref); err != nil {
+	if _, err := k.Discard(ctx, ref, admin.SendOptions{}); err != nil {
 		return err
 	}
 	err := cmdutil.Poll(ctx, decisionWait, func() (bool, error) {

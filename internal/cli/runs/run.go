@@ -73,7 +73,6 @@ func (c *RunCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	case c.Follow && !c.DryRun:
 		return c.follow(ctx, s, k, &jobs[0].Job.Job)
 	}
-	ctx = c.Context(ctx)
 	return c.Each(ctx, s, "run", jobs, func(j *admin.JobStatus) (cmdutil.JobResult, error) {
 		began, err := c.trigger(ctx, s, k, &j.Job.Job)
 		return c.result(&began), err
@@ -161,7 +160,10 @@ func (c *RunCmd) trigger(ctx context.Context, s *cmdutil.Session, k admin.Backen
 	if err != nil {
 		return admin.Receipt{}, err
 	}
-	began, err := k.Trigger(ctx, j.Name, admin.RunOptions{Env: c.Env, Params: c.Param, Hosts: c.Host, At: at, NeedsOptions: admin.NeedsOptions(c.needsFlags)})
+	began, err := k.Trigger(ctx, j.Name, admin.RunOptions{
+		Env: c.Env, Params: c.Param, Hosts: c.Host, At: at,
+		NeedsOptions: admin.NeedsOptions(c.needsFlags), SendOptions: c.SendOptions(),
+	})
 	if began.Timer != nil {
 		s.Note("%s", timerText(j.Name, began.Timer))
 	}

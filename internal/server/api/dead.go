@@ -152,9 +152,7 @@ func (s *server) bulk(ctx context.Context, who access.Principal, in *bulkInput, 
 	if i := slices.IndexFunc(chosen, func(l admin.DeadLetter) bool { return !l.Open() && !l.Requeued }); i >= 0 && !o.Discard && !byLetters {
 		return nil, &admin.SettledError{Letter: &chosen[i]}
 	}
-	if in.CheckOnly {
-		ctx = admin.WithDryRun(ctx)
-	}
+	o.DryRun = in.CheckOnly
 	results, err := s.Writer(who).SettleDead(ctx, chosen, o)
 	if err != nil {
 		return nil, err

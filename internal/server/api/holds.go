@@ -23,14 +23,14 @@ type Hurried struct {
 	Prefer string `header:"Prefer" maxLength:"1000" doc:"The response waits up to 5 seconds for workers to give back the affected runs, and warns if they do not. With respond-async, it does neither."`
 }
 
-func (h *Hurried) async() bool { return strings.Contains(h.Prefer, "respond-async") }
+func (h *Hurried) async() bool { return strings.Contains(h.Prefer, admin.PreferAsync) }
 
-// context returns the context for the request's change.
-func (h *Hurried) context(ctx context.Context) context.Context {
+// recalls returns a collector for which nobody waits, if the caller has asked for that.
+func (h *Hurried) recalls() *admin.Recalls {
 	if h.async() {
-		ctx, _ = admin.CollectRecalls(ctx) // nobody waits for them
+		return &admin.Recalls{}
 	}
-	return ctx
+	return nil
 }
 
 type skipInput struct {
@@ -91,9 +91,12 @@ func holdOperation(verb, summary, about string) operation {
 
 // holds adds the routes that pause, skip and mute, and those that undo that.
 func (s *server) holds() {
-	withoutBody := func(op operation, send func(admin.Writer, context.Context, string) (admin.Receipt, error)) {
-		route(s, op, func(ctx context.Context, who access.Principal, in *resumeInput) (*receiptOutput, error) {
-			return receiptResponse(send(s.Writer(who), admin.WithKey(s.contextFor(ctx, in.Checked), in.Key), in.Job))
+	request := func(verb admin.HoldVerb, name, key string, c Checked) admin.HoldRequest {
+		return admin.HoldRequest{Verb: verb, Job: name, Key: key, SendOptions: s.sendOptions(c)}
+	}
+	withoutBody := func(verb admin.HoldVerb, summary string) {
+		route(s, holdOperation(string(verb), summary, ""), func(ctx context.Context, who access.Principal, in *resumeInput) (*receiptOutput, error) {
+			return receiptResponse(s.Writer(who).Hold(ctx, request(verb, in.Job, in.Key, in.Checked)))
 		})
 	}
 
@@ -106,19 +109,21 @@ func (s *server) holds() {
 		if err != nil {
 			return nil, err
 		}
-		if strings.Contains(in.Prefer, admin.PreferLongerPause) {
-			ctx = admin.KeepLongerPause(ctx)
-		}
-		return receiptResponse(s.Writer(who).PauseUntil(admin.WithKey(in.context(s.contextFor(ctx, in.Checked)), in.Key), in.Job, body.Reason, until))
+		h := request(admin.HoldPause, in.Job, in.Key, in.Checked)
+		h.Reason, h.Until, h.Recalls = body.Reason, until, in.recalls()
+		h.KeepLonger = strings.Contains(in.Prefer, admin.PreferLongerPause)
+		return receiptResponse(s.Writer(who).Hold(ctx, h))
 	})
-	withoutBody(holdOperation("resume", "Resume a paused job", ""), admin.Writer.Resume)
+	withoutBody(admin.HoldResume, "Resume a paused job")
 
 	skip := holdOperation("skip", "Skip the next due time of a job",
 		"The response has that time. Until it has passed, repeating the request does not skip another run.")
 	route(s, skip, func(ctx context.Context, who access.Principal, in *skipInput) (*receiptOutput, error) {
-		return receiptResponse(s.Writer(who).Skip(admin.WithKey(in.context(s.contextFor(ctx, in.Checked)), in.Key), in.Job))
+		h := request(admin.HoldSkip, in.Job, in.Key, in.Checked)
+		h.Recalls = in.recalls()
+		return receiptResponse(s.Writer(who).Hold(ctx, h))
 	})
-	withoutBody(holdOperation("unskip", "Undo the skip of a job's next run", ""), admin.Writer.Unskip)
+	withoutBody(admin.HoldUnskip, "Undo the skip of a job's next run")
 
 	mute := holdOperation("mute", "Mute the notices of a job",
 		"The notices are recorded as muted. What is still wrong when the mute ends is sent then.")
@@ -127,7 +132,9 @@ func (s *server) holds() {
 		if err != nil {
 			return nil, err
 		}
-		return receiptResponse(s.Writer(who).Mute(admin.WithKey(s.contextFor(ctx, in.Checked), in.Key), in.Job, until))
+		h := request(admin.HoldMute, in.Job, in.Key, in.Checked)
+		h.Until = until
+		return receiptResponse(s.Writer(who).Hold(ctx, h))
 	})
-	withoutBody(holdOperation("unmute", "Unmute a job", ""), admin.Writer.Unmute)
+	withoutBody(admin.HoldUnmute, "Unmute a job")
 }

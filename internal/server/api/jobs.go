@@ -210,8 +210,8 @@ func (s *server) deleteJob(ctx context.Context, who access.Principal, in *delete
 	if n, err := s.History.TimersLostWith(ctx, in.Job); err == nil && n > 0 {
 		warnings = append(warnings, admin.LostTimersText(in.Job, n))
 	}
-	collecting, recalls := admin.CollectRecalls(ctx)
-	if err := s.Writer(who).DeleteJob(collecting, in.Job, seen); err != nil {
+	var recalls admin.Recalls
+	if err := s.Writer(who).DeleteJob(ctx, in.Job, seen, &recalls); err != nil {
 		return nil, err
 	}
 	if !in.async() {

@@ -33,15 +33,12 @@ type Checked struct {
 	BatchAge int32 `header:"Belfry-Batch-Age" minimum:"0" doc:"If you send this request for many jobs in a row, the milliseconds since you began. The server then reuses the states of jobs that it has read since, for up to a minute."`
 }
 
-// contextFor returns the context for the change that a request asks for.
-func (s *server) contextFor(ctx context.Context, c Checked) context.Context {
+func (s *server) sendOptions(c Checked) admin.SendOptions {
+	o := admin.SendOptions{DryRun: c.DryRun}
 	if c.BatchAge > 0 {
-		ctx = s.batches.JoinBatch(ctx, time.Duration(c.BatchAge)*time.Millisecond)
+		o.Batch = s.batches.JoinBatch(time.Duration(c.BatchAge) * time.Millisecond)
 	}
-	if c.DryRun {
-		return admin.WithDryRun(ctx)
-	}
-	return ctx
+	return o
 }
 
 type runInput struct {
@@ -67,14 +64,14 @@ func (s *server) requests() {
 		summary: "Cancel the waiting runs of a job", errors: missing,
 		about: "This includes requested runs and retries. Running commands, backfills and later runs are not affected.",
 	}, func(ctx context.Context, who access.Principal, in *Named) (*receiptOutput, error) {
-		return receiptResponse(s.Writer(who).CancelBacklog(ctx, in.Job))
+		return receiptResponse(s.Writer(who).CancelBacklog(ctx, in.Job, nil))
 	})
 	route(s, operation{
 		id: "run-job", method: http.MethodPost, path: "/jobs/{job}/run", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
 		summary: "Run a job now", errors: missing,
 		about: "The job's overlap policy, retries and cluster apply as for any other run.",
 	}, func(ctx context.Context, who access.Principal, in *runInput) (*receiptOutput, error) {
-		o := admin.RunOptions{Key: in.Key}
+		o := admin.RunOptions{Key: in.Key, SendOptions: s.sendOptions(in.Checked)}
 		if in.Body != nil {
 			o.Hosts, o.At = in.Body.Hosts, in.Body.At
 			o.Env, o.Params, o.NeedsOptions = in.Body.Env, in.Body.Params.texts(), in.Body.NeedsOptions
@@ -82,7 +79,7 @@ func (s *server) requests() {
 		if err := s.checkEmptyHosts(ctx, who, in.Job, o.Hosts); err != nil {
 			return nil, err
 		}
-		sent, err := s.Writer(who).Trigger(s.contextFor(ctx, in.Checked), in.Job, o)
+		sent, err := s.Writer(who).Trigger(ctx, in.Job, o)
 		if sent.Timer != nil {
 			set := run.TimerRequest{Type: run.TimerSet, Key: sent.Timer.Key, ID: sent.Request, At: o.At, Params: o.Params}
 			s.warnOfReusedID(ctx, in.Job, &set, time.Time{}, sent.Timer)

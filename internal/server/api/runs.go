@@ -61,8 +61,8 @@ type replayInput struct {
 	IgnoreNeeds bool `query:"ignore_needs" doc:"Do not wait for the jobs that the run's job needs. Their outputs are not set."`
 }
 
-func (in *replayInput) options() admin.RerunOptions {
-	return admin.RerunOptions{Key: in.Key, IgnoreNeeds: in.IgnoreNeeds}
+func (s *server) rerunOptions(in *replayInput) admin.RerunOptions {
+	return admin.RerunOptions{Key: in.Key, IgnoreNeeds: in.IgnoreNeeds, SendOptions: s.sendOptions(in.Checked)}
 }
 
 // keepsEnv ends the descriptions of the operations that repeat runs.
@@ -94,7 +94,7 @@ func (s *server) runs() {
 		if d.Run.Ended() && !row.LostCommands.Has(d.Run.ID) {
 			return nil, huma.Error409Conflict("run " + string(d.Run.ID) + " has already ended and is " + string(d.Run.State))
 		}
-		return receiptResponse(s.Writer(who).Cancel(ctx, admin.RefOf(&d.Run)))
+		return receiptResponse(s.Writer(who).Cancel(ctx, admin.RefOf(&d.Run), nil))
 	})
 	route(s, operation{
 		id: "requeue-run", method: http.MethodPost, path: "/runs/{run}/requeue", tag: tag, role: access.Operator, status: http.StatusAccepted,
@@ -113,7 +113,7 @@ func (s *server) runs() {
 		if err != nil {
 			return nil, err
 		}
-		return receiptResponse(s.Writer(who).Requeue(s.contextFor(ctx, in.Checked), r, in.options()))
+		return receiptResponse(s.Writer(who).Requeue(ctx, r, s.rerunOptions(in)))
 	})
 	route(s, operation{
 		id: "replay-run", method: http.MethodPost, path: "/runs/{run}/replay", tag: tag, role: access.Operator, status: http.StatusAccepted,
@@ -133,13 +133,12 @@ type discardInput struct {
 }
 
 func (s *server) discardRun(ctx context.Context, who access.Principal, in *discardInput) (*receiptOutput, error) {
-	ctx = s.contextFor(ctx, in.Checked)
 	l, err := s.deadRun(ctx, in.Run)
 	if err == nil {
-		return receiptResponse(s.Writer(who).Discard(ctx, l.Ref()))
+		return receiptResponse(s.Writer(who).Discard(ctx, l.Ref(), s.sendOptions(in.Checked)))
 	}
 	if d, unknown := s.ended(ctx, in.Run); unknown == nil && d.Run.LostToNeeds() {
-		return receiptResponse(s.Writer(who).Discard(ctx, admin.RefOf(&d.Run)))
+		return receiptResponse(s.Writer(who).Discard(ctx, admin.RefOf(&d.Run), s.sendOptions(in.Checked)))
 	}
 	return nil, err
 }
@@ -212,5 +211,5 @@ func (s *server) replay(ctx context.Context, who access.Principal, in *replayInp
 	if d.Definition == nil {
 		return nil, huma.Error409Conflict("the definition of " + string(d.Run.ID) + " is no longer known; requeue it to use the current definition of its job")
 	}
-	return receiptResponse(s.Writer(who).Replay(s.contextFor(ctx, in.Checked), admin.RefOf(&d.Run), d.Definition.Job.Job, in.options()))
+	return receiptResponse(s.Writer(who).Replay(ctx, admin.RefOf(&d.Run), d.Definition.Job.Job, s.rerunOptions(in)))
 }

@@ -118,7 +118,7 @@ func TestEditorKeepsTypedValues(t *testing.T) {
 		answer := submit(t, h, get(t, h, "/edit"), typed("jobs:\n  - name: a\n    command: cat\n    stdin: "+c.typed+"\n"))
 		require.Equal(t, http.StatusSeeOther, answer.status, "%q", c.typed)
 		require.Equal(t, c.want, l.current(t, "a").Stdin, "%q", c.typed)
-		require.NoError(t, l.steer.As(root()).DeleteJob(t.Context(), "a", admin.AnyVersion))
+		require.NoError(t, l.steer.As(root()).DeleteJob(t.Context(), "a", admin.AnyVersion, nil))
 	}
 	const wrong = "\n\njobs: ["
 	require.Equal(t, wrong, submit(t, h, get(t, h, "/edit"), typed(wrong)).one("#text").FirstChild.Data, "errors name its lines")
@@ -156,7 +156,7 @@ func TestEditorKeepsFieldsOfLaterReleases(t *testing.T) {
 	require.True(t, l.current(t, "preview").Paused)
 	require.Equal(t, j.Unknown, l.current(t, "preview").Unknown)
 
-	require.NoError(t, l.steer.As(root()).DeleteJob(t.Context(), "preview", admin.AnyVersion))
+	require.NoError(t, l.steer.As(root()).DeleteJob(t.Context(), "preview", admin.AnyVersion, nil))
 	require.Contains(t, words(submit(t, h, page, strings.Clone).one("#conflict")), "This job was deleted while")
 }
 
@@ -192,7 +192,7 @@ func TestRestoreVersion(t *testing.T) {
 	require.Equal(t, first.Digest(), l.current(t, "a").Digest())
 	require.Equal(t, http.StatusNotFound, get(t, h, "/edit/a?version=0123").status)
 
-	require.NoError(t, l.steer.As(root()).DeleteJob(t.Context(), "a", admin.AnyVersion))
+	require.NoError(t, l.steer.As(root()).DeleteJob(t.Context(), "a", admin.AnyVersion, nil))
 	w.remove("a", w.now)
 	w.fold()
 	require.Equal(t, http.StatusSeeOther, submit(t, h, restore(2), strings.Clone).status, "a deleted job comes back")

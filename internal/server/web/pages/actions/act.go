@@ -43,6 +43,7 @@ type form struct {
 	// untilText and skipped are the end of a pause or a mute and the skipped due time, as the reader sees them.
 	untilText, skipped string
 	warnings           []string
+	keepLonger         bool
 }
 
 // confirmBody is the page that asks for confirmation.
@@ -86,8 +87,8 @@ func (s Pages) Act(w http.ResponseWriter, r *http.Request) {
 		s.Show(w, r, rd, http.StatusOK, s.confirmPage(r, rd, &f))
 		return
 	}
-	ctx := s.keepLongerPauses(r.Context(), rd, &f)
-	at, failures := s.do(ctx, rd, &f)
+	s.keepLongerPauses(r.Context(), rd, &f)
+	at, failures := s.do(r.Context(), rd, &f)
 	nothingDone := len(failures) > 0 && len(failures) == len(f.targets)
 	if nothingDone && forms.MistakesOf(failures[0], "until", "reason") != nil {
 		forms.ShowAgain(s.Env, w, r, rd, failures[0], s.confirmPage(r, rd, &f), "until", "reason")
@@ -317,12 +318,12 @@ func confirmOf(f *form) confirmBody {
 // do applies the action to each target and continues after errors. It returns the
 // ID of the last run that the action created.
 func (s Pages) do(ctx context.Context, rd site.Reader, f *form) (run.ID, []error) {
+	sending := admin.SendOptions{Recalls: &admin.Recalls{}}
 	if len(f.targets) > 1 && f.action.Noun == "job" {
-		ctx = admin.WithBatch(ctx)
+		sending.Batch = admin.NewBatch()
 	}
-	collecting, recalls := admin.CollectRecalls(ctx)
-	results, err := s.send(collecting, s.WriterOf(rd), f)
-	f.warnings = append(f.warnings, recalls.Warnings(ctx)...)
+	results, err := s.send(ctx, s.WriterOf(rd), f, sending)
+	f.warnings = append(f.warnings, sending.Recalls.Warnings(ctx)...)
 	if err != nil {
 		results = slices.Repeat([]admin.Settled{{Err: err}}, len(f.targets))
 	}
@@ -344,7 +345,7 @@ func (s Pages) do(ctx context.Context, rd site.Reader, f *form) (run.ID, []error
 }
 
 // send returns the result of the action for each target.
-func (s Pages) send(ctx context.Context, w admin.Writer, f *form) ([]admin.Settled, error) {
+func (s Pages) send(ctx context.Context, w admin.Writer, f *form, sending admin.SendOptions) ([]admin.Settled, error) {
 	if f.action.settles != nil {
 		return s.settle(ctx, w, f)
 	}
@@ -354,6 +355,7 @@ func (s Pages) send(ctx context.Context, w admin.Writer, f *form) ([]admin.Settl
 	}
 	for i, t := range f.targets {
 		t.reason, t.until = f.reason, f.until
+		t.keepLonger, t.sending = f.keepLonger, sending
 		if f.action.Noun == "run" && t.find.ID == "" {
 			results[i].Err = errors.New("it has no run")
 			continue

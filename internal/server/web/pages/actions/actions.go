@@ -42,6 +42,8 @@ type target struct {
 	letter      admin.DeadLetter // if it was looked up
 	lost        admin.RunRef     // the job's last due time that a need has lost, for "dismiss"
 	then        *job.Job         // the definition that a run ran by, if it is known
+	keepLonger  bool
+	sending     admin.SendOptions
 }
 
 // Name returns the job's name, with the short ID of the run if there is one.
@@ -63,29 +65,25 @@ func jobActions() []Action {
 		{
 			Name: "pause", verb: "Pause", done: "Paused", Noun: "job", Role: access.Operator,
 			note: "A paused job skips its runs until it is resumed, or until the time that you enter. Scheduled runs that wait to start are skipped too.",
-			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
-				return w.PauseUntil(ctx, t.job, t.reason, t.until)
-			},
+			do:   hold(admin.HoldPause),
 		},
 		{
 			Name: "resume", verb: "Resume", done: "Resumed", Noun: "job", Role: access.Operator,
 			note: "Runs that were skipped during the pause are not caught up.",
-			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
-				return w.Resume(ctx, t.job)
-			},
+			do:   hold(admin.HoldResume),
 		},
 		{
 			Name: "run", verb: "Run", done: "Requested a run of", Noun: "job", Role: access.Operator,
 			note: "Each job runs once, now, in addition to its schedule.",
 			do: func(ctx context.Context, w admin.Writer, t target, key string) (admin.Receipt, error) {
-				return w.Trigger(ctx, t.job, admin.RunOptions{Key: key})
+				return w.Trigger(ctx, t.job, admin.RunOptions{Key: key, SendOptions: t.sending})
 			},
 		},
 		{
 			Name: "cancel-backlog", verb: "Cancel the waiting runs of", done: "Cancelled the backlog of", Noun: "job", Role: access.Operator, danger: true, Asks: true,
 			note: "This includes requested runs and retries. Running commands, backfills and later runs are not affected.",
 			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
-				return w.CancelBacklog(ctx, t.job)
+				return w.CancelBacklog(ctx, t.job, t.sending.Recalls)
 			},
 		},
 		{
@@ -95,14 +93,14 @@ func jobActions() []Action {
 				if t.lost.ID == "" {
 					return admin.Receipt{}, errors.New("no run was skipped because of a dependency")
 				}
-				return w.Discard(ctx, t.lost)
+				return w.Discard(ctx, t.lost, t.sending)
 			},
 		},
 		{
 			Name: "delete", verb: "Delete", done: "Deleted", Noun: "job", Role: access.Editor, danger: true, Asks: true,
 			note: "A command that has started runs to its end, unless you cancel it under Runs. The job's other runs do not start, and its pending timers become dead letters. Its history stays. A job that comes from a file comes back when the file is applied.",
 			do: func(ctx context.Context, w admin.Writer, t target, seen string) (admin.Receipt, error) {
-				return admin.Receipt{}, w.DeleteJob(ctx, t.job, seen)
+				return admin.Receipt{}, w.DeleteJob(ctx, t.job, seen, t.sending.Recalls)
 			},
 		},
 	}
@@ -117,7 +115,7 @@ func runActions() []Action {
 			Name: "cancel", verb: "Cancel", done: "Cancelling", Noun: "run", Role: access.Operator, danger: true, Asks: true,
 			note: "If its command is running, it is stopped.",
 			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
-				return w.Cancel(ctx, t.find)
+				return w.Cancel(ctx, t.find, t.sending.Recalls)
 			},
 		},
 		{

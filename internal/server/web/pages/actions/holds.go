@@ -17,30 +17,22 @@ func holdActions() []Action {
 		{
 			Name: "skip", verb: "Skip the next run of", done: "Skipping the next run of", Noun: "job", Role: access.Operator,
 			note: "Only the next due time is skipped. You can undo this until then.",
-			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
-				return w.Skip(ctx, t.job)
-			},
+			do:   hold(admin.HoldSkip),
 		},
 		{
 			Name: "unskip", verb: "Undo the skip of", done: "Undid the skip of", Noun: "job", Role: access.Operator,
 			note: "The next due time runs as scheduled.",
-			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
-				return w.Unskip(ctx, t.job)
-			},
+			do:   hold(admin.HoldUnskip),
 		},
 		{
 			Name: "mute", verb: "Mute", done: "Muted", Noun: "job", Role: access.Operator, Asks: true,
 			note: "A muted job keeps running, but its notices are not sent. What is still wrong when the mute ends is sent then.",
-			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
-				return w.Mute(ctx, t.job, t.until)
-			},
+			do:   hold(admin.HoldMute),
 		},
 		{
 			Name: "unmute", verb: "Unmute", done: "Unmuted", Noun: "job", Role: access.Operator,
 			note: "What is still wrong with the job is sent now.",
-			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
-				return w.Unmute(ctx, t.job)
-			},
+			do:   hold(admin.HoldUnmute),
 		},
 		{
 			Name: "drain", verb: "Drain", done: "Draining", Noun: "worker", Role: access.Operator, Asks: true,
@@ -59,6 +51,13 @@ func holdActions() []Action {
 	}
 }
 
+// hold returns the function of an action that sends an admin.HoldRequest.
+func hold(verb admin.HoldVerb) func(context.Context, admin.Writer, target, string) (admin.Receipt, error) {
+	return func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
+		return w.Hold(ctx, admin.HoldRequest{Verb: verb, Job: t.job, Reason: t.reason, Until: t.until, KeepLonger: t.keepLonger, SendOptions: t.sending})
+	}
+}
+
 // readUntil reads the end of a pause or a mute, which may be empty.
 func (f *form) readUntil(text string, c view.Clock) error {
 	if strings.TrimSpace(text) == "" {
@@ -73,10 +72,10 @@ func (f *form) readUntil(text string, c view.Clock) error {
 }
 
 // keepLongerPauses takes the jobs out of a timed pause of several whose own pause lasts longer. Somebody may have
-// stopped them for a reason that a maintenance window does not end. It returns the context for the other jobs' requests.
-func (s Pages) keepLongerPauses(ctx context.Context, rd site.Reader, f *form) context.Context {
+// stopped them for a reason that a maintenance window does not end.
+func (s Pages) keepLongerPauses(ctx context.Context, rd site.Reader, f *form) {
 	if f.action.Name != "pause" || f.until.IsZero() || len(f.targets) < 2 {
-		return ctx
+		return
 	}
 	f.targets = slices.DeleteFunc(f.targets, func(t target) bool {
 		row, err := s.History.JobRow(ctx, t.job, rd.Clock.Now)
@@ -86,5 +85,5 @@ func (s Pages) keepLongerPauses(ctx context.Context, rd site.Reader, f *form) co
 		}
 		return keeps
 	})
-	return admin.KeepLongerPause(ctx)
+	f.keepLonger = true
 }

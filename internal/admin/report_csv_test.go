@@ -1,4 +1,4 @@
-package runs
+package admin
 
 import (
 	"testing"
