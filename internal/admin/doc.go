@@ -16,13 +16,10 @@
 // # One answer for all views
 //
 //   - RunSelection decides which runs are in a list. Backends only find the candidates.
-//   - Situation.WaitOf says what a run waits for, from its events, the heartbeats and the running runs.
-//     None of that is stored.
 //   - Health says whether a job is fine, and StartBy from when a run is late. status.Of builds the
 //     status for every reader, and package diagnosis lists what keeps jobs from running.
-//   - Timeline tells the story of a run, PhaseOf turns states into everyday words, and FollowChain
-//     explains a wait for needs.
-//   - JobBuilder says when a job runs next and who has paused it. Backends only supply JobSources and WaitSources.
+//   - PhaseOf turns states into everyday words. Package explain has waits, advice and timelines.
+//   - JobBuilder says when a job runs next and who has paused it. Backends only supply JobSources.
 //   - ParseBound reads all times that people type, DueIn says what is due in a period, and a Selector
 //     matches names, patterns and labels.
 package admin

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -179,7 +180,7 @@ func TestLocksNameVisibleHolders(t *testing.T) {
 	wait := func(from admin.Reader) (string, error) {
 		waiting, err := from.Run(t.Context(), string(r.ID))
 		require.NoError(t, err)
-		waits, err := admin.FindWaits(t.Context(), from, []ledger.Run{waiting}, b.now)
+		waits, err := explain.FindWaits(t.Context(), from, []ledger.Run{waiting}, b.now)
 		return waits[r.ID].String(), err
 	}
 	require.Equal(t, "waiting for the lock db, held by dump (run holder). This run is number 1 of 1 in the queue", answer(b, wait))

@@ -145,7 +145,7 @@ func (j *JobState) OnHost(name string) *JobState {
 	own := *j
 	own.Active = slices.DeleteFunc(slices.Clone(j.Active), func(a jobstate.Active) bool { return a.Host != name })
 	if own.Wait = nil; slices.ContainsFunc(own.Active, func(a jobstate.Active) bool { return !a.Silent.IsZero() }) {
-		own.Wait = silentHosts(name)
+		own.Wait = WaitForSilentHosts(name)
 	} else if len(own.Active) == len(slices.DeleteFunc(slices.Clone(j.Active), func(a jobstate.Active) bool { return !a.IsChild() })) {
 		own.Wait = j.Wait // no other host has a run
 	}

@@ -4,11 +4,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/lock"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -52,8 +50,9 @@ func LocksOf(queues map[string]lock.Queue, visible func(job string) bool) (all [
 
 // HeldBy names the first holders.
 func (l Lock) HeldBy() string {
+	const named = 3
 	var names []string
-	for _, h := range l.Holders[:min(len(l.Holders), namedInWait)] {
+	for _, h := range l.Holders[:min(len(l.Holders), named)] {
 		if h.Job == "" {
 			names = append(names, "a job outside of your scope")
 		} else {
@@ -67,20 +66,4 @@ func (l Lock) HeldBy() string {
 		return "nobody for now (locks are unavailable for 30 s after a restore)"
 	}
 	return run.JobList(names)
-}
-
-// forLock returns the wait of a run for a permit.
-func (s *Situation) forLock(r *ledger.Run) *Wait {
-	_, name, _ := strings.Cut(r.Reason, ": ")
-	w, own := waitingFor(run.WaitLock, "the lock "+name), func(o LockRun) bool { return o.Run == r.ID }
-	for _, l := range s.Locks() {
-		if l.Name != name || slices.ContainsFunc(l.Holders, own) { // its grant is on the way
-			continue
-		}
-		w.Text += ", held by " + l.HeldBy()
-		if i := slices.IndexFunc(l.Waiting, own); i >= 0 {
-			w.Text += fmt.Sprintf(". This run is number %d of %d in the queue", i+1, len(l.Waiting))
-		}
-	}
-	return w
 }

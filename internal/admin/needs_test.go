@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -44,13 +45,13 @@ func needOf(r admin.RunRef, result run.Result, f *run.Failure) run.NeedStatus {
 }
 
 // chain returns the explanation of a run, on which all readers must agree.
-func (b *backends) chain(ref admin.RunRef) *admin.ExplainedChain {
+func (b *backends) chain(ref admin.RunRef) *explain.ExplainedChain {
 	b.t.Helper()
-	return answer(b, func(from admin.Reader) (*admin.ExplainedChain, error) {
+	return answer(b, func(from admin.Reader) (*explain.ExplainedChain, error) {
 		r, err := from.Run(b.t.Context(), string(ref.ID))
 		require.NoError(b.t, err)
-		planner, _ := from.(admin.Planner)
-		c, err := admin.FollowChain(b.t.Context(), from, planner, &r)
+		planner, _ := from.(explain.Planner)
+		c, err := explain.FollowChain(b.t.Context(), from, planner, &r)
 		return c.Explained(func(at time.Time) string { return b.now.Sub(at).String() }), err
 	})
 }
@@ -130,16 +131,16 @@ func TestChainNamesCyclesAndIsBounded(t *testing.T) {
 	require.Equal(t, "these dependencies form a cycle: a → b → a", x.Invalid)
 
 	last := a
-	for i := range admin.MaxBlockers {
+	for i := range explain.MaxBlockers {
 		last = b.waits(fmt.Sprint("j", i), needOf(last, run.ResultPending, nil))
 	}
 	b.readers()
 	r, err := b.history.Run(t.Context(), string(last.ID))
 	require.NoError(t, err)
-	c, err := admin.FollowChain(t.Context(), b.history, nil, &r)
+	c, err := explain.FollowChain(t.Context(), b.history, nil, &r)
 	require.NoError(t, err)
 	require.True(t, c.Cut)
-	require.Len(t, c.Blockers, admin.MaxBlockers)
+	require.Len(t, c.Blockers, explain.MaxBlockers)
 }
 
 func TestMarkSucceeded(t *testing.T) {
@@ -175,7 +176,7 @@ func TestMarkSucceeded(t *testing.T) {
 			r := answer(b, func(from admin.Reader) (ledger.Run, error) { return from.Run(t.Context(), string(ref.ID)) })
 			require.Equal(t, state, r.State)
 			require.Equal(t, rows, r.Outputs())
-			require.Equal(t, ref == dead, admin.NeedsText(&r, nil) == "marked as succeeded by bob")
+			require.Equal(t, ref == dead, explain.NeedsText(&r, nil) == "marked as succeeded by bob")
 		}
 		letter := answer(b, func(from admin.Reader) (admin.DeadLetter, error) { return admin.LetterOf(t.Context(), from, dead) })
 		require.True(t, letter.Marked)

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -83,4 +84,14 @@ type RerunError struct {
 // Error implements error.
 func (e *RerunError) Error() string {
 	return fmt.Sprintf("run %s cannot be repeated: %s", e.Run, e.Reason)
+}
+
+// FindRun is like from.Run for a run whose job and due time are known. Kafka finds that much faster.
+func FindRun(ctx context.Context, from Reader, ref RunRef) (ledger.Run, error) {
+	if kafka, ok := from.(interface {
+		RunOf(ctx context.Context, ref RunRef) (ledger.Run, error)
+	}); ok {
+		return kafka.RunOf(ctx, ref)
+	}
+	return from.Run(ctx, string(ref.ID))
 }

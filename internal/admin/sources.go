@@ -2,40 +2,17 @@ package admin
 
 import (
 	"cmp"
-	"slices"
-	"sync"
+	"errors"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
-	"github.com/belfry-cron/belfry/internal/core/ledger"
-	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 // Backends only say how they read each fact. The types in this file read a fact when it is first needed, and
 // build the answers. They store the first error in failed, and are not safe for concurrent use.
-
-// WaitSources read the parts of a Situation. Running may have any order.
-type WaitSources struct {
-	Members func() (member.Roster, error)
-	Running func() ([]ledger.Run, error)
-	Job     func(name string) (*job.Job, error)
-	Locks   func() ([]Lock, error)
-}
-
-// Situation returns the situation at now.
-func (s WaitSources) Situation(now time.Time, failed *error) *Situation {
-	roster, running := readOnce(s.Members, failed), readOnce(s.Running, failed)
-	return &Situation{
-		Now:     now,
-		Members: func() []member.Listed { return roster().Members },
-		Running: sync.OnceValue(func() []ledger.Run { return slices.SortedFunc(slices.Values(running()), OldestFirst) }),
-		Job:     readOncePerJob(s.Job, failed),
-		Locks:   readOnce(s.Locks, failed),
-	}
-}
 
 // JobSources read what the status of a job needs besides its own definition and state.
 type JobSources struct {
@@ -58,9 +35,9 @@ type JobBuilder struct {
 func (s JobSources) Builder(now time.Time, failed *error) *JobBuilder {
 	return &JobBuilder{
 		now:       now,
-		compiler:  job.NewCompiler().Among(readOncePerJob(s.Job, failed)),
-		holds:     readOncePerJob(s.Holds, failed),
-		lastPause: readOncePerJob(s.LastPause, failed),
+		compiler:  job.NewCompiler().Among(ReadOncePerJob(s.Job, failed)),
+		holds:     ReadOncePerJob(s.Holds, failed),
+		lastPause: ReadOncePerJob(s.LastPause, failed),
 	}
 }
 
@@ -87,15 +64,8 @@ func (b *JobBuilder) NextToSkip(j topic.Job, st *jobstate.JobState) time.Time {
 	return cmp.Or(st.JitteredDue(b.now), s.nextWith(b.compiler, Holds{{PausedUntil: st.Holds.PausedUntil}}, b.now))
 }
 
-func readOnce[T any](read func() (T, error), failed *error) func() T {
-	return sync.OnceValue(func() T {
-		value, err := read()
-		*failed = cmp.Or(*failed, err)
-		return value
-	})
-}
-
-func readOncePerJob[T any](read func(name string) (T, error), failed *error) func(name string) T {
+// ReadOncePerJob remembers the results of read, and stores its first error in failed.
+func ReadOncePerJob[T any](read func(name string) (T, error), failed *error) func(name string) T {
 	known := map[string]T{}
 	return func(name string) T {
 		if _, asked := known[name]; !asked && *failed == nil {
@@ -103,4 +73,15 @@ func readOncePerJob[T any](read func(name string) (T, error), failed *error) fun
 		}
 		return known[name]
 	}
+}
+
+// JobOrNil returns the definition in a result of Reader.Job. A missing job is nil, and not an error.
+func JobOrNil(j topic.Job, err error) (*job.Job, error) {
+	switch {
+	case errors.As(err, new(*NoJobError)):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	}
+	return &j.Job, nil
 }

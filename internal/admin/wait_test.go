@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -128,7 +129,7 @@ func TestWaitOfEveryUnstartedRun(t *testing.T) {
 	for _, name := range []string{"call", "heavy", "c", "d", "e", "b", "b"} {
 		running = append(running, ledger.Run{Job: name, Attempts: []ledger.Attempt{{Number: 1, Worker: "w1"}}})
 	}
-	s := admin.Situation{Now: waitNoon().Add(3 * time.Minute), Running: func() []ledger.Run { return running }, Job: func(name string) *job.Job { return jobs[name] }}
+	s := explain.Situation{Now: waitNoon().Add(3 * time.Minute), Running: func() []ledger.Run { return running }, Job: func(name string) *job.Job { return jobs[name] }}
 	for i, c := range append(waitsInShards(), waitsOnWorkers()...) {
 		l := ledger.New(ledger.Options{})
 		for k, e := range c.events {
@@ -194,7 +195,7 @@ func TestWaitInEveryBackend(t *testing.T) {
 	waits := answer(b, func(r admin.Reader) (admin.Waits, error) {
 		list, err := r.Runs(t.Context(), admin.RunFilter{})
 		require.NoError(t, err)
-		return admin.FindWaits(t.Context(), r, list.Runs, b.now)
+		return explain.FindWaits(t.Context(), r, list.Runs, b.now)
 	})
 	require.Equal(t, admin.Waits{late.ID: {For: run.WaitSlot, Text: text + " with hog"}}, waits)
 
@@ -253,7 +254,7 @@ func TestWaitOnAHost(t *testing.T) {
 	}
 	var def *job.Job
 	wait := func(r ledger.Run, hanging int) string {
-		s := admin.Situation{
+		s := explain.Situation{
 			Now: waitNoon(), Job: func(string) *job.Job { return def },
 			Members: func() []member.Listed { return []member.Listed{w} },
 			Running: func() []ledger.Run { return slices.Repeat([]ledger.Run{child("hang", 1)}, hanging) },
@@ -294,7 +295,7 @@ func TestRunOfSilentHostIsUnknown(t *testing.T) {
 	unknown := []ledger.Run{started("pinned", "cut", ""), parent("p"), started("each", "cut", "p"), started("each", "cut", "q")}
 	running := []ledger.Run{started("pinned", "live", ""), started("movable", "cut", ""), parent("q"), started("each", "live", "q")}
 	jobs := map[string]*job.Job{"pinned": {Action: job.Action{RunsOn: map[string]string{"host": "cut"}}}}
-	s := admin.Situation{
+	s := explain.Situation{
 		Members: func() []member.Listed { return []member.Listed{worker("live", 1)} },
 		Running: func() []ledger.Run { return slices.Concat(unknown, running) },
 		Job:     func(name string) *job.Job { return jobs[name] },

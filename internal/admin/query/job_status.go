@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -40,7 +41,7 @@ func (t *Topics) JobStatus(ctx context.Context, name string) (admin.JobState, er
 	}
 	s := sources.Builder(t.now(), &err).State(j, &st.JobState)
 	s.UnreadUpstream, s.EndedBefore = unread, endedBefore(&st)
-	s.Wait = admin.WaitOfTimers(st.Timers.WhyDueWait()) // those of runs take the states of all jobs
+	s.Wait = explain.WaitOfTimers(st.Timers.WhyDueWait()) // those of runs take the states of all jobs
 	return s, err
 }
 

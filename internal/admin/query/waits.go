@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -14,7 +15,7 @@ import (
 
 // addWaits sets the Wait of the jobs from their states. definition returns nil for an unknown job.
 func (t *Topics) addWaits(ctx context.Context, jobs []admin.JobState, states States, definition func(string) (*job.Job, error)) (failed error) {
-	s := admin.WaitSources{
+	s := explain.WaitSources{
 		Job:     definition,
 		Members: func() (member.Roster, error) { return t.Members(ctx, admin.MemberFilter{}) },
 		Locks:   func() ([]admin.Lock, error) { return states.Locks, nil },
@@ -36,7 +37,7 @@ func (t *Topics) addWaits(ctx context.Context, jobs []admin.JobState, states Sta
 // addVerdictWaits sets the Wait of the verdicts whose run has not started.
 func (t *Topics) addVerdictWaits(ctx context.Context, verdicts []admin.Verdict) (failed error) {
 	now := t.now()
-	s := admin.WaitSourcesOf(ctx, t, now).Situation(now, &failed)
+	s := explain.WaitSourcesOf(ctx, t, now).Situation(now, &failed)
 	for i := range verdicts {
 		for k := range verdicts[i].Hosts {
 			child := &verdicts[i].Hosts[k]

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/member"
 )
@@ -20,7 +21,7 @@ func addDoubleStarts(ctx context.Context, from admin.Reader, late []member.LateS
 		if err != nil { // it may be hidden from the caller
 			continue
 		}
-		if text := admin.DoubleStart(&r); text != "" {
+		if text := explain.DoubleStart(&r); text != "" {
 			s.Problems = append(s.Problems, admin.Problem{
 				Check:   doubleStartCheck,
 				Problem: fmt.Sprintf("run %.8s of %s: %s", r.ID, r.Job, text),

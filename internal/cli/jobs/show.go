@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/health"
@@ -73,7 +74,7 @@ func (c *ShowCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	now := time.Now()
 	a, shown := showAnswer{JobStatus: j.JobStatus, health: j.Health(), Version: j.Job.Job.Version()}, runs[:min(len(runs), max(c.Limit, 0))]
 	a.PendingTimers, a.wait = j.PendingTimers, j.Wait
-	waits, err := admin.FindWaits(ctx, k, runs, now)
+	waits, err := explain.FindWaits(ctx, k, runs, now)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -43,15 +44,15 @@ func followChain(ctx context.Context, from admin.Reader, v *verdict, zone *time.
 	if v == nil || v.Entry.Run == nil {
 		return nil
 	}
-	planner, _ := from.(admin.Planner)
-	c, err := admin.FollowChain(ctx, from, planner, v.Entry.Run)
+	planner, _ := from.(explain.Planner)
+	c, err := explain.FollowChain(ctx, from, planner, v.Entry.Run)
 	if len(c.Blockers) > 0 {
 		v.Chain = c.Explained(cmdutil.ClockIn(zone))
 	}
 	return err
 }
 
-func printChain(s *cmdutil.Session, c *admin.ExplainedChain, zone *time.Location) {
+func printChain(s *cmdutil.Session, c *explain.ExplainedChain, zone *time.Location) {
 	s.Printf("  %s\n", render.OneLine(c.Sentence))
 	if !c.Until.IsZero() {
 		s.Printf("  the run is skipped if it is still waiting at %s\n", cmdutil.ClockIn(zone)(c.Until))
@@ -66,7 +67,7 @@ func printNeeds(s *cmdutil.Session, r *ledger.Run, def *job.Job, zone *time.Loca
 	for _, need := range r.Needs {
 		switch {
 		case need.Job == "":
-		case admin.NeedWasRemoved(def, &need):
+		case explain.NeedWasRemoved(def, &need):
 			s.Printf("  needs %s: removed\n", render.OneLine(need.Job))
 		case need.Due.IsZero():
 			s.Printf("  needs %s: %s\n", render.OneLine(need.Job), need.Result)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -64,7 +65,7 @@ type verdict struct {
 	// Hosts has the children of the run, if a single due time is explained.
 	Hosts []admin.WaitingRun `json:"hosts,omitempty"`
 	// Chain is set if explain has followed the needs of the run.
-	Chain *admin.ExplainedChain `json:"chain,omitempty"`
+	Chain *explain.ExplainedChain `json:"chain,omitempty"`
 }
 
 // state returns the exact verdict for a pipe, and its everyday word for people.
@@ -261,7 +262,7 @@ func worded(x *admin.Explained, zone *time.Location) []verdict {
 		w := verdict{Entry: v.Entry, Wait: v.Wait, Hosts: v.Hosts, Through: v.Through, Count: v.Count}
 		w.Verdict, w.Why = words(v, x, zone)
 		if v.Entry.Run != nil {
-			w.DoubleStart = admin.DoubleStart(v.Entry.Run)
+			w.DoubleStart = explain.DoubleStart(v.Entry.Run)
 		}
 		verdicts = append(verdicts, w)
 	}
@@ -277,7 +278,7 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 	case v.Entry.Run != nil:
 		last, _ := v.Entry.Run.Last()
 		because = run.Why(v.Entry.Run.Reason, last.Outcome)
-		switch text := admin.NeedsText(v.Entry.Run, cmdutil.ClockIn(zone)); {
+		switch text := explain.NeedsText(v.Entry.Run, cmdutil.ClockIn(zone)); {
 		case v.Entry.Run.RanEarly():
 			return became, strings.TrimSuffix("ran early, while the clock was ahead, and does not run again; "+because, "; ")
 		case v.Entry.Run.Marked != nil:
@@ -418,7 +419,7 @@ func printTimeline(s *cmdutil.Session, r *ledger.Run, zone *time.Location) {
 	if s.OutTTY {
 		layout += " MST"
 	}
-	for _, step := range admin.Timeline(r, render.Span) {
+	for _, step := range explain.Timeline(r, render.Span) {
 		text := strings.TrimSuffix(step.Title+": "+step.Detail, ": ")
 		if step.Event == run.EventEnded { // the heading has said why
 			text = "ended: " + cmdutil.StateWord(step.State, s.OutTTY)
@@ -435,9 +436,9 @@ func (v *verdict) remedy() string {
 	switch {
 	case v.Chain != nil:
 	case v.Skip != nil:
-		return admin.RemedyOf(run.StateSkipped, v.Skip.Reason)
+		return explain.RemedyOf(run.StateSkipped, v.Skip.Reason)
 	case v.Entry.Run != nil:
-		return admin.RemedyOf(v.Entry.Run.State, v.Entry.Run.Reason)
+		return explain.RemedyOf(v.Entry.Run.State, v.Entry.Run.Reason)
 	}
 	return ""
 }

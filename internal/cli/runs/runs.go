@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -49,7 +50,7 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		runs = runs[:c.Limit]
 		defer s.CutNote(c.Limit, "runs", "-n 0 shows all")
 	}
-	waits, err := admin.FindWaits(ctx, k, runs, now)
+	waits, err := explain.FindWaits(ctx, k, runs, now)
 	if err != nil {
 		return err
 	}
@@ -78,7 +79,7 @@ func runsTable(runs []ledger.Run, waits admin.Waits, now time.Time) *render.Tabl
 		if o := a.Outcome; o != nil && !o.StartedAt.IsZero() {
 			took = render.Span(o.EndedAt.Sub(o.StartedAt))
 		}
-		why := cmp.Or(admin.NeedsText(r, render.When), waits[r.ID].String(), render.WhyCell(r.Reason, a.Outcome))
+		why := cmp.Or(explain.NeedsText(r, render.When), waits[r.ID].String(), render.WhyCell(r.Reason, a.Outcome))
 		t.Add(render.RunCell(r.ID), r.Job, r.Due, render.Wording{Piped: r.State, Shown: admin.RunPhase(r, now).Given(waits[r.ID])}, attempt, render.OrDash(cmp.Or(a.Worker, r.Host, admin.HostsText(len(r.Hosts)))), late, took, render.Exit(a.Outcome), render.OrDash(r.TimerKey), why)
 	}
 	t.ExtraIfUsed("TIMER")

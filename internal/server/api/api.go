@@ -158,7 +158,8 @@ func name(t reflect.Type, hint string) string {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice || t.Kind() == reflect.Array || t.Kind() == reflect.Map {
 		t = t.Elem()
 	}
-	path := strings.Replace(t.PkgPath(), "/jobstate", "/shard", 1) // its types were released under that name
+	released := strings.NewReplacer("/jobstate", "/shard", "/admin/explain", "/admin") // their types have moved since
+	path := released.Replace(t.PkgPath())
 	if at := strings.LastIndexByte(path, '/'); at >= 0 && !strings.HasSuffix(path, "/internal/server/api") && strings.Contains(path, "belfry") {
 		pkg := []rune(path[at+1:])
 		pkg[0] = unicode.ToUpper(pkg[0])

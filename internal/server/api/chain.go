@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
 
@@ -14,7 +15,7 @@ type chainInput struct {
 	Zoned
 }
 
-type chainOutput struct{ Body *admin.ExplainedChain }
+type chainOutput struct{ Body *explain.ExplainedChain }
 
 type markInput struct {
 	RunNamed
@@ -60,6 +61,6 @@ func (s *server) chain(ctx context.Context, who access.Principal, in *chainInput
 	if err != nil {
 		return nil, err
 	}
-	c, err := admin.FollowChain(ctx, s.Reader, admin.BoundedPlanner(s.Writer(who)), &r)
+	c, err := explain.FollowChain(ctx, s.Reader, explain.BoundedPlanner(s.Writer(who)), &r)
 	return &chainOutput{c.Explained(func(at time.Time) string { return at.In(zone).Format(time.DateTime + " MST") })}, err
 }

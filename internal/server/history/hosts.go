@@ -10,6 +10,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -179,7 +180,7 @@ func (d *DB) JobsOfHost(ctx context.Context, name string, now time.Time) (all []
 }
 
 // children returns the rows of the children of a run, by host.
-func (q *snapshot) children(parent *ledger.Run, waits *admin.Situation) (rows []RunRow, err error) {
+func (q *snapshot) children(parent *ledger.Run, waits *explain.Situation) (rows []RunRow, err error) {
 	if !parent.IsParent() {
 		return nil, nil
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -74,7 +75,7 @@ type listing struct {
 	f     *RunSearch
 	limit int
 	after runCursor
-	waits *admin.Situation
+	waits *explain.Situation
 }
 
 // found is a row of a list.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -15,9 +16,9 @@ import (
 // many unstarted runs of a job for the one that has waited longest.
 const maxWaitRuns = 1000
 
-// situation returns the admin.Situation in the snapshot. It stores the first error in failed.
-func (q *snapshot) situation(now time.Time, failed *error) *admin.Situation {
-	return admin.WaitSources{
+// situation returns the explain.Situation in the snapshot. It stores the first error in failed.
+func (q *snapshot) situation(now time.Time, failed *error) *explain.Situation {
+	return explain.WaitSources{
 		Members: func() (member.Roster, error) {
 			q.d.members.mu.Lock()
 			defer q.d.members.mu.Unlock()
@@ -61,7 +62,7 @@ func (q *snapshot) addWaits(rows []JobRow, now time.Time) (failed error) {
 	}
 	for i := range rows {
 		name := rows[i].Job.Job.Name
-		rows[i].Wait = admin.WaitOfTimers(timers[name])
+		rows[i].Wait = explain.WaitOfTimers(timers[name])
 		if rows[i].Queued == 0 && (rows[i].Running == 0 || rows[i].Job.Job.Each == "" && len(rows[i].Job.Job.RunsOn) == 0) {
 			continue
 		}

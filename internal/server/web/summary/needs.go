@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -42,17 +42,17 @@ type ChainNote struct {
 	Text   string
 	Until  view.Moment
 	Advice []forms.Advice
-	Cause  admin.Blocker
+	Cause  explain.Blocker
 	Rerun  *Rerun // may be nil
 }
 
 // ChainOf follows the dependencies of a run to the cause of its wait or skip.
 func ChainOf(ctx context.Context, s *site.Env, r *ledger.Run, rd site.Reader) (ChainNote, error) {
-	var planner admin.Planner
+	var planner explain.Planner
 	if s.Writer != nil {
-		planner = admin.BoundedPlanner(s.Writer(rd.Author().For(access.Operator)))
+		planner = explain.BoundedPlanner(s.Writer(rd.Author().For(access.Operator)))
 	}
-	chain, err := admin.FollowChain(ctx, s.Reader, planner, r)
+	chain, err := explain.FollowChain(ctx, s.Reader, planner, r)
 	if err != nil {
 		return ChainNote{}, fmt.Errorf("following the needs of run %s: %w", r.ID, err)
 	}
@@ -86,12 +86,12 @@ func RerunFrom(job string, id run.ID, skipped bool) *Rerun {
 
 // rerunOfChain returns the button for a run that a dead run holds up, or nil if no single request
 // would make it run.
-func rerunOfChain(c *admin.Chain) *Rerun {
+func rerunOfChain(c *explain.Chain) *Rerun {
 	if len(c.Blockers) == 0 {
 		return nil
 	}
 	cause := &c.Blockers[len(c.Blockers)-1]
-	skipped := slices.ContainsFunc(c.Blockers, func(b admin.Blocker) bool { return b.Skip != "" })
+	skipped := slices.ContainsFunc(c.Blockers, func(b explain.Blocker) bool { return b.Skip != "" })
 	if cause.Result != run.ResultFailed || cause.State != run.StateDead || cause.Repeat != nil || c.Repeat != nil || skipped && !cause.Due.Equal(c.Due) {
 		return nil
 	}

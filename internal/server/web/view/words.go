@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -66,7 +66,7 @@ func Capital(text string) string {
 }
 
 // Lateness says how late a run started.
-func Lateness(d time.Duration) string { return admin.LatenessText(d, Lasting) }
+func Lateness(d time.Duration) string { return explain.LatenessText(d, Lasting) }
 
 // TriggerWords names a trigger. It returns "" for the schedule.
 func TriggerWords(t run.Trigger) string {

@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -25,7 +25,7 @@ func (s Pages) needSteps(ctx context.Context, r *ledger.Run, def *job.Job, c vie
 	}
 	for _, need := range r.Needs {
 		one, at := step{Tone: view.VerdictTone(need.Verdict), Word: "needs " + cmp.Or(need.Job, "a job that is missing or hidden"), Note: needNews(&need, c)}, began
-		if admin.NeedWasRemoved(def, &need) {
+		if explain.NeedWasRemoved(def, &need) {
 			one.Note = "was removed from the job"
 		}
 		if need.Run != "" {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -118,7 +119,7 @@ func (s Pages) Run(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 		return s.requestedRun(ctx, r, err)
 	}
 	b := runBodyOf(&d, rd.Clock)
-	b.DoubleStart = admin.DoubleStart(&d.Run)
+	b.DoubleStart = explain.DoubleStart(&d.Run)
 	if d.Definition != nil {
 		b.Text = jobfile.YAML(rd.Shown(d.Definition.Job.Job))
 		b.Action = admin.ActionText(&d.Definition.Job.Job.Action)
@@ -201,7 +202,7 @@ func runBodyOf(d *history.RunDetail, c view.Clock) runBody {
 	if view.ToneOf(row.State) != view.Good {
 		b.Why = run.Why(d.Run.Reason, last.Outcome)
 	}
-	b.Remedy = admin.RemedyOf(row.State, d.Run.Reason)
+	b.Remedy = explain.RemedyOf(row.State, d.Run.Reason)
 	if w := row.Wait; w != nil {
 		b.Wait, b.Until = view.Capital(w.Text)+".", c.Moment(w.Until)
 		b.Busy = w.Until.IsZero() && !w.Unknown() && w.For != run.WaitNeeds && w.For != run.WaitEarlierRun && !run.Reason(row.Reason).AwaitsTurn()
@@ -279,7 +280,7 @@ func tries(r *ledger.Run, c view.Clock) []try {
 // steps returns the timeline of a run, which includes the steps of its needs.
 func steps(r *ledger.Run, needs []step, c view.Clock) []step {
 	var all []step
-	for _, s := range admin.Timeline(r, view.Lasting) {
+	for _, s := range explain.Timeline(r, view.Lasting) {
 		all = append(all, step{At: c.Moment(s.At), Tone: stepTone(s), Word: s.Title, Note: s.Detail})
 		if s.Event == "" { // at the same instant, the needs follow the due time
 			all = append(all, needs...)
@@ -303,7 +304,7 @@ func offset(d time.Duration) string {
 	return "+" + view.Lasting(d)
 }
 
-func stepTone(s admin.Step) view.Tone {
+func stepTone(s explain.Step) view.Tone {
 	switch s.Event {
 	case run.EventEnqueued, run.EventClaimed:
 		return view.Wait

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/web/charts"
@@ -75,7 +76,7 @@ func (s Pages) Members(ctx context.Context, _ *http.Request, rd site.Reader) (si
 			}
 			m.Runs.Free = max(0, m.Runs.Total-m.Running())
 		}
-		row.Mark, row.Full = view.WorkerMark(m), admin.Full(m)
+		row.Mark, row.Full = view.WorkerMark(m), explain.Full(m)
 		row.Runs = charts.MeterOf(m.Runs.Total-m.Runs.Free, m.Runs.Total, fmt.Sprintf("%d of %s taken", m.Runs.Total-m.Runs.Free, view.Counted(m.Runs.Total, "slot")))
 		row.Retries = charts.MeterOf(m.Retries.Total-m.Retries.Free, m.Retries.Total, fmt.Sprintf("%d of %s for retries taken", m.Retries.Total-m.Retries.Free, view.Counted(m.Retries.Total, "slot")))
 		if taken := m.Heavy.Total - m.Heavy.Free; taken > 0 {

@@ -1,4 +1,4 @@
-package admin_test
+package explain_test
 
 import (
 	"testing"
@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -48,6 +48,6 @@ func TestDoubleStart(t *testing.T) {
 			}
 		}
 		r, _ := l.Run(id)
-		require.Equal(t, c.want, admin.DoubleStart(&r), name)
+		require.Equal(t, c.want, explain.DoubleStart(&r), name)
 	}
 }

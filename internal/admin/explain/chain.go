@@ -1,4 +1,4 @@
-package admin
+package explain
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -59,7 +60,7 @@ type Blocker struct {
 
 // FollowChain follows the needs that hold up r to their cause. The chain has no Blockers unless
 // r.HeldByNeeds. It only contains what the reader shows to the principal. The planner checks the advice, unless it is nil.
-func FollowChain(ctx context.Context, from Reader, planner Planner, r *ledger.Run) (Chain, error) {
+func FollowChain(ctx context.Context, from admin.Reader, planner Planner, r *ledger.Run) (Chain, error) {
 	c := Chain{Job: r.Job, Run: r.ID, Due: r.Due, Blockers: []Blocker{}}
 	if r.AwaitsNeeds() {
 		c.Until = r.NeedsUntil
@@ -75,7 +76,7 @@ func FollowChain(ctx context.Context, from Reader, planner Planner, r *ledger.Ru
 }
 
 // follow adds the blockers of r, and returns the run of the last one, or nil.
-func (c *Chain) follow(ctx context.Context, from Reader, r *ledger.Run) (*ledger.Run, error) {
+func (c *Chain) follow(ctx context.Context, from admin.Reader, r *ledger.Run) (*ledger.Run, error) {
 	path := []string{r.Job}
 	for r != nil && r.HeldByNeeds() {
 		if c.Cut = len(c.Blockers) == MaxBlockers; c.Cut {
@@ -116,7 +117,7 @@ func (c *Chain) dependant(i int) (string, time.Time) {
 
 // unmetNeeds is like r.Unmet. For a waiting run it leaves out the needs that an edit has removed,
 // and adds those without an answer.
-func unmetNeeds(ctx context.Context, from Reader, r *ledger.Run) ([]run.NeedStatus, error) {
+func unmetNeeds(ctx context.Context, from admin.Reader, r *ledger.Run) ([]run.NeedStatus, error) {
 	unmet := r.Unmet()
 	if variable, ok := strings.CutPrefix(r.Reason, run.ReasonMissingOutput+": "); ok { // that need was met
 		return slices.DeleteFunc(slices.Clone(r.Needs), func(s run.NeedStatus) bool { return !strings.HasPrefix(variable, job.InputVariable(s.Job, "")) }), nil
@@ -125,7 +126,7 @@ func unmetNeeds(ctx context.Context, from Reader, r *ledger.Run) ([]run.NeedStat
 		return unmet, nil
 	}
 	j, err := from.Job(ctx, r.Job)
-	if errors.As(err, new(*NoJobError)) {
+	if errors.As(err, new(*admin.NoJobError)) {
 		return unmet, nil
 	}
 	wanted := stillWanted(&j.Job, r)
@@ -140,7 +141,7 @@ func unmetNeeds(ctx context.Context, from Reader, r *ledger.Run) ([]run.NeedStat
 			continue
 		}
 		status := run.NeedStatus{Job: need.Job, Verdict: run.VerdictWait}
-		if _, err := from.Job(ctx, need.Job); errors.As(err, new(*NoJobError)) {
+		if _, err := from.Job(ctx, need.Job); errors.As(err, new(*admin.NoJobError)) {
 			status.Job = ""
 		}
 		unmet = append(unmet, status)
@@ -172,27 +173,17 @@ func blockerOf(r *ledger.Run, unmet []run.NeedStatus) Blocker {
 }
 
 // describe adds what the reader knows about the upstream run, and returns that run or nil.
-func (b *Blocker) describe(ctx context.Context, from Reader) (*ledger.Run, error) {
+func (b *Blocker) describe(ctx context.Context, from admin.Reader) (*ledger.Run, error) {
 	if b.Run == "" {
 		return nil, nil
 	}
-	r, err := FindRun(ctx, from, RunRef{ID: b.Run, Job: b.Job, Due: b.Due})
-	if errors.As(err, new(*NoRunError)) {
+	r, err := admin.FindRun(ctx, from, admin.RunRef{ID: b.Run, Job: b.Job, Due: b.Due})
+	if errors.As(err, new(*admin.NoRunError)) {
 		return nil, nil
 	}
 	last, _ := r.Last()
 	b.State, b.EndedAt, b.Why = r.State, r.EndedAt, run.ShortWhy(r.Reason, last.Outcome)
 	return &r, err
-}
-
-// FindRun is like from.Run for a run whose job and due time are known. Kafka finds that much faster.
-func FindRun(ctx context.Context, from Reader, ref RunRef) (ledger.Run, error) {
-	if kafka, ok := from.(interface {
-		RunOf(ctx context.Context, ref RunRef) (ledger.Run, error)
-	}); ok {
-		return kafka.RunOf(ctx, ref)
-	}
-	return from.Run(ctx, string(ref.ID))
 }
 
 // NeedWasRemoved reports whether a run no longer waits for a need because an edit has removed it. def is the

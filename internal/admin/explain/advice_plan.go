@@ -1,4 +1,4 @@
-package admin
+package explain
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/instant"
@@ -14,7 +15,7 @@ import (
 
 // Planner makes the dry runs by which advice is checked.
 type Planner interface {
-	StartChain(ctx context.Context, o ChainOptions) (ChainPlan, error)
+	StartChain(ctx context.Context, o admin.ChainOptions) (admin.ChainPlan, error)
 }
 
 // planWithin is how long a server waits for the planner. That reads Kafka, without which the history must still be shown.
@@ -31,7 +32,7 @@ func BoundedPlanner(p Planner) Planner {
 type boundedPlanner struct{ planner Planner }
 
 // StartChain implements Planner.
-func (b boundedPlanner) StartChain(ctx context.Context, o ChainOptions) (ChainPlan, error) {
+func (b boundedPlanner) StartChain(ctx context.Context, o admin.ChainOptions) (admin.ChainPlan, error) {
 	ctx, cancel := context.WithTimeout(ctx, planWithin)
 	defer cancel()
 	return b.planner.StartChain(ctx, o)
@@ -89,11 +90,11 @@ func (c *Chain) askPlanner(ctx context.Context, planner Planner) {
 	if !isChain {
 		return
 	}
-	o := ChainOptions{Kind: s.Kind, Jobs: s.Jobs}
-	o.BackfillOptions = BackfillOptions{From: s.From, To: s.To, OnlyMissed: s.OnlyMissed, IncludeUnknown: s.IncludeUnknown, DryRun: true}
+	o := admin.ChainOptions{Kind: s.Kind, Jobs: s.Jobs}
+	o.BackfillOptions = admin.BackfillOptions{From: s.From, To: s.To, OnlyMissed: s.OnlyMissed, IncludeUnknown: s.IncludeUnknown, DryRun: true}
 	o.Downstream = s.Downstream
 	switch plan, err := planner.StartChain(ctx, o); {
-	case errors.As(err, new(*InvalidError)):
+	case errors.As(err, new(*admin.InvalidError)):
 		c.facts.objection = advice.Format("a %s of %s would be refused: %v", s.Kind, strings.Join(s.Jobs, ", "), err)
 	case err == nil && len(plan.Parts) == 0 && len(plan.Warnings) > 0:
 		c.facts.objection = advice.Advice{Text: strings.Join(plan.Warnings, "; ")}

@@ -1,4 +1,4 @@
-package admin
+package explain
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -38,7 +39,7 @@ type adviceFacts struct {
 }
 
 // gather reads the facts for Advice, and the repeats. cause is the run of the last blocker, or nil.
-func (c *Chain) gather(ctx context.Context, from Reader, held, cause *ledger.Run) (err error) {
+func (c *Chain) gather(ctx context.Context, from admin.Reader, held, cause *ledger.Run) (err error) {
 	f, last := &c.facts, &c.Blockers[len(c.Blockers)-1]
 	f.requested = held.Trigger == run.TriggerManual
 	if held.Ended() {
@@ -50,7 +51,7 @@ func (c *Chain) gather(ctx context.Context, from Reader, held, cause *ledger.Run
 	if last.Job == "" || last.Result == run.ResultPending && !c.skipped() && last.Failure == nil {
 		return nil
 	}
-	jobs, err := from.Jobs(ctx, JobFilter{})
+	jobs, err := from.Jobs(ctx, admin.JobFilter{})
 	if err != nil {
 		return err
 	}
@@ -76,20 +77,20 @@ func (c *Chain) gather(ctx context.Context, from Reader, held, cause *ledger.Run
 }
 
 // hostsGone reports whether r has succeeded on all hosts but some that its job no longer has.
-func hostsGone(ctx context.Context, from Reader, r *ledger.Run) (bool, error) {
+func hostsGone(ctx context.Context, from admin.Reader, r *ledger.Run) (bool, error) {
 	results := r.HostResults
 	if results == nil || results.Failed.Count == 0 || results.Succeeded+len(results.Failed.Names) < results.Total() {
 		return false, nil
 	}
 	j, err := from.Job(ctx, r.Job)
-	if errors.As(err, new(*NoJobError)) {
+	if errors.As(err, new(*admin.NoJobError)) {
 		return false, nil
 	}
 	hosts := j.Job.Hosts
-	if inspector, ok := from.(Inspector); ok && err == nil && len(hosts) == 0 {
-		var states JobStates
-		states, err = inspector.JobStates(ctx, JobFilter{Cluster: j.Job.Cluster})
-		if i := slices.IndexFunc(states.Jobs, func(s JobState) bool { return s.Job.Job.Name == r.Job }); i >= 0 {
+	if inspector, ok := from.(admin.Inspector); ok && err == nil && len(hosts) == 0 {
+		var states admin.JobStates
+		states, err = inspector.JobStates(ctx, admin.JobFilter{Cluster: j.Job.Cluster})
+		if i := slices.IndexFunc(states.Jobs, func(s admin.JobState) bool { return s.Job.Job.Name == r.Job }); i >= 0 {
 			hosts = (&jobstate.Roster{Hosts: states.Jobs[i].Hosts}).Expected()
 		}
 	}
@@ -98,15 +99,15 @@ func hostsGone(ctx context.Context, from Reader, r *ledger.Run) (bool, error) {
 
 // includeOwnPast extends the period of an unknown result back to the last success if its job has
 // depends_on_past. The due times in between would block its backfill.
-func (c *Chain) includeOwnPast(ctx context.Context, from Reader, jobs []JobStatus) error {
+func (c *Chain) includeOwnPast(ctx context.Context, from admin.Reader, jobs []admin.JobStatus) error {
 	f, last := &c.facts, &c.Blockers[len(c.Blockers)-1]
-	i := slices.IndexFunc(jobs, func(j JobStatus) bool { return j.Job.Job.Name == last.Job && j.Job.Job.DependsOnPast })
+	i := slices.IndexFunc(jobs, func(j admin.JobStatus) bool { return j.Job.Job.Name == last.Job && j.Job.Job.DependsOnPast })
 	if i < 0 || last.Result != run.ResultUnknown {
 		return nil
 	}
-	list, err := from.Runs(ctx, RunFilter{Job: last.Job, States: []run.State{run.StateSucceeded}, Limit: 1})
+	list, err := from.Runs(ctx, admin.RunFilter{Job: last.Job, States: []run.State{run.StateSucceeded}, Limit: 1})
 	if len(list.Runs) > 0 {
-		if next := jobs[i].dueTimesAmong(GraphOf(jobs)).Next(list.Runs[0].Due); !next.IsZero() && !next.After(f.period.To) {
+		if next := dueTimesAmong(&jobs[i], admin.GraphOf(jobs)).Next(list.Runs[0].Due); !next.IsZero() && !next.After(f.period.To) {
 			f.period.From = next
 		}
 	}
@@ -114,12 +115,12 @@ func (c *Chain) includeOwnPast(ctx context.Context, from Reader, jobs []JobStatu
 }
 
 // gatherDefinitions sets the facts that follow from the jobs, which are sorted by name.
-func (c *Chain) gatherDefinitions(jobs []JobStatus) {
-	find := func(name string) *JobStatus {
-		if i, ok := slices.BinarySearchFunc(jobs, name, func(j JobStatus, name string) int { return cmp.Compare(j.Job.Job.Name, name) }); ok {
+func (c *Chain) gatherDefinitions(jobs []admin.JobStatus) {
+	find := func(name string) *admin.JobStatus {
+		if i, ok := slices.BinarySearchFunc(jobs, name, func(j admin.JobStatus, name string) int { return cmp.Compare(j.Job.Job.Name, name) }); ok {
 			return &jobs[i]
 		}
-		return &JobStatus{}
+		return &admin.JobStatus{}
 	}
 	f, last := &c.facts, &c.Blockers[len(c.Blockers)-1]
 	cause := find(last.Job)
@@ -128,8 +129,8 @@ func (c *Chain) gatherDefinitions(jobs []JobStatus) {
 		f.sources = slices.Insert(f.sources, 0, j.Name)
 	}
 	f.origins = originsOf(c.Job, last.Job, find)
-	graph := GraphOf(jobs)
-	times := cause.dueTimesAmong(graph)
+	graph := admin.GraphOf(jobs)
+	times := dueTimesAmong(cause, graph)
 	if times.Schedule == nil {
 		return
 	}
@@ -141,7 +142,7 @@ func (c *Chain) gatherDefinitions(jobs []JobStatus) {
 	for i := range c.Blockers {
 		name, due := c.dependant(i)
 		all := slices.ContainsFunc(find(name).Job.Job.Needs, func(n job.Need) bool { return n.Job == c.Blockers[i].Job && n.Match == job.MatchAll })
-		if previous := find(name).dueTimesAmong(graph).Previous(due); all && !previous.IsZero() {
+		if previous := dueTimesAmong(find(name), graph).Previous(due); all && !previous.IsZero() {
 			if first := times.Next(previous); !first.IsZero() && first.Before(f.period.From) {
 				f.period.From = first
 			}
@@ -150,7 +151,7 @@ func (c *Chain) gatherDefinitions(jobs []JobStatus) {
 }
 
 // originsOf returns the jobs from which a chain reaches both cause and all that held needs and only runs on request.
-func originsOf(held, cause string, find func(string) *JobStatus) (origins []string) {
+func originsOf(held, cause string, find func(string) *admin.JobStatus) (origins []string) {
 	found := slices.Compact([]string{held, cause})
 	for i := 0; i < len(found); i++ {
 		first := found[i] != held || held == cause
@@ -173,7 +174,7 @@ func originsOf(held, cause string, find func(string) *JobStatus) (origins []stri
 
 // dueTimesAmong returns the due times of j. It has none if it is invalid. If a job that it follows is hidden
 // from the reader, they lack the calendars from there on.
-func (j *JobStatus) dueTimesAmong(jobs *job.Graph) (times needs.DueTimes) {
+func dueTimesAmong(j *admin.JobStatus, jobs *job.Graph) (times needs.DueTimes) {
 	c := job.NewCompiler().Among(jobs.Job)
 	times.Schedule, times.Except, _ = c.DueTimes(&j.Job.Job)
 	if times.Schedule == nil && j.Inherited != nil {
@@ -183,8 +184,8 @@ func (j *JobStatus) dueTimesAmong(jobs *job.Graph) (times needs.DueTimes) {
 }
 
 // repeatOf returns an unfinished run for a due time, or else its latest success with the outputs, or nil.
-func repeatOf(ctx context.Context, from Reader, name string, due time.Time) (found *Repeat, outputs map[string]string, err error) {
-	list, err := from.Runs(ctx, RunFilter{Job: name, Since: due})
+func repeatOf(ctx context.Context, from admin.Reader, name string, due time.Time) (found *Repeat, outputs map[string]string, err error) {
+	list, err := from.Runs(ctx, admin.RunFilter{Job: name, Since: due})
 	var ended time.Time
 	for i := range list.Runs {
 		switch r := &list.Runs[i]; {
@@ -195,7 +196,7 @@ func repeatOf(ctx context.Context, from Reader, name string, due time.Time) (fou
 			found, outputs, ended = &Repeat{Run: r.ID, Succeeded: true}, r.Outputs(), r.EndedAt
 		}
 	}
-	if errors.As(err, new(*NoJobError)) {
+	if errors.As(err, new(*admin.NoJobError)) {
 		err = nil
 	}
 	return found, outputs, err
