@@ -421,7 +421,7 @@ linters:
       # data.
       - linters: [gochecknoglobals]
         text: chosen is a global
-        path: internal/core/tzdata/
+        path: internal/core/time/tzdata/
 
       # The names are passed in; `promtool check metrics` checks them.
       - linters: [promlinter]

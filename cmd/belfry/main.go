@@ -3,7 +3,7 @@ package main
 
 import (
 	"os"
-	_ "time/tzdata" // zones for TZ on hosts without any; jobs use internal/core/tzdata
+	_ "time/tzdata" // zones for TZ on hosts without any; jobs use internal/core/time/tzdata
 
 	"github.com/belfry-cron/belfry/internal/cli"
 	"github.com/belfry-cron/belfry/internal/worker/executor/drivers"

@@ -8,7 +8,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/terminal"
+	"github.com/belfry-cron/belfry/internal/core/text/terminal"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/localtime"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
-	"github.com/belfry-cron/belfry/internal/core/tzdata"
+	"github.com/belfry-cron/belfry/internal/core/time/localtime"
+	"github.com/belfry-cron/belfry/internal/core/time/tzdata"
 )
 
 // Bound is a start or an end of a period as a user wrote it. A date is a whole day, and a

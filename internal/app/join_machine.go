@@ -11,7 +11,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/belfry-cron/belfry/internal/core/host"
-	"github.com/belfry-cron/belfry/internal/core/terminal"
+	"github.com/belfry-cron/belfry/internal/core/text/terminal"
 )
 
 // machineFile notes on which machine a join file is used. A clone of that machine has a copy of the note, and so

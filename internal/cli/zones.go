@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/belfry-cron/belfry/internal/core/tzdata"
+	"github.com/belfry-cron/belfry/internal/core/time/tzdata"
 )
 
 // useZones makes Belfry read time zones from a zoneinfo.zip or a folder. If

@@ -21,7 +21,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/jsonlimit"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
-	"github.com/belfry-cron/belfry/internal/core/textfile"
+	"github.com/belfry-cron/belfry/internal/core/text/textfile"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 

@@ -16,8 +16,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/importer"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
-	"github.com/belfry-cron/belfry/internal/core/textfile"
-	"github.com/belfry-cron/belfry/internal/core/tzdata"
+	"github.com/belfry-cron/belfry/internal/core/text/textfile"
+	"github.com/belfry-cron/belfry/internal/core/time/tzdata"
 )
 
 // ImportCmd is "belfry import".

@@ -16,7 +16,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
-	"github.com/belfry-cron/belfry/internal/core/textfile"
+	"github.com/belfry-cron/belfry/internal/core/text/textfile"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/claim"
 	"github.com/belfry-cron/belfry/internal/core/shard"
-	"github.com/belfry-cron/belfry/internal/core/tzdata"
+	"github.com/belfry-cron/belfry/internal/core/time/tzdata"
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/tzdata"
+	"github.com/belfry-cron/belfry/internal/core/time/tzdata"
 )
 
 // ExplainCmd is "belfry explain".

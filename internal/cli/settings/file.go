@@ -17,7 +17,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
-	"github.com/belfry-cron/belfry/internal/core/yamlfile"
+	"github.com/belfry-cron/belfry/internal/core/text/yamlfile"
 )
 
 // DefaultFile is read if it exists and --config names no other file.

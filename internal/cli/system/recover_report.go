@@ -11,7 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/terminal"
+	"github.com/belfry-cron/belfry/internal/core/text/terminal"
 	"github.com/belfry-cron/belfry/internal/recovery"
 )
 

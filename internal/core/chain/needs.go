@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/advice"
-	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // needsPlanned reports whether a due time needs one that will run.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/advice"
-	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // Kind says what a chain does.

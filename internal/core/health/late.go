@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
-	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // A waiter is a run that should have started, or should do so soon.

@@ -3,10 +3,10 @@ package health
 import (
 	"strconv"
 
-	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // NoteEnd handles an event for which jobstate.EndsWithoutResult holds, before it is written. It sets its MissedBy.

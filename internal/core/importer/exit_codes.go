@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/yamlfile"
+	"github.com/belfry-cron/belfry/internal/core/text/yamlfile"
 )
 
 // noRetryCodes returns the exit codes after which the podFailurePolicy of a Job forbids a repeat. It returns

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/core/yamlfile"
+	"github.com/belfry-cron/belfry/internal/core/text/yamlfile"
 )
 
 func TestNoRetryCodes(t *testing.T) {

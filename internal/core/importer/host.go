@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/tzdata"
+	"github.com/belfry-cron/belfry/internal/core/time/tzdata"
 )
 
 // Tree contains the files of a host. Its paths are absolute, and lead through no symbolic link.

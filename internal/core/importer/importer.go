@@ -10,8 +10,8 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
-	"github.com/belfry-cron/belfry/internal/core/textfile"
-	"github.com/belfry-cron/belfry/internal/core/tzdata"
+	"github.com/belfry-cron/belfry/internal/core/text/textfile"
+	"github.com/belfry-cron/belfry/internal/core/time/tzdata"
 )
 
 // Kind is the format of a file.

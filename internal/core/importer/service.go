@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/terminal"
-	"github.com/belfry-cron/belfry/internal/core/textfile"
+	"github.com/belfry-cron/belfry/internal/core/text/terminal"
+	"github.com/belfry-cron/belfry/internal/core/text/textfile"
 )
 
 // service is the state of converting the service that a timer starts.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/terminal"
+	"github.com/belfry-cron/belfry/internal/core/text/terminal"
 )
 
 // step is one command of a service.

@@ -12,7 +12,7 @@ import (
 	sdunit "github.com/coreos/go-systemd/v22/unit"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/terminal"
+	"github.com/belfry-cron/belfry/internal/core/text/terminal"
 )
 
 // conversion is the state of converting a systemd timer, or its service.

@@ -11,7 +11,7 @@ import (
 
 	sdunit "github.com/coreos/go-systemd/v22/unit"
 
-	"github.com/belfry-cron/belfry/internal/core/textfile"
+	"github.com/belfry-cron/belfry/internal/core/text/textfile"
 )
 
 // unitFolders returns where systemd looks for the system's units. The first has precedence.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/dates"
+	"github.com/belfry-cron/belfry/internal/core/time/dates"
 )
 
 const secondsPerWeek = 7 * dates.SecondsPerDay

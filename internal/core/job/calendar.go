@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/dates"
+	"github.com/belfry-cron/belfry/internal/core/time/dates"
 )
 
 // Calendar is a named set of days. Each job's record contains the calendars

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"github.com/belfry-cron/belfry/internal/core/dates"
+	"github.com/belfry-cron/belfry/internal/core/time/dates"
 	"github.com/belfry-cron/belfry/test/harness/garble"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )

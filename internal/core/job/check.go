@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/belfry-cron/belfry/internal/core/schedule"
-	"github.com/belfry-cron/belfry/internal/core/suggest"
+	"github.com/belfry-cron/belfry/internal/core/text/suggest"
 )
 
 // Validate returns what is wrong with a job from a record, or nil. The problems

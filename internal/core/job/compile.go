@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/schedule"
-	"github.com/belfry-cron/belfry/internal/core/tzdata"
+	"github.com/belfry-cron/belfry/internal/core/time/tzdata"
 )
 
 // Compile returns the job's schedule, or nil if the job has none and only runs

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/dates"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
+	"github.com/belfry-cron/belfry/internal/core/time/dates"
 )
 
 // Exclusions decides which due times of a job are skipped because of calendars

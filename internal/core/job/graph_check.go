@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/core/suggest"
+	"github.com/belfry-cron/belfry/internal/core/text/suggest"
 )
 
 // Edit is a change of several jobs at once.

@@ -10,7 +10,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/belfry-cron/belfry/internal/core/placeholder"
+	"github.com/belfry-cron/belfry/internal/core/text/placeholder"
 )
 
 // DefaultHTTPTimeout bounds the request of a job without a timeout.

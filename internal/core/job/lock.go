@@ -3,7 +3,7 @@ package job
 import (
 	"fmt"
 
-	"github.com/belfry-cron/belfry/internal/core/suggest"
+	"github.com/belfry-cron/belfry/internal/core/text/suggest"
 )
 
 // The limits of locks.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/belfry-cron/belfry/internal/core/suggest"
+	"github.com/belfry-cron/belfry/internal/core/text/suggest"
 )
 
 // Params are the parameters of a job, by name.

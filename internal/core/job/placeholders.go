@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/core/placeholder"
-	"github.com/belfry-cron/belfry/internal/core/suggest"
+	"github.com/belfry-cron/belfry/internal/core/text/placeholder"
+	"github.com/belfry-cron/belfry/internal/core/text/suggest"
 )
 
 // MaxPlaceholders bounds the placeholders of a job, and so the size of what it sends.

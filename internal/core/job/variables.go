@@ -3,7 +3,7 @@ package job
 import (
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/core/suggest"
+	"github.com/belfry-cron/belfry/internal/core/text/suggest"
 )
 
 // VariablePrefix is how the names of the variables begin that Belfry sets.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/suggest"
-	"github.com/belfry-cron/belfry/internal/core/tzdata"
+	"github.com/belfry-cron/belfry/internal/core/text/suggest"
+	"github.com/belfry-cron/belfry/internal/core/time/tzdata"
 )
 
 // loadZone loads a time zone by its IANA name. If the name is wrong, the result

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/localtime"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
+	"github.com/belfry-cron/belfry/internal/core/time/localtime"
 )
 
 const timeForm = "a date and time such as 2026-12-24 18:00 or 2026-12-24T18:00:00+01:00"

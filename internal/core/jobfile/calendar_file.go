@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/core/dates"
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/suggest"
-	"github.com/belfry-cron/belfry/internal/core/textfile"
+	"github.com/belfry-cron/belfry/internal/core/text/suggest"
+	"github.com/belfry-cron/belfry/internal/core/text/textfile"
+	"github.com/belfry-cron/belfry/internal/core/time/dates"
 )
 
 // definition is a calendar as defined in a file.

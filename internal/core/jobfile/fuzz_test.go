@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/core/dates"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/time/dates"
 	"github.com/belfry-cron/belfry/test/harness/garble"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )

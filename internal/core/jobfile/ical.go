@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/dates"
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/tzdata"
-	"github.com/belfry-cron/belfry/internal/core/yamlfile"
+	"github.com/belfry-cron/belfry/internal/core/text/yamlfile"
+	"github.com/belfry-cron/belfry/internal/core/time/dates"
+	"github.com/belfry-cron/belfry/internal/core/time/tzdata"
 )
 
 // ical reads the days of an iCalendar file (RFC 5545). Its events must last

@@ -1,6 +1,6 @@
 package jobfile
 
-import "github.com/belfry-cron/belfry/internal/core/yamlfile"
+import "github.com/belfry-cron/belfry/internal/core/text/yamlfile"
 
 // The limits of job files. Those of one job are in package job.
 const (

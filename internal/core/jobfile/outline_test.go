@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/yamlfile"
+	"github.com/belfry-cron/belfry/internal/core/text/yamlfile"
 	"github.com/belfry-cron/belfry/test/harness/garble"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )

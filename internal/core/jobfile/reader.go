@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/suggest"
+	"github.com/belfry-cron/belfry/internal/core/text/suggest"
 )
 
 // reader reads the fields of jobs in a YAML file into drafts. It reports values

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/textfile"
+	"github.com/belfry-cron/belfry/internal/core/text/textfile"
 )
 
 // span is a position in a file. Line and column count from 1, the column in

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/suggest"
-	"github.com/belfry-cron/belfry/internal/core/yamlfile"
+	"github.com/belfry-cron/belfry/internal/core/text/suggest"
+	"github.com/belfry-cron/belfry/internal/core/text/yamlfile"
 )
 
 // Job files are read by a strict yamlfile.Builder. A nil node has been reported, so readers skip it.

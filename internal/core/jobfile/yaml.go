@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/suggest"
-	"github.com/belfry-cron/belfry/internal/core/yamlfile"
+	"github.com/belfry-cron/belfry/internal/core/text/suggest"
+	"github.com/belfry-cron/belfry/internal/core/text/yamlfile"
 )
 
 // yamlFile is an opened document of a YAML job file: a mapping with the keys

@@ -1,8 +1,8 @@
 package jobstate
 
 import (
-	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // Replay changes st in the same way as the shard that wrote ev.

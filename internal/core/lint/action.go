@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/placeholder"
+	"github.com/belfry-cron/belfry/internal/core/text/placeholder"
 )
 
 // The findings of this file quote no value, which may be a secret.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/placeholder"
+	"github.com/belfry-cron/belfry/internal/core/text/placeholder"
 )
 
 // maxReferences limits how many different variables of one text are examined.

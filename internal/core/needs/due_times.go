@@ -3,9 +3,9 @@ package needs
 import (
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // DueTimes are those of a schedule that its exclusions leave. Without a schedule there are none.

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/health"
-	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // Job is a job as its shard knows it.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/core/terminal"
+	"github.com/belfry-cron/belfry/internal/core/text/terminal"
 )
 
 const (

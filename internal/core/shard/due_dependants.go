@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/health"
-	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // subscribed lists the sender of a subscription or a query as a dependant, and keeps the query, which

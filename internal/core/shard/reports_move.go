@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
-	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/placement"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard/runs"
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // placed describes a dispatched run that has not started.

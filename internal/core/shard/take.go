@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/dispatch"
-	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 func (s *Shard) take(in Input, now time.Time) {

@@ -15,8 +15,8 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/belfry-cron/belfry/internal/core/textfile"
-	"github.com/belfry-cron/belfry/internal/core/yamlfile"
+	"github.com/belfry-cron/belfry/internal/core/text/textfile"
+	"github.com/belfry-cron/belfry/internal/core/text/yamlfile"
 )
 
 const (

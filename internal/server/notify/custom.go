@@ -14,11 +14,11 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/placeholder"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/terminal"
+	"github.com/belfry-cron/belfry/internal/core/text/placeholder"
+	"github.com/belfry-cron/belfry/internal/core/text/terminal"
+	"github.com/belfry-cron/belfry/internal/core/text/yamlfile"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/core/yamlfile"
 )
 
 const (

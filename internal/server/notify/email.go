@@ -14,7 +14,7 @@ import (
 	"github.com/wneessen/go-mail"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/terminal"
+	"github.com/belfry-cron/belfry/internal/core/text/terminal"
 )
 
 const (

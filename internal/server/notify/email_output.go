@@ -12,7 +12,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/terminal"
+	"github.com/belfry-cron/belfry/internal/core/text/terminal"
 )
 
 // maxMailOutput is how much of an attempt's output a mail carries, in bytes.

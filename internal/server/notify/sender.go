@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/egress"
-	"github.com/belfry-cron/belfry/internal/core/redact"
+	"github.com/belfry-cron/belfry/internal/core/text/redact"
 )
 
 // maxResponse is the maximum size of a response that is read, and maxQuoted of

@@ -18,8 +18,8 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/egress"
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/textfile"
-	"github.com/belfry-cron/belfry/internal/core/yamlfile"
+	"github.com/belfry-cron/belfry/internal/core/text/textfile"
+	"github.com/belfry-cron/belfry/internal/core/text/yamlfile"
 )
 
 // Kind is the protocol of a target.

@@ -19,8 +19,8 @@ import (
 	"github.com/wneessen/go-mail"
 	"github.com/wneessen/go-mail/smtp"
 
-	"github.com/belfry-cron/belfry/internal/core/redact"
-	"github.com/belfry-cron/belfry/internal/core/terminal"
+	"github.com/belfry-cron/belfry/internal/core/text/redact"
+	"github.com/belfry-cron/belfry/internal/core/text/terminal"
 )
 
 const (

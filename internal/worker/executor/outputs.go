@@ -11,9 +11,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/redact"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/textfile"
+	"github.com/belfry-cron/belfry/internal/core/text/redact"
+	"github.com/belfry-cron/belfry/internal/core/text/textfile"
 )
 
 const (

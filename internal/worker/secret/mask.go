@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/belfry-cron/belfry/internal/core/redact"
+	"github.com/belfry-cron/belfry/internal/core/text/redact"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 

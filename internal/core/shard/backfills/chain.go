@@ -7,13 +7,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard/runs"
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // A chain is a run or a backfill of several jobs, whose runs wait for each other instead of taking

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // ApplyNewRate follows an edit, which may have raised timers.rate.

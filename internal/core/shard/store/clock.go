@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
-	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // notesSkipsFor is how long after a catch-up the skips of a job are noted. Each costs a state record.

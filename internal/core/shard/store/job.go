@@ -3,8 +3,8 @@ package store
 import (
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // Job is one job of the shard: its definition, if it has one, and its

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
-	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // Outage is the last period in which the shard had no owner, or its owner no membership snapshots.

@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/instant"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // UnixNano is a time in nanoseconds since 1970, or zero for none. Each job has

@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
-	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // The retries of timers may take only a share of their job's state, so that failing keys leave room for

@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/dotenv"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/policy"
+	"github.com/belfry-cron/belfry/internal/core/text/dotenv"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 

@@ -18,7 +18,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/placeholder"
+	"github.com/belfry-cron/belfry/internal/core/text/placeholder"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 

@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"github.com/belfry-cron/belfry/internal/admin/explain"
-	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
 

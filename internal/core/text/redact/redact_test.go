@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"github.com/belfry-cron/belfry/internal/core/redact"
+	"github.com/belfry-cron/belfry/internal/core/text/redact"
 )
 
 func TestWhatEncodersWriteIsMasked(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/goccy/go-yaml/scanner"
 	"github.com/goccy/go-yaml/token"
 
-	"github.com/belfry-cron/belfry/internal/core/textfile"
+	"github.com/belfry-cron/belfry/internal/core/text/textfile"
 )
 
 // Error is a mistake at a position. Line and Column count from 1. Limit says

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"github.com/belfry-cron/belfry/internal/core/terminal"
+	"github.com/belfry-cron/belfry/internal/core/text/terminal"
 )
 
 func TestPlain(t *testing.T) {

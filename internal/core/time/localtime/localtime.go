@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/tzdata"
+	"github.com/belfry-cron/belfry/internal/core/time/tzdata"
 )
 
 // Parse reads a date with a year and a time of day, such as 2026-12-31 02:00. The time is in zone,

@@ -5,7 +5,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"github.com/belfry-cron/belfry/internal/core/textfile"
+	"github.com/belfry-cron/belfry/internal/core/text/textfile"
 )
 
 // Load returns the documents of a small file, such as settings. It refuses a
