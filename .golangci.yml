@@ -104,6 +104,19 @@ linters:
           deny: &belfry
             - pkg: github.com/belfry-cron/belfry
               desc: "this group must not import that one: see the tree in ARCHITECTURE.md"
+        # The layers of a shard. A package cannot import one that imports it, so this leaves no way up or sideways.
+        shard-layers:
+          list-mode: lax
+          files: ["**/internal/core/shard/*/*.go"]
+          allow:
+            - github.com/belfry-cron/belfry/internal/core/shard/store
+            - github.com/belfry-cron/belfry/internal/core/shard/runs
+          deny:
+            - {pkg: github.com/belfry-cron/belfry/internal/core/shard, desc: "a layer only calls those below it: see ARCHITECTURE.md"}
+        shard-users:
+          files: ["!**/internal/core/shard/**"]
+          deny:
+            - {pkg: github.com/belfry-cron/belfry/internal/core/shard/, desc: "only package shard uses its layers"}
         telemetry:
           list-mode: lax
           files: ["**/internal/telemetry/**", "!$test"]

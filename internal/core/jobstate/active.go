@@ -72,13 +72,13 @@ type Active struct {
 	// CancelledUnknown says that the holder of a lock was cancelled while its result was unknown.
 	CancelledUnknown bool
 	// Location is where the attempt goes on without its worker, or "" if it does not. Takeovers
-	// and Stop are as in run.Run. See shard/hand_over.go.
+	// and Stop are as in run.Run. See shard/runs/hand_over.go.
 	Location  string
 	Takeovers int
 	Stop      string
 
 	// FanOut is set on a parent, which counts as started and has no holder. Parent and Host are set on its
-	// children, which have neither Backfill nor Override of their own. See shard/fan_out.go.
+	// children, which have neither Backfill nor Override of their own. See shard/runs/fan_out.go.
 	FanOut *FanOut
 	Parent run.ID
 	Host   string

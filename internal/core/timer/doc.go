@@ -1,5 +1,5 @@
 // Package timer holds the timers of a shard, and says what a request does to one. The shard decides
-// when they fire (shard/timers.go).
+// when they fire (shard/timers).
 //
 //	topic timers ──▶ Inbox ──committed requests──▶ Table ──due──▶ a run
 //	                   │                             │              │
