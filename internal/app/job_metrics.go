@@ -35,7 +35,8 @@ type jobMetrics struct {
 	locks                                         lockMetrics
 	leftOut, allBlocked, allStalled, hostsDown    prometheus.Gauge
 
-	shownStalled int
+	// shownStalled counts the series of stalled, by their value.
+	shownStalled map[bool]int
 }
 
 func newJobMetrics(reg prometheus.Registerer) *jobMetrics {
@@ -45,12 +46,13 @@ func newJobMetrics(reg prometheus.Registerer) *jobMetrics {
 	}
 	return &jobMetrics{
 		maker:         k,
+		shownStalled:  map[bool]int{},
 		lastSuccess:   gauges(metric.Errors, "belfry_job_last_success_timestamp_seconds", "When a run of the job last succeeded; 0 if none is known."),
 		nextDue:       gauges(metric.Traffic, "belfry_job_next_due_timestamp_seconds", "When the job is due next; 0 if never, or while it is paused."),
 		successWithin: gauges(metric.Fact, "belfry_job_success_within_seconds", "The job's expect_success_within; 0 if it has none."),
 		failures:      gauges(metric.Errors, "belfry_job_failures_in_row", "Runs that failed since the last success, of the last 30."),
 		blocked:       gauges(metric.Errors, "belfry_job_blocked", "1 if a due time of the job is blocked or was skipped because of a dependency, else 0. Only for jobs with needs or depends_on_past."),
-		stalled:       gauges(metric.Errors, "belfry_job_stalled", "1 if the job is stalled. Only the first 100 stalled jobs have this series."),
+		stalled:       gauges(metric.Errors, "belfry_job_stalled", "1 if the job is stalled, else 0. At most 100 jobs are shown with each value."),
 		late:          gauges(metric.Latency, "belfry_job_late", "1 if a run of the job should have started and has not, else 0."),
 		paused:        gauges(metric.Fact, "belfry_job_paused", "1 if the job is paused, else 0."),
 		running:       gauges(metric.Saturation, "belfry_job_running_runs", "Runs of the job that have started and not ended."),
@@ -76,9 +78,9 @@ func (m *jobMetrics) set(r *history.JobRow, now time.Time) {
 	if r.Job.Job.Waits() { // a tenth series for every job would exceed the sample_limit of 50,000
 		set(m.blocked, oneIf(health.Blocked))
 	}
-	if health.Stalled && m.shownStalled < admin.MaxStalled {
-		m.shownStalled++
-		set(m.stalled, 1)
+	if m.shownStalled[health.Stalled] < admin.MaxStalled {
+		m.shownStalled[health.Stalled]++
+		set(m.stalled, oneIf(health.Stalled))
 	}
 	set(m.late, oneIf(health.Late))
 	set(m.paused, oneIf(health.Paused))
