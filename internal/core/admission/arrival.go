@@ -87,7 +87,8 @@ func (p *pass) leftByOutage(o, r *Run, noWorker bool) bool {
 	}
 	duringMove := !r.Stranded.IsZero()
 	if o.Retry {
-		couldHaveEnded := o.Planned.Before(r.Due) && (r.DueInOutage || o.retryLacksWorker())
+		backoffEnded := o.Planned.Add(-o.LockWait)
+		couldHaveEnded := backoffEnded.Before(r.Due) && (r.DueInOutage || o.retryLacksWorker())
 		delayedByOutage := r.expires() && couldHaveEnded
 		return duringMove || delayedByOutage
 	}

@@ -47,6 +47,8 @@ type Run struct {
 	// Ready is when the run arrived. Planned is when its attempt should start, after needs, jitter and
 	// backoff. All limits of waiting count from Planned.
 	Due, Ready, Planned time.Time
+	// LockWait is how far its lock has moved Planned of a retry beyond the backoff.
+	LockWait time.Duration
 	// Started is when its running attempt started, or zero.
 	Started time.Time
 	// Stranded is when the run lost its last worker after it had waited for something else. For a due

@@ -38,7 +38,8 @@ type Active struct {
 	// was not missed, whatever the catch-up policy says.
 	Stranded time.Time
 
-	// Waited is how far NotBefore has moved while the run waited for its turn. Only a job with a start deadline keeps it.
+	// Waited is how far NotBefore has moved while the run waited for its turn. It is only kept
+	// with a start deadline, and for a retry with a lock.
 	Waited time.Duration
 
 	// Placed is the worker for which this owner has put the run on its queue. It is not written.

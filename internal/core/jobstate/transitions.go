@@ -68,7 +68,7 @@ func (a *Active) TakeBack(why run.Reason) {
 func (a *Active) AwaitRetry(attempt int, at time.Time) {
 	a.Phase, a.Reason, a.Legacy = phase.Backoff, "", Legacy{}
 	a.Attempt, a.NotBefore = attempt, at.UTC()
-	a.Hops, a.Takeovers = 0, 0
+	a.Hops, a.Takeovers, a.Waited = 0, 0, 0
 	a.Permit, a.Silent = nil, time.Time{}
 	a.Recall = ""
 }

@@ -127,6 +127,8 @@ func (rs *Runs) candidate(j *store.Job, a *jobstate.Active, facts jobFacts, now 
 	r.DueInOutage = r.Origin.Rights().Expires && a.Due.Before(rs.store.Outage.ResumedAt)
 	if !r.Retry {
 		r.Planned = a.NotBefore.Add(-a.Waited)
+	} else if retriesWithLock(j, a) {
+		r.LockWait = a.Waited
 	}
 	if j.Def.Each != "" && !r.Child && a.Held() { // it was dispatched before its job had each
 		r.Host = a.Holder

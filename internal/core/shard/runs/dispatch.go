@@ -85,7 +85,7 @@ func (rs *Runs) delay(j *store.Job, a *jobstate.Active, start time.Time) {
 	if !start.After(a.NotBefore) {
 		return
 	}
-	if j.Def.StartDeadline > 0 {
+	if j.Def.StartDeadline > 0 || retriesWithLock(j, a) {
 		a.Waited = min(a.Waited+start.Sub(a.NotBefore), job.MaxDuration).Truncate(time.Millisecond)
 		rs.store.Write(j)
 	}

@@ -24,3 +24,7 @@ func (rs *Runs) takeTicket(j *store.Job, a *jobstate.Active, now time.Time) {
 		a.Permit = &jobstate.Permit{Lock: j.Def.Lock, Number: j.State.Fence, Since: now.UTC(), Permits: j.Def.LockPermits}
 	}
 }
+
+// retriesWithLock reports whether a is a later attempt that needs a permit. After an outage, it may get that before
+// the job has caught up, and must still count as delayed by the outage.
+func retriesWithLock(j *store.Job, a *jobstate.Active) bool { return a.Attempt > 1 && j.Def.Lock != "" }
