@@ -58,6 +58,8 @@ func StallRemedy(name string, s *jobstate.Stall) advice.Advice {
 		return advice.Format(`see what happened with "belfry explain %s". The job is stalled until a run succeeds`, name)
 	case s.Attempt > 1:
 		return advice.Format(`see why its attempts fail with "%s", or stop it with "%s"`, advice.Explain{Run: id}, advice.Cancel{Run: id})
+	case s.Running && s.Reason == run.ReasonReplaced:
+		return advice.Format("schedule %s less often, or let its runs finish with overlap: skip", name)
 	case s.Running:
 		return advice.Format(`if it hangs, stop it with "%s" and give the job a timeout. If it needs this long, set expected_duration`, advice.Cancel{Run: id})
 	}

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // Level says how well an installation is.
@@ -185,7 +187,7 @@ func isOrAre(n int) string {
 }
 
 // WhyNotInTime says which deadline a job has missed. If it has sent a notice, that also has the cause. missed may be nil.
-func WhyNotInTime(ctx context.Context, from Reader, name string, missed *jobstate.Deadline, words func(*run.Notice) string) (string, error) {
+func WhyNotInTime(ctx context.Context, from Reader, name string, missed *jobstate.Deadline, now time.Time, words func(*run.Notice) string) (string, error) {
 	page, err := from.Notices(ctx, EntryFilter{Job: name, Page: Page{Limit: 100}})
 	if err != nil {
 		return "", fmt.Errorf("reading the notices of %s: %w", name, err)
@@ -194,6 +196,7 @@ func WhyNotInTime(ctx context.Context, from Reader, name string, missed *jobstat
 		aboutDeadline := n.When == job.WhenNotDone || n.When == job.WhenNoSuccess
 		current := missed == nil || n.Until.Equal(missed.Until)
 		if aboutDeadline && current {
+			n.At = instant.Latest(n.At, now) // a deadline that was at risk may have passed since
 			return words(&n.Notice), nil
 		}
 	}

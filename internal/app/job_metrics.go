@@ -52,7 +52,7 @@ func newJobMetrics(reg prometheus.Registerer) *jobMetrics {
 		successWithin: gauges(metric.Fact, "belfry_job_success_within_seconds", "The job's expect_success_within; 0 if it has none."),
 		failures:      gauges(metric.Errors, "belfry_job_failures_in_row", "Runs that failed since the last success, of the last 30."),
 		blocked:       gauges(metric.Errors, "belfry_job_blocked", "1 if a due time of the job is blocked or was skipped because of a dependency, else 0. Only for jobs with needs or depends_on_past."),
-		stalled:       gauges(metric.Errors, "belfry_job_stalled", "1 if the job is stalled, else 0. At most 100 jobs are shown with each value."),
+		stalled:       gauges(metric.Errors, "belfry_job_stalled", "1 if the job is stalled, also if it is shown as late, overdue or failing, else 0. At most 100 jobs are shown with each value."),
 		late:          gauges(metric.Latency, "belfry_job_late", "1 if a run of the job should have started and has not, else 0."),
 		paused:        gauges(metric.Fact, "belfry_job_paused", "1 if the job is paused, else 0."),
 		running:       gauges(metric.Saturation, "belfry_job_running_runs", "Runs of the job that have started and not ended."),
@@ -78,9 +78,9 @@ func (m *jobMetrics) set(r *history.JobRow, now time.Time) {
 	if r.Job.Job.Waits() { // a tenth series for every job would exceed the sample_limit of 50,000
 		set(m.blocked, oneIf(health.Blocked))
 	}
-	if m.shownStalled[health.Stalled] < admin.MaxStalled {
-		m.shownStalled[health.Stalled]++
-		set(m.stalled, oneIf(health.Stalled))
+	if m.shownStalled[r.HasStall] < admin.MaxStalled {
+		m.shownStalled[r.HasStall]++
+		set(m.stalled, oneIf(r.HasStall))
 	}
 	set(m.late, oneIf(health.Late))
 	set(m.paused, oneIf(health.Paused))
@@ -161,7 +161,7 @@ func (m *jobMetrics) find(ctx context.Context, db *history.DB, patterns []string
 			})
 			for i := range rows {
 				m.allBlocked.Add(oneIf(rows[i].Health().Blocked))
-				m.allStalled.Add(oneIf(rows[i].Health().Stalled))
+				m.allStalled.Add(oneIf(rows[i].HasStall))
 				if len(shown) == maxShownJobs {
 					m.leftOut.Inc()
 					continue

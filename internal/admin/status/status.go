@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
@@ -20,7 +21,7 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 			if !v.jobs[i].Health().Is(string(c)) {
 				continue
 			}
-			t, err := troubleOf(ctx, from, &v.jobs[i], c)
+			t, err := troubleOf(ctx, from, &v.jobs[i], c, v.Facts.Now)
 			if err != nil {
 				return admin.Status{}, err
 			}
@@ -84,7 +85,7 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 }
 
 // troubleOf says why j is in a condition.
-func troubleOf(ctx context.Context, from admin.Reader, j *admin.JobState, c admin.Condition) (admin.JobTrouble, error) {
+func troubleOf(ctx context.Context, from admin.Reader, j *admin.JobState, c admin.Condition, now time.Time) (admin.JobTrouble, error) {
 	t := admin.JobTrouble{Job: j.Job.Job.Name, Condition: c}
 	switch c {
 	case admin.ConditionBlocked:
@@ -109,7 +110,7 @@ func troubleOf(ctx context.Context, from admin.Reader, j *admin.JobState, c admi
 		}
 	case admin.ConditionUnmet:
 		var err error
-		t.Why, err = admin.WhyNotInTime(ctx, from, t.Job, j.Deadline, run.NoticeWords)
+		t.Why, err = admin.WhyNotInTime(ctx, from, t.Job, j.Deadline, now, run.NoticeWords)
 		return t, err
 	}
 	return t, nil

@@ -55,8 +55,10 @@ func (j *Job) DispatchAt(start time.Time) time.Time {
 	if j.Def.Lock != "" || j.Def.Each != "" {
 		return start
 	}
-	return start.Truncate(j.BatchWindow).Add(-j.Lead)
+	return j.stageAt(start)
 }
+
+func (j *Job) stageAt(start time.Time) time.Time { return start.Truncate(j.BatchWindow).Add(-j.Lead) }
 
 // places returns how many runs may be in progress on a host.
 func (j *Job) places(child bool) int {

@@ -90,7 +90,10 @@ func (p *pass) turn(r *Run) Decision {
 			r.Backfill.Free--
 		}
 	}
-	if r.NoWorker != "" && !early {
+	// A run with a lock is not staged. For the last seconds of its jitter, it must not hold up a retry that has a worker.
+	startsSoon := r.Due.Before(p.now) && !p.now.Before(p.stageAt(r.Planned))
+	needsWorker := !early || startsSoon
+	if r.NoWorker != "" && needsWorker {
 		return wait(r.NoWorker)
 	}
 	if queues {

@@ -215,14 +215,17 @@ func (j Job) notDone(d doneBy, now time.Time) Condition {
 	return Condition{Notice: n, Key: KeyOf(d.by), Began: d.due}
 }
 
-// runFor returns the unfinished run whose success would count for the due time.
-func (j Job) runFor(due time.Time) *jobstate.Active {
+// runFor returns the earliest unfinished run whose success would count for the due time, or nil.
+func (j Job) runFor(due time.Time) (first *jobstate.Active) {
 	for i := range j.State.Active {
-		if a := &j.State.Active[i]; j.State.Watches(a) && !a.IsChild() && !a.Due.Before(due) {
-			return a
+		a := &j.State.Active[i]
+		counts := j.State.Watches(a) && !a.IsChild() && !a.Due.Before(due)
+		earlier := first == nil || a.Due.Before(first.Due)
+		if counts && earlier {
+			first = a
 		}
 	}
-	return nil
+	return first
 }
 
 // waitingFor is like runFor, for runs that wait for their needs.

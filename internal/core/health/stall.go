@@ -78,7 +78,8 @@ func (j Job) owedDues(yield func(owedDue) bool) {
 func (j Job) stallsAt(now time.Time) time.Time {
 	owed := cmp.Or(j.State.Owed, &jobstate.Owed{})
 	first, second := j.firstOwed()
-	if second.due.IsZero() || !owed.Excused.IsZero() || j.Pause() != NotPaused {
+	meantToRun := j.Schedule != nil && j.Pause() == NotPaused
+	if second.due.IsZero() || !owed.Excused.IsZero() || !meantToRun {
 		return time.Time{}
 	}
 	at := instant.Latest(second.due, first.due.Add(minStall))

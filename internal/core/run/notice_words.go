@@ -183,7 +183,7 @@ func whyNotDone(n *Notice, clock func(time.Time) string) (text string) {
 	case n.Expected.IsZero():
 		return ": no more runs are scheduled before then"
 	}
-	if !n.Expected.IsZero() {
+	if n.Expected.After(n.At) { // nobody can tell when a run ends that is past its usual time
 		text += ". The estimated finish time is " + clock(n.Expected)
 	}
 	return text
@@ -240,6 +240,8 @@ func stalled(n *Notice, clock func(time.Time) string) string {
 	switch {
 	case n.Attempt > 1:
 		return text + fmt.Sprintf(" is still being retried (attempt %d)", n.Attempt)
+	case n.State == StateStarted && n.Reason == ReasonReplaced:
+		return text + " is running, but each earlier run was replaced before it could finish"
 	case n.State == StateStarted:
 		return text + " is still running"
 	case n.Reason == "":

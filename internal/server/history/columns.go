@@ -107,7 +107,7 @@ func or0(value int64, has bool) any {
 func rowOf(r *ledger.Run) RunRow {
 	c := columnsOf(r)
 	row := RunRow{
-		ID: r.ID, Job: r.Job, Cluster: r.Cluster, Due: r.Due, Trigger: r.Trigger, State: r.State, Reason: r.Reason,
+		ID: r.ID, Job: r.Job, Cluster: r.Cluster, Due: r.Due, Trigger: r.Trigger, State: r.State, Reason: r.Reason, MissedBy: r.MissedBy,
 		NotBefore: r.NotBefore, EndedAt: r.EndedAt, Duration: c.duration, Lateness: c.lateness,
 		Attempts: len(r.Attempts), ExitCode: c.exit, Worker: c.worker, Params: r.Params, TimerKey: r.TimerKey, Marked: r.Marked != nil,
 		Parent: r.Parent, Host: r.Host, Hosts: len(r.Hosts), HostResults: r.HostResults,

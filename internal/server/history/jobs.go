@@ -100,6 +100,8 @@ type JobRow struct {
 	// Deadline and Stall are as in admin.JobState.
 	Deadline *jobstate.Deadline `json:"missed_deadline,omitzero"`
 	Stall    *jobstate.Stall    `json:"stalled,omitzero"`
+	// HasStall is also true if another condition hides the stall.
+	HasStall bool `json:"-"`
 	// Next is the next due time that no calendar or blackout excludes. It is zero
 	// if the job is never due again, is paused or has an invalid definition.
 	Next time.Time `json:"next,omitzero"`

@@ -39,6 +39,8 @@ type RunRow struct {
 	Trigger run.Trigger `json:"trigger,omitempty"`
 	State   run.State   `json:"state"`
 	Reason  string      `json:"reason,omitempty"`
+	// MissedBy is as in run.Event. A range of skips has its own.
+	MissedBy run.MissedBy `json:"-"`
 
 	NotBefore time.Time `json:"not_before,omitzero"`
 	// StartedAt, EndedAt and the fields after them describe the last attempt.

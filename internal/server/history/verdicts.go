@@ -68,7 +68,8 @@ func (q *snapshot) readVerdict(r *JobRow, body []byte) error {
 			r.Deadline = d
 		}
 	}
-	if !r.Health().WithStall(v.Stall != nil).Stalled {
+	r.HasStall = v.Stall != nil
+	if !r.Health().WithStall(r.HasStall).Stalled {
 		return nil
 	}
 	r.Stall = v.Stall

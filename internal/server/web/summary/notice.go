@@ -66,7 +66,7 @@ func noticeRowOf(n *run.Notice, settled map[string]run.Notice, c view.Clock) Not
 
 // WhyNotInTime says which deadline a job has missed, in the reader's zone.
 func WhyNotInTime(ctx context.Context, s *site.Env, rd site.Reader, name string, missed *jobstate.Deadline) (string, error) {
-	return admin.WhyNotInTime(ctx, s.Reader, name, missed, func(n *run.Notice) string { return run.NoticeWordsWith(n, rd.Clock.Short) })
+	return admin.WhyNotInTime(ctx, s.Reader, name, missed, rd.Clock.Now, func(n *run.Notice) string { return run.NoticeWordsWith(n, rd.Clock.Short) })
 }
 
 // WhenMark returns the mark for the occasion of a notice.

@@ -184,6 +184,7 @@ func (s Pages) past(ctx context.Context, rd site.Reader, name string, b *jobBody
 	if b.Timers, err = s.History.PendingTimers(ctx, name); err != nil {
 		return fmt.Errorf("counting the timers of %s: %w", name, err)
 	}
+	missed := countMissed(ran.Runs)
 	charted, err := s.withoutSkips(ctx, name, ran)
 	if err != nil {
 		return fmt.Errorf("reading the runs of %s: %w", name, err)
@@ -192,37 +193,13 @@ func (s Pages) past(ctx context.Context, rd site.Reader, name string, b *jobBody
 	if len(charted) > 0 {
 		b.Chart = charts.Durations(charted, rd.Clock)
 	}
-	b.Rate, b.Success = successRate(charted)
+	b.Rate, b.Success = successRate(charted, missed)
 	days, err := s.History.Calendar(ctx, name, "", rd.Clock.Now.AddDate(0, 0, 1-gridDays), rd.Clock.Now, rd.Clock.Zone)
 	if err != nil {
 		return fmt.Errorf("reading the days of %s: %w", name, err)
 	}
 	b.Grid = charts.PastGrid(days, rd.Clock)
 	return nil
-}
-
-// successRate returns the percentage of ended runs that succeeded, and which runs
-// it covers.
-func successRate(runs []history.RunRow) (rate, period string) {
-	var well, ended int
-	for i := range runs {
-		switch view.ToneOf(runs[i].State) {
-		case view.Good:
-			well++
-			ended++
-		case view.Bad:
-			ended++
-		case view.Late, view.Busy, view.Wait, view.Neutral:
-		}
-	}
-	if ended == 0 {
-		return "–", ""
-	}
-	period = "of the last " + view.Counted(ended, "run")
-	if ended == 1 {
-		period = "of the last run"
-	}
-	return fmt.Sprintf("%d %%", 100*well/ended), period
 }
 
 // commandLine returns a command as one would type it.
