@@ -27,8 +27,8 @@ type HoldRequest struct {
 	Reason string
 	// Until is the end of a pause or a mute. A pause may have none.
 	Until time.Time
-	// KeepLonger says that Until does not shorten a pause. The shard decides that, because the state lacks
-	// a pause that still waits for a scheduler.
+	// KeepLonger says that Until does not shorten a pause or a mute. The shard decides that, because the state lacks
+	// one that still waits for a scheduler.
 	KeepLonger bool
 	// Key is an idempotency key, as in RunOptions.
 	Key string
@@ -37,8 +37,8 @@ type HoldRequest struct {
 
 // The values of the header Prefer. Older servers ignore them.
 const (
-	// PreferLongerPause stands for HoldRequest.KeepLonger.
-	PreferLongerPause = "keep-longer"
+	// PreferKeepLonger stands for HoldRequest.KeepLonger.
+	PreferKeepLonger = "keep-longer"
 	// PreferAsync asks a server not to wait for recalls.
 	PreferAsync = "respond-async"
 )

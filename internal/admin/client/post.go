@@ -33,7 +33,7 @@ func (p *post) header() http.Header {
 		prefer = append(prefer, admin.PreferAsync)
 	}
 	if p.keepLonger {
-		prefer = append(prefer, admin.PreferLongerPause)
+		prefer = append(prefer, admin.PreferKeepLonger)
 	}
 	if len(prefer) > 0 {
 		header.Set("Prefer", strings.Join(prefer, ", "))

@@ -140,7 +140,7 @@ func (s *writer) mute(ctx context.Context, h *admin.HoldRequest) (admin.Receipt,
 		return admin.Receipt{}, err
 	}
 	q := holdDraft(h, audit.JobMute, run.RequestMute)
-	q.request.Until = h.Until.UTC()
+	q.request.Until, q.request.KeepLonger = h.Until.UTC(), h.KeepLonger
 	return s.send(ctx, q)
 }
 

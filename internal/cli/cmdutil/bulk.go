@@ -268,6 +268,10 @@ func (c *JobTargets) SendOptions() admin.SendOptions {
 	return admin.SendOptions{DryRun: c.DryRun, Batch: c.batch, Recalls: &c.recalls}
 }
 
+// Names reports whether the command line has the name of a job. A pattern or a label must not weaken what
+// somebody has set for one job.
+func (c *JobTargets) Names(job string) bool { return slices.Contains(c.Jobs, job) }
+
 // HoldRequest returns the request for one of the jobs.
 func (c *JobTargets) HoldRequest(verb admin.HoldVerb, name string) admin.HoldRequest {
 	return admin.HoldRequest{Verb: verb, Job: name, SendOptions: c.SendOptions()}

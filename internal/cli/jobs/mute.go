@@ -19,7 +19,7 @@ type MuteCmd struct {
 
 func (MuteCmd) Help() string {
 	return "A muted job keeps running, but its notices are recorded instead of sent. If it is still failing when the mute ends, a notice is sent. " +
-		"If the job recovers meanwhile, an incident that was opened before the mute, as in PagerDuty, is closed as usual. " + cmdutil.BulkHelp + "\n\n" +
+		"If the job recovers meanwhile, an incident that was opened before the mute, as in PagerDuty, is closed as usual. A pattern or a label does not shorten a mute. " + cmdutil.BulkHelp + "\n\n" +
 		"Examples:\n\n    belfry mute backup --for 2h\n    belfry mute 'reports/*' --until monday\n    belfry mute backup --undo"
 }
 
@@ -44,9 +44,13 @@ func (c *MuteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	return c.Act(ctx, s, "mute", func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
 		name := j.Job.Job.Name
 		h := c.HoldRequest(admin.HoldMute, name)
-		h.Until = until
+		h.Until, h.KeepLonger = until, !c.Names(name)
 		sent, err := k.Hold(ctx, h)
 		s.NoteAll(sent.Warnings)
+		if longer := j.Holds.MutedUntil; h.KeepLonger && longer.After(until) {
+			text := name + " keeps its longer mute, until " + render.When(longer)
+			return cmdutil.JobResult{Result: "unchanged", Until: longer, Warnings: sent.Warnings, Text: text}, err
+		}
 		return cmdutil.JobResult{Result: "muted", Until: until.UTC(), Warnings: sent.Warnings, Text: name + " is muted until " + render.When(until)}, err
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -36,7 +35,7 @@ func (c *PauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		name := j.Job.Job.Name
 		h := c.HoldRequest(admin.HoldPause, name)
 		h.Reason, h.Until = c.Reason, until
-		h.KeepLonger = !until.IsZero() && !slices.Contains(c.Jobs, name)
+		h.KeepLonger = !until.IsZero() && !c.Names(name)
 		if h.KeepLonger {
 			longer, err := c.longerPause(ctx, k, j, until)
 			if err != nil {
@@ -48,8 +47,9 @@ func (c *PauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			}
 		}
 		// The request is sent whatever the state says, because a resume may be on its way.
-		if h.Reason == "" && j.Pause != nil {
-			h.Reason = j.Pause.Reason
+		replacesReason := h.Reason != "" && c.Names(name)
+		if j.Pause != nil && !replacesReason {
+			h.Reason = cmp.Or(j.Pause.Reason, h.Reason)
 		}
 		sent, err := k.Hold(ctx, h)
 		s.NoteAll(sent.Warnings)

@@ -51,6 +51,9 @@ func (st *JobState) ApplyHold(r *run.Request) {
 	case run.RequestSkip:
 		st.Holds.Skip = r.Due.UTC()
 	case run.RequestMute:
+		if r.KeepLonger && !r.Until.IsZero() && st.Holds.MutedUntil.After(r.Until) {
+			return
+		}
 		st.Holds.MutedUntil = r.Until.UTC()
 	case run.RequestRun, run.RequestCancel, run.RequestRequeue, run.RequestReplay, run.RequestDiscard, run.RequestMarkSucceeded, run.RequestBackfill,
 		run.RequestBackfillPause, run.RequestBackfillResume, run.RequestBackfillCancel, run.RequestRemoveHost, run.RequestTimer, run.RequestDrain:

@@ -78,7 +78,7 @@ type Request struct {
 
 	// Until is when a pause or a mute ends by itself.
 	Until time.Time `json:"until,omitzero"`
-	// KeepLonger says that a pause with Until does not shorten one that the job already has.
+	// KeepLonger says that a pause or a mute with Until does not shorten one that the job already has.
 	KeepLonger bool `json:"keep_longer,omitzero"`
 	// Undo and the worker's Cluster belong to RequestDrain.
 	Undo    bool   `json:"undo,omitzero"`

@@ -78,7 +78,8 @@ type muteInput struct {
 	Named
 	Keyed
 	Checked
-	Body HoldEnd
+	Prefer string `header:"Prefer" maxLength:"1000" doc:"With keep-longer, the request does not shorten an existing mute."`
+	Body   HoldEnd
 }
 
 // holdOperation returns the operation of POST /jobs/{job}/VERB.
@@ -111,7 +112,7 @@ func (s *server) holds() {
 		}
 		h := request(admin.HoldPause, in.Job, in.Key, in.Checked)
 		h.Reason, h.Until, h.Recalls = body.Reason, until, in.recalls()
-		h.KeepLonger = strings.Contains(in.Prefer, admin.PreferLongerPause)
+		h.KeepLonger = strings.Contains(in.Prefer, admin.PreferKeepLonger)
 		return receiptResponse(s.Writer(who).Hold(ctx, h))
 	})
 	withoutBody(admin.HoldResume, "Resume a paused job")
@@ -133,7 +134,7 @@ func (s *server) holds() {
 			return nil, err
 		}
 		h := request(admin.HoldMute, in.Job, in.Key, in.Checked)
-		h.Until = until
+		h.Until, h.KeepLonger = until, strings.Contains(in.Prefer, admin.PreferKeepLonger)
 		return receiptResponse(s.Writer(who).Hold(ctx, h))
 	})
 	withoutBody(admin.HoldUnmute, "Unmute a job")

@@ -87,7 +87,7 @@ func (s Pages) Act(w http.ResponseWriter, r *http.Request) {
 		s.Show(w, r, rd, http.StatusOK, s.confirmPage(r, rd, &f))
 		return
 	}
-	s.keepLongerPauses(r.Context(), rd, &f)
+	s.keepOwnHolds(r.Context(), rd, &f)
 	at, failures := s.do(r.Context(), rd, &f)
 	nothingDone := len(failures) > 0 && len(failures) == len(f.targets)
 	if nothingDone && forms.MistakesOf(failures[0], "until", "reason") != nil {
@@ -354,7 +354,7 @@ func (s Pages) send(ctx context.Context, w admin.Writer, f *form, sending admin.
 		seen = admin.AnyVersion
 	}
 	for i, t := range f.targets {
-		t.reason, t.until = f.reason, f.until
+		t.reason, t.until = cmp.Or(t.reason, f.reason), f.until
 		t.keepLonger, t.sending = f.keepLonger, sending
 		if f.action.Noun == "run" && t.find.ID == "" {
 			results[i].Err = errors.New("it has no run")

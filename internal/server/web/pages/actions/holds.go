@@ -1,8 +1,8 @@
 package actions
 
 import (
+	"cmp"
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -71,19 +71,28 @@ func (f *form) readUntil(text string, c view.Clock) error {
 	return nil
 }
 
-// keepLongerPauses takes the jobs out of a timed pause of several whose own pause lasts longer. Somebody may have
-// stopped them for a reason that a maintenance window does not end.
-func (s Pages) keepLongerPauses(ctx context.Context, rd site.Reader, f *form) {
-	if f.action.Name != "pause" || f.until.IsZero() || len(f.targets) < 2 {
+// keepOwnHolds keeps a pause or a mute of several jobs from weakening those that they have. Somebody may have
+// stopped a job for a reason that a maintenance window does not end.
+func (s Pages) keepOwnHolds(ctx context.Context, rd site.Reader, f *form) {
+	pauses, mutes := f.action.Name == "pause", f.action.Name == "mute"
+	holds := pauses || mutes
+	if !holds || len(f.targets) < 2 {
 		return
 	}
-	f.targets = slices.DeleteFunc(f.targets, func(t target) bool {
-		row, err := s.History.JobRow(ctx, t.job, rd.Clock.Now)
-		keeps := err == nil && admin.HoldOf(&row.Job.Job, row.Paused, row.Holds).Outlasts(f.until) // the pause itself reports a missing job
-		if keeps {
-			f.warnings = append(f.warnings, t.job+" keeps its longer pause")
+	f.keepLonger = !f.until.IsZero()
+	var changed []target
+	for _, t := range f.targets {
+		row, _ := s.History.JobRow(ctx, t.job, rd.Clock.Now) // the request itself reports a missing job
+		longer := row.Holds.MutedUntil.After(f.until)
+		if pauses {
+			longer = admin.HoldOf(&row.Job.Job, row.Paused, row.Holds).Outlasts(f.until)
+			t.reason = cmp.Or(row.Pause, &admin.Pause{}).Reason
 		}
-		return keeps
-	})
-	f.keepLonger = true
+		if f.keepLonger && longer {
+			f.warnings = append(f.warnings, t.job+" keeps its longer "+f.action.Name)
+			continue
+		}
+		changed = append(changed, t)
+	}
+	f.targets = changed
 }
