@@ -23,6 +23,7 @@ func TestNoRestrictionIsDropped(t *testing.T) {
 		{"POST /tokens", `{"name":"a","role":"editor","scope":{"clusters":[]}}`, "body.scope"},
 		{"POST /tokens", `{"name":"a","role":"editor","scope":{"labels":{}}}`, "body.scope"},
 		{"POST /jobs/a/run", `{"hosts":[]}`, "body.hosts"},
+		{"POST /jobs/a/pause", `{"for":""}`, "body.for"},
 		{"POST /jobs/a/cancel", `{"dry_run":true}`, "body.dry_run"},
 		{"POST /dead/discard", `{"cluster":"a","job":""}`, "body.job"},
 		{"POST /dead/discard", `{"cluster":"a","runs":[]}`, "body.runs"},
