@@ -26,13 +26,14 @@ import (
 
 // TryCmd is "belfry try". It is in this package because it takes the flags of a worker.
 type TryCmd struct {
-	Job    string            `arg:"" help:"Name of the job."`
-	Files  []string          `short:"f" name:"file" required:"" placeholder:"FILE|DIR" predictor:"file" help:"Job files, or folders of them; - reads the standard input."`
-	Due    cmdutil.TimeFlag  `placeholder:"TIME" help:"Due time that the job sees, in the job's time zone (default: now)."`
-	Param  map[string]string `placeholder:"NAME=VALUE" mapsep:"none" help:"Set a parameter that the job declares; can be repeated."`
-	Input  map[string]string `placeholder:"JOB.OUTPUT=VALUE" mapsep:"none" help:"Give the job an output of one of its dependencies; can be repeated."`
-	DryRun bool              `help:"Only print the command, the request or the message, with secrets hidden."`
-	Raw    bool              `help:"Print the output unchanged, including control characters."`
+	Job      string            `arg:"" help:"Name of the job."`
+	Files    []string          `short:"f" name:"file" required:"" placeholder:"FILE|DIR" predictor:"file" help:"Job files, or folders of them; - reads the standard input."`
+	Due      cmdutil.TimeFlag  `placeholder:"TIME" help:"Due time that the job sees, in the job's time zone (default: now). A date means its first due time on that day."`
+	TimerKey string            `placeholder:"KEY" help:"Key of the timer that the job sees."`
+	Param    map[string]string `placeholder:"NAME=VALUE" mapsep:"none" help:"Set a parameter that the job declares; can be repeated."`
+	Input    map[string]string `placeholder:"JOB.OUTPUT=VALUE" mapsep:"none" help:"Give the job an output of one of its dependencies; can be repeated."`
+	DryRun   bool              `help:"Only print the command, the request or the message, with secrets hidden."`
+	Raw      bool              `help:"Print the output unchanged, including control characters."`
 	commandFlags
 	callFlags
 	containerFlags
@@ -86,7 +87,7 @@ func (c *TryCmd) noJob(names []string) error {
 // firstAttempt returns what a scheduler would send to a worker for a manual run of j.
 func (c *TryCmd) firstAttempt(j *job.Job, all map[string]*job.Job) (run.Run, error) {
 	zone := zoneOf(j, all)
-	due, err := c.Due.OrNow(zone)
+	due, err := c.dueTime(j, all, zone)
 	if err != nil {
 		return run.Run{}, err
 	}
@@ -98,11 +99,35 @@ func (c *TryCmd) firstAttempt(j *job.Job, all map[string]*job.Job) (run.Run, err
 		ID: id, Job: j.Name, Cluster: j.Cluster, Due: due.UTC(), DueOffset: time.Duration(offset) * time.Second,
 		Attempt: 1, Fence: 1, Trigger: run.TriggerManual, Action: j.Action, UnsignedLabels: j.Labels,
 	}
+	if j.Lock != "" {
+		r.LockFence = 1
+	}
+	r.TimerKey = c.TimerKey
+	if err := run.CheckTimerKey(c.TimerKey); err != nil && c.TimerKey != "" {
+		return r, fmt.Errorf("--timer-key: %w", err)
+	}
 	if r.ParamValues, err = j.Params.Resolve(c.Param); err != nil {
 		return r, err
 	}
 	r.Inputs, err = c.inputs(j, all)
 	return r, err
+}
+
+// dueTime returns the time of --due. Midnight would be wrong for a date: east of Greenwich, it is on the previous day of UTC.
+func (c *TryCmd) dueTime(j *job.Job, all map[string]*job.Job, zone *time.Location) (time.Time, error) {
+	if c.Due.Text == "" {
+		return time.Now(), nil
+	}
+	given, err := admin.ParseBound(c.Due.Text, zone, time.Now())
+	if err != nil {
+		return time.Time{}, err
+	}
+	compiler := job.NewCompiler().Among(func(name string) *job.Job { return all[name] })
+	first, isDue := compiler.Due(j, given.First.Add(-time.Nanosecond))
+	if isDue && first.Before(given.Before) {
+		return first, nil
+	}
+	return given.First, nil
 }
 
 // zoneOf returns the time zone of j. A job that follows another has the zone of that one.

@@ -3,6 +3,8 @@ package exec
 import (
 	"context"
 	"os"
+	"regexp"
+	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
@@ -16,8 +18,23 @@ func Check(ctx context.Context, c *executor.Attempt) error {
 	if err != nil {
 		return err
 	}
-	_, err = resolve(ctx, c, who, func(string, []byte) {})
+	s, err := resolve(ctx, c, who, func(string, []byte) {})
+	if err != nil {
+		return err
+	}
+	if script := leadingPath(c.Command); script != "" {
+		_, err = lookup.Program([]string{script}, s.Env, s.Dir)
+	}
 	return err
+}
+
+// leadingPath returns the path with which a shell's command line begins, as in "./backup.sh --all", or "".
+// A word without a slash may be built into the shell.
+func leadingPath(command []string) string {
+	if len(command) != 3 || command[1] != "-c" || !strings.HasSuffix(command[0], "sh") {
+		return ""
+	}
+	return strings.TrimSpace(regexp.MustCompile(`^\s*[\w.+-]*/[\w./+-]+(\s|$)`).FindString(command[2]))
 }
 
 // resolve looks up what the process of c needs on this machine.
