@@ -70,16 +70,32 @@ func TokensNamed(all []Token, nameOrID string, now time.Time) []Token {
 // inUseFor is how long a token counts as in use after its last use. It covers a program that runs once a month.
 const inUseFor = 35 * 24 * time.Hour
 
-// ExpiringTokens returns the tokens in use that are near their expiry and have no successor, the first to expire first.
+// ExpiringTokens returns the tokens in use that are near their expiry, the first to expire first. A rotated
+// token counts if it was used after its rotation, because somebody has not got the new one.
 func ExpiringTokens(all []Token, now time.Time) (expiring []Token) {
+	madeAt := map[string]time.Time{}
+	for _, t := range all {
+		madeAt[t.ID] = t.MadeAt
+	}
 	for _, t := range all {
 		inUse := now.Sub(t.LastUsedAt) < inUseFor
-		if inUse && t.NearExpiry(now) && t.ReplacedBy == "" {
+		if t.ReplacedBy != "" {
+			inUse = t.usedAfterRotation(madeAt[t.ReplacedBy], now)
+		}
+		if inUse && t.NearExpiry(now) {
 			expiring = append(expiring, t)
 		}
 	}
 	slices.SortFunc(expiring, func(a, b Token) int { return cmp.Or(a.EndsAt.Compare(b.EndsAt), cmp.Compare(a.ID, b.ID)) })
 	return expiring
+}
+
+// usedAfterRotation reports whether a rotated token seems to have a holder still. Holders switch during the grace period,
+// so a use only counts for a few hours. rotatedAt is zero if the successor was revoked.
+func (t *Token) usedAfterRotation(rotatedAt, now time.Time) bool {
+	const recent = 3 * access.UseEvery
+	sinceRotation := !rotatedAt.IsZero() && !t.LastUsedAt.Before(rotatedAt.Truncate(time.Second))
+	return sinceRotation && now.Sub(t.LastUsedAt) < recent
 }
 
 // ExpiryWarnings returns a sentence with advice for each of the first tokens that ExpiringTokens has returned.
@@ -90,7 +106,11 @@ func ExpiryWarnings(expiring []Token, now time.Time, when func(time.Time) string
 		if t.Expired(now) {
 			verb = "expired"
 		}
-		warnings = append(warnings, fmt.Sprintf(`The token %q is in use and %s at %s. Replace it with "belfry token rotate %s", or revoke it.`, t.Name, verb, when(t.EndsAt), t.ID))
+		remedy := fmt.Sprintf(`Replace it with "belfry token rotate %s", or revoke it.`, t.ID)
+		if t.ReplacedBy != "" {
+			remedy = "It was rotated, so give its holder the new token."
+		}
+		warnings = append(warnings, fmt.Sprintf("The token %q is in use and %s at %s. %s", t.Name, verb, when(t.EndsAt), remedy))
 	}
 	if len(expiring) > most {
 		warnings = append(warnings, fmt.Sprintf(`In all, %d tokens in use are near their expiry. "belfry token list" shows them.`, len(expiring)))

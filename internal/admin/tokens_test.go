@@ -38,3 +38,15 @@ func TestWhichTokensAreWarnedOf(t *testing.T) {
 		require.Empty(t, admin.ExpiringTokens(all[1:], now), name)
 	}
 }
+
+func TestRotatedTokenIsWarnedOfWhileItIsUsed(t *testing.T) {
+	rotated := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
+	warned := func(used, now time.Duration) bool {
+		old := access.Token{MadeAt: rotated.AddDate(0, -3, 0), EndsAt: rotated.Add(admin.DefaultGrace), ReplacedBy: "next"}
+		all := []admin.Token{{Token: old, LastUsedAt: rotated.Add(used)}, {Token: access.Token{ID: "next", MadeAt: rotated}}}
+		return len(admin.ExpiringTokens(all, rotated.Add(now))) > 0
+	}
+	require.False(t, warned(-time.Minute, time.Hour), "not used since")
+	require.True(t, warned(9*time.Hour, 10*time.Hour))
+	require.False(t, warned(time.Hour, 10*time.Hour), "its holder has switched")
+}

@@ -11,7 +11,7 @@ import (
 
 func newTokenMetrics(reg prometheus.Registerer, tokens *auth.Tokens) *metric.Factory {
 	maker := metric.NewFactory(reg)
-	maker.GaugeFunc(metric.Fact, "belfry_tokens_expiring", "Tokens in use that expire soon or have just expired, and were not rotated.",
+	maker.GaugeFunc(metric.Fact, "belfry_tokens_expiring", "Tokens in use that expire soon or have just expired.",
 		func() float64 { return float64(len(tokens.Expiring(time.Now()))) })
 	return maker
 }
