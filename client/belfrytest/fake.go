@@ -74,6 +74,14 @@ func (f *Fake) Advance(d time.Duration) {
 	}
 }
 
+// Now returns the time of the fake. Give it to your application as its clock. Otherwise a timer that it sets
+// after Advance may be due at once.
+func (f *Fake) Now() time.Time {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.now()
+}
+
 // now must be called with the lock held.
 func (f *Fake) now() time.Time { return time.Now().Add(f.ahead).UTC() }
 
