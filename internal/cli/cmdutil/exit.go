@@ -149,7 +149,10 @@ func WithUsageHint(err error, args []string) error {
 	if wantsCommand {
 		err = errors.New(strings.Replace(err.Error(), "unexpected argument", "unknown command", 1))
 	}
-	synonyms := map[string]string{"list": "jobs", "ls": "jobs", "start": "up", "add": "apply", "rm": "delete", "remove": "delete"}
+	synonyms := map[string]string{
+		"list": "jobs", "ls": "jobs", "start": "up", "add": "apply", "rm": "delete", "remove": "delete",
+		"producer": "scheduler", "consumer": "worker",
+	}
 	if meant := synonyms[args[0]]; meant != "" {
 		return fmt.Errorf("unknown command %s, did you mean %q?", args[0], meant)
 	}
