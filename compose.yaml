@@ -26,7 +26,7 @@ services:
     profiles: !reset []
     pull_policy: never
     build: {<<: *build, target: scheduler}
-    environment: {BELFRY_LOG_FORMAT: text, BELFRY_JOBS: /etc/belfry/jobs}
+    environment: {BELFRY_LOG_FORMAT: text, BELFRY_JOBS: /etc/belfry/jobs, BELFRY_RECURSIVE: "${JOBS_RECURSIVE:-false}"}
     volumes: !override
       - ${JOBS_DIR:-./examples/compose}:/etc/belfry/jobs:ro
       - scheduler-crashes:/tmp/belfry-65532

@@ -115,9 +115,10 @@ COPY --from=binaries /out/belfry /usr/bin/belfry
 # The drain is short because `docker stop` kills after 10 s.
 ENV BELFRY_JOBS=/etc/belfry/jobs BELFRY_DIR=/var/lib/belfry/data XDG_STATE_HOME=/var/lib/belfry/state \
     BELFRY_HTTP=:8080 BELFRY_HTTP_PLAIN=true BELFRY_PUBLIC_URL=http://localhost:8080 \
-    BELFRY_METRICS_ADDR=:9393 BELFRY_LOG_FORMAT=text BELFRY_DRAIN=3s
+    BELFRY_METRICS_ADDR=:9393 BELFRY_LOG_FORMAT=text BELFRY_DRAIN=3s HOME=/tmp
 USER 65532:65532
-WORKDIR /var/lib/belfry
+# Commands start here. Beside the data folder, a job's "rm -r data" would destroy it.
+WORKDIR /tmp
 VOLUME /var/lib/belfry
 EXPOSE 8080 9393
 HEALTHCHECK --interval=5s --timeout=4s --start-period=2m --retries=3 CMD ["/usr/bin/belfry", "health"]

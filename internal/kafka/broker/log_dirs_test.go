@@ -17,3 +17,10 @@ func TestDescribeLogDirsReportsAFullDisk(t *testing.T) {
 	require.Positive(t, dirs[0].TotalBytes)
 	require.Zero(t, dirs[0].UsableBytes)
 }
+
+func TestDeletedFolderStopsTheBroker(t *testing.T) {
+	failure := &diskFailure{failed: make(chan struct{})}
+	s := &space{dir: t.TempDir() + "/deleted", failure: failure}
+	require.False(t, s.hasRoom(1))
+	require.ErrorContains(t, failure.err(), "was deleted or moved")
+}

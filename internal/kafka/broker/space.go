@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -14,6 +15,7 @@ import (
 // early enough that transactions can still be ended. Clients retry until there
 // is more space. Only the broker's goroutine uses it.
 type space struct {
+	failure *diskFailure
 	dir     string
 	reserve uint64
 	log     *slog.Logger
@@ -33,8 +35,8 @@ const (
 	sayEvery   = time.Minute
 )
 
-func newSpace(dir string, reserve uint64, log *slog.Logger) (*space, error) {
-	s := &space{dir: dir, reserve: reserve, log: log}
+func newSpace(dir string, reserve uint64, failure *diskFailure, log *slog.Logger) (*space, error) {
+	s := &space{dir: dir, reserve: reserve, failure: failure, log: log}
 	if !s.hasRoom(0) {
 		return nil, fmt.Errorf("the disk of %s is full: %d MiB are free, but %d MiB are required", dir, s.free>>20, reserve>>20)
 	}
@@ -53,6 +55,10 @@ func (s *space) hasRoom(n uint64) bool {
 	now := time.Now()
 	if now.Sub(s.checked) > spaceEvery || s.since > spaceBytes {
 		free, err := freeSpace(s.dir)
+		if errors.Is(err, unix.ENOENT) { // writes to the open files would still succeed
+			s.failure.set(fmt.Errorf("%s was deleted or moved. Put it back, or restore a backup", s.dir))
+			return false
+		}
 		if err != nil {
 			s.log.Error("cannot check the free space of the data folder", "folder", s.dir, "error", err)
 			return true

@@ -24,7 +24,7 @@ const (
 )
 
 const singleJobs = `jobs:
-  - {name: who, command: 'echo "user $(id -u)"'}
+  - {name: who, command: 'mkdir -p data ~/cache && rm -r data && echo "user $(id -u)"'}
   - {name: slow, command: sleep 20}
   - {name: endless, command: sleep 3600}
   - {name: remote, cluster: cluster-b, command: hostname}

@@ -84,7 +84,13 @@ spec:
           resources:
             {{- toYaml .resources | nindent 12 }}
           volumeMounts:
-            {{- include "belfry.kafkaMounts" $root | nindent 12 }}
+            {{- $mounts := include "belfry.kafkaMounts" $root }}
+            {{- range .values.volumeMounts }}
+            {{- if eq (clean .mountPath) "/tmp" }}{{/* Kubernetes refuses two mounts at one path. */}}
+            {{- $mounts = trimPrefix "- {name: tmp, mountPath: /tmp}" $mounts }}
+            {{- end }}
+            {{- end }}
+            {{- $mounts | nindent 12 }}
             {{- with concat (.values.volumeMounts | default list) .mounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

@@ -47,8 +47,12 @@ spec:
             - {name: BELFRY_PLACE_LANES, value: "true"}
             - {name: BELFRY_TIMERS_IF_ALLOWED, value: "true"}
           resources:
+            {{- with .Values.topics.resources }}
+            {{- toYaml . | nindent 12 }}
+            {{- else }}
             requests: {cpu: 50m, memory: 64Mi}
             limits: {memory: 256Mi}
+            {{- end }}
           volumeMounts:
             {{- include "belfry.kafkaMounts" . | nindent 12 }}
       volumes:
