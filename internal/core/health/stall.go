@@ -145,7 +145,7 @@ func (c *check) checkStall() {
 	if old == nil || *old != stall {
 		c.State.Stall, c.StateChanged = &stall, true
 	}
-	c.add(Condition{Notice: stallNotice(&stall), Key: KeyOf(stall.Since) + " " + KeyOf(c.now), Began: stall.Since, New: old == nil, Continues: true})
+	c.add(Condition{Notice: c.stallNotice(&stall), Key: KeyOf(stall.Since) + " " + KeyOf(c.now), Began: stall.Since, New: old == nil, Continues: true})
 }
 
 // followExcuses gives j its usual time again after a pause, a drain, a blackout or the pause of a dependency.
@@ -183,8 +183,11 @@ func StallOf(st *jobstate.JobState) *jobstate.Stall {
 	return st.Stall
 }
 
-func stallNotice(s *jobstate.Stall) run.Notice {
+func (j Job) stallNotice(s *jobstate.Stall) run.Notice {
 	n := run.Notice{When: job.WhenStalled, Since: s.Since, Run: s.Run, Due: s.Due, Host: s.Host, Attempt: s.Attempt, Reason: s.Reason}
+	if a := j.State.Find(s.Run); a != nil { // notices name the run on all hosts, not its part on one
+		n.Run = j.State.Root(a).ID
+	}
 	switch {
 	case s.Running:
 		n.State = run.StateStarted
