@@ -140,6 +140,9 @@ func (j Job) Skipped(ev *run.Event, now time.Time) Result {
 	return s.Result
 }
 
+// MaxSkippedAtOnce is how many missed due times one event has at most. Further events follow.
+const MaxSkippedAtOnce = 10_000
+
 // sendMissed sends the notice about missed due times. A run that was staged before an outage is found
 // missed only when its worker is found gone, and the job may have caught up by then. Such a notice must
 // not leave an incident open. It is left out if the outage has had one, and else resolved at once.
@@ -149,6 +152,7 @@ func (s *sender) sendMissed(o health.Condition) {
 	if caughtUp && s.ReportedMissed.After(o.Due) {
 		return
 	}
+	o.Continues = o.Count >= MaxSkippedAtOnce // a clock that jumps by years would send hundreds
 	s.send(o)
 	if caughtUp {
 		success := run.Notice{Due: w.SuccessDue, State: run.StateSucceeded, Count: w.Failures}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/notice"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard/backfills"
 	"github.com/belfry-cron/belfry/internal/core/shard/runs"
@@ -19,7 +20,7 @@ type dueTimes struct {
 }
 
 // maxWalk is the maximum number of due times of a job that a Step looks at.
-const maxWalk = 10_000
+const maxWalk = notice.MaxSkippedAtOnce
 
 // nextDecision returns when the next due time of j is to be decided or postponed, or zero.
 func (dt *dueTimes) nextDecision(j *store.Job) time.Time {

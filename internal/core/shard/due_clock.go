@@ -27,12 +27,16 @@ func interrupts(j *store.Job, row span, due time.Time) bool {
 }
 
 // decidedAhead reports whether p was decided by a clock that was ahead of the present one.
-func decidedAhead(p jobstate.Period, now time.Time) bool { return p.At.After(horizon(now)) }
+// After a jump of a few minutes, p may be less than the tolerance ahead, and only the later due times prove it.
+func decidedAhead(j *store.Job, p jobstate.Period, now time.Time) bool {
+	furthest := instant.Latest(p.At, instant.Latest(j.State.Through, j.State.Clock.Reached))
+	return p.At.After(now) && furthest.After(horizon(now))
+}
 
 // rewindsAt returns when the clock is back at a period that was decided ahead, or zero if there is none.
 func rewindsAt(j *store.Job, now time.Time) (at time.Time) {
 	for _, p := range j.State.Clock.Unstarted {
-		if decidedAhead(p, now) {
+		if decidedAhead(j, p, now) {
 			at = instant.Sooner(at, instant.Latest(now, p.From.Add(-jobstate.ClockTolerance)))
 		}
 	}
@@ -90,11 +94,11 @@ func (dt *dueTimes) rewind(j *store.Job, now time.Time) {
 		if !p.Skipped {
 			p.From = instant.Latest(p.From, now.UTC())
 		}
-		if decidedAhead(p, now) && !p.From.After(p.To) {
+		if decidedAhead(j, p, now) && !p.From.After(p.To) {
 			dt.reopenPeriod(j, p, now)
 		}
 	}
-	j.State.ForgetUnstarted(func(p jobstate.Period) bool { return decidedAhead(p, now) })
+	j.State.ForgetUnstarted(func(p jobstate.Period) bool { return decidedAhead(j, p, now) })
 	dt.withdrawAhead(j, now)
 	if j.State.Clock.Reached.After(now) {
 		dt.store.Event(setBackEvent(j, run.ClockRanEarly, now, j.State.Clock.Reached), now)
