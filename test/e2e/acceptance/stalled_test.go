@@ -17,7 +17,12 @@ import (
 
 // hungJob finds the job of hung.yaml in status, on the overview and at its target. It takes a minute to stall.
 func (i installation) hungJob(t *testing.T) {
-	var status struct{ Stalled []struct{ Cause, Run string } }
+	var status struct {
+		Stalled []struct {
+			Cause string `json:"cause"`
+			Run   string `json:"run"`
+		} `json:"stalled"`
+	}
 	site.Await(t, time.Minute+patience, "the notice", func() bool { return strings.Contains(i.received(), "stalled since") })
 	await(t, func() error {
 		out, _ := i.user.Run(t.Context(), "status", "-o", "json") // other jobs are failing
@@ -34,7 +39,7 @@ func (i installation) hungJob(t *testing.T) {
 	require.NoError(t, err)
 	request.Header.Set("Authorization", "Bearer "+belfry(t, i.admin, "token", "create", "hung", "--role", "viewer", "--label", "team=hung"))
 	await(t, func() error {
-		response, err := http.DefaultClient.Do(request)
+		response, err := new(http.Client).Do(request)
 		if err != nil {
 			return err
 		}

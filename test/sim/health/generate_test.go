@@ -152,7 +152,7 @@ func (w *world) drawJob(name string, healthy bool) *facts {
 func (w *world) drawTroubles(d *job.Job) {
 	d.Retries, d.RetryBackoff = pick(w, 0, 0, 0, 1, 20), job.Backoff{Initial: w.unit, Factor: 1, Max: w.unit}
 	d.StartDeadline, d.PauseAfterFailures = pick(w, 0, 0, 2*w.unit), pick(w, 0, 0, 0, 2)
-	d.ExpectSuccessWithin = min(d.ExpectSuccessWithin*pick[time.Duration](w, 1, 4), job.MaxDuration)
+	d.ExpectSuccessWithin = min(d.ExpectSuccessWithin*time.Duration(pick(w, 1, 4)), job.MaxDuration)
 	if d.Overlap == job.OverlapAllow {
 		d.MaxParallel = pick(w, 0, 1, 2)
 	}
