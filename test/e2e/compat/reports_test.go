@@ -37,7 +37,7 @@ func TestUpgradeWithReports(t *testing.T) {
 			want.Manual.Succeeded = 1
 			c.await("the totals", func() bool { return c.totals(token) == want })
 			c.kill()
-			require.FileExists(t, c.path("data/belfry-commits.log"))
+			require.FileExists(t, c.path("data/kafka/belfry-commits.log"))
 
 			c.start(current())
 			require.Equal(t, want, c.totals(token))
