@@ -125,7 +125,8 @@ func (w *world) judgeDeadlines() {
 	day := w.today - 1
 	for _, name := range w.names {
 		j := w.jobs[name]
-		watched := w.flags && day > max(w.rescheduled, j.wasPaused) && w.counts(j, day)
+		cancelled := w.cancelled[string(run.NewID(name, dayAt(day), ""))] // somebody chose that, so it is not owed
+		watched := w.flags && day > max(w.rescheduled, j.wasPaused) && w.counts(j, day) && !cancelled
 		w.must(!watched || j.succeeded >= day || slices.Contains(j.notDone, day), nil, "%s has no notice that day %d was not done", name, day)
 	}
 }
