@@ -71,7 +71,7 @@ func TokensNamed(all []Token, nameOrID string, now time.Time) []Token {
 const inUseFor = 35 * 24 * time.Hour
 
 // ExpiringTokens returns the tokens in use that are near their expiry, the first to expire first. A rotated
-// token counts if it was used after its rotation, because somebody has not got the new one.
+// token counts if it was used after its rotation, because a client still lacks the new one.
 func ExpiringTokens(all []Token, now time.Time) (expiring []Token) {
 	madeAt := map[string]time.Time{}
 	for _, t := range all {

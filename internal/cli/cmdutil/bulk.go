@@ -269,7 +269,7 @@ func (c *JobTargets) SendOptions() admin.SendOptions {
 }
 
 // Names reports whether the command line has the name of a job. A pattern or a label must not weaken what
-// somebody has set for one job.
+// a user has set for one job.
 func (c *JobTargets) Names(job string) bool { return slices.Contains(c.Jobs, job) }
 
 // HoldRequest returns the request for one of the jobs.

@@ -97,7 +97,7 @@ func (s *sender) addressLasting(rule int, c, n *health.Condition) {
 	case !s.knowsWhoWasTold(c):
 		return
 	}
-	// One notice stands for the hundred runs that have become late during a mute.
+	// If a hundred runs became late during a mute, each target gets a single notice.
 	untold := without(targets, s.justTold(c.When))
 	if len(untold) < len(targets) {
 		s.recordTold(c, without(targets, untold))

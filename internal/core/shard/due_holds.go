@@ -11,7 +11,7 @@ import (
 )
 
 // wrongClock is how far ahead due times are decided only by a scheduler with a wrong
-// clock. If that was a release up to 0.8, the job would stand still for as long. Resuming it corrects that.
+// clock. If that was a release up to 0.8, the job would not run for as long. Resuming it corrects that.
 const wrongClock = 24 * time.Hour
 
 // requestHold carries out a request to pause, resume, skip or mute.
