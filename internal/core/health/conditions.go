@@ -110,3 +110,9 @@ func AboutEnd(when job.When, a *jobstate.Active, ev *run.Event) Condition {
 
 // KeyOf returns an instant as a part of a Key.
 func KeyOf(at time.Time) string { return at.UTC().Format(time.RFC3339Nano) }
+
+// IsKeyOfInstant reports whether key is a result of KeyOf.
+func IsKeyOfInstant(key string) bool {
+	_, err := time.Parse(time.RFC3339Nano, key)
+	return err == nil
+}

@@ -161,14 +161,14 @@ type WaitingTimer struct {
 	Reason run.Reason
 }
 
-// HoldTimersUntil records the end of a pause or a blackout.
+// HoldTimersUntil records the end of a pause or a blackout. Timers that were late before it can become late again.
 func (j Job) HoldTimersUntil(end time.Time) (stateChanged bool) {
 	timers := j.State.Timers
 	if timers == nil || !j.Watched() || timers.HeldUntil.Equal(end) {
 		return false
 	}
 	j.State.Timers = new(*timers)
-	j.State.Timers.HeldUntil = end.UTC()
+	j.State.Timers.HeldUntil, j.State.Timers.Late = end.UTC(), 0
 	return true
 }
 

@@ -52,10 +52,26 @@ func (s *sender) recordTold(c *health.Condition, targets []string) string {
 		sent := jobstate.SentNotice{About: about, LateAfter: lateAfter(c), To: lastOf(jobstate.Union(sentTo(open, c), targets), mostTargets)}
 		replaced := func(old jobstate.SentNotice) bool { return old.About == about && old.LateAfter == sent.LateAfter }
 		open.Sent = slices.DeleteFunc(slices.Clone(open.Sent), replaced)
-		open.Sent = lastOf(append(open.Sent, sent), jobstate.MaxSent)
+		open.Sent = append(withRoom(open.Sent, c.When), sent)
 	}
 	open.To = lastOf(jobstate.Union(slices.Clone(open.To), targets), mostTargets)
 	return open.ID
+}
+
+// withRoom drops the oldest notice of a full list. It keeps those about the latest backlog of timers,
+// which the late runs of these timers would soon push out.
+func withRoom(sent []jobstate.SentNotice, when job.When) []jobstate.SentNotice {
+	if len(sent) < jobstate.MaxSent {
+		return sent
+	}
+	backlog := ""
+	for _, old := range sent {
+		if when == job.WhenLate && health.IsKeyOfInstant(old.About) {
+			backlog = old.About
+		}
+	}
+	drop := max(0, slices.IndexFunc(sent, func(old jobstate.SentNotice) bool { return old.About != backlog }))
+	return slices.Delete(sent, drop, drop+1)
 }
 
 func lastOf[T any](all []T, n int) []T { return all[max(0, len(all)-n):] }

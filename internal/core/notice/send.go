@@ -96,6 +96,11 @@ func (s *sender) addressLasting(rule int, c, n *health.Condition) {
 		held.At, held.Count = s.now.UTC(), 0
 	case !s.knowsWhoWasTold(c):
 		return
+	default: // a pause may have hidden c from a new target
+		_, allowed := s.throttle(rule, c.When)
+		if !allowed {
+			return
+		}
 	}
 	// If a hundred runs became late during a mute, each target gets a single notice.
 	untold := without(targets, s.justTold(c.When))

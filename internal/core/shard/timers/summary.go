@@ -79,13 +79,14 @@ func (ts *Timers) summariseTimers(j *store.Job, now time.Time) {
 	takesTimers := j.Def != nil && j.Def.Timers != nil
 	unchanged := st.Pending == old.Pending && st.Parked == old.Parked && st.Next.Equal(old.Next) && st.Waits == old.Waits
 	cheap := st.Pending < fewTimers && len(j.State.Active) == 0
+	backlogEnded := st.Late != old.Late // the next backlog may begin before the next summary, and needs its own notice
 	switch {
 	case !hasAny && !takesTimers:
 		j.State.Timers = nil
 		delete(ts.jobs, j.Name)
 		ts.store.Write(j)
-	case unchanged:
-	case ts.summaryDue, cheap:
+	case unchanged && !backlogEnded:
+	case ts.summaryDue, cheap, backlogEnded:
 		if ts.summaryDue {
 			ts.summaryAt = now
 		}
