@@ -156,7 +156,7 @@ func (c *check) followExcuses() {
 		return
 	}
 	inTheWay := c.obstacle(c.now).Run
-	owed, excused := st.Owed.Copy(), Excused(st, inTheWay) > 0
+	owed, excused := st.Owed.Copy(), Excused(st, cmp.Or(inTheWay, c.drainedAhead())) > 0
 	switch {
 	case excused && owed.Excused.IsZero():
 		owed.Excused = c.now.UTC()
@@ -173,6 +173,18 @@ func (c *check) followExcuses() {
 		return
 	}
 	c.StateChanged = true
+}
+
+// drainedAhead returns a run of the schedule that waits for a drain before it is due, or "". Its due time
+// passes without a step, so the drain must be noted now.
+func (c *check) drainedAhead() run.ID {
+	for i := range c.State.Active {
+		a := &c.State.Active[i]
+		if a.Due.After(c.now) && !a.Trigger.Manual() && a.Reason.Is(run.ReasonDrained) {
+			return a.ID
+		}
+	}
+	return ""
 }
 
 // StallOf returns the stall that a state records, or nil. A reader may see a result before the shard does.

@@ -62,7 +62,13 @@ func (w *world) mayRepeat(f *facts, rule *job.Notify, n *run.Notice) bool {
 		return unmuted || n.When == run.WhenPaused || toldEarly && n.Count == rule.InARow
 	}
 	// An incident remembers ten runs.
-	unfinished := len(f.duesAfter(f.lastSuccessEverywhere())) + len(f.timers)
+	success := f.lastSuccessEverywhere()
+	unfinished := len(f.duesAfter(success)) + len(f.timers)
+	for _, c := range f.commands {
+		if c.ended.IsZero() && c.Due.Before(success) {
+			unfinished++
+		}
+	}
 	return (unmuted || edited) && unfinished >= 5 && n.Run != "" && n.When != job.WhenStalled
 }
 
