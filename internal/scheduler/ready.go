@@ -95,6 +95,11 @@ func (w *watcher) publishLoops(loaded int) {
 // publishUnclaimed publishes the number of overdue runs, and how many of them no
 // worker claims.
 func (t *term) publishUnclaimed(now time.Time) {
+	t.status.timers.Store(new(t.core.Timers(now)))
+	t.status.lateStarts.Store(int64(t.core.LateStarts(now.Add(-lateStartsFor))))
+	if !t.core.GaugesAreDue() {
+		return
+	}
 	runs, oldest := t.core.Unclaimed(now.Add(-readiness.GracePeriod))
 	t.status.unclaimed.Store(&unclaimed{runs, oldest})
 	late := t.core.Overdue(now)
@@ -102,6 +107,4 @@ func (t *term) publishUnclaimed(now time.Time) {
 	t.status.busiest.Store(new(t.core.Busiest()))
 	waiting := t.core.Waiting()
 	t.status.waiting.Store(&waiting)
-	t.status.timers.Store(new(t.core.Timers(now)))
-	t.status.lateStarts.Store(int64(t.core.LateStarts(now.Add(-lateStartsFor))))
 }

@@ -91,6 +91,9 @@ func (x *Exclusions) Blackout(at time.Time) (reason string, end time.Time) {
 	return reason, end
 }
 
+// HasBlackouts reports whether Blackout can return a reason. x may be nil.
+func (x *Exclusions) HasBlackouts() bool { return x != nil && len(x.windows) > 0 }
+
 // ofDay returns the reason if a calendar excludes the date of a due time, or "".
 func (x *Exclusions) ofDay(due time.Time) string {
 	if len(x.only)+len(x.except) == 0 {

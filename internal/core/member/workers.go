@@ -1,5 +1,10 @@
 package member
 
+import (
+	"maps"
+	"slices"
+)
+
 // Workers are the workers of a membership snapshot, by ID.
 type Workers map[string]*Member
 
@@ -29,4 +34,28 @@ func (all Workers) TakingRuns(cluster string) []*Heartbeat {
 		}
 	}
 	return live
+}
+
+// SameAs reports whether the workers are the same processes as before, with the same status, and can take
+// the same runs. Their free slots and the runs that they hold may differ.
+func (all Workers) SameAs(before Workers) bool {
+	return maps.EqualFunc(all, before, func(a, b *Member) bool { return sameProcess(a, b) && sameOffer(&a.Heartbeat, &b.Heartbeat) })
+}
+
+func sameProcess(a, b *Member) bool {
+	return a.Incarnation == b.Incarnation &&
+		a.Departed == b.Departed &&
+		a.Status == b.Status &&
+		a.Unheard == b.Unheard
+}
+
+// sameOffer leaves out what is fixed when a process starts, such as its cluster and labels.
+func sameOffer(a, b *Heartbeat) bool {
+	return a.Drained == b.Drained &&
+		a.Stopping == b.Stopping &&
+		a.ClaimsDenied == b.ClaimsDenied &&
+		slices.Equal(a.Executors, b.Executors) &&
+		maps.Equal(a.Unhealthy, b.Unhealthy) &&
+		slices.Equal(a.Runs.Partitions, b.Runs.Partitions) &&
+		slices.Equal(a.Retries.Partitions, b.Retries.Partitions)
 }

@@ -2,6 +2,7 @@ package placement
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -11,7 +12,7 @@ import (
 )
 
 // Workers claim all runs that are placed for them, and each shares only its own slots fairly. So
-// with each membership snapshot, the shard recalls runs that wait on a full worker and dispatches
+// after membership snapshots, the shard recalls runs that wait on a full worker and dispatches
 // them to another one
 //
 //   - that has free slots. It gets a share of the backlog, so that its slots stay busy.
@@ -36,6 +37,8 @@ type rebalancing struct {
 	moved map[run.ID]move
 	// fronts says for each job with overdue runs which worker has come furthest with it.
 	fronts map[frontKey]front
+	// backlogs are as the last Rebalance has left them.
+	backlogs map[Target]*backlog
 }
 
 // move says how often a run was moved, and for which worker it is being recalled.
@@ -79,12 +82,34 @@ func (p *Placer) NoteStart(name string, queue run.Queue, worker string, notBefor
 // IsMoving reports whether Rebalance has chosen the next worker of a run.
 func (p *Placer) IsMoving(id run.ID) bool { return p.moved[id].to != "" }
 
+// HasOtherWorker reports whether Rebalance could move r at all.
+func (p *Placer) HasOtherWorker(r *Run) bool {
+	return slices.ContainsFunc(p.roomsFor(r.Target), func(to *room) bool { return to.worker != r.Holder })
+}
+
+// HasFreeSlotsForBacklog reports whether runs that the last Rebalance has left on a full worker could take
+// free slots of another one now.
+func (p *Placer) HasFreeSlotsForBacklog() bool {
+	for t, b := range p.backlogs {
+		if p.Capacity(t).Free == 0 {
+			continue
+		}
+		for name, waiting := range b.waiting {
+			w := p.workers[name]
+			if waiting > 0 && w != nil && slotsFor(&w.Heartbeat, t).Free == 0 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // Rebalance returns the runs that would start sooner on another worker. Place puts them there. overdue are
-// all runs that are due, sorted by job and planned start. Call it after each membership snapshot.
+// all runs that are due, sorted by job and planned start. Call it at most once for each membership snapshot.
 func (p *Placer) Rebalance(overdue []Run, now time.Time) (moving []*Run) {
 	was := p.rebalancing
-	p.rebalancing = rebalancing{map[run.ID]move{}, map[frontKey]front{}}
 	backlogs := map[Target]*backlog{}
+	p.rebalancing = rebalancing{map[run.ID]move{}, map[frontKey]front{}, backlogs}
 	for i := range overdue {
 		r := &overdue[i]
 		if m, ok := was.moved[r.ID]; ok {

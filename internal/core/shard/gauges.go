@@ -10,6 +10,10 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
 )
 
+// GaugesAreDue reports whether to call Overdue, Unclaimed, Busiest and Waiting again. They look at all
+// unfinished runs, so a large backlog is counted less often than a small one.
+func (s *Shard) GaugesAreDue() bool { return s.store.JustSwept() }
+
 // Overdue is the number of a cluster's runs that should have started and have
 // not, in any state. It also contains the planned start of the first.
 type Overdue struct {

@@ -81,8 +81,12 @@ func (rp *reports) overdueRuns(now time.Time) (runs []placement.Run) {
 		return nil
 	}
 	for j, a := range rp.store.Active.Unstarted(now) {
-		if !a.Phase.InShard() && !a.IsChild() && rp.store.Decides(j) {
-			runs = append(runs, rp.placed(j, a))
+		if a.Phase.InShard() || a.IsChild() || !rp.store.Decides(j) {
+			continue
+		}
+		r := rp.placed(j, a)
+		if rp.placer.HasOtherWorker(&r) {
+			runs = append(runs, r)
 		}
 	}
 	slices.SortFunc(runs, func(a, b placement.Run) int {
@@ -108,21 +112,38 @@ func (rp *reports) onHold(j *store.Job, a *jobstate.Active, now time.Time) bool 
 
 // recallOnHold recalls the runs that have waited for a slot until a blackout or a pause began. When a
 // blackout begins, the runs in the shard are decided again too, because they are not late during it.
-func (rp *reports) recallOnHold(lastSnapshot, now time.Time) {
-	var jobs []*store.Job
-	for _, j := range rp.store.Active.List {
-		if j.MayHold && rp.store.Decides(j.Job) {
-			jobs = append(jobs, j.Job)
+func (rp *reports) recallOnHold(visit store.Visit, lastSnapshot, now time.Time) {
+	for _, j := range visit.Jobs {
+		if mayBeHeld(j) { // time alone begins a blackout
+			rp.store.Revisit(j)
 		}
 	}
-	slices.SortFunc(jobs, func(a, b *store.Job) int { return cmp.Compare(a.Name, b.Name) })
-	for _, j := range jobs {
-		rp.runs.RecallUnstarted(j, func(a *jobstate.Active) bool { return rp.onHold(j, a, now) }, now)
+	blackoutChanged := func(j *store.Job) bool {
 		before, _ := j.Exclusions.Blackout(lastSnapshot)
-		if current, _ := j.Exclusions.Blackout(now); current != before && j.State.HasWaiting() {
+		current, _ := j.Exclusions.Blackout(now)
+		return current != before
+	}
+	concerned := func(j *store.Job) bool {
+		if !mayBeHeld(j) || !rp.store.Decides(j) {
+			return false
+		}
+		blackout, _ := j.Exclusions.Blackout(now)
+		return blackout != "" || j.Paused() || blackoutChanged(j)
+	}
+	for _, j := range visit.Where(concerned) {
+		rp.runs.RecallUnstarted(j, func(a *jobstate.Active) bool { return rp.onHold(j, a, now) }, now)
+		if blackoutChanged(j) && j.State.HasWaiting() {
 			rp.store.Touch(j)
 		}
 	}
+}
+
+// mayBeHeld reports whether j has unfinished runs, and is paused or has blackouts.
+func mayBeHeld(j *store.Job) bool {
+	if j.Def == nil || len(j.State.Active) == 0 {
+		return false
+	}
+	return j.Exclusions.HasBlackouts() || j.Paused()
 }
 
 // outdated reports whether a run that its worker wants confirmed must be admitted again instead.

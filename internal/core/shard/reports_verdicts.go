@@ -2,9 +2,7 @@ package shard
 
 import (
 	"cmp"
-	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/dispatch"
@@ -21,18 +19,21 @@ import (
 // runs to it, and applies its verdicts.
 
 // judgeDispatches applies a membership snapshot to the runs that were recalled from queues, and to those that workers hold.
-func (rp *reports) judgeDispatches(now time.Time) {
-	rp.judgeAll(slices.Collect(maps.Values(rp.recalled)), recalledFromQueue, now)
+func (rp *reports) judgeDispatches(visit store.Visit, now time.Time) {
+	rp.judgeAll(rp.recalled.Sorted(), recalledFromQueue, now)
 	rp.forgetSecondClaims()
-	rp.judgeAll(rp.held(), rp.snapshotConcerns, now)
+	concerned := visit.Where(func(j *store.Job) bool { return j.Count(rp.snapshotConcerns) > 0 })
+	for _, j := range concerned { // the tracker counts the snapshots in a row
+		rp.store.Revisit(j)
+	}
+	rp.judgeAll(concerned, rp.snapshotConcerns, now)
 }
 
-// judgeAll judges the runs that fit, in the order of their jobs' names.
+// judgeAll judges the runs that fit, in the order of their jobs.
 func (rp *reports) judgeAll(jobs []*store.Job, fits func(*jobstate.Active) bool, now time.Time) {
 	jobs = slices.DeleteFunc(jobs, func(j *store.Job) bool { return rp.store.IsAside(j.Name) })
-	slices.SortFunc(jobs, func(a, b *store.Job) int { return strings.Compare(a.Name, b.Name) })
 	pending := rp.pendingRecalls()
-	for _, j := range slices.Compact(jobs) {
+	for _, j := range jobs {
 		for _, id := range store.Unfinished(j.State, fits) {
 			a := j.State.Find(id)
 			if a == nil { // the end of an earlier run has ended it
@@ -42,17 +43,6 @@ func (rp *reports) judgeAll(jobs []*store.Job, fits func(*jobstate.Active) bool,
 			rp.applyVerdict(j, a, &v, now)
 		}
 	}
-}
-
-// held returns the jobs of which a worker may hold runs. A job can be listed twice.
-func (rp *reports) held() []*store.Job {
-	held := slices.Clone(rp.store.Touched()) // the list does not have this Step's claims yet
-	for _, b := range rp.store.Active.List {
-		if b.Held {
-			held = append(held, b.Job)
-		}
-	}
-	return held
 }
 
 func (rp *reports) snapshotConcerns(a *jobstate.Active) bool {

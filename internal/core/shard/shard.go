@@ -204,7 +204,7 @@ func (s *Shard) indexTouched(now time.Time) {
 
 // index lets each layer see whether the state of j concerns it.
 func (s *Shard) index(j *store.Job) {
-	s.store.Active.Note(j)
+	s.store.NoteActive(j)
 	s.runs.Index(j)
 	s.timers.Index(j)
 	s.backfills.Index(j)

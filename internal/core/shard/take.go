@@ -106,17 +106,22 @@ func (s *Shard) observe(in Heartbeats, now time.Time) {
 		Asked: in.Asked, LanesRead: in.LanesRead, Committed: in.Committed,
 	})
 
+	workersChanged := first || !s.store.Workers.SameAs(before)
+	visit := s.store.BeginVisit(workersChanged || s.placer.HasFreeSlotsForBacklog())
+
 	// A job's hosts decide what its runs wait for, and whether a silent worker keeps them.
 	s.runs.UpdateRosters(before, first, now)
-	s.runs.WakeWaiting(first)
+	s.runs.WakeWaiting(visit, first)
 	s.backfills.WakeReady(now)
 
 	// Lost commands are followed before the verdicts, which add new ones for the next snapshot.
 	s.reports.recallLate(now)
 	s.reports.followLostCommands(now)
-	s.reports.judgeDispatches(now)
+	s.reports.judgeDispatches(visit, now)
 
 	// These only move runs that still have their worker. One that must not start is not worth a free slot.
-	s.reports.recallOnHold(last, now)
-	s.reports.rebalance(now)
+	s.reports.recallOnHold(visit, last, now)
+	if visit.Sweep {
+		s.reports.rebalance(now)
+	}
 }

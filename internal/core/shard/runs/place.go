@@ -84,7 +84,7 @@ func OverdueAt(a *jobstate.Active) time.Time { return placement.LateAt(a.NotBefo
 func (rs *Runs) CloseCluster(cluster, reason string) {
 	if reason == "" {
 		delete(rs.closed, cluster)
-		rs.WakeWaiting(false)
+		rs.WakeWaiting(store.Visit{Jobs: rs.waiting.Sorted()}, false)
 		return
 	}
 	rs.closed[cluster] = reason

@@ -132,29 +132,43 @@ func (rs *Runs) deferredEvent(j *store.Job, a *jobstate.Active, reason run.Reaso
 	return ev
 }
 
-// WakeWaiting wakes the jobs with runs that a worker can take now, or whose reason has changed. The
+// WakeWaiting wakes the visited jobs with runs that a worker can take now, or whose reason has changed. The
 // first snapshot wakes all jobs with waiting runs.
-func (rs *Runs) WakeWaiting(first bool) {
-	names := maps.Keys(rs.waiting)
+func (rs *Runs) WakeWaiting(visit store.Visit, first bool) {
 	if first {
-		names = maps.Keys(rs.nextAdmission)
-	}
-	for _, name := range slices.Sorted(names) {
-		j := rs.store.Job(name)
-		if !rs.store.Decides(j) {
-			continue
-		}
-		facts := rs.factsOf(j)
-		changed := func(a *jobstate.Active) bool {
-			if a.Reason == run.ReasonNoSlot {
-				return !rs.retrySlotsBusy(j, a)
+		for _, name := range slices.Sorted(maps.Keys(rs.nextAdmission)) {
+			j := rs.store.Job(name)
+			if rs.store.Decides(j) {
+				rs.store.Touch(j)
 			}
-			return a.Reason.LacksWorker() && rs.whyNoWorker(j, a, facts) != a.Reason
 		}
-		if first || j.Count(changed) > 0 {
-			rs.store.Touch(j)
+		return
+	}
+	for _, j := range visit.Where(rs.hasOutdatedReason) {
+		rs.store.Touch(j)
+	}
+	for _, j := range visit.Jobs {
+		if j.Count(awaitsFreeSlot) > 0 { // free slots are no change among the workers
+			rs.store.Revisit(j)
 		}
 	}
+}
+
+func awaitsFreeSlot(a *jobstate.Active) bool { return a.Reason == run.ReasonNoSlot }
+
+// hasOutdatedReason reports whether a run of j waits for workers, and for another reason than it would now.
+func (rs *Runs) hasOutdatedReason(j *store.Job) bool {
+	if rs.waiting[j.Name] == nil || !rs.store.Decides(j) {
+		return false
+	}
+	facts := rs.factsOf(j)
+	outdated := func(a *jobstate.Active) bool {
+		if awaitsFreeSlot(a) {
+			return !rs.retrySlotsBusy(j, a)
+		}
+		return a.Reason.LacksWorker() && rs.whyNoWorker(j, a, facts) != a.Reason
+	}
+	return j.Count(outdated) > 0
 }
 
 // CountWaiting returns the number of runs that no queue can take, by the label of their reason.

@@ -8,8 +8,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 )
 
-// ActiveJobs contains the jobs with unfinished runs, in no particular order. The shard looks at all
-// of them with each membership snapshot. So the list sums up their runs, and most jobs need no visit.
+// ActiveJobs contains the jobs with unfinished runs, in no particular order. It sums up their runs, so
+// that the gauges need not look at most of them.
 type ActiveJobs struct {
 	List  []ActiveJob
 	index map[*Job]int
@@ -25,12 +25,10 @@ type ActiveJob struct {
 	first UnixNano
 	// Held means that a worker holds one of the runs.
 	Held bool
-	// MayHold means that the job is paused or has calendars or blackouts, or that its definition is not loaded.
-	MayHold bool
 }
 
-// Note updates the list after a change of j.
-func (b *ActiveJobs) Note(j *Job) {
+// note updates the list after a change of j.
+func (b *ActiveJobs) note(j *Job) {
 	if len(j.State.Active) == 0 {
 		b.remove(j)
 		return
@@ -40,7 +38,7 @@ func (b *ActiveJobs) Note(j *Job) {
 		i, b.List = len(b.List), append(b.List, ActiveJob{})
 		b.index[j] = i
 	}
-	sum := ActiveJob{Job: j, runs: len(j.State.Active), MayHold: j.Def == nil || j.Exclusions != nil || j.Paused()}
+	sum := ActiveJob{Job: j, runs: len(j.State.Active)}
 	for k := range j.State.Active {
 		a := &j.State.Active[k]
 		sum.Held = sum.Held || a.Held()

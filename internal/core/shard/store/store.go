@@ -65,6 +65,7 @@ type Store struct {
 	// step is the number of the Step. read is the offset in events up to which reports were handled.
 	step, read int64
 	point      checkpoint
+	sweeps     sweeps
 }
 
 // New returns a store without jobs.
@@ -77,6 +78,7 @@ func New(cfg Config) *Store {
 		jobs:     map[string]*Job{},
 		aside:    map[string]string{},
 		rules:    map[string]*job.Job{},
+		sweeps:   sweeps{revisit: map[*Job]bool{}},
 	}
 }
 
@@ -135,5 +137,5 @@ func (s *Store) NoteWorkers(members []member.Member, now time.Time) {
 
 // Remembered counts the entries beside the jobs, so that tests can find leaks.
 func (s *Store) Remembered() int {
-	return len(s.Wakes) + len(s.Active.List) + len(s.Active.index) + len(s.point.dirty) + len(s.point.round)
+	return len(s.Wakes) + len(s.Active.List) + len(s.Active.index) + len(s.sweeps.revisit) + len(s.point.dirty) + len(s.point.round)
 }
