@@ -29,7 +29,7 @@ func (s *State) advance(q *queue, now Now, out *effects) {
 	}
 	t := q.slotted()
 	s.execute(q, q.slots-t.executing, now, out)
-	free := q.lookahead(now).toAnnounce(q.slots - t.taken)
+	free := min(q.lookahead(now).toAnnounce(q.slots-t.taken), t.mayAnnounce())
 	if looks || free > 0 {
 		q.promote(s.lead(q), now)
 	}

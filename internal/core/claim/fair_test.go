@@ -47,7 +47,7 @@ func TestFairQueueFollowsItsRules(t *testing.T) {
 		n := naiveShares{served: map[string]time.Time{}}
 		for step := range int64(60) {
 			now, all := Now{Wall: time.Unix(100+step, 0)}, slices.Concat(n.waiting, n.running)
-			h := &held{run: run.Run{
+			h := &held{number: step, run: run.Run{
 				ID: run.ID(fmt.Sprint(step)), Job: rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "job"),
 				Trigger:   rapid.SampledFrom([]run.Trigger{"", "", run.TriggerBackfill}).Draw(t, "trigger"),
 				NotBefore: time.Unix(100+step-rapid.Int64Range(0, 20).Draw(t, "age"), 0),
@@ -81,7 +81,7 @@ func TestFairQueueFollowsItsRules(t *testing.T) {
 func TestTimersLeaveSlotsForScheduledRuns(t *testing.T) {
 	q := &queue{slots: 8}
 	for i := range 20 {
-		q.fair.add(&held{run: run.Run{ID: run.ID(fmt.Sprint(i)), Job: "a", Action: job.Action{Timers: &job.Timers{}}, Values: run.Values{TimerKey: "k"}}})
+		q.fair.add(&held{number: int64(i), run: run.Run{ID: run.ID(fmt.Sprint(i)), Job: "a", Action: job.Action{Timers: &job.Timers{}}, Values: run.Values{TimerKey: "k"}}})
 	}
 	grant := func(free int) []*held { return q.fair.grant(free, Now{}, func(h *held) bool { return !q.capped(h) }) }
 	running := grant(8)

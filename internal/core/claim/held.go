@@ -206,6 +206,21 @@ type report struct {
 type slotted struct {
 	// taken counts the runs that have a slot, executing those of them whose commands run.
 	taken, executing int
+	// announcing counts those that wait for Kafka before they may start.
+	announcing int
+}
+
+// mostAnnouncing limits slotted.announcing. A worker that announces 2,000 calls at once then starts them at once,
+// and each step of another job's start waits for a processor behind all of them. With the limit, a worker
+// that is short of processors gets Kafka's answers later, and so starts fewer.
+const mostAnnouncing = 256
+
+// mayAnnounce returns how many more runs the limit allows. It refills once half are through, so that they share a request.
+func (t slotted) mayAnnounce() int {
+	if t.announcing > mostAnnouncing/2 {
+		return 0
+	}
+	return mostAnnouncing - t.announcing
 }
 
 func (q *queue) slotted() slotted {
@@ -217,6 +232,8 @@ func (q *queue) slotted() slotted {
 		t.taken++
 		if h.stage == running {
 			t.executing++
+		} else if h.stage == starting || h.unchecked {
+			t.announcing++
 		}
 	}
 	return t

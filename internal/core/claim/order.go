@@ -5,7 +5,6 @@ import (
 	"container/heap"
 	"math"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -214,8 +213,8 @@ func (q *queue) remove(h *held) {
 	}
 }
 
+// compareDue orders runs that are due at the same time as they were claimed. Heartbeats list claims as ranges
+// of numbers, and in any other order a burst would break those into thousands.
 func compareDue(a, b *held) int {
-	return cmp.Or(a.run.NotBefore.Compare(b.run.NotBefore), a.run.Due.Compare(b.run.Due),
-		strings.Compare(string(a.run.ID), string(b.run.ID)),
-		cmp.Compare(a.run.Fence, b.run.Fence))
+	return cmp.Or(a.run.NotBefore.Compare(b.run.NotBefore), a.run.Due.Compare(b.run.Due), cmp.Compare(a.number, b.number))
 }

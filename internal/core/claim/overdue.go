@@ -35,7 +35,7 @@ func (q *queue) allSlotsInUse(now Now) bool {
 	slots := q.slotted()
 	startsCommands := q.executed.set && now.Mono-q.executed.at < stuckAfter
 	if startsCommands {
-		return slots.taken >= q.slots
+		return slots.taken >= q.slots || slots.mayAnnounce() == 0
 	}
 	return slots.executing >= q.slots
 }
