@@ -402,8 +402,9 @@ func unpackStrip(body []byte) ([]StripRun, error) {
 		return nil, errPacked
 	}
 	d := &decoder{b: body[1:]}
-	strip := make([]StripRun, 0, stripRuns)
-	for range d.length() {
+	runs := d.length()
+	strip := make([]StripRun, 0, min(runs, stripRuns))
+	for range runs {
 		r := StripRun{ID: d.id(), Due: instant(d.number())}
 		if n := d.count(); n == 0 {
 			r.State = run.State(d.text())

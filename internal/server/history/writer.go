@@ -34,9 +34,9 @@ type writer struct {
 	aside     map[int32]string   // by shard: the list that was written last
 }
 
-// maxKnown is the maximum size of each map in the cache. A full one is cleared
-// between transactions.
-const maxKnown = 50_000
+// A full map of the cache is cleared between transactions. A summary takes up to 4 kB and is read again with
+// one query. An ID and a plan take a hundred bytes, and a plan is only found by decoding its job.
+const maxSummaries, maxKnown = 20_000, 250_000
 
 // topicPartition is a partition of a topic.
 type topicPartition struct {
@@ -61,10 +61,13 @@ func (w *writer) forget() {
 	w.changed = map[int64]*summary{}
 }
 
-// tidy enforces maxKnown.
+// tidy enforces the limits of the cache.
 func (w *writer) tidy() {
-	if len(w.jobs) > maxKnown || len(w.summaries) > maxKnown || len(w.plans) > maxKnown || len(w.aside) > maxKnown {
+	if max(len(w.jobs), len(w.plans), len(w.aside)) > maxKnown {
 		w.forget()
+	}
+	if len(w.summaries) > maxSummaries {
+		clear(w.summaries)
 	}
 }
 
