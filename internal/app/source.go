@@ -3,7 +3,6 @@ package app
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -15,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -76,7 +76,7 @@ type source struct {
 	// recalls has the calls of warnOfOldRuns.
 	recalls sync.WaitGroup
 
-	seen    [sha256.Size]byte  // the fingerprint at the last look
+	seen    uint64             // the fingerprint at the last look
 	stood   int                // how many looks in a row found it
 	restful bool               // everything is applied, except perhaps removing jobs
 	held    bool               // there are jobs to remove
@@ -219,7 +219,7 @@ func (s *source) notApplied(ctx context.Context, err error) {
 }
 
 // note counts for how many looks the content has been the same, or has changed.
-func (s *source) note(sum [sha256.Size]byte) {
+func (s *source) note(sum uint64) {
 	if sum == s.seen {
 		s.stood, s.moved = s.stood+1, 0
 		return
@@ -453,13 +453,14 @@ func renamed(changes []admin.Change) map[string]bool {
 	return names
 }
 
-// fingerprint returns a hash of the files, or of the error.
-func fingerprint(files *Files, err error) [sha256.Size]byte {
-	h := sha256.New()
+// fingerprint returns a hash of the files, or of the error. It runs at each look, and SHA-256 would take a
+// twentieth of a core for 50,000 jobs.
+func fingerprint(files *Files, err error) uint64 {
+	h := xxhash.New()
 	_, _ = fmt.Fprintf(h, "errors %v %v\n", err, files.unreadable)
 	for _, f := range files.Read {
 		_, _ = fmt.Fprintf(h, "%q %d\n", f.Name, len(f.Data))
 		_, _ = h.Write(f.Data)
 	}
-	return [sha256.Size]byte(h.Sum(nil))
+	return h.Sum64()
 }
