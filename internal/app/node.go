@@ -74,8 +74,10 @@ type Node struct {
 
 	// MetricsAddr is the address of /metrics, /healthz and /readyz, or empty.
 	MetricsAddr string
-	Registry    *prometheus.Registry
-	Log         *slog.Logger
+	// PprofAddr is the address of Go's profiles, or empty.
+	PprofAddr string
+	Registry  *prometheus.Registry
+	Log       *slog.Logger
 	// Crashed is when the process before this one crashed, zero if it did not.
 	Crashed time.Time
 }
@@ -121,6 +123,9 @@ func (o Node) open(ctx context.Context, st *stack, clusters []string) (*process,
 		return readiness.Writes{Name: o.Name, Refusals: o.Kafka.Refusals.List()}.Reasons(now)
 	})
 	if err := n.serveMetrics(ctx); err != nil {
+		return nil, err
+	}
+	if err := n.servePprof(ctx); err != nil {
 		return nil, err
 	}
 	if err := o.await(ctx); err != nil {

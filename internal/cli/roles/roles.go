@@ -27,6 +27,11 @@ type role struct {
 	Shards       int32  `placeholder:"N" env:"BELFRY_SHARDS" help:"Number of groups (shards) into which jobs are split among schedulers. It is set once, when the topics are created (default 8)."`
 	MetricsAddr  string `placeholder:"HOST:PORT" env:"BELFRY_METRICS_ADDR" help:"Serve /metrics, /healthz and /readyz at this address."`
 	Quiet        bool   `short:"q" env:"BELFRY_QUIET" help:"Do not log each run."`
+	pprofFlag
+}
+
+type pprofFlag struct {
+	PprofAddr string `placeholder:"HOST:PORT" env:"BELFRY_PPROF_ADDR" help:"Serve Go's profiles at this address, below /debug/pprof/. They need no login, so use a loopback address."`
 }
 
 // node returns what every role needs. process is a name that no other process on
@@ -46,7 +51,7 @@ func (r *role) node(s *cmdutil.Session, c *cmdutil.Connection, process string) (
 		Keeper: []string{"belfry", cmdutil.KeeperWord}, Shim: []string{"belfry", cmdutil.ShimWord}, ReportDeath: true, Drivers: s.Drivers,
 		Kafka: o, FindLogin: c.FindLogin, Wait: c.Wait, Names: c.Names(),
 		CreateTopics: r.CreateTopics, Shards: r.Shards,
-		MetricsAddr: r.MetricsAddr, Registry: registry, Log: s.Log, Crashed: crashed,
+		MetricsAddr: r.MetricsAddr, PprofAddr: r.PprofAddr, Registry: registry, Log: s.Log, Crashed: crashed,
 	}, nil
 }
 

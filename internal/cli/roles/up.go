@@ -45,6 +45,7 @@ type UpCmd struct {
 	commandFlags
 	callFlags
 	telemetryFlags
+	pprofFlag
 	containerFlags
 	kubernetesFlags
 	cmdutil.MachineFlags
@@ -81,7 +82,7 @@ func (c *UpCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		defer c.noteStop(ctx, s)()
 	}
 	logZone(s.Log)
-	r := role{Name: host.UpName, CreateTopics: true, MetricsAddr: c.MetricsAddr}
+	r := role{Name: host.UpName, CreateTopics: true, MetricsAddr: c.MetricsAddr, pprofFlag: c.pprofFlag}
 	node, err := r.node(s, &cmdutil.Connection{Connection: settings.Connection{Brokers: []string{c.Listen}, Prefix: c.Prefix, Wait: upWait}}, "up-"+c.Listen)
 	if err != nil {
 		return err
