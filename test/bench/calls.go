@@ -28,19 +28,24 @@ const (
 
 // calls measures the lateness of HTTP calls. The bare client reuses its connections.
 func (b *bench) calls(ctx context.Context) error {
-	return b.lateness(ctx, b.inUp, func(_ context.Context, _ *installation, arrived func(time.Time)) (receiver, error) {
+	return b.lateness(ctx, b.inUp, openService(&http.Transport{MaxIdleConnsPerHost: perSecond}))
+}
+
+// openService opens a receiver for calls, whose bare client uses transport.
+func openService(transport *http.Transport) openReceiver {
+	return func(_ context.Context, _ *installation, arrived func(time.Time)) (receiver, error) {
 		service := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			if due, err := time.Parse(time.RFC3339, r.Header.Get("Belfry-Due")); err == nil {
 				arrived(due)
 			}
 		}))
-		client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: perSecond}}
+		client := &http.Client{Transport: transport}
 		return receiver{
 			action: job.Action{HTTP: &job.HTTP{URL: service.URL}},
 			bare:   func(ctx context.Context, due time.Time) error { return bareCall(ctx, client, service.URL, due) },
 			close:  service.Close,
 		}, nil
-	})
+	}
 }
 
 func bareCall(ctx context.Context, client *http.Client, url string, due time.Time) error {

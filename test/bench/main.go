@@ -37,6 +37,8 @@ type bench struct {
 	// runs, past and pasts are for the parts on reads: the sizes, the only kind of past, and where to keep them.
 	runs        []int
 	past, pasts string
+	// midnight names the only bursts to measure, such as "calls-1,commands-3".
+	midnight string
 	// current and baseline are the paths of the binaries. baseline may be empty.
 	current, baseline string
 	// dir is a temporary folder for everything that the run writes.
@@ -87,6 +89,8 @@ func parts() []part {
 		{"cost", "what a run adds to the topics of `belfry up`", (*bench).cost},
 		{"startup", "a scheduler that starts with -jobs jobs, on Kafka", (*bench).startup},
 		{"burst", "-burst jobs due in the same second, enqueued by one scheduler, on Kafka", (*bench).bursts},
+		{"midnight", "5,000 and 50,000 calls, messages and commands that are due at once, beside an unrelated job, in `belfry up`", (*bench).midnightInUp},
+		{"midnight-kafka", "the same on Kafka, with one scheduler", (*bench).midnightOnKafka},
 	}
 }
 
@@ -115,6 +119,7 @@ func parse(args []string) (*bench, error) {
 	f.IntVar(&b.rounds, "rounds", 3, "rounds for each binary")
 	f.IntVar(&b.jobs, "jobs", goalJobs, "jobs of startup")
 	f.IntVar(&b.burst, "burst", goalBurst, "jobs of burst")
+	f.StringVar(&b.midnight, "midnight", "", "only these actions and numbers of workers of midnight, such as `calls-1,commands-3`")
 	f.IntVar(&b.workers, "workers", goalWorkers, "workers of each and each-kafka")
 	f.IntVar(&b.pending, "pending", goalTimers, "timers of timers-pending")
 	f.Func("edges", "a `number` of edges a second for the parts on needs, instead of those with goals; may be repeated", func(text string) error {

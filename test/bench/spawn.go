@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
-	"os/exec"
 	"slices"
 	"time"
 
@@ -43,12 +41,7 @@ func (b *bench) spawn(ctx context.Context, n int) (starts, error) {
 		for range n {
 			id := fmt.Sprint(len(dueOf))
 			dueOf[run.ID(id)] = due
-			slots.Go(func() error {
-				cmd := exec.CommandContext(ctx, stamps.program, stamps.file)
-				cmd.Env = []string{"BELFRY_RUN_ID=" + id}
-				cmd.Stdout, cmd.Stderr = io.Discard, struct{ io.Writer }{io.Discard} // two pipes
-				return cmd.Run()
-			})
+			slots.Go(func() error { return stamps.run(ctx, id) })
 		}
 	}
 	if err := slots.Wait(); err != nil {
