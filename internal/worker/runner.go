@@ -44,11 +44,7 @@ func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 		outcome.Reason = run.ReasonNeverFits
 		w.ended(r, outcome)
 	case missing != nil:
-		outcome := executor.CannotStart(missing)
-		returned := w.returnUnavailable(&r, &outcome)
-		if !returned {
-			w.ended(r, outcome)
-		}
+		w.cannotStart(r, missing)
 	case e.Keep && (ctx.Err() == nil || errors.Is(context.Cause(ctx), shim.ErrLeft)):
 		w.startDetached(ctx, r, a)
 	case w.o.Executors[a.Kind()].Capabilities().Adoptable:
@@ -65,6 +61,15 @@ func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 		}
 		stream.Close(&outcome)
 		outcome.OutputCutBytes += out.cutBytes
+		w.ended(r, outcome)
+	}
+}
+
+// cannotStart ends an attempt that has done nothing. If the worker has only run out of file descriptors, the run waits instead.
+func (w *worker) cannotStart(r run.Run, err error) {
+	outcome := executor.CannotStart(err)
+	returned := w.returnUnavailable(&r, &outcome)
+	if !returned {
 		w.ended(r, outcome)
 	}
 }

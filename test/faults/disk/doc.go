@@ -1,3 +1,4 @@
 // Package disk runs `belfry up` on a disk that fails one write, sync or rename, and on one that is slow.
+// It also lets a worker run out of file descriptors.
 // `make test-disk` tries many failures, and `make bench-disk` measures the slow disk.
 package disk

@@ -3,6 +3,7 @@ package disk
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"testing"
 	"time"
@@ -49,11 +50,12 @@ func BenchmarkHosts(b *testing.B) {
 }
 
 // join adds a host, and starts its worker.
-func (in *installation) join(name string) {
+func (in *installation) join(name string) *exec.Cmd {
 	site.Await(in.t, patience, "a join file", func() bool {
 		file, err := in.run(in.t.Context(), "host", "add", name, "--cluster", "cluster-a")
 		require.NoError(in.t, os.WriteFile(in.path(name+".join"), []byte(file), 0o600))
 		return err == nil
 	})
-	in.start(name, nil, "worker", "--join", name+".join", "--allow-root")
+	worker, _ := in.start(name, nil, "worker", "--join", name+".join", "--allow-root")
+	return worker
 }
