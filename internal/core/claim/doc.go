@@ -89,6 +89,7 @@
 //	runs held without a slot   80,000 a queue (Ahead), or 128 MB of records
 //	runs polled at once        16,000
 //	announced without a slot   none; from 200 commands a second on, 4 a slot for 2 s
+//	announced, not yet checked 256 a queue
 //	slots of a queue           10,000
 //	rows in a heartbeat             8,000; other runs are counted, not listed
 //	recalls and cancels known  100,000 of the last 25 hours

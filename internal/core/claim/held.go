@@ -230,9 +230,11 @@ func (q *queue) slotted() slotted {
 			continue
 		}
 		t.taken++
-		if h.stage == running {
+		switch {
+		case h.stage == running:
 			t.executing++
-		} else if h.stage == starting || h.unchecked {
+		case h.crowded && !h.inLog: // its partition may be offline, which must not hold up the runs of other shards
+		case h.stage == starting || h.unchecked:
 			t.announcing++
 		}
 	}
