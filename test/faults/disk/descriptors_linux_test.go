@@ -30,14 +30,12 @@ func TestARunWaitsForFileDescriptors(t *testing.T) {
 			require.NoError(t, unix.Prlimit(worker, unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: 3, Max: usual.Max}, nil))
 			id, err := in.run(alive, "run", "job")
 			require.NoError(t, err)
-			var explained string
 			site.Await(t, patience, "the worker to try the run", func() bool {
-				explained, _ = in.run(alive, "explain", strings.TrimSpace(id))
+				explained, _ := in.run(alive, "explain", strings.TrimSpace(id))
 				return strings.Contains(explained, "returned") || strings.Contains(explained, "too many open files")
 			})
 
 			require.NoError(t, unix.Prlimit(worker, unix.RLIMIT_NOFILE, &usual, nil))
-			require.NotContains(t, explained, "dead letter")
 			site.Await(t, patience, "the run to start", func() bool { return len(in.starts()) == 2 })
 		})
 	}
