@@ -8,6 +8,7 @@
 //	late.go        a run or a timer has not started in time
 //	long.go        an attempt takes longer than it should
 //	stall.go       two due times are owed, for longer than the job usually needs
+//	stall_host.go  the same on one host of a job with each
 //	no_success.go  expect_success_within has passed
 //	done_by.go     done_by has passed, or cannot be met
 //	missed.go      which skipped due times count against the job

@@ -76,10 +76,24 @@ func (j Job) owedDues(yield func(owedDue) bool) {
 
 // stallsAt returns from when j is stalled if nothing changes, or zero. A time after now may be too early.
 func (j Job) stallsAt(now time.Time) time.Time {
+	meantToRun := j.Schedule != nil && j.Pause() == NotPaused
+	if !meantToRun {
+		return time.Time{}
+	}
+	at := instant.Sooner(j.jobStallsAt(now), j.hostStallsAt())
+	clockWasSetBack := j.LoadedAt.After(now)
+	if at.IsZero() || StallOf(j.State) != nil || clockWasSetBack {
+		return at
+	}
+	// A new owner has yet to read the reports of the outage, and to find out which workers are gone.
+	return instant.Latest(at, j.LoadedAt.Add(minStall))
+}
+
+// jobStallsAt is stallsAt for the due times that have no result at all.
+func (j Job) jobStallsAt(now time.Time) time.Time {
 	owed := cmp.Or(j.State.Owed, &jobstate.Owed{})
 	first, second := j.firstOwed()
-	meantToRun := j.Schedule != nil && j.Pause() == NotPaused
-	if second.due.IsZero() || !owed.Excused.IsZero() || !meantToRun {
+	if second.due.IsZero() || !owed.Excused.IsZero() {
 		return time.Time{}
 	}
 	at := instant.Latest(second.due, first.due.Add(minStall))
@@ -99,12 +113,7 @@ func (j Job) stallsAt(now time.Time) time.Time {
 	case first.skipped: // last night's run was missed, and nothing keeps tonight's from succeeding
 		from = instant.Latest(from, second.from)
 	}
-	at = instant.Latest(at, from.Add(max(usual.total, minStall)))
-	// A new owner has yet to read the reports of the outage, and to find out which workers are gone.
-	if j.LoadedAt.After(now) { // the clock was set back
-		return at
-	}
-	return instant.Latest(at, j.LoadedAt.Add(minStall))
+	return instant.Latest(at, from.Add(max(usual.total, minStall)))
 }
 
 // startOf returns since when the first attempt of a run has been running, on any host, or zero.
@@ -139,13 +148,21 @@ func (c *check) checkStall() {
 		c.StateChanged = c.StateChanged || old != nil
 		return
 	}
-	first, _ := c.firstOwed()
-	stall := c.obstacle(c.now)
-	stall.Since = first.due.UTC()
+	stall := c.describeStall()
 	if old == nil || *old != stall {
 		c.State.Stall, c.StateChanged = &stall, true
 	}
 	c.add(Condition{Notice: c.stallNotice(&stall), Key: KeyOf(stall.Since) + " " + KeyOf(c.now), Began: stall.Since, New: old == nil, Continues: true})
+}
+
+func (c *check) describeStall() jobstate.Stall {
+	if !c.reached(c.jobStallsAt(c.now)) {
+		return c.hostStall()
+	}
+	first, _ := c.firstOwed()
+	stall := c.obstacle(c.now)
+	stall.Since = first.due.UTC()
+	return stall
 }
 
 // followExcuses gives j its usual time again after a pause, a drain, a blackout or the pause of a dependency.
@@ -189,7 +206,10 @@ func (c *check) drainedAhead() run.ID {
 
 // StallOf returns the stall that a state records, or nil. A reader may see a result before the shard does.
 func StallOf(st *jobstate.JobState) *jobstate.Stall {
-	if st.Stall == nil || st.HasResultSince(st.Stall.Since) {
+	if st.Stall == nil {
+		return nil
+	}
+	if st.HasResultSince(st.Stall.Since) && !StalledOnHost(st) {
 		return nil
 	}
 	return st.Stall

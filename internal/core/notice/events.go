@@ -64,7 +64,10 @@ func (j Job) outlastsMissedHosts(kind job.When) bool {
 	if kind == job.WhenFailing {
 		return j.State.Roster.Any(func(h jobstate.Host) bool { return h.Failed })
 	}
-	return kind != job.WhenSkipped && kind != job.WhenNotDone && kind != job.WhenStalled
+	if kind == job.WhenStalled {
+		return health.StalledOnHost(j.State)
+	}
+	return kind != job.WhenSkipped && kind != job.WhenNotDone
 }
 
 // Failed follows a run that was given up, and that the state has counted as a failure of the job.
