@@ -115,7 +115,7 @@ func TestServerPassesOnThatAPauseKeepsALongerOne(t *testing.T) {
 	b := newBackends(t)
 	b.define(hourly("a", "east"))
 	b.readers()
-	h := admin.HoldRequest{Verb: admin.HoldPause, Job: "a", Until: b.ago(-60), KeepLonger: true}
+	h := admin.HoldRequest{Verb: admin.HoldPause, Job: "a", Until: b.ago(-60), Bulk: true}
 	h.Recalls = &admin.Recalls{}
 	_, err := b.client.Hold(t.Context(), h)
 	require.NoError(t, err)

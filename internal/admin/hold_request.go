@@ -23,13 +23,13 @@ const (
 type HoldRequest struct {
 	Verb HoldVerb
 	Job  string
-	// Reason goes into the audit record of a pause. It may be empty.
+	// Reason goes into the audit record of a pause. A resume with a reason ends only a pause that has it.
 	Reason string
 	// Until is the end of a pause or a mute. A pause may have none.
 	Until time.Time
-	// KeepLonger says that Until does not shorten a pause or a mute. The shard decides that, because the state lacks
-	// one that still waits for a scheduler.
-	KeepLonger bool
+	// Bulk says that the job was selected with others, as by a pattern. The request then does not
+	// shorten a pause or a mute, and keeps the reason of a pause.
+	Bulk bool
 	// Key is an idempotency key, as in RunOptions.
 	Key string
 	SendOptions
@@ -37,7 +37,7 @@ type HoldRequest struct {
 
 // The values of the header Prefer. Older servers ignore them.
 const (
-	// PreferKeepLonger stands for HoldRequest.KeepLonger.
+	// PreferKeepLonger stands for HoldRequest.Bulk.
 	PreferKeepLonger = "keep-longer"
 	// PreferAsync asks a server not to wait for recalls.
 	PreferAsync = "respond-async"

@@ -38,12 +38,35 @@ func pauseOf(j *topic.Job, holds jobstate.Holds, lastPause func(name string) aud
 	if last.Action != audit.JobPause {
 		return &Pause{Until: holds.PausedUntil}
 	}
-	var after struct {
-		Reason string `json:"reason"`
+	return &Pause{By: last.By, At: last.At.UTC(), Reason: PauseNoteOf(&last).Reason, Until: holds.PausedUntil}
+}
+
+// PauseNote is what the audit record of a pause says about it.
+type PauseNote struct {
+	Reason string    `json:"reason"`
+	Until  time.Time `json:"until"`
+	// ExtendedFor is the reason of a bulk pause that has moved the end from OwnUntil to Until.
+	ExtendedFor string    `json:"extended_for"`
+	OwnUntil    time.Time `json:"own_until"`
+}
+
+// PauseNoteOf reads the audit record of a pause.
+func PauseNoteOf(r *audit.Record) (n PauseNote) {
+	_ = topic.Unmarshal(r.After, &n) // a pause without a reason has no fields
+	n.Reason = strings.ToValidUTF8(n.Reason[:min(len(n.Reason), MaxPauseReason)], "")
+	return n
+}
+
+// Fields returns the fields for an audit record, except Until, which comes from the request.
+func (n PauseNote) Fields() map[string]any {
+	fields := map[string]any{}
+	if n.Reason != "" {
+		fields["reason"] = n.Reason
 	}
-	_ = topic.Unmarshal(last.After, &after) // a pause without a reason has no fields
-	reason := after.Reason[:min(len(after.Reason), MaxPauseReason)]
-	return &Pause{By: last.By, At: last.At.UTC(), Reason: strings.ToValidUTF8(reason, ""), Until: holds.PausedUntil}
+	if n.ExtendedFor != "" {
+		fields["extended_for"], fields["own_until"] = n.ExtendedFor, n.OwnUntil
+	}
+	return fields
 }
 
 // DecodePause decodes an audit record if it is about a requested pause or its end.

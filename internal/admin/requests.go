@@ -25,9 +25,17 @@ type Receipt struct {
 	// Stopped is counted before the request is sent, so it can be off by the runs of that moment.
 	Stopped int       `json:"stopped,omitzero" doc:"For a pause or the cancellation of a job's backlog, the number of waiting runs that it stops."`
 	Skip    time.Time `json:"skip,omitzero" doc:"The due time that is skipped, or that runs after all."`
+
+	Unchanged bool      `json:"unchanged,omitzero" doc:"True if the job keeps its pause or mute, or if a resume finds no pause with its reason."`
+	Until     time.Time `json:"until,omitzero" doc:"The end of the pause or mute that the job keeps."`
 	// Due and Cluster are those of a new run. A server leaves them out.
 	Due     time.Time `json:"-"`
 	Cluster string    `json:"-"`
+}
+
+// Unsent returns what r says about a request that is not sent. It names no request and no run.
+func (r *Receipt) Unsent() Receipt {
+	return Receipt{Warnings: r.Warnings, Stopped: r.Stopped, Skip: r.Skip, Unchanged: r.Unchanged, Until: r.Until}
 }
 
 // Ref returns the run that the request creates, for Follow of the same backend.

@@ -7,7 +7,8 @@ var ErrWouldSend = errors.New("the request was not sent, because this is a dry r
 
 // SendOptions say how a request is sent. With the zero value, it is sent alone.
 type SendOptions struct {
-	// DryRun makes the checks and writes nothing. The result is the error of the real request, or ErrWouldSend.
+	// DryRun makes the checks and writes nothing. The result is the error of the real request, or ErrWouldSend
+	// with Receipt.Unsent.
 	DryRun bool
 	// Batch is shared by the requests of a command about many jobs. It may be nil.
 	Batch *Batch

@@ -17,13 +17,16 @@ type holdBody struct {
 
 // Hold implements admin.Writer.
 func (c *Client) Hold(ctx context.Context, h admin.HoldRequest) (admin.Receipt, error) {
-	p := post{path: "/" + string(h.Verb), key: h.Key, keepLonger: h.KeepLonger, SendOptions: h.SendOptions}
-	if h.Reason != "" || !h.Until.IsZero() || h.Verb == admin.HoldMute { // the first releases take no body
+	p := post{path: "/" + string(h.Verb), key: h.Key, keepLonger: h.Bulk, SendOptions: h.SendOptions}
+	switch {
+	case h.Verb == admin.HoldResume && h.Reason != "": // an older server refuses the query, but may ignore a body
+		p.path += "?reason=" + url.QueryEscape(h.Reason)
+	case h.Reason != "", !h.Until.IsZero(), h.Verb == admin.HoldMute: // the first releases take no body
 		p.body = holdBody{Reason: h.Reason, Until: h.Until.UTC()}
 	}
 	sent, err := c.postJob(ctx, h.Job, p)
 	switch {
-	case err != nil:
+	case err != nil, sent.Unchanged:
 	case h.Verb == admin.HoldPause:
 		h.Recalls.Add(c.dispatchedRuns, admin.Recall{Job: h.Job, Cause: admin.ByPause, At: h.Until})
 	case h.Verb == admin.HoldSkip:

@@ -62,7 +62,7 @@ func (c *Client) postOrCheck(ctx context.Context, p post, answer any) error {
 func (c *Client) postRequest(ctx context.Context, p post) (sent admin.Receipt, err error) {
 	err = c.postOrCheck(ctx, p, &sent)
 	if err == nil && p.DryRun {
-		return admin.Receipt{}, admin.ErrWouldSend
+		return sent, admin.ErrWouldSend
 	}
 	return sent, err
 }

@@ -2,6 +2,7 @@ package mutate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,12 +18,14 @@ import (
 // maxHoldDays limits how far ahead a pause or a mute may end.
 const maxHoldDays = 366
 
-// countWait is how long counting the runs may delay a pause.
-const countWait = 3 * time.Second
-
 // Hold implements admin.Writer.
 func (s *writer) Hold(ctx context.Context, h admin.HoldRequest) (admin.Receipt, error) {
 	s = s.with(h.SendOptions)
+	blank := h.Reason != "" && strings.TrimSpace(h.Reason) == ""
+	if blank && h.Verb == admin.HoldResume {
+		return admin.Receipt{}, invalid("", "reason", "is blank", "omit it to end any pause")
+	}
+	h.Reason = strings.ToValidUTF8(strings.TrimSpace(h.Reason), "\uFFFD")
 	switch h.Verb {
 	case admin.HoldPause:
 		return s.pause(ctx, &h)
@@ -41,20 +44,17 @@ func (s *writer) Hold(ctx context.Context, h admin.HoldRequest) (admin.Receipt, 
 }
 
 func holdDraft(h *admin.HoldRequest, action audit.Action, kind run.RequestType) draft {
-	return draft{action: action, key: h.Key, request: run.Request{Type: kind, Job: h.Job}}
+	return draft{action: action, key: h.Key, hold: h, request: run.Request{Type: kind, Job: h.Job}}
 }
 
 func (s *writer) pause(ctx context.Context, h *admin.HoldRequest) (admin.Receipt, error) {
 	q := holdDraft(h, audit.JobPause, run.RequestPause)
 	q.request.Until = h.Until.UTC()
-	q.request.KeepLonger = h.KeepLonger && !h.Until.IsZero()
-	reason := strings.ToValidUTF8(strings.TrimSpace(h.Reason), "\uFFFD")
-	if len(reason) > admin.MaxPauseReason {
-		return admin.Receipt{}, invalid("", "reason", fmt.Sprintf("has %d bytes", len(reason)), fmt.Sprintf("at most %d", admin.MaxPauseReason))
+	q.request.KeepLonger = h.Bulk && !h.Until.IsZero()
+	if len(h.Reason) > admin.MaxPauseReason {
+		return admin.Receipt{}, invalid("", "reason", fmt.Sprintf("has %d bytes", len(h.Reason)), fmt.Sprintf("at most %d", admin.MaxPauseReason))
 	}
-	if reason != "" {
-		q.fields = map[string]any{"reason": reason}
-	}
+	q.fields = admin.PauseNote{Reason: h.Reason}.Fields()
 	if err := s.checkUntil(h.Until); err != nil && !h.Until.IsZero() {
 		return admin.Receipt{}, err
 	}
@@ -63,9 +63,7 @@ func (s *writer) pause(ctx context.Context, h *admin.HoldRequest) (admin.Receipt
 
 // describePause adds to the receipt of a pause how many waiting runs it stops, and which pause it replaces.
 func (s *writer) describePause(ctx context.Context, r *run.Request, sent *admin.Receipt) {
-	limited, cancel := context.WithTimeout(ctx, countWait)
-	defer cancel()
-	st, _ := s.state(limited, r.Job) // the pause matters more than its description
+	st, _ := s.stateInTime(ctx, r.Job) // the pause matters more than its description
 	for _, waiting := range st.Backlog(st.ReadAt) {
 		if waiting.Pausable {
 			sent.Stopped++
@@ -113,7 +111,10 @@ func (s *writer) skip(ctx context.Context, h *admin.HoldRequest) (admin.Receipt,
 	q.request.Due = due.UTC()
 	q.fields = map[string]any{"due": due.UTC()}
 	sent, err := s.send(ctx, q)
-	if i := slices.IndexFunc(backlog, func(r jobstate.Unstarted) bool { return r.Pausable }); i >= 0 && err == nil && due.After(now) {
+	if err != nil && !errors.Is(err, admin.ErrWouldSend) {
+		return sent, err
+	}
+	if i := slices.IndexFunc(backlog, func(r jobstate.Unstarted) bool { return r.Pausable }); i >= 0 && due.After(now) {
 		sent.Warnings = append(sent.Warnings, fmt.Sprintf(`an earlier run of %s is still waiting, and is not skipped. "belfry cancel %.8s" stops it`, name, backlog[i].ID))
 	}
 	return sent, err
@@ -140,7 +141,7 @@ func (s *writer) mute(ctx context.Context, h *admin.HoldRequest) (admin.Receipt,
 		return admin.Receipt{}, err
 	}
 	q := holdDraft(h, audit.JobMute, run.RequestMute)
-	q.request.Until, q.request.KeepLonger = h.Until.UTC(), h.KeepLonger
+	q.request.Until, q.request.KeepLonger = h.Until.UTC(), h.Bulk
 	return s.send(ctx, q)
 }
 

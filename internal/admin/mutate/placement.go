@@ -77,6 +77,12 @@ func (m *machines) place(c *admin.Change) *admin.Placement {
 	if len(p.Workers) > 0 || p.AwaitsUp {
 		return p
 	}
+	p.Warning = "no live worker can run the job, so its runs would wait. It needs " + workerNeeded(j)
+	return p
+}
+
+// workerNeeded describes a worker that can run j.
+func workerNeeded(j *job.Job) string {
 	needs := []string{"a worker in cluster " + j.Cluster}
 	if len(j.RunsOn) > 0 {
 		needs = append(needs, "with the labels "+admin.PairsText(j.RunsOn))
@@ -87,8 +93,7 @@ func (m *machines) place(c *admin.Change) *admin.Placement {
 	if flag := j.Kind().Properties().WorkerNeeds; flag != "" {
 		needs = append(needs, "that has "+flag)
 	}
-	p.Warning = "no live worker can run the job, so its runs would wait. It needs " + strings.Join(needs, " ")
-	return p
+	return strings.Join(needs, " ")
 }
 
 // awaitsUp reports whether up will start a worker for the cluster of j once j is applied.

@@ -89,6 +89,7 @@ type draft struct {
 	request  run.Request
 	key      string
 	fields   map[string]any
+	hold     *admin.HoldRequest
 	dead     *run.Run    // the run that the request repeats, if it comes from a dead letter
 	batch    *timerBatch // set if it requeues one of many timers
 	again    bool        // the request was sent before
@@ -103,14 +104,29 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 	if err != nil || q.again {
 		return sent, err
 	}
-	r := &q.request
-	if r.Type == run.RequestPause && !s.sending.DryRun {
-		s.describePause(ctx, r, &sent)
-	}
-	if err := s.writeRequests(ctx, q); err != nil {
+	needed, err := s.keepOwnHold(ctx, &q, &j, &sent)
+	if err != nil {
 		return admin.Receipt{}, err
 	}
-	if r.Type == run.RequestPause && j.Timers != nil {
+	r := &q.request
+	pauses := needed && q.hold != nil && q.hold.Verb == admin.HoldPause
+	if pauses {
+		s.describePause(ctx, r, &sent)
+	}
+	switch {
+	case !needed && s.sending.DryRun:
+		return sent.Unsent(), admin.ErrWouldSend
+	case !needed:
+		return admin.Receipt{Job: r.Job, Unchanged: true, Until: sent.Until}, nil
+	}
+	err = s.writeRequests(ctx, q)
+	if errors.Is(err, admin.ErrWouldSend) {
+		sent.Warnings = slices.Concat(sent.Warnings, s.holdWarnings(ctx, r, &j), s.startWarnings(ctx, r, &j))
+		return sent.Unsent(), err
+	} else if err != nil {
+		return admin.Receipt{}, err
+	}
+	if pauses && j.Timers != nil {
 		sent.Warnings = append(sent.Warnings, s.firedTimers(ctx, r.Job)...)
 	}
 	if s.resultWarnsOfPassive(ctx) {

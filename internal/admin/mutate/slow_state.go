@@ -29,3 +29,13 @@ func (s *Mutator) state(ctx context.Context, name string) (query.StateAt, error)
 	}
 	return st, err
 }
+
+// countWait is how long reading the state may delay a request.
+const countWait = 3 * time.Second
+
+// stateInTime is like state, but gives up after countWait.
+func (s *Mutator) stateInTime(ctx context.Context, name string) (query.StateAt, error) {
+	ctx, cancel := context.WithTimeout(ctx, countWait)
+	defer cancel()
+	return s.state(ctx, name)
+}

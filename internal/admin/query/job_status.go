@@ -87,7 +87,7 @@ func (t *Topics) jobWithState(ctx context.Context, name string) (topic.Job, Stat
 
 // jobSources returns sources without Holds.
 func (t *Topics) jobSources(ctx context.Context) admin.JobSources {
-	pauses := sync.OnceValues(func() (map[string]audit.Record, error) { return admin.ShareRead(ctx, t.Batch, "pauses", 1, t.pauses) })
+	pauses := sync.OnceValues(func() (map[string]audit.Record, error) { return t.sharedPauses(ctx) })
 	return admin.JobSources{
 		Job: func(name string) (*job.Job, error) { return admin.JobOrNil(t.sharedJob(ctx, name)) },
 		LastPause: func(name string) (audit.Record, error) {
@@ -95,6 +95,16 @@ func (t *Topics) jobSources(ctx context.Context) admin.JobSources {
 			return latest[name], err
 		},
 	}
+}
+
+// LastPause is admin.JobSources.LastPause.
+func (t *Topics) LastPause(ctx context.Context, name string) (audit.Record, error) {
+	latest, err := t.sharedPauses(ctx)
+	return latest[name], err
+}
+
+func (t *Topics) sharedPauses(ctx context.Context) (map[string]audit.Record, error) {
+	return admin.ShareRead(ctx, t.Batch, "pauses", 1, t.pauses)
 }
 
 // pauses returns the latest audit record about a pause or its end for each job. It returns

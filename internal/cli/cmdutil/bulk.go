@@ -29,7 +29,7 @@ const BulkHelp = "In a pattern, * stands for any text; quote it. If a name or a 
 // BulkFlags are shared by the commands that act on several jobs or runs.
 type BulkFlags struct {
 	LabelFlag
-	DryRun bool `help:"Only list what is selected."`
+	DryRun bool `help:"Only list what is selected, and say what would happen to it."`
 	Yes    bool `short:"y" help:"Do not ask for confirmation."`
 	// BELFRY_OUTPUT does not apply: scripts that set it read the text of these commands.
 	Output string `short:"o" enum:"table,json" default:"table" help:"Output format: ${enum}."`
@@ -131,6 +131,7 @@ type JobResult struct {
 	Job string `json:"job"`
 	// Result is paused, resumed, skipped, unskipped, muted, unmuted, requested, unchanged, failed, or selected for a dry run.
 	Result     string             `json:"result"`
+	Would      string             `json:"would,omitempty"` // in a dry run, the Result of the real command
 	Run        run.ID             `json:"run,omitempty"`
 	Timer      *admin.TimerResult `json:"timer,omitzero"`
 	Downstream []admin.Receipt    `json:"downstream,omitempty"`
@@ -199,19 +200,15 @@ func (c *JobTargets) Choose(ctx context.Context, s *Session, from admin.Inspecto
 // Each calls act for the jobs and prints the results. An error that only concerns one job does not
 // stop the others. act is also called in a dry run, so its requests must have SendOptions.
 func (c *JobTargets) Each(ctx context.Context, s *Session, verb string, jobs []admin.JobStatus, act func(*admin.JobStatus) (JobResult, error)) error {
+	if c.DryRun {
+		return c.forecast(s, verb, jobs, act)
+	}
 	results, failures := []JobResult{}, 0
 	var stopped error
-	checks := c.DryRun
 	for i := range jobs {
 		name := jobs[i].Job.Job.Name
-		r, err := JobResult{Result: "selected", Text: name}, error(nil)
-		if !c.DryRun {
-			s.Progress.Step("sending requests", i, len(jobs))
-			r, err = act(&jobs[i])
-		} else if checks {
-			_, refusal := act(&jobs[i])
-			r.Warnings, checks = warnOfRefusal(s, verb, name, refusal)
-		}
+		s.Progress.Step("sending requests", i, len(jobs))
+		r, err := act(&jobs[i])
 		goesOn := concernsOneJob(err) && len(jobs) > 1
 		if err != nil && !goesOn {
 			stopped = err
@@ -223,9 +220,7 @@ func (c *JobTargets) Each(ctx context.Context, s *Session, verb string, jobs []a
 			s.Note("%s: %s", name, r.Error)
 		} else if c.Output != "json" {
 			s.Printf("%s\n", r.Text)
-			if r.Stopped > 0 {
-				s.Note("%s of %s will be skipped", Counted(r.Stopped, "waiting run"), name)
-			}
+			noteStopped(s, &r, "will")
 		}
 		results = append(results, r)
 	}
@@ -236,8 +231,6 @@ func (c *JobTargets) Each(ctx context.Context, s *Session, verb string, jobs []a
 	switch {
 	case stopped != nil && len(results) > 0:
 		s.Note("stopped after %d of %s", len(results), Counted(len(jobs), "job"))
-	case c.DryRun:
-		s.Note("would %s %s", verb, Counted(len(jobs), "job"))
 	case failures > 0:
 		return fmt.Errorf("could not %s %d of %s", verb, failures, Counted(len(jobs), "job"))
 	}
@@ -249,15 +242,10 @@ func concernsOneJob(err error) bool {
 	return code == ExitUsage || code == ExitNotFound
 }
 
-// warnOfRefusal handles the result of a dry run. Programs rely on its exit code, so a refusal is a warning.
-// The checks stop at a refusal that all further jobs would share, such as a missing role.
-func warnOfRefusal(s *Session, verb, name string, err error) (warnings []string, checkFurther bool) {
-	if err == nil || errors.Is(err, admin.ErrWouldSend) {
-		return nil, true
+func noteStopped(s *Session, r *JobResult, will string) {
+	if r.Stopped > 0 {
+		s.Note("%s of %s %s be skipped", Counted(r.Stopped, "waiting run"), r.Job, will)
 	}
-	warning := fmt.Sprintf("could not %s %s: %v", verb, name, Explain(err))
-	s.Note("warning: %s", warning)
-	return []string{warning}, concernsOneJob(err)
 }
 
 // SendOptions returns the options for the requests of Each and Act. With --dry-run, they only make their checks.
@@ -268,21 +256,9 @@ func (c *JobTargets) SendOptions() admin.SendOptions {
 	return admin.SendOptions{DryRun: c.DryRun, Batch: c.batch, Recalls: &c.recalls}
 }
 
-// Names reports whether the command line has the name of a job. A pattern or a label must not weaken what
-// a user has set for one job.
-func (c *JobTargets) Names(job string) bool { return slices.Contains(c.Jobs, job) }
-
 // HoldRequest returns the request for one of the jobs.
 func (c *JobTargets) HoldRequest(verb admin.HoldVerb, name string) admin.HoldRequest {
-	return admin.HoldRequest{Verb: verb, Job: name, SendOptions: c.SendOptions()}
-}
-
-// StatusOf reads the status of one of the jobs. From Kafka, one read serves all jobs of its shard.
-func (c *JobTargets) StatusOf(ctx context.Context, from admin.Inspector, name string) (admin.JobState, error) {
-	if direct, ok := from.(*kafkaBackend); ok {
-		from = direct.InBatch(c.SendOptions().Batch)
-	}
-	return from.JobStatus(ctx, name)
+	return admin.HoldRequest{Verb: verb, Job: name, Bulk: !slices.Contains(c.Jobs, name), SendOptions: c.SendOptions()}
 }
 
 // warnOfRecalls waits once for the runs that all the requests recall.

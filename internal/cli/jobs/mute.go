@@ -44,12 +44,12 @@ func (c *MuteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	return c.Act(ctx, s, "mute", func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
 		name := j.Job.Job.Name
 		h := c.HoldRequest(admin.HoldMute, name)
-		h.Until, h.KeepLonger = until, !c.Names(name)
+		h.Until = until
 		sent, err := k.Hold(ctx, h)
 		s.NoteAll(sent.Warnings)
-		if longer := j.Holds.MutedUntil; h.KeepLonger && longer.After(until) {
-			text := name + " keeps its longer mute, until " + render.When(longer)
-			return cmdutil.JobResult{Result: "unchanged", Until: longer, Warnings: sent.Warnings, Text: text}, err
+		if sent.Unchanged {
+			text := name + " keeps its longer mute, until " + render.When(sent.Until)
+			return cmdutil.JobResult{Result: "unchanged", Until: sent.Until, Warnings: sent.Warnings, Text: text}, err
 		}
 		return cmdutil.JobResult{Result: "muted", Until: until.UTC(), Warnings: sent.Warnings, Text: name + " is muted until " + render.When(until)}, err
 	})

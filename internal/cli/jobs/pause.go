@@ -4,25 +4,33 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/clock"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
 )
+
+// runsPollEvery is how often --wait-for-runs reads the states of the jobs.
+const runsPollEvery = time.Second
 
 // PauseCmd is "belfry pause".
 type PauseCmd struct {
 	cmdutil.JobTargets
 	Reason string `placeholder:"TEXT" help:"Reason for the pause, shown by \"belfry show\" and on the job's page."`
 	untilFlags
+	WaitForRuns bool `help:"Wait until the jobs' running commands and their retries have finished."`
 }
 
 func (PauseCmd) Help() string {
 	return "The due times of a paused job are skipped, including those that are waiting to start. " +
 		"Started runs, their retries, requested runs and backfills continue. " +
-		"With --until or --for, the job resumes by itself. A pattern or a label does not shorten a pause. " + cmdutil.BulkHelp + "\n\n" +
-		"Examples:\n\n    belfry pause backup --reason 'disk swap'\n    belfry pause backup --until monday\n    belfry pause 'reports/*' --dry-run\n    belfry pause --label team=data"
+		"With --until or --for, the job resumes by itself. A pattern or a label does not shorten a pause, and keeps its reason. " + cmdutil.BulkHelp + "\n\n" +
+		"Examples:\n\n    belfry pause backup --reason 'disk swap'\n    belfry pause backup --until monday\n    belfry pause 'reports/*' --dry-run\n    belfry pause --label team=data --reason deploy --wait-for-runs"
 }
 
 // Run sends the requests.
@@ -31,53 +39,91 @@ func (c *PauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return err
 	}
-	return c.Act(ctx, s, "pause", func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
-		name := j.Job.Job.Name
-		h := c.HoldRequest(admin.HoldPause, name)
-		h.Reason, h.Until = c.Reason, until
-		h.KeepLonger = !until.IsZero() && !c.Names(name)
-		if h.KeepLonger {
-			longer, err := c.longerPause(ctx, k, j, until)
-			if err != nil {
-				return cmdutil.JobResult{}, err
-			}
-			if longer != nil {
-				text := fmt.Sprintf("%s keeps its longer pause (%s)", name, longer.Text(render.When))
-				return cmdutil.JobResult{Result: "unchanged", Until: longer.Until, Text: text}, nil
-			}
-		}
-		// The request is sent whatever the state says, because a resume may be on its way.
-		replacesReason := h.Reason != "" && c.Names(name)
-		if j.Pause != nil && !replacesReason {
-			h.Reason = cmp.Or(j.Pause.Reason, h.Reason)
-		}
-		sent, err := k.Hold(ctx, h)
-		s.NoteAll(sent.Warnings)
-		r := cmdutil.JobResult{Result: "paused", Stopped: sent.Stopped, Warnings: sent.Warnings, Text: name + " is paused"}
-		switch {
-		case !until.IsZero():
-			r.Until, r.Text = until.UTC(), r.Text+" until "+render.When(until)
-		case c.Single():
-			r.Text += fmt.Sprintf("; \"belfry resume %s\" resumes it", name)
-		case j.Paused && j.Holds.PausedUntil.IsZero():
-			r.Result, r.Text = "unchanged", name+" was already paused"
-		}
-		return r, err
-	})
+	k, err := c.Open(ctx, s)
+	if err != nil {
+		return err
+	}
+	defer k.Close()
+	jobs, err := c.Choose(ctx, s, k, "pause")
+	if err != nil {
+		return err
+	}
+	err = c.Each(ctx, s, "pause", jobs, func(j *admin.JobStatus) (cmdutil.JobResult, error) { return c.pause(ctx, s, k, j, until) })
+	if err != nil || c.DryRun || !c.WaitForRuns {
+		return err
+	}
+	return awaitRuns(ctx, s, k, jobs)
 }
 
-// longerPause returns the pause of j if it lasts beyond until, or else nil. Somebody may have stopped that job
-// for a reason that a maintenance window does not end.
-func (c *PauseCmd) longerPause(ctx context.Context, from admin.Inspector, j *admin.JobStatus, until time.Time) (*admin.Pause, error) {
-	if !c.KnowsState() {
-		state, err := c.StatusOf(ctx, from, j.Job.Job.Name)
-		if err != nil {
-			return nil, err
-		}
-		j = &state.JobStatus
+func (c *PauseCmd) pause(ctx context.Context, s *cmdutil.Session, to admin.Writer, j *admin.JobStatus, until time.Time) (cmdutil.JobResult, error) {
+	name := j.Job.Job.Name
+	h := c.HoldRequest(admin.HoldPause, name)
+	h.Reason, h.Until = c.Reason, until
+	if !h.Bulk && j.Pause != nil {
+		h.Reason = cmp.Or(c.Reason, j.Pause.Reason)
 	}
-	if !admin.HoldOf(&j.Job.Job, j.Paused, j.Holds).Outlasts(until) {
-		return nil, nil
+	sent, err := to.Hold(ctx, h)
+	s.NoteAll(sent.Warnings)
+	r := cmdutil.JobResult{Result: "paused", Stopped: sent.Stopped, Warnings: sent.Warnings, Text: name + " is paused"}
+	wasPaused := j.Paused && j.Holds.PausedUntil.IsZero()
+	switch {
+	case sent.Unchanged && !until.IsZero():
+		own := cmp.Or(j.Pause, &admin.Pause{Until: sent.Until})
+		r.Result, r.Until, r.Text = "unchanged", sent.Until, fmt.Sprintf("%s keeps its longer pause (%s)", name, own.Text(render.When))
+	case !until.IsZero():
+		r.Until, r.Text = until.UTC(), r.Text+" until "+render.When(until)
+	case sent.Unchanged, wasPaused:
+		r.Result, r.Text = "unchanged", name+" was already paused"
+	case c.Single():
+		r.Text += fmt.Sprintf("; \"belfry resume %s\" resumes it", name)
 	}
-	return cmp.Or(j.Pause, &admin.Pause{Until: j.Holds.PausedUntil}), nil
+	return r, err
 }
+
+// awaitRuns waits until the jobs are paused and idle. It outlasts errors, because the wait may take hours.
+func awaitRuns(ctx context.Context, s *cmdutil.Session, from admin.Inspector, jobs []admin.JobStatus) error {
+	s.Progress.Stop()
+	wasPaused := map[string]bool{} // has the jobs to wait for
+	for i := range jobs {
+		wasPaused[jobs[i].Job.Job.Name] = false
+	}
+	for last, again := "", true; again; again = clock.Sleep(ctx, runsPollEvery) {
+		states, err := from.JobStates(ctx, admin.JobFilter{})
+		var unpaused, busy []string
+		for i := range states.Jobs {
+			j := &states.Jobs[i]
+			name := j.Job.Job.Name
+			before, selected := wasPaused[name]
+			switch {
+			case !selected:
+				continue
+			case before && !j.Paused:
+				return fmt.Errorf("the pause of %s ended before the runs had finished", name)
+			case !j.Paused:
+				unpaused = append(unpaused, name)
+			case j.QueuedRetries > 0, slices.ContainsFunc(j.Active, continuesInPause):
+				busy = append(busy, name)
+			}
+			wasPaused[name] = j.Paused
+		}
+		var waitsFor string
+		switch {
+		case err != nil:
+			waitsFor = "an answer: " + cmdutil.Explain(err).Error()
+		case len(unpaused) > 0:
+			waitsFor = "a scheduler to pause " + run.JobList(unpaused)
+		case len(busy) > 0:
+			waitsFor = "the runs of " + run.JobList(busy) + " to finish"
+		default:
+			return nil
+		}
+		if waitsFor != last && ctx.Err() == nil {
+			s.Note("waiting for %s", waitsFor)
+		}
+		last = waitsFor
+	}
+	return ctx.Err()
+}
+
+// continuesInPause reports whether a run of a paused job is running or can start. Timers wait for the end of the pause.
+func continuesInPause(a jobstate.Active) bool { return a.Reason != run.ReasonPaused }

@@ -11,11 +11,14 @@ import (
 )
 
 // ResumeCmd is "belfry resume".
-type ResumeCmd struct{ cmdutil.JobTargets }
+type ResumeCmd struct {
+	cmdutil.JobTargets
+	Reason string `placeholder:"TEXT" help:"Only end the pauses that have this reason."`
+}
 
 func (ResumeCmd) Help() string {
 	return "If a job is paused in its definition, change the job file instead. " + cmdutil.BulkHelp + "\n\n" +
-		"Examples:\n\n    belfry resume backup\n    belfry resume 'reports/*'\n    belfry resume --label team=data"
+		"Examples:\n\n    belfry resume backup\n    belfry resume 'reports/*'\n    belfry resume --label team=data --reason deploy"
 }
 
 // Run sends the requests.
@@ -30,12 +33,23 @@ func (c *ResumeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		}
 		// The request is sent whatever the state says, because a pause may be on its way.
 		def := &j.Job.Job
-		_, err = k.Hold(ctx, c.HoldRequest(admin.HoldResume, def.Name))
+		h := c.HoldRequest(admin.HoldResume, def.Name)
+		h.Reason = c.Reason
+		sent, err := k.Hold(ctx, h)
 		switch {
 		case def.Paused:
 			return cmdutil.JobResult{Result: "unchanged", Text: fmt.Sprintf("%s stays paused, because it is paused in its definition (%s)", def.Name, render.OrDash(def.Source))}, err
-		case withState && !j.Paused:
+		case sent.Unchanged && j.Paused:
+			return cmdutil.JobResult{Result: "unchanged", Until: sent.Until, Text: fmt.Sprintf("%s stays paused (%s)", def.Name, j.Pause.Text(render.When))}, err
+		case sent.Unchanged:
+			return cmdutil.JobResult{Result: "unchanged", Until: sent.Until, Text: def.Name + " has no pause with this reason"}, err
+		case !sent.Until.IsZero():
+			return cmdutil.JobResult{Result: "unchanged", Until: sent.Until, Text: def.Name + " stays paused until " + render.When(sent.Until) + ", as it was before"}, err
+		case withState && !j.Paused && c.Reason == "":
 			return cmdutil.JobResult{Result: "unchanged", Text: def.Name + " was not paused"}, err
+		}
+		if h.Bulk && c.Reason == "" && j.Pause != nil && j.Pause.Reason != "" {
+			s.Note("%s was %s", def.Name, j.Pause.Text(render.When))
 		}
 		return cmdutil.JobResult{Result: "resumed", Text: def.Name + " is resumed"}, err
 	})

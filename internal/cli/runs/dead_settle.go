@@ -56,8 +56,8 @@ func (c *deadRequeueCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		if err := admin.AddHostsLeft(ctx, k, requests); err != nil {
 			return err
 		}
-		warnOfRefusals(ctx, k, "requeue", requests, c.send)
-		return c.list(s, "requeue", requests)
+		accepted := warnOfRefusals(ctx, k, "requeue", requests, c.send)
+		return c.list(s, "requeue", requests, accepted)
 	}
 	began := time.Now()
 	s.Progress.Say("sending requests")
@@ -127,8 +127,8 @@ func (c *deadDiscardCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	if c.DryRun {
-		warnOfRefusals(ctx, k, "discard", requests, c.send)
-		return c.list(s, "discard", requests)
+		accepted := warnOfRefusals(ctx, k, "discard", requests, c.send)
+		return c.list(s, "discard", requests, accepted)
 	}
 	began := time.Now()
 	s.Progress.Say("sending requests")
@@ -160,18 +160,21 @@ func (c *deadDiscardCmd) send(ctx context.Context, to admin.Writer, requests []a
 
 // warnOfRefusals calls send in a dry run. Programs rely on the exit code of that, so a refusal becomes a
 // warning of its request. The first request gets one that all share, such as a missing role.
-func warnOfRefusals(ctx context.Context, to admin.Writer, verb string, requests []admin.DeadRequest, send func(context.Context, admin.Writer, []admin.DeadRequest) error) {
+func warnOfRefusals(ctx context.Context, to admin.Writer, verb string, requests []admin.DeadRequest, send func(context.Context, admin.Writer, []admin.DeadRequest) error) (accepted int) {
 	checked := slices.Clone(requests) // the list must not show receipts for runs that will not exist
 	err := send(ctx, to, checked)
 	if err != nil && !errors.Is(err, admin.ErrWouldSend) {
 		requests[0].Warnings = []string{fmt.Sprintf("warning: could not %s %s: %v", verb, cmdutil.Counted(len(requests), "dead run"), cmdutil.Explain(err))}
-		return
+		return 0
 	}
 	for i := range checked {
 		if r := &checked[i]; r.Refused() {
 			requests[i].Warnings = []string{fmt.Sprintf("warning: could not %s %s: %s", verb, r.Letter.Name(), r.Why())}
+			continue
 		}
+		accepted++
 	}
+	return accepted
 }
 
 const (
@@ -257,8 +260,8 @@ func (c *deadRuns) print(s *cmdutil.Session, requests []admin.DeadRequest, descr
 }
 
 // list prints the runs of a dry run.
-func (c *deadRuns) list(s *cmdutil.Session, verb string, requests []admin.DeadRequest) error {
-	defer s.Note("would %s %s", verb, cmdutil.Counted(len(requests), "dead run"))
+func (c *deadRuns) list(s *cmdutil.Session, verb string, requests []admin.DeadRequest, accepted int) error {
+	defer s.Note("would %s %s", verb, cmdutil.CountedPart(accepted, len(requests), "dead run"))
 	return c.print(s, requests, func(r *admin.DeadRequest) (result, text string) {
 		if r.Letter.Run == nil {
 			return "selected", "was written " + render.When(r.Letter.At)

@@ -12,10 +12,17 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 )
 
+type undoInput struct {
+	Named
+	Keyed
+	Checked
+}
+
 type resumeInput struct {
 	Named
 	Keyed
 	Checked
+	Reason string `query:"reason" maxLength:"500" doc:"Only end a pause with this reason."`
 }
 
 // Hurried is part of the requests that wait for workers to give runs back.
@@ -100,14 +107,14 @@ func (s *server) holds() {
 		return admin.HoldRequest{Verb: verb, Job: name, Key: key, SendOptions: s.sendOptions(c)}
 	}
 	withoutBody := func(verb admin.HoldVerb, summary string) {
-		route(s, holdOperation(string(verb), summary, ""), func(ctx context.Context, who access.Principal, in *resumeInput) (*receiptOutput, error) {
+		route(s, holdOperation(string(verb), summary, ""), func(ctx context.Context, who access.Principal, in *undoInput) (*receiptOutput, error) {
 			return receiptResponse(s.Writer(who).Hold(ctx, request(verb, in.Job, in.Key, in.Checked)))
 		})
 	}
 
 	pause := holdOperation("pause", "Pause a job: skip its due times until it is resumed",
 		"Scheduled runs that wait to start are skipped too. Started runs, their retries, requested runs and backfills continue. "+
-			"With the header Prefer: keep-longer, an end time does not shorten an existing pause.")
+			"With the header Prefer: keep-longer, an existing pause keeps its reason, and is not shortened.")
 	route(s, pause, func(ctx context.Context, who access.Principal, in *pauseInput) (*receiptOutput, error) {
 		body := cmp.Or(in.Body, &pauseBody{})
 		until, err := body.at(s.Now())
@@ -116,10 +123,14 @@ func (s *server) holds() {
 		}
 		h := request(admin.HoldPause, in.Job, in.Key, in.Checked)
 		h.Reason, h.Until, h.Recalls = body.Reason, until, in.recalls()
-		h.KeepLonger = strings.Contains(in.Prefer, admin.PreferKeepLonger)
+		h.Bulk = strings.Contains(in.Prefer, admin.PreferKeepLonger)
 		return receiptResponse(s.Writer(who).Hold(ctx, h))
 	})
-	withoutBody(admin.HoldResume, "Resume a paused job")
+	route(s, holdOperation("resume", "Resume a paused job", ""), func(ctx context.Context, who access.Principal, in *resumeInput) (*receiptOutput, error) {
+		h := request(admin.HoldResume, in.Job, in.Key, in.Checked)
+		h.Reason = in.Reason
+		return receiptResponse(s.Writer(who).Hold(ctx, h))
+	})
 
 	skip := holdOperation("skip", "Skip the next due time of a job",
 		"The response has that time. Until it has passed, repeating the request does not skip another run.")
@@ -138,7 +149,7 @@ func (s *server) holds() {
 			return nil, err
 		}
 		h := request(admin.HoldMute, in.Job, in.Key, in.Checked)
-		h.Until, h.KeepLonger = until, strings.Contains(in.Prefer, admin.PreferKeepLonger)
+		h.Until, h.Bulk = until, strings.Contains(in.Prefer, admin.PreferKeepLonger)
 		return receiptResponse(s.Writer(who).Hold(ctx, h))
 	})
 	withoutBody(admin.HoldUnmute, "Unmute a job")

@@ -43,7 +43,6 @@ type form struct {
 	// untilText and skipped are the end of a pause or a mute and the skipped due time, as the reader sees them.
 	untilText, skipped string
 	warnings           []string
-	keepLonger         bool
 }
 
 // confirmBody is the page that asks for confirmation.
@@ -87,7 +86,6 @@ func (s Pages) Act(w http.ResponseWriter, r *http.Request) {
 		s.Show(w, r, rd, http.StatusOK, s.confirmPage(r, rd, &f))
 		return
 	}
-	s.keepOwnHolds(r.Context(), rd, &f)
 	at, failures := s.do(r.Context(), rd, &f)
 	nothingDone := len(failures) > 0 && len(failures) == len(f.targets)
 	if nothingDone && forms.MistakesOf(failures[0], "until", "reason") != nil {
@@ -329,7 +327,13 @@ func (s Pages) do(ctx context.Context, rd site.Reader, f *form) (run.ID, []error
 	}
 	var failures []error
 	var made run.ID
+	var changed []target
 	for i, sent := range results {
+		if sent.Unchanged {
+			f.warnings = append(f.warnings, f.keptText(sent.Job))
+			continue
+		}
+		changed = append(changed, f.targets[i])
 		if sent.Err != nil {
 			failures = append(failures, fmt.Errorf("%s: %w", f.targets[i].Name(), sent.Err))
 		}
@@ -341,6 +345,7 @@ func (s Pages) do(ctx context.Context, rd site.Reader, f *form) (run.ID, []error
 		}
 		made, f.stopped, f.warnings = sent.Run, f.stopped+sent.Stopped, append(f.warnings, sent.Warnings...)
 	}
+	f.targets = changed
 	return made, failures
 }
 
@@ -354,8 +359,8 @@ func (s Pages) send(ctx context.Context, w admin.Writer, f *form, sending admin.
 		seen = admin.AnyVersion
 	}
 	for i, t := range f.targets {
-		t.reason, t.until = cmp.Or(t.reason, f.reason), f.until
-		t.keepLonger, t.sending = f.keepLonger, sending
+		t.reason, t.until = f.reason, f.until
+		t.bulk, t.sending = len(f.targets) > 1, sending
 		if f.action.Noun == "run" && t.find.ID == "" {
 			results[i].Err = errors.New("it has no run")
 			continue

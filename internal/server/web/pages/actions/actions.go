@@ -42,7 +42,7 @@ type target struct {
 	letter      admin.DeadLetter // if it was looked up
 	lost        admin.RunRef     // the job's last due time that a need has lost, for "dismiss"
 	then        *job.Job         // the definition that a run ran by, if it is known
-	keepLonger  bool
+	bulk        bool             // it is one of several
 	sending     admin.SendOptions
 }
 

@@ -1,7 +1,6 @@
 package actions
 
 import (
-	"cmp"
 	"context"
 	"strings"
 
@@ -54,7 +53,7 @@ func holdActions() []Action {
 // hold returns the function of an action that sends an admin.HoldRequest.
 func hold(verb admin.HoldVerb) func(context.Context, admin.Writer, target, string) (admin.Receipt, error) {
 	return func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
-		return w.Hold(ctx, admin.HoldRequest{Verb: verb, Job: t.job, Reason: t.reason, Until: t.until, KeepLonger: t.keepLonger, SendOptions: t.sending})
+		return w.Hold(ctx, admin.HoldRequest{Verb: verb, Job: t.job, Reason: t.reason, Until: t.until, Bulk: t.bulk, SendOptions: t.sending})
 	}
 }
 
@@ -71,28 +70,10 @@ func (f *form) readUntil(text string, c view.Clock) error {
 	return nil
 }
 
-// keepOwnHolds keeps a pause or a mute of several jobs from weakening those that they have. Somebody may have
-// stopped a job for a reason that a maintenance window does not end.
-func (s Pages) keepOwnHolds(ctx context.Context, rd site.Reader, f *form) {
-	pauses, mutes := f.action.Name == "pause", f.action.Name == "mute"
-	holds := pauses || mutes
-	if !holds || len(f.targets) < 2 {
-		return
+// keptText says that the form has not changed the pause or the mute of a job.
+func (f *form) keptText(name string) string {
+	if f.until.IsZero() {
+		return name + " was already paused"
 	}
-	f.keepLonger = !f.until.IsZero()
-	var changed []target
-	for _, t := range f.targets {
-		row, _ := s.History.JobRow(ctx, t.job, rd.Clock.Now) // the request itself reports a missing job
-		longer := row.Holds.MutedUntil.After(f.until)
-		if pauses {
-			longer = admin.HoldOf(&row.Job.Job, row.Paused, row.Holds).Outlasts(f.until)
-			t.reason = cmp.Or(row.Pause, &admin.Pause{}).Reason
-		}
-		if f.keepLonger && longer {
-			f.warnings = append(f.warnings, t.job+" keeps its longer "+f.action.Name)
-			continue
-		}
-		changed = append(changed, t)
-	}
-	f.targets = changed
+	return name + " keeps its longer " + f.action.Name
 }

@@ -1,0 +1,121 @@
+package mutate
+
+import (
+	"context"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// A bulk change never weakens what was set for one job. Otherwise a deployment that pauses and resumes
+// a team's jobs would also end the pause with which a colleague has stopped one of them.
+
+// keepOwnHold fits q to the pause or the mute that its job has, and notes in sent if the job keeps that.
+func (s *writer) keepOwnHold(ctx context.Context, q *draft, j *job.Job, sent *admin.Receipt) (needed bool, err error) {
+	switch h := q.hold; {
+	case h == nil:
+	case h.Verb == admin.HoldPause && h.Bulk:
+		return s.keepPause(ctx, q, j, sent), nil
+	case h.Verb == admin.HoldResume && h.Reason != "":
+		return s.resumeOnly(ctx, q, sent)
+	case h.Verb == admin.HoldMute && h.Bulk:
+		st, _ := s.stateInTime(ctx, h.Job) // the shard keeps a longer mute in any case
+		if st.Holds.MutedUntil.After(h.Until) {
+			sent.Unchanged, sent.Until = true, st.Holds.MutedUntil
+		}
+	}
+	return true, nil
+}
+
+// keepPause lets a bulk pause keep the reason of an earlier pause, and its end if that is later.
+func (s *writer) keepPause(ctx context.Context, q *draft, j *job.Job, sent *admin.Receipt) (needed bool) {
+	until := q.request.Until
+	if j.Paused && !until.IsZero() {
+		sent.Unchanged = true
+		return false
+	}
+	own, _ := s.currentPause(ctx, j.Name) // the pause matters more than the reason of an earlier one
+	if own == nil {
+		sent.Unchanged = j.Paused
+		return true
+	}
+	note := own.PauseNote
+	switch {
+	case own.lastsThrough(until):
+		sent.Unchanged, sent.Until = true, own.Until
+		q.request.Until = own.Until
+	case own.Reason != q.hold.Reason && own.OwnUntil.IsZero():
+		note.ExtendedFor, note.OwnUntil = q.hold.Reason, own.Until
+	}
+	q.fields = note.Fields()
+	return !sent.Unchanged || own.pending
+}
+
+// resumeOnly lets a resume end only a pause with its reason. If that has extended another pause, the job
+// returns to the other one.
+func (s *writer) resumeOnly(ctx context.Context, q *draft, sent *admin.Receipt) (needed bool, err error) {
+	own, err := s.currentPause(ctx, q.hold.Job)
+	switch {
+	case err != nil:
+		return false, err
+	case own == nil:
+		sent.Unchanged = true
+	case own.Reason == q.hold.Reason:
+	case own.ExtendedFor != q.hold.Reason:
+		sent.Unchanged, sent.Until = true, own.Until
+	case own.OwnUntil.After(s.now()):
+		q.action, q.fields = audit.JobPause, admin.PauseNote{Reason: own.Reason}.Fields()
+		q.request.Type, q.request.Until = run.RequestPause, own.OwnUntil
+		sent.Until = own.OwnUntil
+	}
+	return !sent.Unchanged, nil
+}
+
+// knownPause is a requested pause, or one after failures.
+type knownPause struct {
+	admin.PauseNote
+	// pending means that the job's state does not show the pause yet.
+	pending bool
+}
+
+// lastsThrough reports whether p ends no earlier than a pause with that end, which may be zero.
+func (p *knownPause) lastsThrough(until time.Time) bool {
+	if p.Until.IsZero() || until.IsZero() {
+		return p.Until.IsZero()
+	}
+	return !p.Until.Before(until)
+}
+
+// currentPause returns the pause that a job has once its shard has read all requests, or nil.
+// Only the audit log has the reason, and the requests that still wait for a scheduler.
+func (s *writer) currentPause(ctx context.Context, name string) (*knownPause, error) {
+	st, errState := s.stateInTime(ctx, name)
+	last, err := admin.AdvisoryRead(ctx, s.topics.LastPause, name)
+	afterFailures := st.Holds.PausedAfterFailures > 0 && st.Holds.PausedAt.After(last.At)
+	switch {
+	case afterFailures, st.Paused && last.Action == "":
+		return &knownPause{PauseNote: admin.PauseNote{Until: st.Holds.PausedUntil}}, err
+	case last.Action != audit.JobPause:
+		return nil, err
+	}
+	p := &knownPause{PauseNote: admin.PauseNoteOf(&last)}
+	if st.Paused {
+		p.pending = !st.Holds.PausedUntil.Equal(p.Until)
+		shardKeptLonger := p.pending && !p.Until.IsZero() && st.PausedThrough(p.Until)
+		if shardKeptLonger {
+			p.Until = st.Holds.PausedUntil
+		}
+		return p, nil
+	}
+	p.pending = true
+	j, err := s.find(ctx, s.job, name)
+	hasEnded := !p.Until.IsZero() && !p.Until.After(s.now())
+	ofDeletedJob := errState == nil && last.At.Before(j.AppliedAt) // an earlier job of this name
+	if hasEnded || ofDeletedJob {
+		return nil, err
+	}
+	return p, err
+}

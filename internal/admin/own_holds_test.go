@@ -1,0 +1,76 @@
+package admin_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+// A deployment pauses all jobs and resumes them. Each job must then have the pause that it had before.
+func TestDeploymentKeepsTheOwnPauseOfEachJob(t *testing.T) {
+	b := newBackends(t)
+	b.serve()
+	monday := b.ago(-3000).UTC()
+	cases := map[string]struct {
+		own     *admin.HoldRequest
+		state   jobstate.JobState
+		pending bool // no scheduler reads the requests until the deployment has ended
+	}{
+		"running":         {},
+		"running-pending": {pending: true},
+		"reason":          {own: &admin.HoldRequest{Reason: "do not run"}},
+		"reason-pending":  {own: &admin.HoldRequest{Reason: "do not run"}, pending: true},
+		"no-reason":       {own: &admin.HoldRequest{}},
+		"timed":           {own: &admin.HoldRequest{Reason: "holiday", Until: monday}},
+		"timed-pending":   {own: &admin.HoldRequest{Until: monday}, pending: true},
+		"failures":        {state: jobstate.JobState{Paused: true, Holds: jobstate.Holds{PausedAfterFailures: 3, PausedAt: b.ago(5).UTC()}}},
+	}
+	for way, w := range map[string]admin.Writer{"kafka": b.steer.As(ann()), "server": b.client} {
+		for span, until := range map[string]time.Time{"open": {}, "hour": b.ago(-60)} {
+			for title, c := range cases {
+				name := way + "-" + span + "-" + title
+				b.define(hourly(name, "east"))
+				stateAfterRequests := func() jobstate.JobState {
+					st := c.state
+					st.Job = name
+					for _, r := range b.requests(name) {
+						st.ApplyHold(&r)
+					}
+					return st
+				}
+				schedule := func() {
+					value, err := topic.EncodeState(stateAfterRequests())
+					b.put(b.kafka.Names.State(), name, value, err)
+				}
+				send := func(h admin.HoldRequest, verb admin.HoldVerb) {
+					h.Verb, h.Job, h.Recalls = verb, name, &admin.Recalls{}
+					_, err := w.Hold(t.Context(), h)
+					require.NoError(t, err, name)
+					if !c.pending {
+						schedule()
+					}
+				}
+				schedule()
+				if c.own != nil {
+					send(*c.own, admin.HoldPause)
+				}
+				before := stateAfterRequests()
+				send(admin.HoldRequest{Reason: "deploy", Until: until, Bulk: true}, admin.HoldPause)
+				require.True(t, stateAfterRequests().Paused, name)
+				send(admin.HoldRequest{Reason: "deploy", Bulk: true}, admin.HoldResume)
+				require.Equal(t, before, stateAfterRequests(), name)
+				if c.own != nil {
+					schedule()
+					j, err := b.kafka.JobStatus(t.Context(), name)
+					require.NoError(t, err)
+					require.Equal(t, c.own.Reason, j.Pause.Reason, name)
+				}
+			}
+		}
+	}
+}
