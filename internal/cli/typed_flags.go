@@ -25,16 +25,15 @@ func typedFlags(parsed *kong.Context) map[*kong.Flag]int {
 // checkTypedFlags reports values that would be dropped in silence. Wrappers repeat a flag to override
 // their defaults, so that is no error. An empty limit usually comes from a variable that is not set.
 func checkTypedFlags(s *cmdutil.Session, parsed *kong.Context) error {
+	typed, widened := typedFlags(parsed), widenedByEmpty(parsed.Command())
 	limits := []string{"cluster", "label", "job", "host", "since", "policy", "trusted-keys"}
-	widens := slices.Contains([]string{"token", "run", "repair"}, strings.Split(parsed.Command(), " ")[0])
-	typed := typedFlags(parsed)
 	for _, f := range parsed.Flags() {
-		emptyLimit := slices.Contains(limits, f.Name) && (f.IsCumulative() || f.Target.Kind() == reflect.String) && f.Target.Len() == 0
+		empty := isEmpty(f) || f.IsCumulative() && typedEmpty(parsed.Args, f)
 		switch n := typed[f]; {
 		case n == 0, f.IsBool(), f.IsCounter():
-		case emptyLimit && widens:
+		case slices.Contains(widened, f.Name) && empty:
 			return fmt.Errorf("--%s is empty, so it would not restrict anything. Give it a value, or leave it out", f.Name)
-		case emptyLimit:
+		case slices.Contains(limits, f.Name) && isEmpty(f):
 			s.Log.Warn("a flag is empty, so it does not restrict anything. Give it a value, or remove it", "flag", "--"+f.Name)
 		case f.Name == "brokers" && usesServer(parsed):
 			s.Log.Warn("--brokers is ignored, because --server or BELFRY_SERVER is set", "do", "add --server= to use these brokers")
@@ -45,6 +44,45 @@ func checkTypedFlags(s *cmdutil.Session, parsed *kong.Context) error {
 		}
 	}
 	return nil
+}
+
+// widenedByEmpty returns the flags of a command that would make it change more, or for longer, if they were empty.
+func widenedByEmpty(command string) []string {
+	is := func(names ...string) bool {
+		return slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(command+" ", name+" ") })
+	}
+	switch {
+	case is("pause", "skip", "mute", "run", "repair"):
+		return []string{"label", "host", "since"}
+	case is("resume", "dead requeue", "dead discard"):
+		return []string{"label", "job", "reason", "timer-key"}
+	case is("token"):
+		return []string{"label", "cluster", "expires"}
+	case is("host"):
+		return []string{"expires"}
+	}
+	return nil
+}
+
+// isEmpty reports whether a text, a list or a map is empty.
+func isEmpty(f *kong.Flag) bool {
+	if f.Target.Kind() == reflect.String {
+		return strings.TrimSpace(f.Target.String()) == ""
+	}
+	return f.IsCumulative() && f.Target.Len() == 0
+}
+
+// typedEmpty reports whether a flag has no value in one of its places, as in --label team=data --label "".
+// kong leaves that out of the list.
+func typedEmpty(args []string, f *kong.Flag) bool {
+	for i, arg := range args {
+		names := arg == "--"+f.Name || arg == "-"+string(f.Short)
+		beforeEmpty := names && i+1 < len(args) && strings.TrimSpace(args[i+1]) == ""
+		if beforeEmpty || arg == "--"+f.Name+"=" {
+			return true
+		}
+	}
+	return false
 }
 
 // usesServer reports whether the command asks a server instead of Kafka.

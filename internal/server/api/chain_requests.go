@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
@@ -16,8 +17,8 @@ type startChainInput struct {
 
 // startChainBody is like backfillInputBody.
 type startChainBody struct {
-	From bound `json:"from,omitempty" doc:"Start of a backfill, or the earliest due time of a repair. Days and local times are in the time zone of the first job."`
-	To   bound `json:"to,omitempty" doc:"End of a backfill, inclusive."`
+	From *bound `json:"from,omitzero" required:"false" nullable:"false" doc:"Start of a backfill, or the earliest due time of a repair. Days and local times are in the time zone of the first job."`
+	To   bound  `json:"to,omitempty" doc:"End of a backfill, inclusive."`
 
 	Params paramValues `json:"params,omitempty" doc:"Values for parameters. Each goes to all jobs that declare it."`
 	admin.ChainOptions
@@ -83,11 +84,15 @@ func (s *server) startChain(ctx context.Context, who access.Principal, in *start
 	if len(o.Jobs) == 0 {
 		return nil, field("body.jobs", "must name a job", "")
 	}
+	start := *cmp.Or(in.Body.From, new(bound))
+	if o.Kind == chain.Repair && in.Body.From != nil && start == "" {
+		return nil, emptyLimit("body.from")
+	}
 	zone, err := s.zoneOf(ctx, o.Jobs[0])
 	if err != nil {
 		return nil, err
 	}
-	from, to, err := s.bounds("body", in.Body.From, in.Body.To, zone)
+	from, to, err := s.bounds("body", start, in.Body.To, zone)
 	if err != nil {
 		return nil, err
 	}

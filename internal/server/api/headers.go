@@ -75,6 +75,10 @@ func (s *server) checkHeaders(o *operation, op *huma.Operation, w http.ResponseW
 			r.Header.Set(name, strings.Join(lines, ", "))
 		}
 	}
+	emptyCondition := r.Header.Values(ifMatch) != nil && r.Header.Get(ifMatch) == ""
+	if emptyCondition && r.Method != http.MethodGet {
+		return emptyLimit("header." + ifMatch)
+	}
 	c := conditionsOf(op, r.Method, r.Header.Get)
 	switch name, key := r.PathValue("job"), r.PathValue("key"); {
 	case len(c) == 0, o.timers && key == "": // changeTimers checks each key of a batch

@@ -24,6 +24,15 @@ func TestNoRestrictionIsDropped(t *testing.T) {
 		{"POST /tokens", `{"name":"a","role":"editor","scope":{"labels":{}}}`, "body.scope"},
 		{"POST /jobs/a/run", `{"hosts":[]}`, "body.hosts"},
 		{"POST /jobs/a/pause", `{"for":""}`, "body.for"},
+		{"POST /jobs/a/pause", `{"until":""}`, "body.until"},
+		{"POST /jobs/a/resume?reason=", "", "query.reason"},
+		{"POST /jobs/a/run", `{"at":""}`, "body.at"},
+		{"POST /chains", `{"kind":"repair","jobs":["a"],"from":""}`, "body.from"},
+		{"POST /tokens", `{"name":"a","role":"editor","ends_at":""}`, "body.ends_at"},
+		{"POST /tokens", `{"name":"a","role":"editor","scope":{"clusters":[],"labels":{"team":"a"}}}`, "body.scope"},
+		{"POST /tokens", `{"name":"a","role":"editor","scope":{"clusters":["a"],"labels":{}}}`, "body.scope"},
+		{"POST /tokens/a/rotate", `{"grace":""}`, "body.grace"},
+		{"POST /dead/discard", `{"cluster":"a","since":""}`, "body.since"},
 		{"POST /jobs/a/cancel", `{"dry_run":true}`, "body.dry_run"},
 		{"POST /dead/discard", `{"cluster":"a","job":""}`, "body.job"},
 		{"POST /dead/discard", `{"cluster":"a","runs":[]}`, "body.runs"},
@@ -80,6 +89,7 @@ func TestNoProtectingHeaderIsIgnored(t *testing.T) {
 	apply := func(name, header string) answer {
 		return w.ask(as(access.Admin), "POST", "/api/v1/apply", `{"jobs":[{"name":"`+name+`","command":["true"]}]}`, header)
 	}
+	w.problem(apply("a", "If-Match: "), http.StatusUnprocessableEntity)
 	w.problem(apply("a", `If-Match: "1"`), http.StatusPreconditionFailed)
 	require.Contains(t, apply("b", "If-None-Match: *").header.Get("Warning"), "If-None-Match")
 	for _, path := range []string{"/pause", "/resume"} {

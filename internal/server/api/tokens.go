@@ -58,7 +58,7 @@ type tokenInput struct {
 type rotateInput struct {
 	ID   string `path:"token" minLength:"1" maxLength:"64" doc:"ID of the token."`
 	Body *struct {
-		Grace  string    `json:"grace,omitempty" maxLength:"40" doc:"How long the old token keeps working, such as 0, 1h or 7d. Default: 24h."`
+		Grace  *string   `json:"grace,omitzero" required:"false" nullable:"false" maxLength:"40" doc:"How long the old token keeps working, such as 0, 1h or 7d. Default: 24h."`
 		EndsAt time.Time `json:"ends_at,omitzero" doc:"Expiry time of the new token. Default: it is valid for as long as the old one was."`
 	}
 }
@@ -75,9 +75,10 @@ type rotatedOutput struct {
 func (s *server) rotateToken(ctx context.Context, who access.Principal, in *rotateInput) (*rotatedOutput, error) {
 	r := admin.Rotation{Grace: admin.DefaultGrace}
 	if in.Body != nil {
-		grace, err := admin.ParseGrace(cmp.Or(in.Body.Grace, r.Grace.String()))
+		text := *cmp.Or(in.Body.Grace, new(r.Grace.String()))
+		grace, err := admin.ParseGrace(text)
 		if err != nil {
-			return nil, field("body.grace", err.Error(), in.Body.Grace)
+			return nil, field("body.grace", err.Error(), text)
 		}
 		r = admin.Rotation{Grace: grace, EndsAt: in.Body.EndsAt}
 	}
@@ -119,7 +120,10 @@ func (s *server) tokens() {
 	}, func(ctx context.Context, who access.Principal, in *makeInput) (*madeOutput, error) {
 		scope := *cmp.Or(in.Body.Scope, &access.Scope{})
 		empty := in.Body.Scope != nil && scope.Whole() && len(scope.Timers) == 0
-		if empty && (scope.Clusters != nil || scope.Labels != nil) {
+		noClusters := scope.Clusters != nil && len(scope.Clusters) == 0
+		noLabels := scope.Labels != nil && len(scope.Labels) == 0
+		widens := noClusters || noLabels
+		if widens && len(scope.Timers) == 0 {
 			return nil, emptyLimit("body.scope")
 		}
 		t, text, err := s.Writer(who).CreateToken(ctx, access.Token{
