@@ -15,7 +15,7 @@ type RunFilter struct {
 	// Jobs selects by the names of jobs, also of deleted ones, and by their current labels.
 	Jobs   Selector
 	States []run.State // see ParseStates
-	Since  time.Time   // with an event at this time or later; see AllRunning
+	Since  time.Time   // with an event at this time or later; see AllOf
 	Limit  int         // maximum number, the newest ones
 	// Host selects the children on that host, or is AllHosts. Without it, children are left out.
 	Host string
@@ -35,11 +35,17 @@ type RunFilter struct {
 	Hidden func(*ledger.Run) bool
 }
 
-// AllRunning reports whether the filter selects started runs whatever Since says. It does
-// if it names a job or that state, so that a command which has run for days is found.
-func (f *RunFilter) AllRunning() bool {
-	return f.Job != "" || slices.Contains(f.States, run.StateStarted)
+// AllOf reports whether the filter selects the runs in a state whatever Since says. It does for the unfinished
+// states that it names, and for the started runs of a job, so that a run which has waited or run for days is found.
+func (f *RunFilter) AllOf(s run.State) bool {
+	if s == run.StateStarted && f.Job != "" {
+		return true
+	}
+	return slices.Contains(f.States, s) && slices.Contains(statesOf("unfinished"), s)
 }
+
+// AllUnstarted reports whether AllOf holds for a state of the runs that wait for an attempt.
+func (f *RunFilter) AllUnstarted() bool { return slices.ContainsFunc(statesOf("unstarted"), f.AllOf) }
 
 // WantsState reports whether the filter selects runs in a state.
 func (f *RunFilter) WantsState(s run.State) bool {
@@ -148,8 +154,7 @@ func (s *RunSelection) EarliestDue() time.Time {
 
 // Covers reports whether a run is of a wanted job and period, and so counts for RunList.Known.
 func (s *RunSelection) Covers(r *ledger.Run) bool {
-	stillRunning := r.State == run.StateStarted && s.f.AllRunning()
-	inPeriod := stillRunning || !r.UpdatedAt().Before(s.f.Since)
+	inPeriod := s.f.AllOf(r.State) || !r.UpdatedAt().Before(s.f.Since)
 	hidden := s.f.Hidden != nil && s.f.Hidden(r)
 	return inPeriod && !hidden && s.WantsJob(r.Job)
 }
@@ -161,10 +166,12 @@ func (s *RunSelection) matches(r *ledger.Run) bool {
 	f := &s.f
 	last, _ := r.Last()
 	exited := last.Outcome != nil && last.Outcome.Status == ""
+	byAttempt := SelectedByAttempt(f.States, r)
+	anyHost := f.Host == AllHosts || f.Host == "" && byAttempt
 	switch {
-	case !s.WantsDue(r.Due), !f.WantsState(r.State):
+	case !s.WantsDue(r.Due), !f.WantsState(r.State) && !byAttempt:
 	case f.After != nil && ledger.NewestFirst(*r, *f.After) <= 0:
-	case f.Host != AllHosts && r.Host != f.Host:
+	case !anyHost && r.Host != f.Host:
 	case f.Cluster != "" && r.Cluster != f.Cluster:
 	case f.TimerKey != "" && r.TimerKey != f.TimerKey:
 	case f.Trigger != "" && r.Trigger != f.Trigger:

@@ -140,11 +140,15 @@ func (p *past) writeEvents() {
 	}
 }
 
-// writeStates writes what schedulers would know about the started runs.
+// writeStates writes what schedulers would know about the started and the waiting runs.
 func (p *past) writeStates(runs []ledger.Run) {
 	for _, r := range runs {
-		if last, _ := r.Last(); r.State == run.StateStarted {
-			a := jobstate.Active{ID: r.ID, Due: r.Due, Phase: phase.Running, Cluster: r.Cluster, Attempt: last.Number, Holder: last.Worker}
+		last, _ := r.Last()
+		a := jobstate.Active{ID: r.ID, Due: r.Due, Phase: phase.Running, Cluster: r.Cluster, Attempt: last.Number, Holder: last.Worker}
+		if r.State == run.StateWaiting {
+			a.Phase, a.Holder = phase.Backoff, ""
+		}
+		if r.State == run.StateStarted || r.State == run.StateWaiting {
 			p.running[r.Job] = append(p.running[r.Job], a)
 		}
 	}
@@ -201,7 +205,7 @@ func (s *search) among(all []ledger.Run) []ledger.Run {
 	for i := range all {
 		r := &all[i]
 		last, _ := r.Last()
-		inPeriod := !r.UpdatedAt().Before(s.Since) || r.State == run.StateStarted && s.AllRunning()
+		inPeriod := !r.UpdatedAt().Before(s.Since) || s.AllOf(r.State)
 		hostListed := s.Host != "" || !r.IsChild()
 		if inPeriod && hostListed && s.wants(r, last) {
 			found = append(found, *r)

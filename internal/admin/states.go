@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -16,8 +17,7 @@ func StateWords() []string {
 	}
 }
 
-// statesOf returns the states that one of StateWords selects. A run has the state
-// failed, timed_out or lost only until its shard has decided between waiting and dead.
+// statesOf returns the states that one of StateWords selects.
 func statesOf(word string) []run.State {
 	switch word {
 	case "unfinished":
@@ -44,4 +44,29 @@ func ParseStates(words ...string) ([]run.State, error) {
 	}
 	slices.Sort(states)
 	return slices.Compact(states), nil
+}
+
+// A run has the state timed_out or lost only for the moment until its shard has decided between waiting and
+// dead. So as filters, these states also select the dead runs whose last attempt has ended in that way.
+
+// SelectsByAttempt reports whether the states select some dead runs, but not all.
+func SelectsByAttempt(states []run.State) bool {
+	hasEnding := slices.Contains(states, run.StateTimedOut) || slices.Contains(states, run.StateLost)
+	return hasEnding && !slices.Contains(states, run.StateDead)
+}
+
+// SelectedByAttempt reports whether r is one of those dead runs. It may be the part of a run on one
+// host, because the whole run has no attempts.
+func SelectedByAttempt(states []run.State, r *ledger.Run) bool {
+	last, _ := r.Last()
+	hasEnding := last.State == run.StateTimedOut || last.State == run.StateLost
+	return r.State == run.StateDead && hasEnding && SelectsByAttempt(states) && slices.Contains(states, last.State)
+}
+
+// CandidateStates returns the states that a run can have if the given ones select it.
+func CandidateStates(states []run.State) []run.State {
+	if SelectsByAttempt(states) {
+		return append(slices.Clone(states), run.StateDead)
+	}
+	return states
 }

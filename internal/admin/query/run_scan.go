@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
@@ -100,7 +101,7 @@ func (t *Topics) newRunScan(ctx context.Context, f *admin.RunFilter) (*runScan, 
 		partitions = t.shardsOfJobs(slices.Values(names))
 	}
 	var states States
-	if f.AllRunning() { // before the ends, which then include the events of these runs
+	if f.AllOf(run.StateStarted) || f.AllUnstarted() { // before the ends, which then include the events of these runs
 		if states, err = t.statesOf(ctx, partitions, empty.WantsJob); err != nil {
 			return nil, err
 		}
@@ -112,21 +113,22 @@ func (t *Topics) newRunScan(ctx context.Context, f *admin.RunFilter) (*runScan, 
 	for p, end := range ends {
 		s.shards[p] = &shardScan{partition: p, unread: end, step: firstStep, pending: map[string]*pendingRun{}, rejected: map[uint64]int64{}}
 	}
-	s.seedRunning(&states)
+	s.seedUnfinished(&states)
 	return s, nil
 }
 
-// seedRunning makes the started runs of the states pending, however old their events are.
-func (s *runScan) seedRunning(states *States) {
+// seedUnfinished makes the wanted unfinished runs of the states pending, however old their events are.
+func (s *runScan) seedUnfinished(states *States) {
 	onlyRunning := slices.Equal(s.f.States, []run.State{run.StateStarted})
 	for p, shard := range s.shards {
 		shard.seeded = onlyRunning && states.complete[p]
 	}
 	for name, st := range states.Jobs {
 		shard := s.shards[topic.Partition(name, s.t.Shards)]
-		for i := range st.Active {
-			if a := &st.Active[i]; shard != nil && a.State() == run.StateStarted {
-				shard.pending[string(a.ID)] = &pendingRun{due: a.Due}
+		for _, r := range health.Unfinished(&st) {
+			wanted := r.State == run.StateStarted || s.f.AllUnstarted()
+			if shard != nil && wanted {
+				shard.pending[string(r.ID)] = &pendingRun{due: r.Due}
 			}
 		}
 	}

@@ -35,7 +35,7 @@ type runFilters struct {
 	Trigger  string           `enum:",schedule,catch_up,manual,requeue,replay,backfill" default:"" placeholder:"KIND" help:"Only runs with this trigger: schedule, catch_up, manual, requeue, replay or backfill."`
 	TimerKey string           `placeholder:"KEY" help:"Only runs started by the timer with this key, as given to 'belfry timer set'."`
 	Text     string           `placeholder:"TEXT" help:"Only runs with this text in their output."`
-	Since    cmdutil.Age      `default:"24h" help:"How far back to look: a duration, or a local time such as yesterday. With a job or --state running, runs that are still running are shown however old they are."`
+	Since    cmdutil.Age      `default:"24h" help:"How far back to look: a duration, or a local time such as yesterday. A job's running runs, and the unfinished runs that --state selects, are shown however old they are."`
 	From     cmdutil.TimeFlag `placeholder:"TIME" help:"Only runs due at this local time or later, instead of --since."`
 	To       cmdutil.TimeFlag `placeholder:"TIME" help:"Only runs due before this local time. A date without a time includes that whole day."`
 }
@@ -106,12 +106,19 @@ func readRuns(ctx context.Context, s *cmdutil.Session, from admin.Reader, f admi
 			return nil, gone
 		}
 	}
+	hasNoLabels := gone != nil && len(f.Jobs.Labels) > 0
+	if hasNoLabels { // but only a job that is not known at all is an error
+		f.Jobs.Labels, f.Limit = nil, 1
+	}
 	found, err := from.Runs(ctx, f)
 	switch {
 	case err != nil:
 		return nil, err
 	case gone != nil && !found.Known:
 		return nil, gone
+	case hasNoLabels:
+		s.Note("job %s no longer exists, so --label does not match its old runs", f.Job)
+		return []ledger.Run{}, nil
 	case gone != nil:
 		s.Note("job %s no longer exists; these are its old runs", f.Job)
 	}

@@ -20,7 +20,7 @@ type RunNamed struct {
 
 // InStates is a filter for the states of runs. describeStates adds the words to the document.
 type InStates struct {
-	State []string `query:"state,explode" doc:"Only runs in these states. running means started; failed includes dead, timed_out and lost; unstarted means queued, claimed or waiting; unfinished means those and started."`
+	State []string `query:"state,explode" doc:"Only runs in these states. running means started; timed_out and lost include the dead runs whose last attempt ended so; failed includes dead, timed_out and lost; unstarted means queued, claimed or waiting; unfinished means those and started."`
 }
 
 func (in *InStates) states() ([]run.State, error) {

@@ -144,7 +144,7 @@ func (l *runLister) scans(f *admin.RunFilter) (ways []indexScan) {
 	case f.WantsState(run.StateSucceeded):
 		add("runs_due", "r.due >= ?", edge)
 	default:
-		for _, s := range slices.Compact(slices.Sorted(slices.Values(f.States))) {
+		for _, s := range slices.Compact(slices.Sorted(slices.Values(admin.CandidateStates(f.States)))) {
 			add("runs_state", "r.state = ? AND r.state <> 5 AND r.due >= ?", stateColumn(s), edge)
 		}
 	}
@@ -172,12 +172,12 @@ func (l *runLister) narrow(where *conditions, f *admin.RunFilter) {
 		where.and("r.due <= ?", micros(f.After.Due))
 	}
 	search := RunSearch{Cluster: f.Cluster, Worker: f.Worker, Trigger: f.Trigger, ExitCode: f.ExitCode, TimerKey: f.TimerKey}
-	switch f.Host {
-	case "":
-		where.and(notChild)
-	case admin.AllHosts:
-	default:
+	switch {
+	case f.Host == admin.AllHosts:
+	case f.Host != "":
 		search.Host = f.Host
+	case !admin.SelectsByAttempt(f.States):
+		where.and(notChild)
 	}
 	search.more(where)
 }
@@ -189,7 +189,7 @@ func (l *runLister) complete() (bool, error) {
 		jobs = []int64{0}
 	}
 	f, earliest := l.f, l.selection.EarliestDue()
-	onlyUnfinished := len(f.States) > 0 && !slices.ContainsFunc(f.States, run.State.Final)
+	onlyUnfinished := len(f.States) > 0 && !slices.ContainsFunc(admin.CandidateStates(f.States), run.State.Final)
 	if onlyUnfinished {
 		return true, nil
 	}

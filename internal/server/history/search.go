@@ -120,7 +120,7 @@ func (l *listing) scans() ([]indexScan, error) {
 		return []indexScan{way}, nil
 	}
 	var ways []indexScan
-	for _, s := range slices.Compact(slices.Sorted(slices.Values(l.f.States))) {
+	for _, s := range slices.Compact(slices.Sorted(slices.Values(admin.CandidateStates(l.f.States)))) {
 		way := indexScan{index: "runs_state"}
 		way.where.and("r.state = ? AND r.state <> 5", stateColumn(s))
 		ways = append(ways, way)
@@ -128,10 +128,10 @@ func (l *listing) scans() ([]indexScan, error) {
 	return ways, nil
 }
 
-// inStates requires one of the states, of which there must be some.
+// inStates requires one of the candidates for the states, of which there must be some.
 func inStates(where *conditions, states []run.State) {
 	var args []any
-	for _, s := range states {
+	for _, s := range admin.CandidateStates(states) {
 		args = append(args, stateColumn(s))
 	}
 	where.and("r.state IN (?"+strings.Repeat(", ?", len(args)-1)+")", args...)
@@ -218,7 +218,8 @@ func (l *listing) scan(way *indexScan) ([]found, runCursor, error) {
 		}
 		rest.and("+r.job IN (SELECT id FROM jobs WHERE name IN (SELECT key FROM json_each(?)))", jobs)
 	}
-	if len(rest.parts) > 0 { // otherwise the page is full after as many rows as it has
+	byAttempt := admin.SelectsByAttempt(l.f.States)
+	if len(rest.parts) > 0 || byAttempt { // otherwise the page is full after as many rows as it has
 		var k any
 		cut, err := l.first("SELECT r.due, r.run"+from+" WHERE "+where.String()+order+" LIMIT 1 OFFSET ?",
 			append(slices.Clone(where.args), maxScanned-1), &end.due, &k)
@@ -232,24 +233,33 @@ func (l *listing) scan(way *indexScan) ([]found, runCursor, error) {
 			end.key, end.any = keyFrom(k), true
 			where.and("(r.due, r.run) >= (?, ?)", end.due, k)
 		}
+	}
+	if len(rest.parts) > 0 {
 		where.and(rest.String(), rest.args...)
 	}
-	if l.f.Host+l.f.Worker+l.f.Text == "" && l.f.ExitCode == nil {
+	if !l.f.findsChildren() && !byAttempt {
 		where.and(notChild)
 	}
 	most := l.limit + 1
 	if l.f.Text != "" {
 		most = maxScannedOutput
 	}
+	limit := l.sqlLimit(most)
+	if byAttempt {
+		limit = maxScanned
+	}
 	var rows []found
 	err := l.each("SELECT r.id, r.job, j.name, r.run, r.due, r.cluster, r.count, r.body"+from+" JOIN jobs j ON j.id = r.job WHERE "+
-		where.String()+order+" LIMIT ?", append(where.args, l.sqlLimit(most)), func(scan func(...any) error) error {
+		where.String()+order+" LIMIT ?", append(where.args, limit), func(scan func(...any) error) error {
 		var r found
 		var k any
 		if err := scan(&r.id, &r.job, &r.name, &k, &r.due, &r.cluster, &r.skips, &r.body); err != nil {
 			return err
 		}
 		if visible, err := l.rowVisible(r.name, r.id, r.due); !visible {
+			return err
+		}
+		if selected, err := l.stateMatches(&r); !selected {
 			return err
 		}
 		r.key, r.any = keyFrom(k), true
@@ -260,6 +270,22 @@ func (l *listing) scan(way *indexScan) ([]found, runCursor, error) {
 		end = rows[most-1].runCursor
 	}
 	return rows, end, err
+}
+
+func (f *RunSearch) findsChildren() bool { return f.Host+f.Worker+f.Text != "" || f.ExitCode != nil }
+
+// stateMatches checks what the conditions of a scan cannot say about the state of a run.
+func (l *listing) stateMatches(f *found) (bool, error) {
+	if f.skips.Valid || !admin.SelectsByAttempt(l.f.States) {
+		return true, nil
+	}
+	var r ledger.Run
+	if err := l.d.packer.unpack(f.body, &r); err != nil {
+		return false, fmt.Errorf("a run of %s: %w", f.name, err)
+	}
+	listed := !r.IsChild() || l.f.findsChildren()
+	inState := listed && slices.Contains(l.f.States, r.State)
+	return inState || admin.SelectedByAttempt(l.f.States, &r), nil
 }
 
 // more adds the conditions that do not bound the search.
