@@ -263,6 +263,18 @@ func TestStatusHasARunThatWasReleasedBeforeItsRequestArrived(t *testing.T) {
 	require.Equal(t, "1 of 1 done: 1 failed", chain.StatusOf(p.Facts, "c").Progress())
 }
 
+func TestStatusHasARunWhoseNeedsHaveNotAnswered(t *testing.T) {
+	p := newPast(t)
+	p.Requests["load"] = []run.Request{{
+		Type: run.RequestBackfill, ID: "b", Job: "load", At: hour(2), From: hour(2), To: hour(2), Chain: &run.Chain{ID: "c", Needs: []string{"extract"}},
+	}}
+	p.States = map[string]jobstate.JobState{"load": {
+		Backfills: []jobstate.Backfill{{Progress: run.Progress{ID: "b", Phase: run.PhaseRunning}}},
+		Links:     &jobstate.Links{Waiting: []jobstate.Waiting{{ID: "r", Due: hour(2), Backfill: "b"}}},
+	}}
+	require.Equal(t, "0 of 1 done: 1 waiting", chain.StatusOf(p.Facts, "c").Progress())
+}
+
 func TestBackfillLeavesOutWhatAJobFurtherUpExcludes(t *testing.T) {
 	set, err := jobfile.Parse([]jobfile.File{{Name: "jobs.yaml", Data: []byte(`jobs:
   - {name: extract, schedule: "0 * * * *", command: "true"}

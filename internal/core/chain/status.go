@@ -225,6 +225,11 @@ func (f *Facts) addBackfill(step *Step, q *run.Request, runs map[time.Time]*ledg
 			runs[e.Due.UTC()] = r
 		}
 	}
+	for _, w := range cmp.Or(f.States[q.Job].Links, &jobstate.Links{}).Waiting {
+		if w.Backfill == q.ID && runs[w.Due.UTC()] == nil { // it has no event until its needs have answered
+			runs[w.Due.UTC()] = &ledger.Run{ID: w.ID, Due: w.Due}
+		}
+	}
 	rest, phase := Waiting, unknown
 	for _, b := range f.States[q.Job].Backfills {
 		if b.Progress.ID == q.ID {
