@@ -29,6 +29,10 @@ func (s *TokenSet) Apply(key string, value []byte) {
 	if id, ok := strings.CutPrefix(key, access.RevocationKeyPrefix); ok {
 		s.revoked[id] = true
 		delete(s.ByID, id)
+		if value == nil { // see access.MaxRevocations
+			delete(s.revoked, id)
+			delete(s.deleted, id)
+		}
 		return
 	}
 	if strings.HasPrefix(key, "~") || s.revoked[key] {

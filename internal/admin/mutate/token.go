@@ -152,7 +152,18 @@ func (s *writer) RevokeToken(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	return s.writeTokens(ctx, audit.TokenRevoke, &t, nil, s.revocationRecords(id)...)
+	return s.writeTokens(ctx, audit.TokenRevoke, &t, nil, append(s.revocationRecords(id), s.roomForRevocation(ctx)...)...)
+}
+
+// roomForRevocation returns the records that delete the oldest revocations, so that one more fits. Each
+// token is deleted again first, in case a rotation that was interrupted has left its record.
+func (s *writer) roomForRevocation(ctx context.Context) (records []*kgo.Record) {
+	ids, _ := s.topics.Revocations(ctx) // the revocation matters more, and the next one makes room
+	name := s.topics.Names.Access()
+	for _, id := range ids[:max(0, len(ids)+1-access.MaxRevocations)] {
+		records = append(records, &kgo.Record{Topic: name, Key: []byte(id)}, &kgo.Record{Topic: name, Key: []byte(access.RevocationKeyPrefix + id)})
+	}
+	return records
 }
 
 // revocationRecords returns the records that revoke a token.

@@ -1,8 +1,10 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -38,4 +40,24 @@ func (t *Topics) Tokens(ctx context.Context) ([]admin.Token, error) {
 		return strings.Compare(a.Name+"\x00"+a.ID, b.Name+"\x00"+b.ID)
 	})
 	return all, nil
+}
+
+// Revocations returns the IDs of the tokens that have an access.Revocation, oldest first.
+func (t *Topics) Revocations(ctx context.Context) ([]string, error) {
+	offsets := map[string]int64{}
+	err := t.readAll(ctx, t.Names.Access(), nil, func(r *kgo.Record) error {
+		id, ok := strings.CutPrefix(string(r.Key), access.RevocationKeyPrefix)
+		switch {
+		case !ok:
+		case r.Value == nil:
+			delete(offsets, id)
+		default:
+			offsets[id] = r.Offset
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("reading the revoked tokens: %w", err)
+	}
+	return slices.SortedFunc(maps.Keys(offsets), func(a, b string) int { return cmp.Compare(offsets[a], offsets[b]) }), nil
 }

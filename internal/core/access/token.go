@@ -71,6 +71,9 @@ type Use struct {
 // RevocationKeyPrefix and the ID of a token are the key of its Revocation. Earlier releases ignore it like a Use.
 const RevocationKeyPrefix = "~revoked/"
 
+// MaxRevocations is how many Revocation records are kept. One only matters while a rotation that began before it is under way.
+const MaxRevocations = 1000
+
 // Revocation is the record that ends a token for good. A tombstone is not enough, because
 // compaction removes it if a concurrent rotation writes the token's record again.
 type Revocation struct {

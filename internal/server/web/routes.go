@@ -111,6 +111,7 @@ func (s *Site) systemRoutes(p system.Pages) {
 	s.handle("GET /notices", s.read(p.NoticeLog))
 	s.handle("POST /notices/test", s.posting(access.Operator, p.TestTarget))
 	s.handle("POST /tokens", s.administering(p.CreateToken))
+	s.handle("POST /tokens/rotate", s.administering(p.RotateToken))
 	s.handle("POST /tokens/revoke", s.administering(p.RevokeToken))
 	s.handle("POST /hosts", s.administering(p.AddHost))
 	s.handle("POST /hosts/{step}", s.administering(p.ChangeHost))

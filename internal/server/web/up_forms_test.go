@@ -147,6 +147,26 @@ func TestTokenForms(t *testing.T) {
 	require.Regexp(t, "via web.* revoked a token .*via web.* created a token", words(u.await("/audit", "revoked a token").one("tbody")))
 }
 
+func TestTokenIsRotatedInTheBrowser(t *testing.T) {
+	t.Parallel()
+	u := newUpPages(t, "jobs: []")
+	old := words(u.post("/tokens", url.Values{"name": {"deploy"}, "role": {"viewer"}, "expires": {"30d"}}).one("#secret"))
+	id, _ := access.IDOf(old)
+	asked := u.post("/tokens/rotate", url.Values{"token": {id}})
+	require.Equal(t, http.StatusUnprocessableEntity, u.post("/tokens/rotate", url.Values{"token": {id}, "grace": {""}}).status)
+	require.NotContains(t, words(u.get("/tokens").one("#token-"+id)), "rotated", "nothing is rotated before the answer")
+
+	action, fields := formOf(asked.one("#confirm"))
+	fields.Set("grace", "24h")
+	rotated := u.post(action, fields)
+	require.Equal(t, "no-store", rotated.header.Get("Cache-Control"))
+	next, ok := access.IDOf(words(rotated.one("#secret")))
+	require.True(t, ok)
+	list := u.get("/tokens")
+	require.Regexp(t, `rotated .* in (23 h|1 d|24 h)`, words(list.one("#token-"+id)))
+	require.Contains(t, words(list.one("#token-"+next)), "Rotate…")
+}
+
 func TestHostForms(t *testing.T) {
 	t.Parallel()
 	u := newUpPages(t, "jobs: []", "--hosts-listen", "127.0.0.1:0")
@@ -188,7 +208,7 @@ func TestOnlyAdminsManageTokensAndHosts(t *testing.T) {
 			require.Equal(t, http.StatusForbidden, get(t, h, path).status, path)
 			require.Empty(t, get(t, h, "/").all("a[href="+path+"]"))
 		}
-		for _, path := range []string{"/tokens", "/tokens/revoke", "/hosts", "/hosts/renew", "/hosts/remove"} {
+		for _, path := range []string{"/tokens", "/tokens/rotate", "/tokens/revoke", "/hosts", "/hosts/renew", "/hosts/remove"} {
 			require.Equal(t, http.StatusForbidden, post(t, h, path, form).status, path)
 		}
 	}

@@ -30,7 +30,7 @@ type tokensBody struct {
 type tokenRow struct {
 	ID, Name, Role, Scope, By string
 	Created, Expires, Used    view.Moment
-	Expired                   bool
+	Expired, Rotated          bool
 }
 
 // secretBody shows a new token or join file. The secret is in the answer to the form, and nowhere else.
@@ -63,7 +63,7 @@ func (s Pages) tokensPage(ctx context.Context, r *http.Request, rd site.Reader, 
 		b.Rows = append(b.Rows, tokenRow{
 			ID: t.ID, Name: t.Name, Role: string(t.Role), Scope: admin.ScopeText(t.Scope), By: t.MadeBy,
 			Created: c.Moment(t.MadeAt), Expires: c.Moment(t.EndsAt), Used: c.Moment(t.LastUsedAt),
-			Expired: t.Expired(c.Now),
+			Expired: t.Expired(c.Now), Rotated: t.ReplacedBy != "",
 		})
 	}
 	b.Rows, err = listing.SortPage(&b.List, b.Rows, listing.Orders[tokenRow]{
@@ -138,23 +138,68 @@ func expiryText(at time.Time, c view.Clock) string {
 	return "Expires on " + c.Moment(at).Full + "."
 }
 
-// RevokeToken revokes a token once the reader has confirmed that.
-func (s Pages) RevokeToken(w http.ResponseWriter, r *http.Request) {
+// postedToken returns the token that a form names.
+func (s Pages) postedToken(r *http.Request) (admin.Token, error) {
 	id := r.PostFormValue("token")
 	all, err := s.Topics.Tokens(r.Context())
 	i := slices.IndexFunc(all, func(t admin.Token) bool { return t.ID == id })
 	if i < 0 {
-		forms.Finish(w, r, "/tokens", "", cmp.Or[error](err, &access.NoTokenError{ID: id}))
+		return admin.Token{}, cmp.Or[error](err, &access.NoTokenError{ID: id})
+	}
+	return all[i], nil
+}
+
+// rotateBody asks how long a rotated token keeps working.
+type rotateBody struct{ ID, Name, Grace string }
+
+// RotateToken replaces a token once the reader has entered the grace period, and shows the new secret once.
+func (s Pages) RotateToken(w http.ResponseWriter, r *http.Request) {
+	rd := s.ReaderOf(r)
+	old, err := s.postedToken(r)
+	if err != nil {
+		forms.Finish(w, r, "/tokens", "", err)
+		return
+	}
+	b := rotateBody{ID: old.ID, Name: old.Name, Grace: "24h"}
+	question := site.Frame{Page: "rotate", Title: "Rotate the token of " + old.Name + "?", Nav: "/tokens", Body: &b}
+	if !r.PostForm.Has("grace") {
+		s.Show(w, r, rd, http.StatusOK, question)
+		return
+	}
+	b.Grace = strings.TrimSpace(r.PostFormValue("grace"))
+	grace, err := admin.ParseGrace(b.Grace)
+	if err != nil {
+		forms.ShowAgain(s.Env, w, r, rd, site.BadField("grace", err.Error()+"."), question, "grace")
+		return
+	}
+	rotated, err := s.WriterOf(rd).RotateToken(r.Context(), old.ID, admin.Rotation{Grace: grace})
+	if err != nil {
+		forms.Finish(w, r, "/tokens", "", err)
+		return
+	}
+	s.Show(w, r, rd, http.StatusOK, site.Frame{Page: "secret", Title: "Token for " + old.Name, Nav: "/tokens", Body: secretBody{
+		Secret: rotated.Text, Back: "/tokens", Notes: []string{
+			"Role: " + admin.RightsText(rotated.Role, rotated.Scope) + ". " + expiryText(rotated.EndsAt, rd.Clock),
+			"The old token works until " + rd.Clock.Moment(rotated.ReplacedEndsAt).Full + ".",
+		},
+	}})
+}
+
+// RevokeToken revokes a token once the reader has confirmed that.
+func (s Pages) RevokeToken(w http.ResponseWriter, r *http.Request) {
+	t, err := s.postedToken(r)
+	if err != nil {
+		forms.Finish(w, r, "/tokens", "", err)
 		return
 	}
 	q := forms.Question{
-		Title: "Revoke the token of " + all[i].Name + "?", Verb: "Revoke", Danger: true, Confirm: "1", Back: "/tokens",
-		Notes: []string{"Token " + id + " stops working, and its sessions end. This cannot be undone."},
+		Title: "Revoke the token of " + t.Name + "?", Verb: "Revoke", Danger: true, Confirm: "1", Back: "/tokens",
+		Notes: []string{"Token " + t.ID + " stops working, and its sessions end. This cannot be undone."},
 	}
 	if !q.Confirmed(r) {
 		forms.Ask(s.Env, w, r, &q)
 		return
 	}
-	err = s.WriterOf(s.ReaderOf(r)).RevokeToken(r.Context(), id)
-	forms.Finish(w, r, "/tokens", "Revoked the token of "+all[i].Name+".", err)
+	err = s.WriterOf(s.ReaderOf(r)).RevokeToken(r.Context(), t.ID)
+	forms.Finish(w, r, "/tokens", "Revoked the token of "+t.Name+".", err)
 }
