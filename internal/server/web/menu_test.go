@@ -47,6 +47,7 @@ func TestLabelNeverWidensAScope(t *testing.T) {
 	who := access.Principal{Role: access.Viewer, Scope: access.Scope{Labels: map[string]string{"team": "web"}}}
 	h := as(who, village(t, noon()).site(Options{}))
 	require.Equal(t, http.StatusBadRequest, get(t, h, "/?label=team%3Ddata").status)
+	require.Contains(t, get(t, h, "/?label=team%3Ddata").header.Get("Set-Cookie"), "Max-Age=0", "later pages must not fail too")
 	require.NotContains(t, get(t, h, "/timeline?label="+url.QueryEscape(script+`='"><b>`)).text, "data-job")
 	require.Equal(t, map[string]string{"team": "web"}, who.Scope.Labels)
 }

@@ -374,4 +374,5 @@ func TestFailedJobWithoutDependantsOffersARun(t *testing.T) {
 	require.Contains(t, p.text, "failing")
 	require.Empty(t, p.all("#repair-link"))
 	require.Contains(t, p.text, `class="primary">Run now<`)
+	require.Contains(t, words(p.one("#failure")), "failed: ", "a phone shows the cause first")
 }

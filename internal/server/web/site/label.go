@@ -19,7 +19,8 @@ const (
 )
 
 // labelOf returns the label in the address, or in that of the page before, or else the one in the cookie.
-// All tabs share the cookie, so it may be another tab's. It ignores what is not a label.
+// All tabs share the cookie, so it may be another tab's. It ignores what is not a label, and one that
+// the reader's scope excludes: a link from another team would make all later pages fail.
 func labelOf(r *http.Request) string {
 	var text string
 	if c, err := r.Cookie(labelCookie); err == nil {
@@ -31,7 +32,8 @@ func labelOf(r *http.Request) string {
 	if query := r.URL.Query(); query.Has(labelKey) {
 		text = query.Get(labelKey)
 	}
-	if _, err := ParseLabels(text); err != nil {
+	labels, err := ParseLabels(text)
+	if err != nil || checkInScope(access.Of(r.Context()).Scope, labels) != nil {
 		return ""
 	}
 	return strings.TrimSpace(text)
@@ -67,13 +69,20 @@ func WithLabel(ctx context.Context, values url.Values) (context.Context, error) 
 		return ctx, err
 	}
 	who := access.Of(ctx)
-	for key, allowed := range who.Scope.Labels {
-		if chosen, ok := labels[key]; ok && chosen != allowed {
-			return ctx, BadRequest(fmt.Sprintf("You can only see jobs with the label %s=%s. Choose another label at the top of the page.", key, allowed))
-		}
+	if err := checkInScope(who.Scope, labels); err != nil {
+		return ctx, err
 	}
 	who.Scope.Chosen = labels
 	return access.With(ctx, who), nil
+}
+
+func checkInScope(scope access.Scope, labels map[string]string) error {
+	for key, allowed := range scope.Labels {
+		if chosen, ok := labels[key]; ok && chosen != allowed {
+			return BadRequest(fmt.Sprintf("You can only see jobs with the label %s=%s. Choose another label at the top of the page.", key, allowed))
+		}
+	}
+	return nil
 }
 
 // labelForm leads to the same page with another label.

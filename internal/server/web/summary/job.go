@@ -63,8 +63,11 @@ func JobOf(j *history.JobRow, c view.Clock) Job {
 	if len(needs) > 1 || def.Follows() == "" {
 		l.Needs = run.JobList(needs)
 	}
-	if j.FailuresInRow > 1 {
+	switch {
+	case j.FailuresInRow > 1:
 		l.Note = fmt.Sprintf("%d in a row", j.FailuresInRow)
+	case j.FailuresInRow == 0 && j.Blocked != nil: // later due times may have succeeded
+		l.Note = "run due " + c.Short(j.Blocked.Since)
 	}
 	return l
 }

@@ -64,6 +64,7 @@ type jobBody struct {
 	Workers  []string // the live ones that can run it
 	Timers   int      // pending
 	Runs     []summary.Run
+	Failure  *summary.Run // the latest one, if the job is failing
 	MoreRuns string
 	Upcoming []summary.DueTime
 	Pending  forecast.PendingList

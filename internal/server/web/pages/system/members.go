@@ -82,8 +82,8 @@ func (s Pages) Members(ctx context.Context, _ *http.Request, rd site.Reader) (si
 		if taken := m.Heavy.Total - m.Heavy.Free; taken > 0 {
 			row.Heavy = fmt.Sprintf("and %d of %d heavy", taken, m.Heavy.Total)
 		}
-		if m.Calls.Total > 0 {
-			row.Calls = fmt.Sprintf("and %d of %d slots for HTTP, Kafka and Kubernetes jobs", m.Calls.Total-m.Calls.Free, m.Calls.Total)
+		if taken := m.Calls.Total - m.Calls.Free; taken > 0 {
+			row.Calls = fmt.Sprintf("and %d of %d slots for HTTP, Kafka and Kubernetes jobs", taken, m.Calls.Total)
 		}
 		row.Executors = strings.ReplaceAll(m.ExecutorList(), ",", ", ")
 		row.Labels = strings.ReplaceAll(string(member.NewSelector(m.Labels)), ",", ", ")
