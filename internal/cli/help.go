@@ -25,12 +25,13 @@ func (helpCmd) Help() string {
 // Run prints the help of the command.
 func (c *helpCmd) Run(ctx *kong.Context) error {
 	// Without the flag, kong would choose the default subcommand of a command such as dead.
-	traced, err := kong.Trace(ctx.Kong, append(c.Command, "--help"))
+	args := slices.Concat(c.Command, []string{"--help"})
+	traced, err := kong.Trace(ctx.Kong, args)
 	if err == nil {
 		err = traced.Error
 	}
 	if err != nil {
-		return cmdutil.UsageError(err)
+		return cmdutil.UsageError(cmdutil.WithUsageHint(err, args))
 	}
 	return traced.PrintUsage(false)
 }

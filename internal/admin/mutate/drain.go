@@ -57,8 +57,7 @@ func (s *writer) findWorker(ctx context.Context, name string) (roster member.Ros
 		cluster = w.Cluster
 	}
 	if !s.who.Scope.Covers(cluster, nil) { // the answer is the same for a worker that does not exist
-		denied := &access.DeniedError{Principal: s.who, Needed: access.Operator, Limited: true}
-		return roster, "", fmt.Errorf("worker %q is not in a cluster that your scope fully covers: %w of the worker's cluster", name, denied)
+		return roster, "", &access.DeniedError{Principal: s.who, Needed: access.Operator, Worker: name, Limited: true}
 	}
 	if cluster == "" {
 		return roster, "", &admin.NoWorkerError{Worker: name}

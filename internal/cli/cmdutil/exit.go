@@ -140,21 +140,26 @@ func ambiguous(e *admin.AmbiguousError) error {
 
 // WithUsageHint says what to type instead of an unexpected argument.
 func WithUsageHint(err error, args []string) error {
-	wrong, ok := errors.AsType[*kong.ParseError](err)
-	if !ok || wrong.Context == nil || !strings.HasPrefix(err.Error(), "unexpected argument") {
-		return err
-	}
-	command := wrong.Context.Selected()
-	wantsCommand := command == nil || len(command.Children) > 0 && command.DefaultCmd == nil
-	if wantsCommand {
-		err = errors.New(strings.Replace(err.Error(), "unexpected argument", "unknown command", 1))
-	}
 	synonyms := map[string]string{
 		"list": "jobs", "ls": "jobs", "start": "up", "add": "apply", "rm": "delete", "remove": "delete",
 		"producer": "scheduler", "consumer": "worker",
 	}
 	if meant := synonyms[args[0]]; meant != "" {
 		return fmt.Errorf("unknown command %s, did you mean %q?", args[0], meant)
+	}
+	wrong, ok := errors.AsType[*kong.ParseError](err)
+	if !ok || wrong.Context == nil {
+		return err
+	}
+	command := wrong.Context.Selected()
+	wantsCommand := command == nil || len(command.Children) > 0 && command.DefaultCmd == nil
+	switch text := err.Error(); {
+	case strings.HasPrefix(text, `expected "<`):
+		err = errors.New("missing argument " + strings.Trim(strings.TrimPrefix(text, "expected "), `"`))
+	case !strings.HasPrefix(text, "unexpected argument"):
+		return err
+	case wantsCommand:
+		err = errors.New(strings.Replace(text, "unexpected argument", "unknown command", 1))
 	}
 	if command != nil && !strings.HasSuffix(err.Error(), "?") {
 		return fmt.Errorf("%w; \"%s --help\" has examples", err, command.FullPath())

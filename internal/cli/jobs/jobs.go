@@ -100,23 +100,30 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			s.Note("%s", cmdutil.SetAside(j.Job.Job.Name, j.Aside))
 		}
 	}
-	noteMuted(s, jobs)
+	noteConditions(s, jobs)
 	if found.Unlisted > 0 {
 		s.Note("%d more jobs are stopped by an error, but their names are not known", found.Unlisted)
 	}
 	return nil
 }
 
-// noteMuted names the muted jobs, because a pipe or a narrow terminal has no column for that.
-func noteMuted(s *cmdutil.Session, jobs []jobAnswer) {
-	var muted []string
+// noteConditions names the muted and the stalled jobs, because a pipe or a narrow terminal has no column for that.
+func noteConditions(s *cmdutil.Session, jobs []jobAnswer) {
+	var muted, stalled []string
 	for i := range jobs {
-		if jobs[i].Holds.Muted() {
-			muted = append(muted, jobs[i].Job.Job.Name)
+		j := &jobs[i]
+		if j.Holds.Muted() {
+			muted = append(muted, j.Job.Job.Name)
+		}
+		if j.Stall != nil && !s.OutTTY {
+			stalled = append(stalled, j.Job.Job.Name)
 		}
 	}
 	if len(muted) > 0 {
 		s.Note("notices are muted for %s", run.JobList(muted))
+	}
+	if len(stalled) > 0 {
+		s.Note("stalled: %s. \"belfry status\" says why", run.JobList(stalled))
 	}
 }
 

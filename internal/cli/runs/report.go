@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -70,6 +71,12 @@ func (c *ReportCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	if noValues := len(report.Groups) == 1 && report.Groups[0].Name == ""; noValues && request.Label() != "" {
 		s.Note("None of these jobs has the label %q. --by takes job, cluster or the key of a label.", request.Label())
+	}
+	for _, name := range c.Names {
+		reported := slices.ContainsFunc(report.Groups, func(g admin.ReportGroup) bool { return admin.MatchName(name, g.Name) })
+		if c.By == "job" && len(report.Groups) > 0 && !reported {
+			s.Note("no job that matches %q was due or ran in this period", name)
+		}
 	}
 	for _, gap := range report.Incomplete {
 		s.Warn(gap.String())

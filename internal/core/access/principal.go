@@ -37,6 +37,8 @@ type DeniedError struct {
 	Needed    Role
 	// Job is the requested job, if it is outside of the principal's scope.
 	Job string
+	// Worker is the requested worker, if the scope lacks some jobs of its cluster.
+	Worker string
 	// Limited says that the role would be sufficient without the scope.
 	Limited bool
 }
@@ -48,6 +50,9 @@ func (e *DeniedError) Error() string {
 	}
 	if e.Job != "" {
 		return fmt.Sprintf("%s cannot use job %s, which is outside of its scope. %s", e.Principal.Name, e.Job, e.remedy())
+	}
+	if e.Worker != "" {
+		return fmt.Sprintf("%s cannot change worker %q. That needs the role %s for all jobs of the worker's cluster", e.Principal.Name, e.Worker, e.Needed)
 	}
 	if e.Limited {
 		return fmt.Sprintf("%s has the role %s for some jobs only, but this action needs the role %s for all jobs", e.Principal.Name, e.Principal.Role, e.Needed)
