@@ -1,7 +1,7 @@
 ##@ Measure
 
 .PHONY: bench
-bench: ## Measure the goals of docs/reference/performance.md; BENCH="-only cost -baseline FILE" or "-short".
+bench: ## Measure the goals of docs/internals/benchmarks.md; BENCH="-only cost -baseline FILE" or "-short".
 	$(GO) run ./test/bench $(BENCH)
 
 .PHONY: bench-core

@@ -1,5 +1,5 @@
 // Command bench measures the belfry binary of this tree against the goals in
-// docs/reference/performance.md. With -baseline it measures another binary in alternating
+// docs/internals/benchmarks.md. With -baseline it measures another binary in alternating
 // rounds of the same run. It prints every round and the median, and only judges
 // the median. A missed goal is not an error, because a busy machine can cause it.
 //

@@ -33,7 +33,8 @@ type Period struct {
 	Skipped bool `json:"skipped,omitzero"`
 }
 
-// The bounds of Clock.
+// The bounds of Clock, which is part of the one record that holds a job's state. Beyond MaxUnstartedPeriods, the shortest
+// period stays skipped. Beyond MaxReopenedPeriods, further runs wait for their time on their queue.
 const (
 	MaxUnstartedPeriods = 16
 	MaxReopenedPeriods  = 200
