@@ -21,22 +21,16 @@ A **page** wakes somebody, because users are affected, or will be after one more
 - sev3: users are not affected yet.
 
 *Detect within* is the maximum time from the first sample that shows the fault until the alert
-fires, with 5 s between scrapes and between evaluations. Tests
-([deploy/prometheus/tests](../../deploy/prometheus/tests)) check this for each alert. They also check
-that the alert does not fire without the fault, without series or at a cold start. For some alerts,
-` + "`make test-alerts`" + ` also causes the real fault on Kafka; see the last column.
+fires, with 5 s between scrapes and between evaluations. [Tests](../../deploy/prometheus/tests) check this for each alert,
+and ` + "`make test-alerts`" + ` causes [real faults](../../test/e2e/alerts) for some.
 
-| alert | | severity | detect within | summary | fault in the tests | real fault |
-|---|---|---|---|---|---|---|
+| alert | | severity | detect within | summary |
+|---|---|---|---|---|
 `
 
 // alertsPage returns docs/reference/alerts.md.
 func alertsPage(root string) (string, error) {
 	all, err := rules(root)
-	if err != nil {
-		return "", err
-	}
-	caused, err := reallyCaused(root)
 	if err != nil {
 		return "", err
 	}
@@ -49,15 +43,10 @@ func alertsPage(root string) (string, error) {
 		}
 		if r.file != last {
 			last = r.file
-			fmt.Fprintf(&b, "| **%s** | | | | | | |\n", strings.TrimSuffix(filepath.Base(r.file), ".yml"))
+			fmt.Fprintf(&b, "| **%s** | | | | |\n", strings.TrimSuffix(filepath.Base(r.file), ".yml"))
 		}
-		yes := ""
-		if caused[r.Alert] {
-			yes = "yes"
-		}
-		fmt.Fprintf(&b, "| [%s](../runbooks/%s.md) | %s | %s | %s | %s | %s | %s |\n", r.Alert, r.Alert,
-			r.Labels["notify"], r.Labels["severity"], r.Annotations["detect_within"],
-			plain(r.Annotations["summary"]), r.Annotations["caused_by"], yes)
+		fmt.Fprintf(&b, "| [%s](../runbooks/%s.md) | %s | %s | %s | %s |\n", r.Alert, r.Alert,
+			r.Labels["notify"], r.Labels["severity"], r.Annotations["detect_within"], plain(r.Annotations["summary"]))
 	}
 	return b.String(), nil
 }

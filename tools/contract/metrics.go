@@ -85,7 +85,7 @@ func metricsPage(root string) (string, error) {
 			fmt.Fprintf(&b, ", at `%s`", p.Path)
 		}
 		b.WriteString(".\n\n" + heads()[p.Name])
-		b.WriteString("| metric | type | unit | labels | signal | meaning | used by |\n|---|---|---|---|---|---|---|\n")
+		b.WriteString("| metric | type | unit | labels | signal | meaning | alerts |\n|---|---|---|---|---|---|---|\n")
 		for _, d := range p.Descs {
 			fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s | %s | %s |\n",
 				d.Name, d.Kind, d.Unit(), labels(d.Labels), d.Signal, d.Help, strings.Join(uses[d.Name], ", "))

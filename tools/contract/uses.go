@@ -104,7 +104,7 @@ func named(expr string) []string {
 	return regexp.MustCompile(`\bbelfry[_:][a-z0-9_:]+`).FindAllString(expr, -1)
 }
 
-// usesOf returns the alerts and panels that use each metric, directly or
+// usesOf returns the alerts that use each metric, directly or
 // through a recorded series.
 func usesOf(root string) (map[string][]string, error) {
 	known, err := described()
@@ -134,17 +134,6 @@ func usesOf(root string) (map[string][]string, error) {
 	for _, r := range all {
 		if r.Alert != "" {
 			note(r.Expr, "["+r.Alert+"](../runbooks/"+r.Alert+".md)")
-		}
-	}
-	boards, err := dashboards(root)
-	if err != nil {
-		return nil, err
-	}
-	for _, d := range boards {
-		for _, exprs := range d.panels {
-			for _, expr := range exprs {
-				note(expr, d.dashboard)
-			}
 		}
 	}
 	for name := range uses {
