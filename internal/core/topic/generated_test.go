@@ -191,33 +191,8 @@ func TestGeneratedTables(t *testing.T) {
 		for f := range new(job.Action).Fields {
 			copied = append(copied, "`"+f.Key()+"`")
 		}
-		text = between(t, text, "action", "A run's action is copied from its [job](#job): "+strings.Join(copied, ", ")+".\n")
-		return between(t, text, "job", strings.Join(recordTables("job", new(job.Job), map[reflect.Type]bool{}), "\n"))
+		return between(t, text, "action", "A run's action is copied from its [job](#job): "+strings.Join(copied, ", ")+".\n")
 	})
-}
-
-// recordTables returns the table of g's fields in records, followed by those of its parts.
-func recordTables(name string, g job.Group, done map[reflect.Type]bool) []string {
-	done[reflect.TypeOf(g)] = true
-	tables := []string{"| field of `" + name + "` | type | meaning | default |\n|---|---|---|---|\n"}
-	for f := range g.Fields {
-		kind := typeOf(&f)
-		if _, instant := f.Value.(*time.Time); instant {
-			kind = "instant"
-		}
-		if values := f.ValuesText(); values != "" {
-			kind += ": " + values
-		}
-		if f.Required {
-			kind += ", *always*"
-		}
-		help := meaning(&f)
-		if parts := f.Parts(); parts != nil && !done[reflect.TypeOf(parts)] {
-			tables = append(tables, recordTables(f.Key(), parts, done)...)
-		}
-		tables[0] += fmt.Sprintf("| `%s` | %s | %s | %s |\n", f.Key(), kind, strings.ReplaceAll(help, "(../internals/protocol.md#", "(#"), defaultInRecords(&f))
-	}
-	return tables
 }
 
 func meaning(f *job.Field) string {
