@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -58,25 +59,43 @@ func (e *Error) Error() string {
 
 func jobPath(job string) string { return "/jobs/" + url.PathEscape(job) }
 
+// request is a call of the API.
+type request struct {
+	method, path string
+	header       http.Header
+	// body is sent as JSON, unless it is nil.
+	body any
+}
+
 // do sends a request with an optional idempotency key, and decodes the response. One without a body is a GET.
-func (c *Client) do(ctx context.Context, path, key string, body, into any) (err error) {
-	method, content := http.MethodGet, []byte(nil)
+func (c *Client) do(ctx context.Context, path, key string, body, into any) error {
+	r := request{method: http.MethodGet, path: path, body: body}
 	if body != nil {
-		method = http.MethodPost
-		if content, err = json.Marshal(body); err != nil {
-			return fmt.Errorf("belfry: %w", err)
-		}
+		r.method = http.MethodPost
+	}
+	if key != "" {
+		r.header = http.Header{"Idempotency-Key": {key}}
+	}
+	return c.retry(ctx, r, into)
+}
+
+// retry sends a request until the server answers it. It decodes the response, unless into is nil.
+func (c *Client) retry(ctx context.Context, call request, into any) (err error) {
+	var content []byte
+	if call.body != nil {
+		content, err = json.Marshal(call.body)
+	}
+	if err != nil {
+		return fmt.Errorf("belfry: %w", err)
 	}
 	until := time.Now().Add(cmp.Or(c.RetryFor, time.Minute))
 	for backoff := firstRetry; ; backoff = min(2*backoff, lastRetry) {
-		r, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(c.URL, "/")+"/api/v1"+path, bytes.NewReader(content))
+		r, err := http.NewRequestWithContext(ctx, call.method, strings.TrimSuffix(c.URL, "/")+"/api/v1"+call.path, bytes.NewReader(content))
 		if err != nil {
 			return fmt.Errorf("belfry: %w", err)
 		}
 		r.Header = http.Header{"Authorization": {"Bearer " + c.Token}, "Content-Type": {"application/json"}}
-		if key != "" {
-			r.Header.Set("Idempotency-Key", key)
-		}
+		maps.Copy(r.Header, call.header)
 		wait, err := c.send(r, into)
 		if wait == 0 || time.Until(until) < wait {
 			return err
@@ -119,6 +138,10 @@ func (c *Client) send(r *http.Request, into any) (time.Duration, error) {
 	defer func() { _ = response.Body.Close() }()
 	body := json.NewDecoder(io.LimitReader(response.Body, maxResponse))
 	if response.StatusCode < http.StatusMultipleChoices {
+		if into == nil {
+			_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, maxResponse)) // so that the connection is reused
+			return 0, nil
+		}
 		if err := body.Decode(into); err != nil {
 			return firstRetry, fmt.Errorf("belfry: reading the response: %w", err)
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"sync"
@@ -32,12 +31,12 @@ type Job struct {
 // Fake is a server in memory. It is safe for concurrent use.
 type Fake struct {
 	ctx    context.Context //nolint:containedctx // it ends the actions with the test
-	jobs   map[string]Job
 	routes *http.ServeMux
 
 	mu sync.Mutex
 	// ahead is how far Advance has moved the clock.
 	ahead  time.Duration
+	jobs   map[string]*storedJob
 	timers map[timerID]*timer
 	runs   map[string]*run
 	// requested has the run of each job and idempotency key.
@@ -47,9 +46,17 @@ type Fake struct {
 // New returns a fake with these jobs, by name. When the test ends, it cancels their actions and waits for them.
 func New(t testing.TB, jobs map[string]Job) *Fake {
 	f := &Fake{
-		ctx: t.Context(), jobs: maps.Clone(jobs), routes: http.NewServeMux(),
+		ctx: t.Context(), jobs: map[string]*storedJob{}, routes: http.NewServeMux(),
 		timers: map[timerID]*timer{}, runs: map[string]*run{}, requested: map[[2]string]string{},
 	}
+	for name, j := range jobs {
+		f.jobs[name] = &storedJob{Job: j, definition: j.define(name)}
+	}
+	f.route("PUT /api/v1/jobs/{job}", f.putJob)
+	f.route("GET /api/v1/jobs/{job}", f.getJob)
+	f.route("DELETE /api/v1/jobs/{job}", f.deleteJob)
+	f.route("POST /api/v1/jobs/{job}/pause", f.pauseJob)
+	f.route("POST /api/v1/jobs/{job}/resume", f.resumeJob)
 	f.route("POST /api/v1/jobs/{job}/run", f.startRun)
 	f.route("POST /api/v1/jobs/{job}/timers", f.changeTimers)
 	f.route("GET /api/v1/jobs/{job}/timers", f.getTimer)
@@ -64,7 +71,7 @@ func (f *Fake) Client() *client.Client {
 }
 
 // Advance moves the clock ahead of the real one. It fires the timers that are due, the earliest first, and
-// returns when their runs have ended. Without it, a timer only fires if it is due when it is set.
+// returns when their runs have ended. Without it, a timer only fires if it is due when it is set, or when its job is resumed.
 func (f *Fake) Advance(d time.Duration) {
 	f.mu.Lock()
 	f.ahead += d

@@ -39,12 +39,13 @@ func (f *Fake) begin(call client.Firing) *run {
 	r.result.Job, r.result.State = call.Job, "started"
 	f.runs[r.id] = r
 
-	params := maps.Clone(f.jobs[call.Job].Params)
+	j := f.jobs[call.Job].Job // an edit does not change a run that has started
+	params := maps.Clone(j.Params)
 	maps.Copy(params, call.Params)
 	call.Run, call.Params = r.id, params
 	go func() {
 		defer close(r.ended)
-		result := f.attempts(call)
+		result := f.attempts(j, call)
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		r.result, r.result.EndedAt = result, f.now()
@@ -53,8 +54,7 @@ func (f *Fake) begin(call client.Firing) *run {
 }
 
 // attempts calls the job's action until it succeeds, or has no retry left.
-func (f *Fake) attempts(call client.Firing) (result client.Result) {
-	j := f.jobs[call.Job]
+func (f *Fake) attempts(j Job, call client.Firing) (result client.Result) {
 	result.Job, result.ExitCode = call.Job, new(int)
 	var err error
 	for range j.Retries + 1 {
@@ -76,7 +76,6 @@ func (f *Fake) getRun(r *http.Request) (any, *client.Error) {
 	if found == nil {
 		return nil, refuse(http.StatusNotFound, "there is no run %q", r.PathValue("run"))
 	}
-	type object = map[string]any
 	attempt := object{"outcome": object{"outputs": found.result.Outputs}}
 	ledger := struct {
 		EndedAt  time.Time `json:"ended_at"`

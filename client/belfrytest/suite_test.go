@@ -50,6 +50,10 @@ func suite(t *testing.T, belfry *client.Client) {
 	t.Run("pending timers", func(t *testing.T) { pendingTimers(t, belfry) })
 	t.Run("fired timers", func(t *testing.T) { firedTimers(t, belfry) })
 	t.Run("refusals", func(t *testing.T) { refusals(t, belfry) })
+	t.Run("definitions", func(t *testing.T) { definitions(t, belfry) })
+	t.Run("pauses", func(t *testing.T) { pauses(t, belfry) })
+	t.Run("timers of a changed job", func(t *testing.T) { timersOfAChangedJob(t, belfry) })
+	t.Run("refused jobs", func(t *testing.T) { refusedJobs(t, belfry) })
 }
 
 func equal[T any](t *testing.T, what string, got, want T) {

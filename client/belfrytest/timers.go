@@ -81,7 +81,7 @@ func (f *Fake) change(job string, r client.TimerRequest) client.TimerResult {
 	}
 	t.ids = append(t.ids[max(0, len(t.ids)-rememberedIDs+1):], r.ID)
 	f.timers[id] = t
-	if t.State == "pending" && !t.At.After(f.now()) {
+	if f.isDue(t) {
 		f.fire(t)
 	}
 	return result
@@ -106,6 +106,11 @@ func (t *timer) resultOf(r client.TimerRequest) string {
 	return "cancelled"
 }
 
+// isDue reports whether t can fire now. It must be called with the lock held.
+func (f *Fake) isDue(t *timer) bool {
+	return t.State == "pending" && !t.At.After(f.now()) && !f.jobs[t.job].isPaused()
+}
+
 // fire must be called with the lock held.
 func (f *Fake) fire(t *timer) *run {
 	r := f.begin(client.Firing{Job: t.job, Key: t.Key, Due: t.At, Params: t.Params})
@@ -117,7 +122,7 @@ func (f *Fake) fire(t *timer) *run {
 func (f *Fake) fireNext() *run {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	notDue := func(t *timer) bool { return t.State != "pending" || t.At.After(f.now()) }
+	notDue := func(t *timer) bool { return !f.isDue(t) }
 	due := slices.DeleteFunc(slices.Collect(maps.Values(f.timers)), notDue)
 	if len(due) == 0 {
 		return nil

@@ -30,7 +30,7 @@ func TestServerAnswersLikeTheFake(t *testing.T) {
 func (w *world) testClient(server, pkg string) {
 	t := w.t
 	t.Helper()
-	token, err := w.Run(t.Context(), "token", "create", "tester", "--role", "operator")
+	token, err := w.Run(t.Context(), "token", "create", "tester", "--role", "editor")
 	require.NoError(t, err)
 	w.awaitAnswer(http.MethodGet, server+"/readyz", `"ready":true`)
 	test := exec.CommandContext(t.Context(), "go", "test", "-C", repo.Path(t, "client"), "-vet=off", "-count=1", "-v", "-run", "OnServer", pkg)
