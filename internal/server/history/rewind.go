@@ -22,6 +22,9 @@ func (d *DB) Rewind(ctx context.Context, name string, partition int32, offset in
 		return err
 	}
 
+	if name == d.o.Names.Jobs() {
+		d.file.visibilities.rewound.Store(true)
+	}
 	w, p, b := d.file.w, topicPartition{name, partition}, d.newBatch()
 	err := w.within(ctx, func(ctx context.Context) error {
 		if err := w.exec(ctx, "UPDATE offsets SET next = min(next, ?) WHERE topic = ? AND partition = ?", offset, name, partition); err != nil {

@@ -212,9 +212,9 @@ func (l *listing) scan(way *indexScan) ([]found, runCursor, error) {
 	rest := conditions{slices.Clone(way.rest.parts), slices.Clone(way.rest.args)}
 	l.f.more(&rest)
 	if v := l.visibility; v != nil {
-		jobs := v.ever
+		jobs := v.ever()
 		if len(l.f.Labels) > 0 { // the filter would tell the labels of a job that has left the scope
-			jobs = v.current
+			jobs = v.current()
 		}
 		rest.and("+r.job IN (SELECT id FROM jobs WHERE name IN (SELECT key FROM json_each(?)))", jobs)
 	}

@@ -2,11 +2,8 @@ package history
 
 import (
 	"context"
-	"database/sql"
-	"fmt"
 	"math"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -29,11 +26,15 @@ type Visibility struct {
 	scope access.Scope
 	// folded is the sum of the offsets of the jobs topic when the definitions were read.
 	folded int64
+	// partitions is the number of those offsets, and lowest the lowest. Every later definition has at least that offset.
+	partitions, lowest int64
+	// loadedAt is when the definitions of all jobs were last read.
+	loadedAt time.Time
 	// jobs contains the jobs of which the scope covers or has covered a definition.
 	jobs map[string]*timeline
-	// ever and current are JSON objects for SQL, from the names of all of these jobs, or
+	// ever and current return JSON objects for SQL, from the names of all of these jobs, or
 	// of those that are visible today, to timeline.clear.
-	ever, current string
+	ever, current func() string
 }
 
 // timeline says when a scope covered a job.
@@ -201,87 +202,6 @@ func (d *DB) Visibility(ctx context.Context) (v *Visibility, err error) {
 		return nil
 	})
 	return v, err
-}
-
-// maxScopes is the maximum number of scopes whose Visibility is cached.
-const maxScopes = 64
-
-// visibilityCache keeps the Visibility of each scope until a job changes, because
-// computing it decodes all definitions.
-type visibilityCache struct {
-	mu      sync.Mutex
-	byScope map[string]*Visibility
-}
-
-// get returns the Visibility of a scope in a snapshot.
-func (c *visibilityCache) get(q *snapshot, scope access.Scope) (*Visibility, error) {
-	if scope.Whole() {
-		return nil, nil
-	}
-	folded, err := q.foldedJobs()
-	if err != nil {
-		return nil, err
-	}
-	v := &Visibility{scope: scope, folded: folded, jobs: map[string]*timeline{}}
-	v.scope.Chosen = nil
-	key := fmt.Sprintf("%q", scope)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if cached := c.byScope[key]; cached != nil && cached.folded == v.folded {
-		return cached, nil
-	}
-	if err := v.load(q, access.Scope{Labels: scope.Chosen}); err != nil {
-		return nil, err
-	}
-	if c.byScope == nil || len(c.byScope) >= maxScopes {
-		c.byScope = map[string]*Visibility{}
-	}
-	c.byScope[key] = v
-	return v, nil
-}
-
-// load reads the timelines of the jobs whose last definition is in chosen.
-func (v *Visibility) load(q *snapshot, chosen access.Scope) error {
-	all, isChosen := map[string][]revision{}, map[string]bool{}
-	err := q.each(`SELECT j.name, d.offset, d.applied, d.version, c.body FROM definitions d JOIN jobs j ON j.id = d.job
-		LEFT JOIN contents c ON c.digest = d.digest ORDER BY d.job, d.offset`, nil, func(scan func(...any) error) error {
-		var name string
-		var r revision
-		var version sql.NullString
-		var body []byte
-		if err := scan(&name, &r.offset, &r.at, &version, &body); err != nil {
-			return err
-		}
-		if r.version, r.removed = version.String, body == nil; !r.removed {
-			j, err := definitionOf(body)
-			if err != nil {
-				return err
-			}
-			r.covered, isChosen[name] = v.scope.Covers(j.Cluster, j.Labels), chosen.Covers(j.Cluster, j.Labels)
-		}
-		all[name] = append(all[name], r)
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	ever, current := map[string]int64{}, map[string]int64{}
-	for name, revisions := range all {
-		everCovered := slices.ContainsFunc(revisions, func(r revision) bool { return r.covered })
-		if !everCovered || !isChosen[name] {
-			continue
-		}
-		earlier, err := v.audited(q, name, revisions[0].at)
-		if err != nil {
-			return err
-		}
-		v.jobs[name] = newTimeline(append(earlier, revisions...))
-		if ever[name] = v.jobs[name].clear; v.Job(name) {
-			current[name] = ever[name]
-		}
-	}
-	v.ever, v.current = jsonText(ever), jsonText(current)
-	return nil
 }
 
 // audited returns the revisions before the first definition that the file has. After

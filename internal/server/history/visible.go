@@ -23,7 +23,7 @@ import (
 // plus keeps SQLite from choosing an index by this condition.
 func (q *snapshot) everVisible(where *conditions, column string) {
 	if q.visibility != nil {
-		where.and("+"+column+" IN (SELECT key FROM json_each(?))", q.visibility.ever)
+		where.and("+"+column+" IN (SELECT key FROM json_each(?))", q.visibility.ever())
 	}
 }
 
@@ -205,7 +205,7 @@ func (q *snapshot) summariesOf(name string) (summaries, error) {
 	if v == nil {
 		return summaries{table: "stands"}, nil
 	}
-	jobs := v.current
+	jobs := v.current()
 	if name != "" {
 		if jobs = "{}"; v.Job(name) {
 			jobs = jsonText(map[string]int64{name: v.jobs[name].clear})
