@@ -87,7 +87,11 @@ func (e *edit) refuseNeeds(ctx context.Context, c *admin.Change) error {
 		c.Kind == admin.Added && !c.Job.HasInputs() {
 		return nil
 	}
-	have, err := e.s.topics.Definitions(ctx)
+	linked, err := e.s.topics.LinkedDefinitions(ctx, &c.Job)
+	if err != nil || len(CheckNeeds(linked, []admin.Change{*c}, e.who.Scope)) == 0 {
+		return err
+	}
+	have, err := e.s.topics.Definitions(ctx) // the hint for an unknown job may name any other
 	if err != nil {
 		return err
 	}
