@@ -80,6 +80,7 @@ func parts() []part {
 		{"timers-api", "sets and reads of single timers by the API, and a requeue of thousands, in `belfry up`", (*bench).timersByAPI},
 		{"timers-pending", "take-over of a shard with -pending timers, on Kafka", (*bench).pendingTimers},
 		{"bulk", "pausing, resuming and running 300 of 5,000 jobs, in `belfry up`", (*bench).bulk},
+		{"one-change", "creating, changing, reading, pausing and deleting one of 50,000 jobs by the API, in `belfry up`", (*bench).oneChange},
 		{"requeues", "a requeue of 250 timers of a plain job, of one with each and of one with needs, in `belfry up`", (*bench).requeues},
 		{"reads", "every command, route and page that reads, after a busy day and a quiet month, in `belfry up`", (*bench).readsInUp},
 		{"reads-kafka", "the same on Kafka, with one scheduler, worker and server", (*bench).readsOnKafka},
