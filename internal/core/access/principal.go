@@ -52,7 +52,7 @@ func (e *DeniedError) Error() string {
 		return fmt.Sprintf("%s cannot use job %s, which is outside of its scope. %s", e.Principal.Name, e.Job, e.remedy())
 	}
 	if e.Worker != "" {
-		return fmt.Sprintf("%s cannot change worker %q. That needs the role %s for all jobs of the worker's cluster", e.Principal.Name, e.Worker, e.Needed)
+		return fmt.Sprintf("%s has the role %s for some jobs only, but changing worker %q needs it for all jobs of the worker's cluster", e.Principal.Name, e.Needed, e.Worker)
 	}
 	if e.Limited {
 		return fmt.Sprintf("%s has the role %s for some jobs only, but this action needs the role %s for all jobs", e.Principal.Name, e.Principal.Role, e.Needed)
