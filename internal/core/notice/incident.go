@@ -110,9 +110,12 @@ func (j Job) knowsWhoWasTold(c *health.Condition) bool {
 	if !c.Partial {
 		return true
 	}
-	open := j.incidentOf(c.When)
-	mayHaveForgotten := open != nil && len(open.Sent) >= jobstate.MaxSent
-	return c.Run != "" && c.Due.After(j.State.Watch.Success) && !mayHaveForgotten
+	return c.Run != "" && c.Due.After(j.State.Watch.Success) && !j.mayHaveForgotten(c.When)
+}
+
+func (j Job) mayHaveForgotten(when job.When) bool {
+	open := j.incidentOf(when)
+	return open != nil && len(open.Sent) >= jobstate.MaxSent
 }
 
 // resolve writes the notice that ends incidents. success describes the run that has ended them.

@@ -49,7 +49,8 @@ func (j Job) Sync(now time.Time) Result {
 		return s.Result
 	}
 	slices.SortStableFunc(lasting, func(a, b *health.Condition) int { return b.Began.Compare(a.Began) })
-	for _, c := range lasting {
+	for i, c := range lasting {
+		s.newer = lasting[:i]
 		s.send(*c)
 	}
 	if w := j.State.Watch; len(w.Recheck) > 0 || w.Unmuted || w.MutedFailure != nil {

@@ -15,6 +15,8 @@ type sender struct {
 	Job
 	Result
 	now time.Time
+	// newer has the lasting conditions that began after the one that is being sent.
+	newer []*health.Condition
 }
 
 func (j Job) sender(now time.Time) sender { return sender{Job: j, now: now} }
@@ -80,6 +82,9 @@ func (s *sender) addressLasting(rule int, c, n *health.Condition) {
 	if !reminds {
 		targets = without(targets, s.toldOf(c))
 	}
+	if len(targets) > 0 && s.mayHaveForgotten(c.When) {
+		targets = without(targets, s.toldOfNewer(c))
+	}
 	rechecks := slices.Contains(w.Recheck, rule)
 	if r.Every > 0 && !rechecks { // the next notice says how many were left out
 		targets = without(targets, s.told(c.When))
@@ -108,6 +113,23 @@ func (s *sender) addressLasting(rule int, c, n *health.Condition) {
 		s.recordTold(c, without(targets, untold))
 	}
 	n.To = jobstate.Union(n.To, untold)
+}
+
+// toldOfNewer returns the targets that know of one of the latest conditions like c. If more runs are late than an incident
+// can list, that notice stands for the older ones too. Recording those would push the latest out, which would then be repeated.
+func (s *sender) toldOfNewer(c *health.Condition) (targets []string) {
+	looked := 0
+	for _, newer := range s.newer {
+		if newer.When != c.When || lateAfter(newer) != lateAfter(c) {
+			continue
+		}
+		targets = jobstate.Union(targets, s.toldOf(newer))
+		looked++
+		if looked == jobstate.MaxSent {
+			break
+		}
+	}
+	return targets
 }
 
 // justTold returns the targets to which s has sent a notice of that kind.

@@ -62,13 +62,7 @@ func (w *world) mayRepeat(f *facts, rule *job.Notify, n *run.Notice) bool {
 		return unmuted || n.When == run.WhenPaused || toldEarly && n.Count == rule.InARow
 	}
 	// An incident remembers ten runs.
-	success := f.lastSuccessEverywhere()
-	unfinished := len(f.duesAfter(success)) + len(f.timers)
-	for _, c := range f.commands {
-		if c.ended.IsZero() && c.Due.Before(success) {
-			unfinished++
-		}
-	}
+	unfinished := len(f.duesAfter(f.lastSuccessEverywhere())) + len(f.timers)
 	return (unmuted || edited) && unfinished >= 5 && n.Run != "" && n.When != job.WhenStalled
 }
 
