@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -27,17 +28,19 @@ type LostCommand struct {
 	Running bool `json:"running,omitzero"`
 	// Cancelled says that the worker was told to end it.
 	Cancelled bool `json:"cancelled,omitzero"`
+	// NonCompeting says that it is the run of a timer, a requeue or a backfill, for which due times wait and are not skipped.
+	NonCompeting bool `json:"non_competing,omitzero"`
 }
 
 // Key returns the key of the dispatch that has started the command.
 func (c *LostCommand) Key() run.Key { return run.Key{ID: c.ID, Fence: c.Fence} }
 
 // AddLostCommand remembers the command of a, whose run has ended as lost.
-func (st *JobState) AddLostCommand(a *Active, now time.Time) {
+func (st *JobState) AddLostCommand(a *Active, origin admission.Origin, now time.Time) {
 	st.LostCommands = append(st.LostCommands, LostCommand{
 		ID: a.ID, Fence: a.Fence, Due: a.Due.UTC(), Cluster: a.Cluster, Host: a.Host,
 		Holder: a.Holder, Incarnation: a.Incarnation, Claim: a.Claim,
-		LostAt: now.UTC(), Cancelled: a.Cancel != "",
+		LostAt: now.UTC(), Cancelled: a.Cancel != "", NonCompeting: !origin.Rights().Competes,
 	})
 	st.LostCommands = st.LostCommands[max(0, len(st.LostCommands)-MaxLostCommands):]
 }

@@ -143,12 +143,12 @@ func (rp *reports) loseStarted(j *store.Job, a *jobstate.Active, v *dispatch.Ver
 	if v.MayContinue {
 		rp.cancelIfSuperseded(j, a, now)
 	}
-	lost := *a
+	lost, origin := *a, j.State.OriginOf(a)
 	rp.runs.RetryLost(j, a, &run.Outcome{State: run.StateLost, ExitCode: -1, Reason: v.Reason}, now)
 	// A worker that is cut off kills the commands whose runs are retried.
 	if v.MayContinue && j.State.Find(lost.ID) == nil {
 		rp.store.Write(j)
-		j.State.AddLostCommand(&lost, now)
+		j.State.AddLostCommand(&lost, origin, now)
 	}
 }
 

@@ -295,12 +295,17 @@ func (rs *Runs) Offer(j *store.Job, origin admission.Origin, now time.Time) admi
 // RunningLost describes the lost commands of j that take places.
 func RunningLost(j *store.Job) (runs []admission.Run) {
 	for _, c := range j.State.LostCommands {
-		if c.Running {
-			runs = append(runs, admission.Run{
-				ID: c.ID, Origin: admission.Scheduled, Phase: phase.Running, Active: true,
-				Child: c.Host != "", Host: c.Host, Due: c.Due, Ready: c.Due, Planned: c.Due, Started: c.Due,
-			})
+		if !c.Running {
+			continue
 		}
+		origin := admission.Scheduled
+		if c.NonCompeting {
+			origin = admission.Requeued
+		}
+		runs = append(runs, admission.Run{
+			ID: c.ID, Origin: origin, Phase: phase.Running, Active: true,
+			Child: c.Host != "", Host: c.Host, Due: c.Due, Ready: c.Due, Planned: c.Due, Started: c.Due,
+		})
 	}
 	return runs
 }
