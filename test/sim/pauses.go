@@ -83,6 +83,16 @@ func (k *worker) driftSince(since time.Time) time.Duration {
 	return drift + k.wallLag
 }
 
+// justPausedFor returns the length of a pause of k that has ended within the last second, or zero.
+func (k *worker) justPausedFor() time.Duration {
+	for _, p := range k.pauses {
+		if k.w.real(k.w.now).Sub(p.To) < time.Second {
+			return p.To.Sub(p.From)
+		}
+	}
+	return 0
+}
+
 // pauseMachine pauses a worker for a random time. Its wall clock may stop
 // too, until NTP corrects it. Afterwards it may be unable to read control.
 func (w *world) pauseMachine(k *worker) {

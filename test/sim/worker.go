@@ -531,6 +531,6 @@ func (k *worker) reportExit(p *process, outcome run.Outcome) {
 func (k *worker) line(word string, r *run.Run, exit int) {
 	k.w.lines = append(k.w.lines, check.Line{
 		Word: word, Job: r.Job, Run: r.ID, Attempt: r.Attempt, Fence: r.Fence,
-		Host: k.name, At: k.w.real(k.w.now), Exit: exit, Drift: k.driftSince(r.StagedAt),
+		Host: k.name, At: k.w.real(k.w.now), Exit: exit, Drift: k.driftSince(r.StagedAt), Paused: k.justPausedFor(),
 	})
 }

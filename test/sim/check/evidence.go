@@ -79,6 +79,8 @@ type Line struct {
 	// Drift is how far the monotonic clock of the worker has strayed since the run was staged. Workers do not trust
 	// their wall clocks alone, so the run can start that much before its time or after its deadline.
 	Drift time.Duration
+	// Paused is the length of a pause of the worker's machine that has ended within the last second.
+	Paused time.Duration
 }
 
 // Fault is a fault that was caused on purpose. If it had no effect, the

@@ -340,13 +340,21 @@ func (j *judge) mayLackDueTime(up *jobRecord, win *window, ev *run.Event) bool {
 		return true
 	}
 	d := win.latest[0]
-	if d.doubtful || !d.at.Equal(ev.Due) || j.replaced(up, d) {
+	if d.doubtful || !d.at.Equal(ev.Due) || j.replaced(up, d) || j.inheritsBlackout(up, ev) {
 		return true
 	}
 	// Until a job learns of its first dependant, it remembers its last runs, but not the due times that it has skipped.
 	skipped := d.has(func(r *result) bool { return r.state == run.StateSkipped })
 	saysNoRecord := ev.Need != nil && ev.Need.Result == run.ResultNone
 	return skipped && saysNoRecord && !j.recorded(j.jobs[ev.Job], up, d.at)
+}
+
+// inheritsBlackout reports whether an edit before ev has made up follow a job whose blackout covers the due time.
+func (j *judge) inheritsBlackout(up *jobRecord, ev *run.Event) bool {
+	return j.anyDefinition(up, ev.At, func(d *job.Job) bool {
+		followed := j.jobs[d.Follows()]
+		return followed != nil && followed.blackedOut(ev.Due, ev.Due)
+	})
 }
 
 func (j *judge) died(f *run.Failure) bool {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -66,6 +67,13 @@ func (h *history) adopted(fence int64) bool {
 	return slices.ContainsFunc(h.events, func(ev *run.Event) bool { return ev.Adopts && ev.Fence == fence })
 }
 
+// pausedAsItStarted reports whether the machine of l stood still between the announcement and the start, for so long that
+// ev has called the attempt lost. promises.md assumes that this does not happen. The attempt must still start only once.
+func pausedAsItStarted(ev *run.Event, l *Line) bool {
+	lostAfterAnnouncement := ev.Type == run.EventLost && ev.State == run.StateStarted
+	return lostAfterAnnouncement && l.Paused >= member.WorkerGone*member.SchedulerEvery-member.WorkerEvery
+}
+
 func (j *judge) judgeStart(b *jobRecord, h *history, l *Line) {
 	handed := h.first(run.EventEnqueued, l.Fence)
 	if b == nil || handed == nil || handed.Attempt != l.Attempt {
@@ -77,7 +85,8 @@ func (j *judge) judgeStart(b *jobRecord, h *history, l *Line) {
 	}
 	skew := j.e.Limits.Skew
 	for _, t := range []run.EventType{run.EventLost, run.EventReturned, run.EventDropped, run.EventWithdrawn} {
-		if ev := h.first(t, l.Fence); ev != nil && ev.At.Add(skew).Before(l.At) {
+		ev := h.first(t, l.Fence)
+		if ev != nil && ev.At.Add(skew).Before(l.At) && !pausedAsItStarted(ev, l) {
 			j.addViolation(RuleZombie, h, l.At, "fence %d started on %s after it was %s at %s (%s)", l.Fence, l.Host, t, stamp(ev.At), ev.Reason)
 		}
 	}
