@@ -24,7 +24,7 @@ import (
 // ErrBadBackup means that a file is no backup, or is cut off or damaged.
 var ErrBadBackup = errors.New("the file is truncated, damaged, or not a Belfry backup")
 
-// The limits of files in a backup that are read into memory, in bytes.
+// The limits of files in a backup that are read into memory, in bytes. A damaged backup can claim any size.
 const (
 	maxBackupHeader  = 16 << 20
 	maxBackupSegment = 2*BackupFetch + 100<<20 // the largest request
