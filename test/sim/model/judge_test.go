@@ -53,7 +53,8 @@ func (w *world) runOf(j *modelJob, ev *run.Event) *modelRun {
 	w.must(r != nil, nil, "a due time gets a run too many")
 	delete(j.owed, r.due)
 	r.id, r.since, r.today, j.runs = ev.Run, w.now, w.today, append(j.runs, r)
-	r.caughtUp = r.trigger == run.TriggerCatchUp || r.postponed && ev.Trigger == run.TriggerCatchUp
+	decidedLate := ev.Trigger == run.TriggerCatchUp || ev.Trigger == "" && ev.Reason == run.ReasonMissed // a row of skips has no trigger
+	r.caughtUp = r.trigger == run.TriggerCatchUp || r.postponed && decidedLate
 	r.takeResult()
 	return r
 }
