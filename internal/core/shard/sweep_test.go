@@ -154,7 +154,9 @@ func TestABlackoutRecallsALargeBacklogWhenItBegins(t *testing.T) {
 	const jobs = 3 * store.SweepRuns
 	for second := range 3 { // one of them is a sweep
 		begins := midnight().Add(5*time.Minute + time.Duration(second)*time.Second)
-		b := newBacklog(jobs, func(j *job.Job) { j.Blackouts = []job.Blackout{{Name: "freeze", From: begins, To: begins.Add(time.Hour)}} }, fullWorker("w0", 0))
+		b := newBacklog(jobs, func(j *job.Job) {
+			j.Blackouts = []job.Blackout{{Name: "freeze", From: begins, To: begins.Add(time.Hour)}}
+		}, fullWorker("w0", 0))
 		recalled := 0
 		for recalled == 0 && b.now.Before(begins) {
 			recalled, _ = b.second()
