@@ -358,7 +358,9 @@ func (w *world) repeat(j *modelJob, day int, req *run.Request) (r *modelRun) {
 			r.askAgain(upstream)
 			r.inChain[upstream] = r.chain
 			sameDay := upstream == j.def.Follows() && j.def.Needs[0].Match != job.MatchAll
-			r.mayForget[upstream] = !sameDay // it may need days before the period
+			up := w.jobs[upstream]
+			staysSkipped := r.repair && up.results[day] != nil && up.results[day].state == run.ResultSkipped && up.owed[day] == nil
+			r.mayForget[upstream] = !sameDay || staysSkipped // it may need days that the chain does not repeat
 		}
 	}
 	return r

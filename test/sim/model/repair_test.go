@@ -61,9 +61,8 @@ func (w *world) judgePlanned(r *modelRun) {
 	for _, n := range r.needs() {
 		up := w.jobs[n.Job]
 		unfinished := slices.ContainsFunc(up.runs, func(o *modelRun) bool { return o.due == r.due && o.chain != r.chain })
-		staysSkipped := up.results[r.due] != nil && up.results[r.due].state == run.ResultSkipped && up.owed[r.due] == nil
-		if n.On == job.OnFailure || n.On == job.OnAnyFailure || unfinished || staysSkipped {
-			r.mayForget[n.Job] = true // a request brings no failure, no skip and no later result
+		if n.On == job.OnFailure || n.On == job.OnAnyFailure || unfinished {
+			r.mayForget[n.Job] = true // a request brings neither a failure nor a later result
 		}
 		if days := w.window(r, n); r.inChain[n.Job] != "" && len(days) > 0 && up.results[days[0]].state == run.ResultSucceeded {
 			r.brought[n.Job] = up.results[days[0]].output
