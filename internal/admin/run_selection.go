@@ -167,7 +167,8 @@ func (s *RunSelection) matches(r *ledger.Run) bool {
 	last, _ := r.Last()
 	exited := last.Outcome != nil && last.Outcome.Status == ""
 	byAttempt := SelectedByAttempt(f.States, r)
-	anyHost := f.Host == AllHosts || f.Host == "" && byAttempt
+	hostImplied := f.Host == "" && byAttempt
+	anyHost := f.Host == AllHosts || hostImplied
 	switch {
 	case !s.WantsDue(r.Due), !f.WantsState(r.State) && !byAttempt:
 	case f.After != nil && ledger.NewestFirst(*r, *f.After) <= 0:

@@ -32,7 +32,7 @@ func (n *process) servePprof(ctx context.Context) error {
 			n.Log.Error("the server for profiles has stopped", "error", err)
 		}
 	}()
-	// Shutdown would wait for a profile that somebody has requested for an hour.
+	// Use Close, because Shutdown waits for open requests and a CPU profile can take an hour.
 	n.stack.push("profiles", func(context.Context) error { return server.Close() })
 	n.Log.Info("serving profiles", "url", "http://"+listener.Addr().String()+"/debug/pprof/")
 	return nil

@@ -28,7 +28,8 @@ func checkTypedFlags(s *cmdutil.Session, parsed *kong.Context) error {
 	typed, widened := typedFlags(parsed), widenedByEmpty(parsed.Command())
 	limits := []string{"cluster", "label", "job", "host", "since", "policy", "trusted-keys"}
 	for _, f := range parsed.Flags() {
-		empty := isEmpty(f) || f.IsCumulative() && typedEmpty(parsed.Args, f)
+		hasEmptyItem := f.IsCumulative() && typedEmpty(parsed.Args, f)
+		empty := isEmpty(f) || hasEmptyItem
 		switch n := typed[f]; {
 		case n == 0, f.IsBool(), f.IsCounter():
 		case slices.Contains(widened, f.Name) && empty:

@@ -152,7 +152,8 @@ func WithUsageHint(err error, args []string) error {
 		return err
 	}
 	command := wrong.Context.Selected()
-	wantsCommand := command == nil || len(command.Children) > 0 && command.DefaultCmd == nil
+	needsSubcommand := command != nil && len(command.Children) > 0 && command.DefaultCmd == nil
+	wantsCommand := command == nil || needsSubcommand
 	switch text := err.Error(); {
 	case strings.HasPrefix(text, `expected "<`):
 		err = errors.New("missing argument " + strings.Trim(strings.TrimPrefix(text, "expected "), `"`))
