@@ -81,10 +81,11 @@ func (w *worker) followControl(ctx context.Context, from map[int32]int64) {
 	options := w.o.Kafka
 	options.FetchWait = controlFetchWait
 	reached(partition, from[partition])
+	var offsets claim.ControlOffsets
 	for {
 		err := fetch.FollowWith(ctx, w.queries, options, w.o.Names.Control(), from, fetch.ReadCommitted, func(r *kgo.Record) error {
 			from[r.Partition] = r.Offset + 1
-			w.takeControl(r)
+			w.takeControl(r, &offsets)
 			return nil
 		}, reached)
 		if ctx.Err() != nil {

@@ -52,7 +52,8 @@ func (w *worker) control(r *kgo.Record) (run.Control, error) {
 
 // takeControl passes a control record to the loop. Every worker writes a dead letter for
 // a record that it cannot read; all these letters have the same key.
-func (w *worker) takeControl(r *kgo.Record) {
+func (w *worker) takeControl(r *kgo.Record, offsets *claim.ControlOffsets) {
+	offsets.Read(r.Offset)
 	if len(r.Value) == 0 {
 		return
 	}
@@ -65,7 +66,7 @@ func (w *worker) takeControl(r *kgo.Record) {
 		w.stopIfReplaced(c)
 		return
 	default:
-		w.send(claim.Controlled{Control: c, Incarnation: w.incarnation})
+		w.send(claim.Controlled{Control: c, Incarnation: w.incarnation, Contiguous: offsets.TakeContiguous()})
 		return
 	}
 	w.metrics.unreadable.WithLabelValues(ofControl).Inc()

@@ -26,6 +26,8 @@ type checks struct {
 	jumped   mark
 	// lastFree has the time in the latest ControlFree, and when that was read.
 	lastFree Now
+	// contiguous says that no offset of control is missing since then.
+	contiguous bool
 }
 
 // beginCheck notes that a record about h is in the log. Heartbeats from that number on announce h, or follow the record.
@@ -127,12 +129,15 @@ func (s *State) noticeJump(now Now) {
 
 // noticeDeleted takes the time in a ControlFree. Schedulers write one each second. If they are far apart, and the
 // worker has not noticed that time, it was paused while Kafka compacted control. A recall may be gone too.
+//
+// The times alone do not prove that. A dead broker can hold back one record for many seconds, in which the
+// scheduler writes no other. The next one then arrives right behind it, but no offset is missing.
 func (s *State) noticeDeleted(written time.Time, now Now, out *effects) {
 	free := Now{Wall: written, Mono: now.Mono}
-	if gained(s.checks.lastFree, free) > HeartbeatStale {
+	if !s.checks.contiguous && gained(s.checks.lastFree, free) > HeartbeatStale {
 		s.missedControl(out)
 	}
-	s.checks.lastFree = free
+	s.checks.lastFree, s.checks.contiguous = free, true
 }
 
 // missedControl gives back all runs that have not started, because they may have been recalled.

@@ -41,3 +41,23 @@ func (h *ControlProgress) Ended(asked time.Duration, end int64) (time.Duration, 
 	h.ends = append(h.ends, lookup{asked, end})
 	return h.Read(h.next)
 }
+
+// ControlOffsets notices offsets of control that have no record. It also sees the records of other
+// clusters, which do not reach the State.
+type ControlOffsets struct {
+	next       int64
+	contiguous bool
+}
+
+// Read notes a record at that offset.
+func (o *ControlOffsets) Read(offset int64) {
+	o.contiguous = o.contiguous && offset == o.next
+	o.next = offset + 1
+}
+
+// TakeContiguous reports whether no offset was missing since the last call.
+func (o *ControlOffsets) TakeContiguous() bool {
+	contiguous := o.contiguous
+	o.contiguous = true
+	return contiguous
+}

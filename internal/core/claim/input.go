@@ -46,9 +46,11 @@ type (
 	Settled struct{ Key run.Key }
 
 	// Controlled passes on a record of the control topic. Incarnation is that of this process.
+	// Contiguous says that each offset since the previous Controlled had a record, so none was compacted.
 	Controlled struct {
 		Control     run.Control
 		Incarnation int64
+		Contiguous  bool
 	}
 
 	// HeartbeatAcked says that a lane has the heartbeat of that Number, which was sent at Sent

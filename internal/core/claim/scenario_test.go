@@ -200,12 +200,15 @@ func (p *player) playInput(d *datadriven.TestData) {
 		if d.HasArg("dated") {
 			c.At = start().Add(p.mono + p.paused)
 		}
+		if d.HasArg("held-back") {
+			c.At = c.At.Add(-24 * time.Second)
+		}
 		d.MaybeScanArgs(p.t, "cluster", &c.Cluster)
 		d.MaybeScanArgs(p.t, "slots", &c.FreeSlots)
 		d.MaybeScanArgs(p.t, "retry-slots", &c.FreeRetrySlots)
 		d.MaybeScanArgs(p.t, "heavy-slots", &c.FreeHeavySlots)
 		d.MaybeScanArgs(p.t, "call-slots", &c.FreeCallSlots)
-		p.step(claim.Controlled{Control: c})
+		p.step(claim.Controlled{Control: c, Contiguous: d.HasArg("contiguous")})
 	case "drained":
 		p.step(claim.Controlled{Control: run.Control{Type: run.ControlDrain}})
 	case "undrained":

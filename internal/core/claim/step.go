@@ -177,6 +177,7 @@ func (s *State) apply(in Input, now Now, out *effects) {
 			s.forget(h)
 		}
 	case Controlled:
+		s.checks.contiguous = s.checks.contiguous && in.Contiguous
 		s.controlled(in.Control, in.Incarnation, now, out)
 	case HeartbeatAcked:
 		s.heartbeatAcked(in, now)
