@@ -87,7 +87,7 @@ func newStore(t *testing.T) *cluster {
 
 func newCluster(t *testing.T, brokers string) *cluster {
 	t.Helper()
-	c := &cluster{t: t, dir: t.TempDir(), brokers: brokers, lead: "2s", prefix: fmt.Sprintf("compat%d.", time.Now().UnixNano())}
+	c := &cluster{t: t, dir: site.TempDir(t), brokers: brokers, lead: "2s", prefix: fmt.Sprintf("compat%d.", time.Now().UnixNano())}
 	t.Cleanup(func() {
 		if t.Failed() {
 			c.printLogs()

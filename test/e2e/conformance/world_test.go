@@ -108,7 +108,7 @@ func conform(t *testing.T, f func(w *world)) {
 func newWorld(t *testing.T, brokers []string) *world {
 	t.Helper()
 	w := &world{
-		t: t, bin: os.Getenv(site.BinaryVariable), brokers: brokers, dir: t.TempDir(),
+		t: t, bin: os.Getenv(site.BinaryVariable), brokers: brokers, dir: site.TempDir(t),
 		names: topic.Names{Prefix: fmt.Sprintf("c%d.", time.Now().UnixNano())},
 		kafka: kafka.Options{Brokers: brokers},
 	}

@@ -30,7 +30,7 @@ type installation struct {
 }
 
 func newInstallation(t testing.TB, belfry string) *installation {
-	in := &installation{t: t, dir: t.TempDir(), belfry: belfry, listen: freeAddress(t)}
+	in := &installation{t: t, dir: site.TempDir(t), belfry: belfry, listen: freeAddress(t)}
 	t.Cleanup(func() { site.ShowLogsIfFailed(t, in.dir) })
 	return in
 }
