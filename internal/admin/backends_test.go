@@ -37,6 +37,7 @@ import (
 type backends struct {
 	t       *testing.T
 	now     time.Time
+	broker  *kfake.Cluster
 	kafka   *query.Topics
 	history *history.DB
 	steer   *mutate.Mutator
@@ -65,7 +66,7 @@ func newBroker(t *testing.T) *backends {
 	broker, err := kfake.NewCluster(kfake.NumBrokers(1))
 	require.NoError(t, err)
 	t.Cleanup(broker.Close)
-	b := &backends{t: t, now: time.Now().UTC().Truncate(time.Second), ends: map[string]map[int32]int64{}}
+	b := &backends{t: t, broker: broker, now: time.Now().UTC().Truncate(time.Second), ends: map[string]map[int32]int64{}}
 	now := func() time.Time { return b.now }
 	k := &query.Topics{Kafka: kafka.Options{Brokers: broker.ListenAddrs()}, Names: topic.Names{Prefix: topic.DefaultPrefix}, Shards: 2, Now: now}
 	k.Client, err = k.Kafka.Client()

@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -73,4 +76,42 @@ func TestDeploymentKeepsTheOwnPauseOfEachJob(t *testing.T) {
 			}
 		}
 	}
+}
+
+// Without the audit log, a sender cannot know that a resume still waits for the shard.
+func TestBulkPauseWithoutTheRightToReadTheAuditLog(t *testing.T) {
+	b := newBroker(t)
+	b.broker.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: b.kafka.Names.Audit(), Err: kerr.TopicAuthorizationFailed, Count: -1})
+	w := b.steer.As(ann())
+	inAnHour := b.ago(-60)
+	for name, c := range map[string]struct {
+		holds            jobstate.Holds
+		resumed          bool
+		until, wantUntil time.Time
+	}{
+		"resumed":          {resumed: true},
+		"resumed-timed":    {resumed: true, until: inAnHour, wantUntil: inAnHour},
+		"resumed-failures": {resumed: true, holds: jobstate.Holds{PausedAfterFailures: 3, PausedAt: b.ago(5)}},
+		"paused-timed":     {until: inAnHour},
+	} {
+		b.define(hourly(name, "east"))
+		st := jobstate.JobState{Job: name, Paused: true, Holds: c.holds}
+		value, err := topic.EncodeState(st)
+		b.put(b.kafka.Names.State(), name, value, err)
+		options := admin.SendOptions{Recalls: &admin.Recalls{}}
+		if c.resumed {
+			_, err = w.Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldResume, Job: name, SendOptions: options})
+			require.NoError(t, err, name)
+		}
+		_, err = w.Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldPause, Job: name, Reason: "deploy", Until: c.until, Bulk: true, SendOptions: options})
+		require.NoError(t, err, name)
+		for _, r := range b.requests(name) {
+			st.ApplyHold(&r)
+		}
+		require.True(t, st.Paused, name)
+		require.WithinDuration(t, c.wantUntil, st.Holds.PausedUntil, 0, name)
+	}
+
+	_, err := w.Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldResume, Job: "resumed", Reason: "deploy", Bulk: true})
+	require.ErrorIs(t, err, kerr.TopicAuthorizationFailed, "the reasons of pauses are unknown")
 }

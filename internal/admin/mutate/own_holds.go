@@ -43,7 +43,12 @@ func (s *writer) keepPause(ctx context.Context, q *draft, j *job.Job, sent *admi
 		return true
 	}
 	note := own.PauseNote
+	if own.unconfirmed {
+		sent.Warnings = append(sent.Warnings, "the audit log could not be read, so the pause of "+j.Name+" does not keep its earlier reason")
+	}
 	switch {
+	case own.unconfirmed && own.lastsThrough(until):
+		// The request keeps its own end. The shard keeps the longer pause, unless that has been resumed.
 	case own.lastsThrough(until):
 		sent.Unchanged, sent.Until = true, own.Until
 		q.request.Until = own.Until
@@ -79,6 +84,8 @@ type knownPause struct {
 	admin.PauseNote
 	// pending means that the job's state does not show the pause yet.
 	pending bool
+	// unconfirmed means that the audit log could not be read, so a resume may be on its way.
+	unconfirmed bool
 }
 
 // lastsThrough reports whether p ends no earlier than a pause with that end, which may be zero.
@@ -97,7 +104,7 @@ func (s *writer) currentPause(ctx context.Context, name string) (*knownPause, er
 	afterFailures := st.Holds.PausedAfterFailures > 0 && st.Holds.PausedAt.After(last.At)
 	switch {
 	case afterFailures, st.Paused && last.Action == "":
-		return &knownPause{PauseNote: admin.PauseNote{Until: st.Holds.PausedUntil}}, err
+		return &knownPause{PauseNote: admin.PauseNote{Until: st.Holds.PausedUntil}, unconfirmed: err != nil}, err
 	case last.Action != audit.JobPause:
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -87,29 +88,34 @@ func (t *Topics) jobWithState(ctx context.Context, name string) (topic.Job, Stat
 
 // jobSources returns sources without Holds.
 func (t *Topics) jobSources(ctx context.Context) admin.JobSources {
-	pauses := sync.OnceValues(func() (map[string]audit.Record, error) { return t.sharedPauses(ctx) })
+	pauses := sync.OnceValues(func() (pauseLog, error) { return t.sharedPauses(ctx) })
 	return admin.JobSources{
 		Job: func(name string) (*job.Job, error) { return admin.JobOrNil(t.sharedJob(ctx, name)) },
 		LastPause: func(name string) (audit.Record, error) {
-			latest, err := pauses()
-			return latest[name], err
+			log, err := pauses()
+			return log.latest[name], err
 		},
 	}
 }
 
-// LastPause is admin.JobSources.LastPause.
+// LastPause is like admin.JobSources.LastPause, but fails if the audit log is missing or may not be read.
 func (t *Topics) LastPause(ctx context.Context, name string) (audit.Record, error) {
-	latest, err := t.sharedPauses(ctx)
-	return latest[name], err
+	log, err := t.sharedPauses(ctx)
+	return log.latest[name], cmp.Or(err, log.unreadable)
 }
 
-func (t *Topics) sharedPauses(ctx context.Context) (map[string]audit.Record, error) {
+// pauseLog has the latest audit record about a pause or its end for each job.
+type pauseLog struct {
+	latest map[string]audit.Record
+	// unreadable is set if the audit log is missing or may not be read. Lists of jobs work without it.
+	unreadable error
+}
+
+func (t *Topics) sharedPauses(ctx context.Context) (pauseLog, error) {
 	return admin.ShareRead(ctx, t.Batch, "pauses", 1, t.pauses)
 }
 
-// pauses returns the latest audit record about a pause or its end for each job. It returns
-// none if the audit log is missing or may not be read.
-func (t *Topics) pauses(ctx context.Context) (map[string]audit.Record, error) {
+func (t *Topics) pauses(ctx context.Context) (pauseLog, error) {
 	latest := map[string]audit.Record{}
 	err := t.readAll(ctx, t.Names.Audit(), nil, func(r *kgo.Record) error {
 		if a, ok := admin.DecodePause(r.Value); ok && !a.At.Before(latest[a.Job].At) {
@@ -117,8 +123,12 @@ func (t *Topics) pauses(ctx context.Context) (map[string]audit.Record, error) {
 		}
 		return nil
 	})
-	if err != nil && !kafka.Denied(err) && kafka.Classify(err) != kafka.ClassTopicGone {
-		return nil, fmt.Errorf("reading who paused the jobs: %w", err)
+	if err == nil {
+		return pauseLog{latest: latest}, nil
 	}
-	return latest, nil
+	err = fmt.Errorf("reading who paused the jobs: %w", err)
+	if kafka.Denied(err) || kafka.Classify(err) == kafka.ClassTopicGone {
+		return pauseLog{unreadable: err}, nil
+	}
+	return pauseLog{}, err
 }
