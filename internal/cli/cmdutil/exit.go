@@ -157,6 +157,9 @@ func WithUsageHint(err error, args []string) error {
 	switch text := err.Error(); {
 	case strings.HasPrefix(text, `expected "<`):
 		err = errors.New("missing argument " + strings.Trim(strings.TrimPrefix(text, "expected "), `"`))
+	case strings.HasPrefix(text, "--") && strings.HasSuffix(text, "(<EOL>)"):
+		flag, _, _ := strings.Cut(text, ":")
+		err = errors.New(flag + " needs a value")
 	case !strings.HasPrefix(text, "unexpected argument"):
 		return err
 	case wantsCommand:
