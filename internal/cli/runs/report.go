@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/client"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka/broker/archive"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -55,7 +56,7 @@ func (c *ReportCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if c.Server == "" {
 		read = c.fromUp
 	}
-	report, err := read(ctx, s, request)
+	report, defined, err := read(ctx, s, request)
 	if err != nil {
 		return err
 	}
@@ -72,54 +73,92 @@ func (c *ReportCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if noValues := len(report.Groups) == 1 && report.Groups[0].Name == ""; noValues && request.Label() != "" {
 		s.Note("None of these jobs has the label %q. --by takes job, cluster or the key of a label.", request.Label())
 	}
-	for _, name := range c.Names {
-		reported := slices.ContainsFunc(report.Groups, func(g admin.ReportGroup) bool { return admin.MatchName(name, g.Name) })
-		if c.By == "job" && len(report.Groups) > 0 && !reported {
-			s.Note("no job that matches %q was due or ran in this period", name)
-		}
-	}
+	c.noteUnmatched(s, &report, defined)
 	for _, gap := range report.Incomplete {
 		s.Warn(gap.String())
 	}
 	return err
 }
 
-func (c *ReportCmd) fromServer(ctx context.Context, s *cmdutil.Session, request admin.ReportRequest) (admin.Report, error) {
+// definedJobs are the definitions of all jobs. It is nil if they were not read.
+type definedJobs map[string]topic.Job
+
+// readJobs reads the jobs if the command line names some.
+func (c *ReportCmd) readJobs(ctx context.Context, read func(context.Context) (map[string]topic.Job, error)) definedJobs {
+	if len(c.Names) == 0 {
+		return nil
+	}
+	jobs, err := read(ctx)
+	if err != nil { // that only costs a warning
+		return nil
+	}
+	return jobs
+}
+
+// lacks reports whether it is known that no job matches a name or a pattern.
+func (d definedJobs) lacks(pattern string) bool {
+	for name := range d {
+		if admin.MatchName(pattern, name) {
+			return false
+		}
+	}
+	return d != nil
+}
+
+// noteUnmatched names the arguments that add nothing to a report. They are not errors, because reports also cover deleted jobs.
+func (c *ReportCmd) noteUnmatched(s *cmdutil.Session, report *admin.Report, defined definedJobs) {
+	listsJobs := c.By == admin.ByJob
+	for _, name := range c.Names {
+		listed := slices.ContainsFunc(report.Groups, func(g admin.ReportGroup) bool { return admin.MatchName(name, g.Name) })
+		if listsJobs && listed {
+			continue
+		}
+		if defined.lacks(name) {
+			s.Note("warning: there is no job that matches %q; \"belfry jobs\" lists them", name)
+		} else if listsJobs && len(report.Groups) > 0 {
+			s.Note("no job that matches %q was due or ran in this period", name)
+		}
+	}
+}
+
+func (c *ReportCmd) fromServer(ctx context.Context, s *cmdutil.Session, request admin.ReportRequest) (admin.Report, definedJobs, error) {
 	backend, err := c.Open(ctx, s)
 	if err != nil {
-		return admin.Report{}, err
+		return admin.Report{}, nil, err
 	}
 	defer backend.Close()
 	server, _ := backend.(*client.Client) // --server is set
-	return server.Report(ctx, request)
+	defined := c.readJobs(ctx, server.Definitions)
+	report, err := server.Report(ctx, request)
+	return report, defined, err
 }
 
 // fromUp reads the history file of the "belfry up" whose broker the flags name.
-func (c *ReportCmd) fromUp(ctx context.Context, s *cmdutil.Session, request admin.ReportRequest) (admin.Report, error) {
+func (c *ReportCmd) fromUp(ctx context.Context, s *cmdutil.Session, request admin.ReportRequest) (admin.Report, definedJobs, error) {
 	k, err := c.Connect(ctx, s)
 	if err != nil {
-		return admin.Report{}, err
+		return admin.Report{}, nil, err
 	}
 	defer k.Close()
 	// The broker's secret is in the data folder.
 	secret := c.FindLogin().PasswordFile
 	path := filepath.Join(filepath.Dir(secret), archive.HistoryFile)
 	if _, err := os.Stat(path); secret == "" || errors.Is(err, fs.ErrNotExist) {
-		return admin.Report{}, cmdutil.UsageError(errors.New("a report needs the history of a server, and there is no \"belfry up\" with one on this machine. " +
+		return admin.Report{}, nil, cmdutil.UsageError(errors.New("a report needs the history of a server, and there is no \"belfry up\" with one on this machine. " +
 			"Use --server URL, with a token in BELFRY_TOKEN"))
 	}
 	caughtUp, err := awaitHistory(ctx, k, path)
 	if err != nil {
-		return admin.Report{}, err
+		return admin.Report{}, nil, err
 	}
 	report, err := history.ReportIn(ctx, path, k.Names, request, time.Now())
 	if errors.Is(err, history.ErrNoTotals) {
-		return report, errors.New("the running \"belfry up\" is too old for reports; restart it with this release")
+		return report, nil, errors.New("the running \"belfry up\" is too old for reports; restart it with this release")
 	}
 	if !caughtUp {
 		report.Incomplete = append(report.Incomplete, admin.CatchingUp(report.Period))
 	}
-	return report, err
+	return report, c.readJobs(ctx, k.Definitions), err
 }
 
 // awaitHistory waits until the history file has the events that Kafka has now, and reports whether it has.
