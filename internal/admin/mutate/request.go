@@ -121,7 +121,8 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 	}
 	err = s.writeRequests(ctx, q)
 	if errors.Is(err, admin.ErrWouldSend) {
-		sent.Warnings = slices.Concat(sent.Warnings, s.holdWarnings(ctx, r, &j), s.startWarnings(ctx, r, &j))
+		sent.Warnings = slices.Concat(sent.Warnings, s.holdWarnings(ctx, r, &j))
+		s.describeStart(ctx, r, &j, &sent)
 		return sent.Unsent(), err
 	} else if err != nil {
 		return admin.Receipt{}, err

@@ -143,6 +143,8 @@ type JobResult struct {
 	Error      string             `json:"error,omitempty"`
 
 	Text string // the line for people
+	// RunSkipped means in a dry run that the request would be sent, but the overlap policy would skip its run.
+	RunSkipped bool `json:"-"`
 }
 
 // JobTargets are the arguments of pause, resume, skip, mute and run.

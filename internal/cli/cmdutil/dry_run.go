@@ -33,7 +33,7 @@ func (c *JobTargets) forecast(s *Session, verb string, jobs []admin.JobStatus, a
 		}
 		r.Job = name
 		noteForecast(s, r)
-		if r.Result != "failed" && r.Result != "unchanged" {
+		if r.Result != "failed" && r.Result != "unchanged" && !r.RunSkipped {
 			changed++
 		}
 		r.Result, r.Would, r.Text = "selected", r.Result, name

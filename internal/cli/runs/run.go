@@ -81,6 +81,7 @@ func (c *RunCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 
 func (c *RunCmd) result(began *admin.Receipt) cmdutil.JobResult {
 	r := cmdutil.JobResult{Result: "requested", Run: began.Run, Downstream: began.Downstream, Chain: began.Chain, Warnings: began.Warnings, Text: string(began.Run)}
+	r.RunSkipped = !began.Skip.IsZero()
 	if r.Timer = began.Timer; r.Timer != nil {
 		r.Text = r.Timer.Key
 	}
