@@ -87,3 +87,19 @@ func TestPagesUsePlainWords(t *testing.T) {
 	require.Equal(t, "weekly finance with host=web1 notifies chat", words(get(t, h, "/jobs").one("td.name")))
 	require.Equal(t, "/docs/?q=rotate%20a%20token", attr(get(t, h, "/find?q=rotate+a+token").one("li"), "data-href"))
 }
+
+func TestRowOfAJobDoesNotRepeatItsTeam(t *testing.T) {
+	w := newTown(t, noon())
+	for name, team := range map[string]string{"shop/mail": "shop", "payouts": "shop", "shop/stock": "data"} {
+		w.job(job.Job{Name: name, Cluster: "shop", Labels: map[string]string{"team": team}, Action: job.Action{Command: shell("true")}}, w.now, "ci")
+	}
+	w.fold()
+	h := as(root(), w.site(Options{}))
+
+	var rows []string
+	for _, cell := range get(t, h, "/jobs").all("td.name") {
+		rows = append(rows, words(cell))
+	}
+	require.Equal(t, []string{"payouts team=shop", "shop/mail", "shop/stock team=data"}, rows)
+	require.Contains(t, words(get(t, h, "/jobs/shop/mail").one("#job-labels")), "team=shop")
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -68,6 +69,27 @@ func JobOf(j *history.JobRow, c view.Clock) Job {
 		l.Note = fmt.Sprintf("%d in a row", j.FailuresInRow)
 	case j.FailuresInRow == 0 && j.Blocked != nil: // later due times may have succeeded
 		l.Note = "run due " + c.Short(j.Blocked.Since)
+	}
+	return l
+}
+
+// WithoutRepeats omits a label that only repeats the job's top folder, and a cluster that repeats that folder
+// or a label. A team often gives its name to all three.
+func (l Job) WithoutRepeats() Job {
+	folder, _, inFolder := strings.Cut(l.Name, "/")
+	said := map[string]bool{folder: inFolder}
+	var labels []string
+	for _, label := range l.Labels {
+		_, value, _ := strings.Cut(label, "=")
+		repeatsFolder := inFolder && value == folder
+		if !repeatsFolder {
+			labels = append(labels, label)
+		}
+		said[value] = true
+	}
+	l.Labels = labels
+	if said[l.Cluster] && l.RunsOn == "" {
+		l.Cluster = ""
 	}
 	return l
 }

@@ -59,7 +59,7 @@ func (s Pages) List(ctx context.Context, r *http.Request, rd site.Reader) (site.
 		b.List.Continues(page.Next)
 	}
 	for i := range page.Jobs {
-		b.Rows = append(b.Rows, summary.JobOf(&page.Jobs[i], rd.Clock))
+		b.Rows = append(b.Rows, summary.JobOf(&page.Jobs[i], rd.Clock).WithoutRepeats())
 	}
 	return site.Frame{Page: "jobs", Title: "Jobs", Nav: "/jobs", Live: "all=1", Body: b}, nil
 }
