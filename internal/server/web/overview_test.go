@@ -7,7 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 func TestRecoveredJobDoesNotRaiseTheHeadline(t *testing.T) {
@@ -45,4 +47,19 @@ func TestWorkersOfClustersWithoutJobsAreFolded(t *testing.T) {
 	folded := words(get(t, as(root(), w.site(Options{})), "/members").one("#idle"))
 	require.Contains(t, folded, "spare-1")
 	require.NotContains(t, folded, "worker-a1")
+}
+
+func TestOverviewSaysThatAFailingJobIsMuted(t *testing.T) {
+	w := newTown(t, noon())
+	w.alive()
+	j := w.job(job.Job{Name: "flaky", Cluster: "cluster-a", Action: job.Action{Command: shell("true")}}, w.now.AddDate(0, 0, -1), "ci")
+	w.run(j, w.now.Add(-time.Hour), way{state: run.StateDead, exit: 1})
+	w.fold()
+	h := as(root(), w.site(Options{}))
+	require.NotContains(t, words(get(t, h, "/").one("[aria-labelledby=h-fail]")), "muted")
+
+	value, err := topic.EncodeState(jobstate.JobState{Job: j.Name, Holds: jobstate.Holds{MutedUntil: w.now.Add(time.Hour)}})
+	w.add(w.names.State(), w.shard(j.Name), j.Name, value, err, w.now)
+	w.fold()
+	require.Contains(t, words(get(t, h, "/").one("[aria-labelledby=h-fail]")), "flaky muted")
 }

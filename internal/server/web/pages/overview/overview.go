@@ -87,6 +87,7 @@ func (b *overviewBody) addForecast(ahead *forecast.Forecast, pending *forecast.P
 // problemJob is a job that needs attention.
 type problemJob struct {
 	Name  string
+	Muted bool
 	Since view.Moment
 	Why   string
 	Runs  string              // the address of the runs in question
@@ -180,7 +181,7 @@ func (s Pages) problemJobs(ctx context.Context, rd site.Reader, troubles []admin
 		if err != nil && !errors.As(err, new(*admin.NoJobError)) {
 			return nil, fmt.Errorf("reading job %s: %w", trouble.Job, err)
 		}
-		t := problemJob{Name: trouble.Job, Why: trouble.Why, Strip: charts.StripOf(j.Strip, rd.Clock), Runs: view.RunQuery{Job: trouble.Job, State: "unstarted"}.Address()}
+		t := problemJob{Name: trouble.Job, Muted: j.Holds.Muted(), Why: trouble.Why, Strip: charts.StripOf(j.Strip, rd.Clock), Runs: view.RunQuery{Job: trouble.Job, State: "unstarted"}.Address()}
 		if trouble.Run != "" {
 			t.Runs = "/runs/" + string(trouble.Run)
 		}
