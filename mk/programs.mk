@@ -9,9 +9,9 @@ test-web-short: build ## Log in, run a job and pause it in a headless browser (a
 	$(WITH_BINARY) BELFRY_TEST_WEB=1 $(GOTEST) -v -run '^TestUpInABrowser$$' ./internal/server/web/
 
 .PHONY: screenshots
-screenshots: ## Update the pictures of docs/jobs/web.md (apt: chromium).
+screenshots: ## Update the pictures of the README and of docs/jobs/web.md (apt: chromium).
 	mkdir -p docs/web
-	BELFRY_TEST_WEB=1 BELFRY_SCREENSHOTS='$(CURDIR)/docs/web' $(GO) test -count=1 -timeout 10m -v -run Screenshots ./internal/server/web/
+	BELFRY_TEST_WEB=1 BELFRY_SCREENSHOTS='$(CURDIR)/docs/web' $(GO) test -count=1 -timeout 20m -v -run Screenshots ./internal/server/web/
 
 MERMAID := npx --yes @mermaid-js/mermaid-cli@11.12.0 --puppeteerConfigFile $(CURDIR)/tools/web-assets/puppeteer.json
 

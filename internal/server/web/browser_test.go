@@ -17,6 +17,8 @@ import (
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
 // Tests find elements by their role, ID or address, so that styles and sentences can change.
@@ -422,7 +424,6 @@ func TestScreenshots(t *testing.T) {
 		name, path string
 		look       look
 	}{
-		{"overview", "/", look{"light", 1280, 860}},
 		{"overview-dark", "/", look{"dark", 1280, 860}},
 		{"overview-phone", "/", look{"light", 390, 844}},
 		{"jobs", "/jobs", look{"light", 1280, 800}},
@@ -449,6 +450,27 @@ func TestScreenshots(t *testing.T) {
 		l, _ := livePipeline(t)
 		picture(b.open(t, l.url, look{"light", 1280, 1080}), "/graph/load?label=", folder+"/graph.png")
 	})
+}
+
+// TestScreenshotsOfUp makes the README's picture from a real run of "belfry up", which takes about four minutes.
+func TestScreenshotsOfUp(t *testing.T) {
+	folder := os.Getenv("BELFRY_SCREENSHOTS")
+	if folder == "" {
+		t.Skip("SKIPPED: the picture of the README is made by make screenshots")
+	}
+	b := newBrowser(t)
+	jobs, err := os.ReadFile("testdata/screenshot.yaml")
+	require.NoError(t, err)
+	once := startUp(t, strings.ReplaceAll(string(jobs), "FOLDER", t.TempDir()))
+	p := b.open(t, "", look{"light", 1280, 860})
+	p.to(once)
+	p.until(`location.pathname === "/"`)
+	p.base = value[string](p, "location.origin")
+	site.Await(t, 10*time.Minute, "a failing job and a late one", func() bool {
+		text := p.text("main") // the page updates itself
+		return strings.Contains(text, "failures in a row") && strings.Contains(text, "Late to start")
+	})
+	picture(p, "/", folder+"/overview.png")
 }
 
 // picture takes a picture of a page.
