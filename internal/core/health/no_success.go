@@ -52,8 +52,19 @@ func (j Job) stopClockFor(ev *run.Event) (stateChanged bool) {
 func (j Job) grantNextDue(stop *jobstate.Stop, after time.Time) {
 	stop.NextDue, stop.Grace = j.nextDue(after), time.Time{}
 	if !stop.NextDue.IsZero() {
-		stop.Grace = stop.NextDue.Add(j.usual().total)
+		stop.Grace = stop.NextDue.Add(j.timeToRun(stop.NextDue))
 	}
+}
+
+// timeToRun returns how long the run of a due time may take. A new job whose first due time was paused
+// has no usual time yet, so it gets what expect_success_within leaves for a run.
+func (j Job) timeToRun(due time.Time) time.Duration {
+	usual, following := j.usual().total, j.nextDue(due)
+	timeIsKnown := j.Def.ExpectedDuration > 0 || !j.State.Watch.Success.IsZero()
+	if timeIsKnown || following.IsZero() {
+		return usual
+	}
+	return max(usual, j.Def.ExpectSuccessWithin-following.Sub(due))
 }
 
 func (j Job) lastStop() *jobstate.Stop {

@@ -123,6 +123,9 @@ func (w *world) noSuccess(f *facts) verdict {
 	if end := latest(f.pauses.lastEnd(w.now), graceEnds); end.After(surely) {
 		graceEnds = f.nextDue(latest(end, w.outages.lastEnd(w.now))).Add(f.longest())
 	}
+	if neverSucceeded := surely.Equal(begin()); neverSucceeded && f.def.ExpectedDuration == 0 && graceEnds.After(surely) {
+		graceEnds = graceEnds.Add(within) // nobody knows its usual time
+	}
 	if len(f.def.Needs) > 0 && graceEnds.After(surely) {
 		graceEnds = graceEnds.Add(2*f.peers[0].longest() + w.period)
 	}
