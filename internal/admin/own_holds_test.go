@@ -115,3 +115,26 @@ func TestBulkPauseWithoutTheRightToReadTheAuditLog(t *testing.T) {
 	_, err := w.Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldResume, Job: "resumed", Reason: "deploy", Bulk: true})
 	require.ErrorIs(t, err, kerr.TopicAuthorizationFailed, "the reasons of pauses are unknown")
 }
+
+// The run for which a deployment has waited was the last failure that pause_after_failures allows.
+func TestDeploymentDoesNotResumeAJobThatHasFailedTooOften(t *testing.T) {
+	b := newBackends(t)
+	for name, failures := range map[string]int{"below": 1, "at-limit": 2} {
+		def := hourly(name, "east")
+		def.PauseAfterFailures = 2
+		b.define(def)
+		w := b.steer.As(ann())
+		h := admin.HoldRequest{Verb: admin.HoldPause, Job: name, Reason: "deploy", Bulk: true}
+		h.Recalls = &admin.Recalls{}
+		_, err := w.Hold(t.Context(), h)
+		require.NoError(t, err)
+		value, err := topic.EncodeState(jobstate.JobState{Job: name, Paused: true, Watch: &jobstate.Watch{Since: b.ago(60).UTC(), Failures: failures}})
+		b.put(b.kafka.Names.State(), name, value, err)
+
+		h.Verb = admin.HoldResume
+		sent, err := w.Hold(t.Context(), h)
+		require.NoError(t, err)
+		require.Equal(t, failures == 2, sent.Unchanged, name)
+		require.Len(t, b.requests(name), 3-failures, name)
+	}
+}

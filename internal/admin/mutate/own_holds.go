@@ -2,6 +2,7 @@ package mutate
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -20,7 +21,7 @@ func (s *writer) keepOwnHold(ctx context.Context, q *draft, j *job.Job, sent *ad
 	case h.Verb == admin.HoldPause && h.Bulk:
 		return s.keepPause(ctx, q, j, sent), nil
 	case h.Verb == admin.HoldResume && h.Reason != "":
-		return s.resumeOnly(ctx, q, sent)
+		return s.resumeOnly(ctx, q, j, sent)
 	case h.Verb == admin.HoldMute && h.Bulk:
 		st, _ := s.stateInTime(ctx, h.Job) // the shard keeps a longer mute in any case
 		if st.Holds.MutedUntil.After(h.Until) {
@@ -61,16 +62,20 @@ func (s *writer) keepPause(ctx context.Context, q *draft, j *job.Job, sent *admi
 
 // resumeOnly lets a resume end only a pause with its reason. If that has extended another pause, the job
 // returns to the other one.
-func (s *writer) resumeOnly(ctx context.Context, q *draft, sent *admin.Receipt) (needed bool, err error) {
+func (s *writer) resumeOnly(ctx context.Context, q *draft, j *job.Job, sent *admin.Receipt) (needed bool, err error) {
 	own, err := s.currentPause(ctx, q.hold.Job)
 	switch {
 	case err != nil:
 		return false, err
 	case own == nil:
 		sent.Unchanged = true
-	case own.Reason == q.hold.Reason:
-	case own.ExtendedFor != q.hold.Reason:
+	case own.Reason != q.hold.Reason && own.ExtendedFor != q.hold.Reason:
 		sent.Unchanged, sent.Until = true, own.Until
+	case j.PauseAfterFailures > 0 && own.failures >= j.PauseAfterFailures:
+		// The last run failed while the deployment waited for it. A shard does not pause a job that is paused already.
+		sent.Unchanged, sent.Until = true, own.Until
+		sent.Warnings = append(sent.Warnings, fmt.Sprintf(`%s stays paused after %s. Run "belfry resume %[1]s" when it is fixed`, j.Name, run.FailedRuns(own.failures)))
+	case own.Reason == q.hold.Reason:
 	case own.OwnUntil.After(s.now()):
 		q.action, q.fields = audit.JobPause, admin.PauseNote{Reason: own.Reason}.Fields()
 		q.request.Type, q.request.Until = run.RequestPause, own.OwnUntil
@@ -86,6 +91,8 @@ type knownPause struct {
 	pending bool
 	// unconfirmed means that the audit log could not be read, so a resume may be on its way.
 	unconfirmed bool
+	// failures count towards pause_after_failures.
+	failures int
 }
 
 // lastsThrough reports whether p ends no earlier than a pause with that end, which may be zero.
@@ -108,7 +115,7 @@ func (s *writer) currentPause(ctx context.Context, name string) (*knownPause, er
 	case last.Action != audit.JobPause:
 		return nil, err
 	}
-	p := &knownPause{PauseNote: admin.PauseNoteOf(&last)}
+	p := &knownPause{PauseNote: admin.PauseNoteOf(&last), failures: st.Watch.FailuresSinceResume()}
 	if st.Paused {
 		p.pending = !st.Holds.PausedUntil.Equal(p.Until)
 		shardKeptLonger := p.pending && !p.Until.IsZero() && st.PausedThrough(p.Until)

@@ -167,6 +167,14 @@ func (w *Watch) ended(sum Summary) {
 	}
 }
 
+// FailuresSinceResume returns the failed runs in a row that count for pause_after_failures. w may be nil.
+func (w *Watch) FailuresSinceResume() int {
+	if w == nil {
+		return 0
+	}
+	return w.Failures - w.FailuresBeforeResume
+}
+
 // NoteSuccess handles a success that ends the job's failures and incidents.
 func (w *Watch) NoteSuccess(due, endedAt time.Time) {
 	w.Success, w.SuccessDue = instant.Latest(w.Success, endedAt), instant.Latest(w.SuccessDue, due)

@@ -169,7 +169,7 @@ func (rs *Runs) pauseAfterFailures(j *store.Job, outcome *run.Outcome, now time.
 	if j.Def == nil || j.State.Watch == nil {
 		return
 	}
-	limit, failures := j.Def.PauseAfterFailures, j.State.Watch.Failures-j.State.Watch.FailuresBeforeResume
+	limit, failures := j.Def.PauseAfterFailures, j.State.Watch.FailuresSinceResume()
 	staysPaused := j.Paused() && j.PausedUntil().IsZero()
 	if limit == 0 || staysPaused || failures < limit {
 		return
