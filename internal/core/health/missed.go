@@ -16,6 +16,7 @@ func (j Job) NoteEnd(ev *run.Event) (stateChanged bool) {
 		return false
 	}
 	ev.MissedBy = j.missedBy(ev)
+	j.postponeResumed(ev)
 	if !j.Watched() || ev.MissedBy != "" {
 		return false
 	}

@@ -113,7 +113,23 @@ func (j Job) jobStallsAt(now time.Time) time.Time {
 	case first.skipped: // last night's run was missed, and nothing keeps tonight's from succeeding
 		from = instant.Latest(from, second.from)
 	}
+	if a := j.runInTheWay(now); a != nil && !a.Due.After(owed.Resumed) { // it is the first since a drain, and may have waited for a lock
+		if started := j.startOf(a.ID); !started.IsZero() {
+			at = instant.Latest(at, started.Add(usual.attempt))
+		}
+	}
 	return instant.Latest(at, from.Add(max(usual.total, minStall)))
+}
+
+// postponeResumed handles a run that a drain has delayed until the next due time replaced it. That due time is
+// the job's first real chance, so its usual time counts from there.
+func (j Job) postponeResumed(ev *run.Event) {
+	owed := j.State.Owed
+	if owed == nil || !run.Reason(ev.Reason).Is(run.ReasonReplaced) || !ev.Due.Before(owed.Resumed) {
+		return
+	}
+	j.State.Owed = new(owed.Copy())
+	j.State.Owed.Resumed = instant.Latest(owed.Resumed, j.nextDue(ev.Due)).UTC()
 }
 
 // startOf returns since when the first attempt of a run has been running, on any host, or zero.

@@ -31,6 +31,12 @@ func (j Job) usual() usualTime {
 			waited = max(waited, r.EndedAt.Sub(r.Due)-r.Took)
 		}
 	}
+	// A new job with each may wait for one host, when others have already shown how long it takes.
+	for i := range j.State.Active {
+		if a := &j.State.Active[i]; a.FanOut != nil && a.FanOut.Results.Succeeded > 0 && !a.Started.IsZero() {
+			took = max(took, a.FanOut.EndedAt.Sub(a.Started))
+		}
+	}
 	// An hourly job that needs a nightly one waits once a day, which its last ten runs may not show.
 	if w := j.State.Links.FirstWaiting(awaitsNeeds); w != nil && !w.Expected.At.IsZero() {
 		waited = max(waited, w.Expected.At.Add(time.Minute).Sub(w.Due)) // the estimate is rounded down
