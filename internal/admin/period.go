@@ -83,7 +83,8 @@ func ParseBound(text string, zone *time.Location, now time.Time) (Bound, error) 
 // takes a day of the week, as in "monday 08:00".
 func ParseNext(text string, zone *time.Location, now time.Time) (time.Time, error) {
 	at, err := parseNext(text, zone, now)
-	if errors.As(err, new(*notATimeError)) {
+	isZeroTime := err == nil && at.IsZero() // callers would take it for no time, as in a pause without an end
+	if isZeroTime || errors.As(err, new(*notATimeError)) {
 		nextWeek := now.In(zone).AddDate(0, 0, 7).Format(time.DateOnly)
 		err = &notATimeError{text, `06:00, "in 2h", "tomorrow 06:00", "monday 08:00" or "` + nextWeek + ` 03:00"`}
 	}

@@ -123,3 +123,8 @@ func TestExamplesForAComingTimeAreInTheFuture(t *testing.T) {
 		require.True(t, at.After(now), example)
 	}
 }
+
+func TestParseNextRefusesTheZeroTime(t *testing.T) {
+	_, err := admin.ParseNext("0001-01-01T00:00:00Z", time.UTC, time.Date(2026, 12, 28, 11, 0, 0, 0, time.UTC))
+	require.Error(t, err)
+}

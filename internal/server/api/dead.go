@@ -39,15 +39,15 @@ type bulkInput struct {
 	CheckOnly bool `query:"dry_run" doc:"Make the checks and return the results, but change nothing."`
 
 	Body struct {
-		Runs    []string  `json:"runs,omitempty" maxItems:"1000" doc:"IDs of dead runs. Alternatively, use the filter fields."`
-		Letters []string  `json:"letters,omitempty" maxItems:"1000" doc:"IDs of dead letters, as an alternative to runs. A dead letter need not have a run. The response lists each in asked or refused, in the same order."`
-		To      string    `json:"to,omitempty" maxLength:"200" doc:"For a requeue, the job that gets the timers which have not fired."`
-		Job     *string   `json:"job,omitempty" maxLength:"200" doc:"Dead runs of this job."`
-		Cluster *string   `json:"cluster,omitempty" maxLength:"100" doc:"Dead runs of this cluster."`
-		Reason  *string   `json:"reason,omitempty" maxLength:"200" doc:"Runs that failed for this reason."`
-		Since   time.Time `json:"since,omitzero" doc:"Runs that failed at this time or later."`
-		DryRun  bool      `json:"dry_run,omitempty" doc:"Only return the number of matching runs."`
-		Expect  *int      `json:"expect,omitempty" minimum:"0" doc:"The count from a dry run. If it has changed since, nothing is done."`
+		Runs    []string   `json:"runs,omitempty" maxItems:"1000" doc:"IDs of dead runs. Alternatively, use the filter fields."`
+		Letters []string   `json:"letters,omitempty" maxItems:"1000" doc:"IDs of dead letters, as an alternative to runs. A dead letter need not have a run. The response lists each in asked or refused, in the same order."`
+		To      string     `json:"to,omitempty" maxLength:"200" doc:"For a requeue, the job that gets the timers which have not fired."`
+		Job     *string    `json:"job,omitempty" maxLength:"200" doc:"Dead runs of this job."`
+		Cluster *string    `json:"cluster,omitempty" maxLength:"100" doc:"Dead runs of this cluster."`
+		Reason  *string    `json:"reason,omitempty" maxLength:"200" doc:"Runs that failed for this reason."`
+		Since   *time.Time `json:"since,omitzero" required:"false" nullable:"false" doc:"Runs that failed at this time or later."`
+		DryRun  bool       `json:"dry_run,omitempty" doc:"Only return the number of matching runs."`
+		Expect  *int       `json:"expect,omitempty" minimum:"0" doc:"The count from a dry run. If it has changed since, nothing is done."`
 
 		IgnoreNeeds bool `json:"ignore_needs,omitempty" doc:"Let requeued runs start without the jobs that they need."`
 	}
@@ -196,7 +196,7 @@ func (in *bulkInput) filter() (f admin.DeadFilter, empty string) {
 		}
 		return *value
 	}
-	f = admin.DeadFilter{Since: b.Since, Waiting: true, OnlyRuns: true, Page: admin.Page{Limit: maxBulk + 1}}
+	f = admin.DeadFilter{Waiting: true, OnlyRuns: true, Page: admin.Page{Limit: maxBulk + 1}}
 	f.Job, f.Cluster, f.Reason = text("job", b.Job), text("cluster", b.Cluster), text("reason", b.Reason)
 	return f, empty
 }
@@ -204,7 +204,12 @@ func (in *bulkInput) filter() (f admin.DeadFilter, empty string) {
 // chosen returns the dead runs that a request names or that match its filter. If those are too many, it returns one more than maxBulk.
 func (s *server) chosen(ctx context.Context, in *bulkInput) ([]admin.DeadLetter, error) {
 	b := &in.Body
+	since, err := optionalTime("body.since", b.Since)
+	if err != nil {
+		return nil, err
+	}
 	f, empty := in.filter()
+	f.Since = since
 	filtered := f.Job != "" || f.Cluster != "" || f.Reason != "" || !f.Since.IsZero()
 	switch {
 	case b.Letters != nil && (filtered || b.Runs != nil):

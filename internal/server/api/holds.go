@@ -62,22 +62,23 @@ type pauseBody struct {
 
 // HoldEnd says when a pause or a mute ends.
 type HoldEnd struct {
-	Until time.Time `json:"until,omitzero" required:"false" doc:"When the pause or mute ends, at most 366 days ahead. A mute requires the field until or the field for."`
-	For   *string   `json:"for,omitzero" required:"false" nullable:"false" maxLength:"100" doc:"Instead of until, a duration from now, such as 90m or 2d."`
+	Until *time.Time `json:"until,omitzero" required:"false" nullable:"false" doc:"When the pause or mute ends, at most 366 days ahead. A mute requires the field until or the field for."`
+	For   *string    `json:"for,omitzero" required:"false" nullable:"false" maxLength:"100" doc:"Instead of until, a duration from now, such as 90m or 2d."`
 }
 
 // at returns the end, or zero if there is none.
 func (e *HoldEnd) at(now time.Time) (time.Time, error) {
-	if e.For == nil {
-		return e.Until, nil
+	until, err := optionalTime("body.until", e.Until)
+	if err != nil || e.For == nil {
+		return until, err
 	}
 	d, ok := admin.ParseSpan(*e.For)
 	switch {
-	case *e.For == "" && e.Until.IsZero(): // such as an unset variable, which must not pause a job for ever
+	case *e.For == "" && until.IsZero(): // such as an unset variable, which must not pause a job for ever
 		return time.Time{}, emptyLimit("body.for")
 	case *e.For == "":
-		return e.Until, nil
-	case !e.Until.IsZero():
+		return until, nil
+	case !until.IsZero():
 		return time.Time{}, &admin.InvalidError{Problems: job.Problems{{Field: "for", Message: "cannot be combined with until"}}}
 	case !ok:
 		return time.Time{}, &admin.InvalidError{Problems: job.Problems{{Field: "for", Message: "is not a duration above zero", Hint: "such as 90m or 2d"}}}

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/go-json-experiment/json"
@@ -61,6 +62,22 @@ func checkJobFields(body []byte) error {
 // emptyLimit returns the problem of a field that is empty, and so would select everything.
 func emptyLimit(where string) error {
 	return field(where, "is empty, and would limit nothing; omit it if you mean that", "")
+}
+
+// optionalTime returns the value of a field, or zero if it is missing. It refuses Go's zero time,
+// which would count as missing, and so pause a job for ever or let a token never expire.
+func optionalTime(where string, given *time.Time) (time.Time, error) {
+	switch {
+	case given == nil:
+		return time.Time{}, nil
+	case given.IsZero():
+		return time.Time{}, zeroTime(where)
+	}
+	return *given, nil
+}
+
+func zeroTime(where string) error {
+	return field(where, "is the zero time, 0001-01-01T00:00:00Z. Give a real time, or omit the field", "")
 }
 
 // emptyLimitsOf returns the fields that would limit j, but are empty in the JSON that it was decoded from.

@@ -27,8 +27,12 @@ func (bound) Schema(huma.Registry) *huma.Schema {
 func (s *server) bounds(in string, from, to bound, zone *time.Location) (start time.Time, end admin.Bound, err error) {
 	read := func(name string, text bound) (admin.Bound, error) {
 		b, err := admin.ParseBound(string(text), zone, s.Now())
-		if err != nil && text != "" {
+		switch {
+		case text == "":
+		case err != nil:
 			return b, field(in+"."+name, err.Error(), "")
+		case in == "body" && b.First.IsZero(): // a repair would have no limit
+			return b, zeroTime(in + "." + name)
 		}
 		return b, nil
 	}

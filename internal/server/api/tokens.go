@@ -39,7 +39,7 @@ type makeInput struct {
 		Name   string        `json:"name" minLength:"1" maxLength:"100"`
 		Role   string        `json:"role" enum:"viewer,operator,editor,admin,timers"`
 		Scope  *access.Scope `json:"scope,omitzero" doc:"The jobs to which the role is limited."`
-		EndsAt time.Time     `json:"ends_at,omitzero" doc:"Expiry time. Default: never."`
+		EndsAt *time.Time    `json:"ends_at,omitzero" required:"false" nullable:"false" doc:"Expiry time. Default: never."`
 	}
 }
 
@@ -58,8 +58,8 @@ type tokenInput struct {
 type rotateInput struct {
 	ID   string `path:"token" minLength:"1" maxLength:"64" doc:"ID of the token."`
 	Body *struct {
-		Grace  *string   `json:"grace,omitzero" required:"false" nullable:"false" maxLength:"40" doc:"How long the old token keeps working, such as 0, 1h or 7d. Default: 24h."`
-		EndsAt time.Time `json:"ends_at,omitzero" doc:"Expiry time of the new token. Default: it is valid for as long as the old one was."`
+		Grace  *string    `json:"grace,omitzero" required:"false" nullable:"false" maxLength:"40" doc:"How long the old token keeps working, such as 0, 1h or 7d. Default: 24h."`
+		EndsAt *time.Time `json:"ends_at,omitzero" required:"false" nullable:"false" doc:"Expiry time of the new token. Default: it is valid for as long as the old one was."`
 	}
 }
 
@@ -80,7 +80,11 @@ func (s *server) rotateToken(ctx context.Context, who access.Principal, in *rota
 		if err != nil {
 			return nil, field("body.grace", err.Error(), text)
 		}
-		r = admin.Rotation{Grace: grace, EndsAt: in.Body.EndsAt}
+		endsAt, err := optionalTime("body.ends_at", in.Body.EndsAt)
+		if err != nil {
+			return nil, err
+		}
+		r = admin.Rotation{Grace: grace, EndsAt: endsAt}
 	}
 	rotated, err := s.Writer(who).RotateToken(ctx, in.ID, r)
 	if err != nil {
@@ -126,8 +130,12 @@ func (s *server) tokens() {
 		if widens && len(scope.Timers) == 0 {
 			return nil, emptyLimit("body.scope")
 		}
+		endsAt, err := optionalTime("body.ends_at", in.Body.EndsAt)
+		if err != nil {
+			return nil, err
+		}
 		t, text, err := s.Writer(who).CreateToken(ctx, access.Token{
-			Name: in.Body.Name, Role: access.Role(in.Body.Role), Scope: scope, EndsAt: in.Body.EndsAt,
+			Name: in.Body.Name, Role: access.Role(in.Body.Role), Scope: scope, EndsAt: endsAt,
 		})
 		if err != nil {
 			return nil, err
