@@ -62,7 +62,8 @@ func (s *writer) pause(ctx context.Context, h *admin.HoldRequest) (admin.Receipt
 }
 
 // describePause adds to the receipt of a pause how many waiting runs it stops, and which pause it replaces.
-func (s *writer) describePause(ctx context.Context, r *run.Request, sent *admin.Receipt) {
+func (s *writer) describePause(ctx context.Context, q *draft, sent *admin.Receipt) {
+	r := &q.request
 	st, _ := s.stateInTime(ctx, r.Job) // the pause matters more than its description
 	for _, waiting := range st.Backlog(st.ReadAt) {
 		if waiting.Pausable {
@@ -70,12 +71,26 @@ func (s *writer) describePause(ctx context.Context, r *run.Request, sent *admin.
 		}
 	}
 	keeps := r.KeepLonger && st.PausedThrough(r.Until)
-	if keeps || !st.Paused || st.Holds.PausedUntil.Equal(r.Until) {
-		return
+	var replaced string
+	switch {
+	case keeps, !st.Paused:
+	case !st.Holds.PausedUntil.Equal(r.Until):
+		replaced = s.replacedPause(ctx, r.Job)
+	case !q.hold.Bulk:
+		replaced = s.replacedReason(ctx, q.hold)
 	}
-	if replaced := s.replacedPause(ctx, r.Job); replaced != "" {
+	if replaced != "" {
 		sent.Warnings = append(sent.Warnings, replaced)
 	}
+}
+
+// replacedReason says which other reason a pause replaces, or returns "".
+func (s *writer) replacedReason(ctx context.Context, h *admin.HoldRequest) string {
+	own, _ := s.currentPause(ctx, h.Job) // the pause matters more than its description
+	if own == nil || own.Reason == "" || own.Reason == h.Reason {
+		return ""
+	}
+	return fmt.Sprintf("this replaces the reason %q of an earlier pause of %s", own.Reason, h.Job)
 }
 
 // replacedPause says which other pause a request replaces, or returns "".

@@ -46,6 +46,8 @@ func (s *writer) keepPause(ctx context.Context, q *draft, j *job.Job, sent *admi
 	note := own.PauseNote
 	if own.unconfirmed {
 		sent.Warnings = append(sent.Warnings, "the audit log could not be read, so the pause of "+j.Name+" does not keep its earlier reason")
+	} else if own.Reason != q.hold.Reason {
+		sent.Warnings = append(sent.Warnings, keptReason(j.Name, own.Reason, q.hold.Reason))
 	}
 	switch {
 	case own.unconfirmed && own.lastsThrough(until):
@@ -58,6 +60,17 @@ func (s *writer) keepPause(ctx context.Context, q *draft, j *job.Job, sent *admi
 	}
 	q.fields = note.Fields()
 	return !sent.Unchanged || own.pending
+}
+
+// keptReason tells the sender of a bulk pause that the pause of a job stays that of an earlier sender.
+func keptReason(name, kept, given string) string {
+	switch {
+	case kept == "":
+		return fmt.Sprintf("%s keeps its earlier pause, which has no reason. A resume with the reason %q does not end it", name, given)
+	case given == "":
+		return fmt.Sprintf("the pause of %s keeps its earlier reason %q. A resume with that reason ends it", name, kept)
+	}
+	return fmt.Sprintf("the pause of %s keeps its earlier reason %q. A resume with that reason ends it, and one with %q does not", name, kept, given)
 }
 
 // resumeOnly lets a resume end only a pause with its reason. If that has extended another pause, the job

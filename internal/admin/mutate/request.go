@@ -111,13 +111,13 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 	r := &q.request
 	pauses := needed && q.hold != nil && q.hold.Verb == admin.HoldPause
 	if pauses {
-		s.describePause(ctx, r, &sent)
+		s.describePause(ctx, &q, &sent)
 	}
 	switch {
 	case !needed && s.sending.DryRun:
 		return sent.Unsent(), admin.ErrWouldSend
 	case !needed:
-		return admin.Receipt{Job: r.Job, Unchanged: true, Until: sent.Until}, nil
+		return admin.Receipt{Job: r.Job, Unchanged: true, Until: sent.Until, Warnings: sent.Warnings}, nil
 	}
 	err = s.writeRequests(ctx, q)
 	if errors.Is(err, admin.ErrWouldSend) {

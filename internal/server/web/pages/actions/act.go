@@ -331,6 +331,7 @@ func (s Pages) do(ctx context.Context, rd site.Reader, f *form) (run.ID, []error
 	for i, sent := range results {
 		if sent.Unchanged {
 			f.warnings = append(f.warnings, f.keptText(sent.Job))
+			f.warnings = append(f.warnings, sent.Warnings...)
 			continue
 		}
 		changed = append(changed, f.targets[i])
