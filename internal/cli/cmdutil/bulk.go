@@ -145,6 +145,10 @@ type JobResult struct {
 	Text string // the line for people
 	// RunSkipped means in a dry run that the request would be sent, but the overlap policy would skip its run.
 	RunSkipped bool `json:"-"`
+	// NothingToUndo means that the job has no skip or mute. Result does not say so, because programs rely on it.
+	NothingToUndo bool `json:"-"`
+	// Forecast is the line for people in a dry run, if Result does not imply one.
+	Forecast string `json:"-"`
 }
 
 // JobTargets are the arguments of pause, resume, skip, mute and run.

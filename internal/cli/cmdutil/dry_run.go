@@ -33,7 +33,8 @@ func (c *JobTargets) forecast(s *Session, verb string, jobs []admin.JobStatus, a
 		}
 		r.Job = name
 		noteForecast(s, r)
-		if r.Result != "failed" && r.Result != "unchanged" && !r.RunSkipped {
+		noEffect := r.Result == "unchanged" || r.RunSkipped || r.NothingToUndo
+		if r.Result != "failed" && !noEffect {
 			changed++
 		}
 		r.Result, r.Would, r.Text = "selected", r.Result, name
@@ -52,10 +53,12 @@ func refused(s *Session, warning string) JobResult {
 
 // noteForecast says what the count at the end of a dry run does not say about a job.
 func noteForecast(s *Session, r *JobResult) {
-	switch r.Result {
-	case "unchanged":
+	switch {
+	case r.Result == "unchanged", r.NothingToUndo:
 		s.Note("%s", r.Text)
-	case "skipped":
+	case r.Forecast != "":
+		s.Note("%s", r.Forecast)
+	case r.Result == "skipped":
 		s.Note("%s would skip its run at %s", r.Job, render.When(r.Due))
 	}
 	noteStopped(s, r, "would")

@@ -33,10 +33,9 @@ func (c *MuteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return cmdutil.UsageError(errors.New("--undo cannot be combined with --until or --for"))
 	case c.Undo:
 		return c.Act(ctx, s, "unmute", func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
-			name := j.Job.Job.Name
-			sent, err := k.Hold(ctx, c.HoldRequest(admin.HoldUnmute, name))
-			s.NoteAll(sent.Warnings)
-			return cmdutil.JobResult{Result: "unmuted", Warnings: sent.Warnings, Text: name + " is not muted"}, err
+			r, err := c.unmute(ctx, k, j)
+			s.NoteAll(r.Warnings)
+			return r, err
 		})
 	case until.IsZero():
 		return cmdutil.UsageError(errors.New("a mute needs an end time; use --for or --until"))
@@ -53,4 +52,18 @@ func (c *MuteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		}
 		return cmdutil.JobResult{Result: "muted", Until: until.UTC(), Warnings: sent.Warnings, Text: name + " is muted until " + render.When(until)}, err
 	})
+}
+
+// unmute sends its request whatever the state says, because a mute may be on its way.
+func (c *MuteCmd) unmute(ctx context.Context, to admin.Writer, j *admin.JobStatus) (cmdutil.JobResult, error) {
+	name, until := j.Job.Job.Name, j.Holds.MutedUntil
+	sent, err := to.Hold(ctx, c.HoldRequest(admin.HoldUnmute, name))
+	r := cmdutil.JobResult{Result: "unmuted", Warnings: sent.Warnings}
+	if !until.After(time.Now()) {
+		r.NothingToUndo, r.Text = c.KnowsState(), name+" is not muted"
+		return r, err
+	}
+	r.Text = name + " is no longer muted. Its mute would have lasted until " + render.When(until)
+	r.Forecast = name + " would be unmuted. Its mute lasts until " + render.When(until)
+	return r, err
 }

@@ -42,9 +42,12 @@ func (c *SkipCmd) skip(ctx context.Context, k admin.Writer, name string) (cmduti
 
 func (c *SkipCmd) unskip(ctx context.Context, k admin.Writer, name string) (cmdutil.JobResult, error) {
 	sent, err := k.Hold(ctx, c.HoldRequest(admin.HoldUnskip, name))
-	r := cmdutil.JobResult{Result: "unskipped", Due: sent.Skip, Warnings: sent.Warnings, Text: name + " will not skip its next run"}
-	if !sent.Skip.IsZero() {
-		r.Text = fmt.Sprintf("%s will not skip its run at %s", name, render.When(sent.Skip))
+	r := cmdutil.JobResult{Result: "unskipped", Due: sent.Skip, Warnings: sent.Warnings}
+	if sent.Skip.IsZero() {
+		r.NothingToUndo, r.Text = true, name+" has no skip to undo"
+		return r, err
 	}
+	r.Text = fmt.Sprintf("%s will not skip its run at %s", name, render.When(sent.Skip))
+	r.Forecast = fmt.Sprintf("%s would not skip its run at %s", name, render.When(sent.Skip))
 	return r, err
 }
