@@ -160,11 +160,16 @@ func (s *writer) mute(ctx context.Context, h *admin.HoldRequest) (admin.Receipt,
 	return s.send(ctx, q)
 }
 
-// holdWarnings says when a timed pause or a skip does not do what its sender expects.
+// holdWarnings says when a timed pause, a skip or a mute does not do what its sender expects.
 func (s *writer) holdWarnings(ctx context.Context, r *run.Request, j *job.Job) (warnings []string) {
 	timedPause := r.Type == run.RequestPause && !r.Until.IsZero()
 	skip := r.Type == run.RequestSkip && !r.Due.IsZero()
-	if !timedPause && !skip {
+	muteOrUndo := r.Type == run.RequestMute || r.Type == run.RequestSkip
+	switch {
+	case timedPause, skip:
+	case muteOrUndo:
+		return s.pendingWarnings(ctx, r)
+	default:
 		return nil
 	}
 	if timedPause && j.Paused {
@@ -179,6 +184,20 @@ func (s *writer) holdWarnings(ctx context.Context, r *run.Request, j *job.Job) (
 		warnings = append(warnings, warning)
 	}
 	return warnings
+}
+
+// pendingWarnings says that a mute or an undo waits for a scheduler. The state of the job then lacks
+// the other requests that wait, so the receipt cannot name a longer mute among them.
+func (s *writer) pendingWarnings(ctx context.Context, r *run.Request) []string {
+	live, err := s.liveMembersAt(ctx)
+	if err != nil || admin.NoSchedulerWarning(&live.roster, live.at) == "" {
+		return nil
+	}
+	warning := "no scheduler is running, so this takes effect when you start one"
+	if r.KeepLonger {
+		warning += ". A job keeps a longer mute that was requested meanwhile"
+	}
+	return []string{warning}
 }
 
 func (s *writer) checkUntil(until time.Time) error {
