@@ -35,6 +35,8 @@ type Facts struct {
 	Limited bool
 	// Filtered says that the caller has chosen to see only some jobs. That hides other clusters, but no details.
 	Filtered bool
+	// RunsOmitted says that Jobs lacks some jobs that have running attempts.
+	RunsOmitted bool
 	// WantStandby makes it a problem that there is only one scheduler.
 	WantStandby bool
 	// MembersUnknown and JobsUnknown say that those could not be read. Check leaves out the

@@ -126,11 +126,46 @@ func (f *Facts) outOfSlots(j *Job, workers []*member.Heartbeat, running []Job) p
 		what = "host " + j.Next.Worker + " has run out of " + slots.name
 		remedy = advice.Format("raise its %s", slots.flag)
 	}
-	if name, n := topUser(j, workers, running); n > 0 {
+	name, n := topUser(j, workers, running)
+	orphans, known := orphanedSlots(j, workers, running)
+	knowsAllRuns := !f.Limited && !f.Filtered && !f.RunsOmitted
+	switch {
+	case knowsAllRuns && orphans > known: // a few may only be runs that have ended since the heartbeat
+		users := fmt.Sprintf("%d are used by commands of deleted jobs or of lost runs", orphans)
+		if orphans == 1 {
+			users = "1 is used by the command of a deleted job or of a lost run"
+		}
+		what += " (" + users + ")"
+		remedy = advice.Format("wait for these commands to end, or %s", remedy)
+	case n > 0:
 		what += fmt.Sprintf(" (job %q uses the most: %d)", name, n)
 		remedy = advice.Format(`%s. To free slots now, run "%s" and "%s", and cancel any of its runs that hang`, remedy, advice.Pause{Job: name}, advice.CancelWaiting{Job: name})
 	}
 	return problem{what + ", so these jobs are waiting", f.advise("%s; %s", remedy, slotsRunbook)}
+}
+
+// orphanedSlots counts the slots for which j waits. orphans are used by commands that the workers' heartbeats
+// list and the jobs do not, and known by the attempts of the jobs.
+func orphanedSlots(j *Job, workers []*member.Heartbeat, running []Job) (orphans, known int) {
+	byID := map[string]*member.Heartbeat{}
+	for _, w := range workers {
+		byID[w.ID] = w
+	}
+	onWorker, inPool := map[string]int{}, map[string]int{}
+	for i := range running {
+		for _, a := range running[i].Running {
+			onWorker[a.Worker]++
+			if w := byID[a.Worker]; w != nil && poolOf(w, &running[i], a).name == poolOf(w, j, j.Next).name {
+				inPool[a.Worker]++
+			}
+		}
+	}
+	for _, w := range workers {
+		unexplained := poolOf(w, j, j.Next).Total - inPool[w.ID]
+		orphans += max(0, min(unexplained, w.Running()-onWorker[w.ID]))
+		known += inPool[w.ID]
+	}
+	return orphans, known
 }
 
 // topUser returns the job with the most attempts in the slots for which j waits, and their number.

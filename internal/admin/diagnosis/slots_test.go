@@ -82,3 +82,19 @@ func TestReservedSlotsAreNotFreeForTheJobThatFillsItsHost(t *testing.T) {
 	w.Runs.Free, j.Running = 2, nil
 	require.Contains(t, problems(t, f)[0], "report free slots", "they are reserved for jobs like this")
 }
+
+func TestCommandsOfADeletedJobAreNotBlamedOnAnother(t *testing.T) {
+	f := healthy()
+	w, j := &f.Members.Members[2], &f.Jobs[0]
+	w.Runs, w.Started = member.Slots{Total: 4}, []string{"a:1", "b:1", "c:1", "d:1"}
+	j.Late, j.Running = true, []Attempt{{Worker: w.ID}}
+	found := problems(t, f)[0]
+	require.Contains(t, found, "out of slots (3 are used by commands of deleted jobs or of lost runs)")
+	require.NotContains(t, found, "belfry pause")
+
+	f.Filtered = true
+	require.NotContains(t, problems(t, f)[0], "deleted", "the commands may be those of hidden jobs")
+
+	f.Filtered, j.Running = false, slices.Repeat(j.Running, 3)
+	require.Contains(t, problems(t, f)[0], `job "a" uses the most: 3`)
+}

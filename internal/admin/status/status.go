@@ -53,6 +53,7 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 			}
 		}
 	}
+	v.Facts.RunsOmitted = v.attempts() < v.Counts.Running
 	stopped := false
 	for _, f := range diagnosis.Check(&v.Facts) {
 		if f.Problem != "" {

@@ -26,6 +26,14 @@ func (v *Survey) SetJobs(jobs []admin.JobState) {
 	}
 }
 
+// attempts returns the number of running attempts in Facts. A server only looks at some of the running jobs.
+func (v *Survey) attempts() (n int) {
+	for i := range v.Facts.Jobs {
+		n += len(v.Facts.Jobs[i].Running)
+	}
+	return n
+}
+
 // FactsOf returns what package diagnosis needs to know about a job.
 func FactsOf(j *admin.JobState) diagnosis.Job {
 	facts := diagnosis.JobOf(&j.Job.Job, j.Paused)
