@@ -87,9 +87,10 @@ func awaitRuns(ctx context.Context, s *cmdutil.Session, from admin.Inspector, jo
 	for i := range jobs {
 		wasPaused[jobs[i].Job.Job.Name] = false
 	}
+	told := map[string]run.WaitKind{}
 	for last, again := "", true; again; again = clock.Sleep(ctx, runsPollEvery) {
 		states, err := from.JobStates(ctx, admin.JobFilter{})
-		var unpaused, busy []string
+		var unpaused, busy, causes []string
 		for i := range states.Jobs {
 			j := &states.Jobs[i]
 			name := j.Job.Job.Name
@@ -103,6 +104,7 @@ func awaitRuns(ctx context.Context, s *cmdutil.Session, from admin.Inspector, jo
 				unpaused = append(unpaused, name)
 			case j.QueuedRetries > 0, slices.ContainsFunc(j.Active, continuesInPause):
 				busy = append(busy, name)
+				causes = append(causes, newCause(j, told)...)
 			}
 			wasPaused[name] = j.Paused
 		}
@@ -120,9 +122,27 @@ func awaitRuns(ctx context.Context, s *cmdutil.Session, from admin.Inspector, jo
 		if waitsFor != last && ctx.Err() == nil {
 			s.Note("waiting for %s", waitsFor)
 		}
+		for _, cause := range causes {
+			s.Note("%s", cause)
+		}
 		last = waitsFor
 	}
 	return ctx.Err()
+}
+
+// newCause says why a run of j does not proceed, unless told already has that kind of wait for the job.
+// It adds the kind to told. The text of a wait has counts, which may change every second.
+func newCause(j *admin.JobState, told map[string]run.WaitKind) []string {
+	name, wait := j.Job.Job.Name, j.Wait
+	if wait == nil || wait.For == run.WaitPause || wait.For == told[name] {
+		return nil
+	}
+	told[name] = wait.For
+	text := fmt.Sprintf("a run of %s: %s", name, wait.Text)
+	if !wait.Until.IsZero() {
+		text += ", until " + render.When(wait.Until)
+	}
+	return []string{text}
 }
 
 // continuesInPause reports whether a run of a paused job is running or can start. Timers wait for the end of the pause.
