@@ -283,7 +283,11 @@ func definition(body []byte) (job.Job, error) {
 	if json.Unmarshal(body, &named) == nil && named.Name == "" {
 		return job.Job{}, field("body.name", "is missing", "")
 	}
-	decoded, err := topic.DecodeJob(slices.Concat([]byte(`{"v":1,"job":`), body, []byte(`}`)))
+	record := slices.Concat([]byte(`{"v":1,"job":`), body, []byte(`}`))
+	decoded, err := topic.DecodeJob(record)
+	if path, message := wrongType(err, record, "/job"); path != "" {
+		return job.Job{}, field("body."+path, message, "")
+	}
 	if err != nil {
 		return job.Job{}, huma.Error422UnprocessableEntity("the body is not a valid job", &huma.ErrorDetail{Message: err.Error(), Location: "body"})
 	}

@@ -118,6 +118,9 @@ func set(body io.Reader) (setBody, error) {
 	if invalid, ok := errors.AsType[huma.StatusError](err); ok {
 		return b, invalid
 	}
+	if path, message := wrongType(err, nil, ""); path != "" {
+		return b, huma.Error400BadRequest("the body is not a valid set of jobs: " + path + " " + message)
+	}
 	if err != nil {
 		return b, huma.Error400BadRequest("the body is not a valid set of jobs: " + err.Error())
 	}
