@@ -63,7 +63,7 @@ func (c *TryCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if j == nil {
 		return c.noJob(slices.Sorted(maps.Keys(all)))
 	}
-	r, err := c.firstAttempt(j, all)
+	r, err := c.firstAttempt(s, j, all)
 	if err != nil {
 		return cmdutil.UsageError(err)
 	}
@@ -85,9 +85,9 @@ func (c *TryCmd) noJob(names []string) error {
 }
 
 // firstAttempt returns what a scheduler would send to a worker for a manual run of j.
-func (c *TryCmd) firstAttempt(j *job.Job, all map[string]*job.Job) (run.Run, error) {
+func (c *TryCmd) firstAttempt(s *cmdutil.Session, j *job.Job, all map[string]*job.Job) (run.Run, error) {
 	zone := zoneOf(j, all)
-	due, err := c.dueTime(j, all, zone)
+	due, err := c.dueTime(s, j, all, zone)
 	if err != nil {
 		return run.Run{}, err
 	}
@@ -114,7 +114,7 @@ func (c *TryCmd) firstAttempt(j *job.Job, all map[string]*job.Job) (run.Run, err
 }
 
 // dueTime returns the time of --due. Midnight would be wrong for a date: east of Greenwich, it is on the previous day of UTC.
-func (c *TryCmd) dueTime(j *job.Job, all map[string]*job.Job, zone *time.Location) (time.Time, error) {
+func (c *TryCmd) dueTime(s *cmdutil.Session, j *job.Job, all map[string]*job.Job, zone *time.Location) (time.Time, error) {
 	if c.Due.Text == "" {
 		return time.Now(), nil
 	}
@@ -126,6 +126,10 @@ func (c *TryCmd) dueTime(j *job.Job, all map[string]*job.Job, zone *time.Locatio
 	first, isDue := compiler.Due(j, given.First.Add(-time.Nanosecond))
 	if isDue && first.Before(given.Before) {
 		return first, nil
+	}
+	isDate := given.Before.After(given.Last)
+	if isDate {
+		s.Note("%s has no due time on that day, so the run is due at %s", j.Name, render.WhenIn(given.First, zone))
 	}
 	return given.First, nil
 }
