@@ -51,6 +51,14 @@ type Rotated struct {
 	// Replaces is the ID of the old token, and ReplacedEndsAt is when that expires.
 	Replaces       string    `json:"replaces"`
 	ReplacedEndsAt time.Time `json:"replaced_ends_at"`
+	// Shortened are the tokens of earlier rotations whose grace period now ends sooner.
+	Shortened []ShortenedToken `json:"shortened,omitempty"`
+}
+
+// ShortenedToken is an earlier token with its new expiry.
+type ShortenedToken struct {
+	ID     string    `json:"id"`
+	EndsAt time.Time `json:"ends_at"`
 }
 
 // TokensNamed returns the token with that ID, or else those with that name. It leaves out expired

@@ -68,7 +68,8 @@ func (s *writer) RotateToken(ctx context.Context, id string, r admin.Rotation) (
 		old.EndsAt = end
 	}
 	var records []*kgo.Record
-	written := append([]access.Token{next, old}, predecessorsEndedAt(end, have, old.ID)...)
+	predecessors := predecessorsEndedAt(end, have, old.ID)
+	written := append([]access.Token{next, old}, predecessors...)
 	for _, t := range written {
 		record, err := s.tokenRecord(&t)
 		if err != nil {
@@ -87,6 +88,9 @@ func (s *writer) RotateToken(ctx context.Context, id string, r admin.Rotation) (
 	}
 	rotated := admin.Rotated{Token: next, Text: text, Replaces: old.ID, ReplacedEndsAt: old.EndsAt}
 	rotated.Hash = ""
+	for _, t := range predecessors {
+		rotated.Shortened = append(rotated.Shortened, admin.ShortenedToken{ID: t.ID, EndsAt: t.EndsAt})
+	}
 	return rotated, nil
 }
 

@@ -213,6 +213,9 @@ func (c *tokenRotateCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	} else {
 		s.Note("the old token %s no longer works", t.Replaces)
 	}
+	for _, earlier := range t.Shortened {
+		s.Note("the grace period of the earlier token %s is shortened, and ends at %s", earlier.ID, render.When(earlier.EndsAt))
+	}
 	return nil
 }
 

@@ -69,6 +69,8 @@ type rotatedOutput struct {
 		Token          string    `json:"token" doc:"The new token, which is only shown once."`
 		Replaces       string    `json:"replaces" doc:"ID of the old token."`
 		ReplacedEndsAt time.Time `json:"replaced_ends_at" doc:"When the old token expires."`
+
+		Shortened []admin.ShortenedToken `json:"shortened,omitempty" doc:"The tokens of earlier rotations whose grace period now ends sooner."`
 	}
 }
 
@@ -93,6 +95,7 @@ func (s *server) rotateToken(ctx context.Context, who access.Principal, in *rota
 	out := &rotatedOutput{}
 	out.Body.TokenBody, out.Body.Token = shown(rotated.Token), rotated.Text
 	out.Body.Replaces, out.Body.ReplacedEndsAt = rotated.Replaces, rotated.ReplacedEndsAt
+	out.Body.Shortened = rotated.Shortened
 	return out, nil
 }
 

@@ -177,11 +177,15 @@ func (s Pages) RotateToken(w http.ResponseWriter, r *http.Request) {
 		forms.Finish(w, r, "/tokens", "", err)
 		return
 	}
+	notes := []string{
+		"Role: " + admin.RightsText(rotated.Role, rotated.Scope) + ". " + expiryText(rotated.EndsAt, rd.Clock),
+		"The old token works until " + rd.Clock.Moment(rotated.ReplacedEndsAt).Full + ".",
+	}
+	for _, earlier := range rotated.Shortened {
+		notes = append(notes, "The grace period of the earlier token "+earlier.ID+" is shortened, and ends at "+rd.Clock.Moment(earlier.EndsAt).Full+".")
+	}
 	s.Show(w, r, rd, http.StatusOK, site.Frame{Page: "secret", Title: "Token for " + old.Name, Nav: "/tokens", Body: secretBody{
-		Secret: rotated.Text, Back: "/tokens", Notes: []string{
-			"Role: " + admin.RightsText(rotated.Role, rotated.Scope) + ". " + expiryText(rotated.EndsAt, rd.Clock),
-			"The old token works until " + rd.Clock.Moment(rotated.ReplacedEndsAt).Full + ".",
-		},
+		Secret: rotated.Text, Back: "/tokens", Notes: notes,
 	}})
 }
 
