@@ -85,7 +85,11 @@ func (j *JobState) CountUnlisted(st *jobstate.JobState) {
 // PendingRuns returns the job's runs that wait for an attempt.
 func (j *JobState) PendingRuns(now time.Time) []PendingRun {
 	name := j.Job.Job.Name
-	all := PendingRuns(health.Unfinished(&jobstate.JobState{Job: name, Active: j.Active}), now)
+	st := jobstate.JobState{Job: name}
+	for _, a := range j.Active {
+		st.Insert(a)
+	}
+	all := PendingRuns(health.Unfinished(&st), now)
 	if j.QueuedRuns > 0 {
 		all = append(all, PendingRun{Job: name, Kind: PendingWaiting, Count: j.QueuedRuns})
 	}

@@ -202,7 +202,7 @@ func (r *shardReset) readStates(ctx context.Context) error {
 			if r.states[key], err = topic.DecodeState(rec.Value); err != nil {
 				delete(r.states, key) // a tombstone, or unreadable
 			}
-			slices.SortFunc(r.states[key].Active, func(a, b jobstate.Active) int { return cmp.Compare(a.ID, b.ID) }) // a move writes them by due time
+			slices.SortFunc(r.states[key].Active, func(a, b jobstate.Active) int { return cmp.Compare(a.ID, b.ID) }) // a move of 0.8 wrote them by due time
 			r.step, r.stored[key] = max(r.step, r.states[key].Step), rec.Timestamp
 		}
 		if errors.Is(err, topic.ErrVersion) {

@@ -78,7 +78,7 @@ func (s *Mutator) recalledRuns(ctx context.Context, recalls []admin.Recall) (run
 		})
 		unfinished := health.Unfinished(&st)
 		for i := range st.Active {
-			unfinished[i].Fence = st.Active[i].Fence
+			unfinished[i].Fence = st.Find(unfinished[i].ID).Fence
 		}
 		runs = append(runs, unfinished...)
 		if editWasRead { // a result does not say which settings its run had

@@ -101,7 +101,7 @@ func (t *Topics) jobStates(ctx context.Context, f admin.JobFilter, waits bool) (
 			continue
 		}
 		s := builder.State(j, &st)
-		s.Active = st.Active
+		s.Active = st.ActiveByDue()
 		if n := len(st.Recent); n > 0 {
 			s.Last = &st.Recent[n-1]
 		}

@@ -14,8 +14,8 @@ import (
 // rules judge both. Each has at most its next or current attempt.
 func Unfinished(st *jobstate.JobState) []ledger.Run {
 	var runs []ledger.Run
-	for i := range st.Active {
-		runs = append(runs, activeRun(st, &st.Active[i]))
+	for _, a := range st.ActiveByDue() {
+		runs = append(runs, activeRun(st, &a))
 	}
 	for i := range st.Deferred {
 		runs = append(runs, deferredRun(st, &st.Deferred[i]))

@@ -33,9 +33,9 @@ func (st *JobState) Backlog(now time.Time) []Unstarted {
 	for i := range st.Deferred {
 		add(st.Deferred[i].AsActive())
 	}
-	for i := range st.Active {
-		if a := &st.Active[i]; !a.HasStarted() && a.Cancel == "" {
-			add(a)
+	for _, a := range st.ActiveByDue() {
+		if !a.HasStarted() && a.Cancel == "" {
+			add(&a)
 		}
 	}
 	return all

@@ -202,6 +202,11 @@ func (st *JobState) Find(id run.ID) *Active {
 	return nil
 }
 
+// ActiveByDue returns a copy of Active in the order in which people see it. Active itself must stay sorted by ID for Find.
+func (st *JobState) ActiveByDue() []Active {
+	return slices.SortedFunc(slices.Values(st.Active), func(a, b Active) int { return cmp.Or(a.Due.Compare(b.Due), cmp.Compare(a.ID, b.ID)) })
+}
+
 // Insert adds a run to the active ones, which must not contain it.
 func (st *JobState) Insert(a Active) *Active {
 	i, _ := st.indexOf(a.ID)

@@ -1,8 +1,6 @@
 package shard
 
 import (
-	"cmp"
-	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -10,14 +8,12 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/shard/timers"
 )
 
-// States calls each with the state of every job, in no particular order. The
-// runs of a job are sorted by due time.
+// States calls each with the state of every job, in no particular order.
 func (s *Shard) States(each func(jobstate.JobState)) {
 	for _, j := range s.store.All() {
 		s.store.Open(j)
 		st := jobstate.Snapshot(*j.State)
 		st.Aside = s.store.WhyAside(j.Name)
-		slices.SortFunc(st.Active, func(a, b jobstate.Active) int { return cmp.Or(a.Due.Compare(b.Due), cmp.Compare(a.ID, b.ID)) })
 		each(st)
 		s.store.CloseOpened()
 	}
