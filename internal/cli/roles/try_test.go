@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 )
@@ -20,7 +21,7 @@ jobs:
 	require.NoError(t, err)
 	all := map[string]*job.Job{"extract": &set.Jobs[0], "load": &set.Jobs[1]}
 	c := TryCmd{TimerKey: "order-17", Input: map[string]string{"extract.rows": "42"}}
-	r, err := c.firstAttempt(all["load"], all)
+	r, err := c.firstAttempt(&cmdutil.Session{}, all["load"], all)
 	require.NoError(t, err)
 	for field, value := range reflect.ValueOf(r.Values).Fields() {
 		require.False(t, value.IsZero(), field.Name)
