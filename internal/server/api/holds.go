@@ -68,9 +68,12 @@ type HoldEnd struct {
 
 // at returns the end, or zero if there is none.
 func (e *HoldEnd) at(now time.Time) (time.Time, error) {
-	until, err := optionalTime("body.until", e.Until)
-	if err != nil || e.For == nil {
-		return until, err
+	if e.For == nil {
+		return optionalTime("body.until", e.Until)
+	}
+	var until time.Time // beside a duration, the zero time widens nothing
+	if e.Until != nil {
+		until = *e.Until
 	}
 	d, ok := admin.ParseSpan(*e.For)
 	switch {

@@ -106,8 +106,6 @@ func TestZeroTimeIsRefused(t *testing.T) {
 	for _, zero := range []string{`"0001-01-01T00:00:00Z"`, `"0001-01-01T01:00:00+01:00"`} {
 		for _, c := range []struct{ request, body, where string }{
 			{"POST /jobs/a/pause", `{"until":ZERO}`, "body.until"},
-			{"POST /jobs/a/mute", `{"until":ZERO,"for":"1h"}`, "body.until"},
-			{"POST /jobs/a/run", `{"at":ZERO}`, "body.at"},
 			{"POST /tokens", `{"name":"a","role":"editor","ends_at":ZERO}`, "body.ends_at"},
 			{"POST /tokens/a/rotate", `{"ends_at":ZERO}`, "body.ends_at"},
 			{"POST /dead/discard", `{"cluster":"a","since":ZERO}`, "body.since"},
@@ -115,8 +113,6 @@ func TestZeroTimeIsRefused(t *testing.T) {
 			{"POST /chains", `{"kind":"repair","jobs":["a"],"from":ZERO}`, "body.from"},
 			{"POST /chains", `{"kind":"repair","jobs":["a"],"to":ZERO}`, "body.to"},
 			{"POST /jobs/a/backfills", `{"from":ZERO,"to":"2020-01-01"}`, "body.from"},
-			{"PUT /jobs/a/timers/k", `{"at":ZERO,"in":"1h"}`, "body.at"},
-			{"POST /jobs/a/timers", `{"requests":[{"type":"set","key":"k","at":ZERO}]}`, "body.requests[0].at"},
 		} {
 			method, path, _ := strings.Cut(c.request, " ")
 			detail, fields := w.problem(w.ask(who, method, "/api/v1"+path, strings.ReplaceAll(c.body, "ZERO", zero)), http.StatusUnprocessableEntity)
@@ -124,4 +120,17 @@ func TestZeroTimeIsRefused(t *testing.T) {
 			require.Contains(t, detail, "zero time", c)
 		}
 	}
+}
+
+// Programs have sent these to earlier releases, and got what they asked for.
+func TestZeroTimeIsAcceptedWhereItWidensNothing(t *testing.T) {
+	w, who := newWorld(t), as(access.Admin)
+	w.ask(who, "POST", "/api/v1/apply", `{"jobs":[{"name":"a","command":["true"],"timers":{}}]}`)
+	ask := func(request, body string) int {
+		method, path, _ := strings.Cut(request, " ")
+		return w.ask(who, method, "/api/v1"+path, strings.ReplaceAll(body, "ZERO", `"0001-01-01T00:00:00Z"`)).status
+	}
+	require.Equal(t, http.StatusAccepted, ask("POST /jobs/a/mute", `{"until":ZERO,"for":"1h"}`))
+	require.Equal(t, http.StatusAccepted, ask("POST /jobs/a/run", `{"at":ZERO}`))
+	require.Equal(t, http.StatusUnprocessableEntity, ask("PUT /jobs/a/timers/k", `{"at":ZERO}`))
 }

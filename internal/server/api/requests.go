@@ -50,7 +50,7 @@ type runInput struct {
 
 		Params paramValues `json:"params,omitempty" doc:"Values for the parameters that the job declares. The role operator is enough, also for signed jobs. They are not secret."`
 		Hosts  []string    `json:"hosts,omitempty" maxItems:"300" doc:"For a job that runs on every worker (each: worker), run only on these hosts. The run must succeed on all of them."`
-		At     *time.Time  `json:"at,omitzero" required:"false" nullable:"false" doc:"Run at this time instead of now, by a timer. It can only be combined with params."`
+		At     time.Time   `json:"at,omitzero" doc:"Run at this time instead of now, by a timer. It can only be combined with params."`
 		admin.NeedsOptions
 	}
 }
@@ -73,11 +73,7 @@ func (s *server) requests() {
 	}, func(ctx context.Context, who access.Principal, in *runInput) (*receiptOutput, error) {
 		o := admin.RunOptions{Key: in.Key, SendOptions: s.sendOptions(in.Checked)}
 		if in.Body != nil {
-			at, err := optionalTime("body.at", in.Body.At)
-			if err != nil {
-				return nil, err
-			}
-			o.Hosts, o.At = in.Body.Hosts, at
+			o.Hosts, o.At = in.Body.Hosts, in.Body.At
 			o.Env, o.Params, o.NeedsOptions = in.Body.Env, in.Body.Params.texts(), in.Body.NeedsOptions
 		}
 		if err := s.checkEmptyHosts(ctx, who, in.Job, o.Hosts); err != nil {

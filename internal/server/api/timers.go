@@ -25,7 +25,7 @@ type TimerNamed struct {
 
 // TimerBody says when a timer fires, and with what.
 type TimerBody struct {
-	At     *time.Time  `json:"at,omitzero" required:"false" nullable:"false" doc:"When it fires, at most 366 days from now. A time in the past fires at once."`
+	At     time.Time   `json:"at,omitzero" doc:"When it fires, at most 366 days from now. A time in the past fires at once."`
 	In     string      `json:"in,omitempty" maxLength:"100" doc:"Instead of at, a duration from now, such as 30m or 2d."`
 	Params paramValues `json:"params,omitempty" doc:"Values for the parameters that the job declares, of at most 1 KiB."`
 }
@@ -146,15 +146,10 @@ func (k Keyed) requestID(earlier int) string {
 
 // resolve returns the request that r stands for now. where is its place, for errors.
 func (r *timerRequest) resolve(where string, now time.Time) (run.TimerRequest, error) {
-	resolved := run.TimerRequest{Type: r.Type, Key: r.Key, ID: r.ID, Params: r.Params.texts()}
-	at, err := optionalTime(where+".at", r.At)
-	if err != nil && r.Type != run.TimerCancel { // a cancel ignores the time
-		return resolved, err
-	}
-	resolved.At = at
+	resolved := run.TimerRequest{Type: r.Type, Key: r.Key, ID: r.ID, At: r.At, Params: r.Params.texts()}
 	switch delay, ok := schedule.SpeltDuration(r.In); {
 	case r.In == "":
-	case !at.IsZero():
+	case !r.At.IsZero():
 		return resolved, field(where+".in", "cannot be combined with at", r.In)
 	case !ok:
 		return resolved, field(where+".in", "must be a duration such as 30m or 2d", r.In)
