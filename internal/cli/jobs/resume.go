@@ -40,7 +40,9 @@ func (c *ResumeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		case def.Paused:
 			return cmdutil.JobResult{Result: "unchanged", Text: fmt.Sprintf("%s stays paused, because it is paused in its definition (%s)", def.Name, render.OrDash(def.Source))}, err
 		case sent.Unchanged && j.Paused:
-			return cmdutil.JobResult{Result: "unchanged", Until: sent.Until, Text: fmt.Sprintf("%s stays paused (%s)", def.Name, j.Pause.Text(render.When))}, err
+			s.NoteAll(sent.Warnings)
+			text := fmt.Sprintf("%s stays paused (%s)", def.Name, j.Pause.Text(render.When))
+			return cmdutil.JobResult{Result: "unchanged", Until: sent.Until, Warnings: sent.Warnings, Text: text}, err
 		case sent.Unchanged:
 			return cmdutil.JobResult{Result: "unchanged", Until: sent.Until, Text: def.Name + " has no pause with this reason"}, err
 		case !sent.Until.IsZero():
