@@ -16,7 +16,9 @@ func (j Job) NoteEnd(ev *run.Event) (stateChanged bool) {
 		return false
 	}
 	ev.MissedBy = j.missedBy(ev)
-	j.postponeResumed(ev)
+	if run.Reason(ev.Reason).Is(run.ReasonReplaced) {
+		return j.postponeResumed(ev.Due)
+	}
 	if !j.Watched() || ev.MissedBy != "" {
 		return false
 	}

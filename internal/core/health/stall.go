@@ -123,13 +123,14 @@ func (j Job) jobStallsAt(now time.Time) time.Time {
 
 // postponeResumed handles a run that a drain has delayed until the next due time replaced it. That due time is
 // the job's first real chance, so its usual time counts from there.
-func (j Job) postponeResumed(ev *run.Event) {
+func (j Job) postponeResumed(replaced time.Time) (stateChanged bool) {
 	owed := j.State.Owed
-	if owed == nil || !run.Reason(ev.Reason).Is(run.ReasonReplaced) || !ev.Due.Before(owed.Resumed) {
-		return
+	if owed == nil || !replaced.Before(owed.Resumed) {
+		return false
 	}
 	j.State.Owed = new(owed.Copy())
-	j.State.Owed.Resumed = instant.Latest(owed.Resumed, j.nextDue(ev.Due)).UTC()
+	j.State.Owed.Resumed = instant.Latest(owed.Resumed, j.nextDue(replaced)).UTC()
+	return true
 }
 
 // startOf returns since when the first attempt of a run has been running, on any host, or zero.
