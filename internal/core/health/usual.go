@@ -31,11 +31,8 @@ func (j Job) usual() usualTime {
 			waited = max(waited, r.EndedAt.Sub(r.Due)-r.Took)
 		}
 	}
-	// A new job with each may wait for one host, when others have already shown how long it takes.
-	for i := range j.State.Active {
-		if a := &j.State.Active[i]; a.FanOut != nil && a.FanOut.Results.Succeeded > 0 && !a.Started.IsZero() {
-			took = max(took, a.FanOut.EndedAt.Sub(a.Started))
-		}
+	if took == 0 {
+		took = j.tookOnOtherHosts()
 	}
 	// An hourly job that needs a nightly one waits once a day, which its last ten runs may not show.
 	if w := j.State.Links.FirstWaiting(awaitsNeeds); w != nil && !w.Expected.At.IsZero() {
@@ -44,6 +41,18 @@ func (j Job) usual() usualTime {
 	waited = min(waited, job.MaxDuration)
 	attempt := cmp.Or(j.Def.ExpectedDuration, jobstate.WithMargin(took))
 	return usualTime{attempt: attempt, total: j.Def.Jitter + waited + waited/2 + attempt}
+}
+
+// tookOnOtherHosts returns how long the unfinished runs have taken on the hosts where they have succeeded.
+// That includes the waits of those hosts, so it only stands in for a job with each that has no recent success.
+func (j Job) tookOnOtherHosts() (took time.Duration) {
+	for i := range j.State.Active {
+		a := &j.State.Active[i]
+		if a.FanOut != nil && a.FanOut.Results.Succeeded > 0 && !a.Started.IsZero() {
+			took = max(took, a.FanOut.EndedAt.Sub(a.Started))
+		}
+	}
+	return took
 }
 
 func awaitsNeeds(w *jobstate.Waiting) bool { return len(w.Unmet) > 0 && !w.Trigger.Manual() }
