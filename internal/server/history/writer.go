@@ -17,6 +17,8 @@ type writer struct {
 	conn  *sql.Conn
 	stmts map[string]*sql.Stmt // by their text; their number is fixed
 	times *job.Compiler
+	// fields is for decoding definitions.
+	fields job.FieldTable
 
 	path    string
 	limited bool // whether fitDisk has limited the size of the file
@@ -32,6 +34,8 @@ type writer struct {
 	changed   map[int64]*summary // changed in the current transaction
 	plans     map[int64]*planned // by job
 	aside     map[int32]string   // by shard: the list that was written last
+	// withoutDetails says by job that the state which was stored last had no stateDetails.
+	withoutDetails map[int64]bool
 }
 
 // A full map of the cache is cleared between transactions. A summary takes up to 4 kB and is read again with
@@ -58,7 +62,7 @@ func newWriter(ctx context.Context, conn *sql.Conn, path string) (*writer, error
 
 func (w *writer) forget() {
 	w.jobs, w.summaries, w.plans, w.aside = map[string]int64{}, map[int64]*summary{}, map[int64]*planned{}, map[int32]string{}
-	w.changed = map[int64]*summary{}
+	w.changed, w.withoutDetails = map[int64]*summary{}, map[int64]bool{}
 }
 
 // tidy enforces the limits of the cache.
