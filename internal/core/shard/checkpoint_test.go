@@ -1,14 +1,20 @@
 package shard_test
 
 import (
+	"fmt"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // TestCheckpointKeepsEventsOfUnreadableState takes over a shard with a job whose
@@ -36,4 +42,33 @@ func TestCheckpointKeepsEventsOfUnreadableState(t *testing.T) {
 			require.Equal(t, c.want, core.ReplayFrom())
 		})
 	}
+}
+
+// TestLargeCheckpointIsSpread has many jobs due at 00:01. Their states must not be written at once, but all within two minutes.
+func TestLargeCheckpointIsSpread(t *testing.T) {
+	const jobs = 10_000
+	core := shard.New(shard.Config{By: "s1"}, nil)
+	inputs := []shard.Input{shard.JobsLoaded{}, shard.Heartbeats{Workers: []member.Member{fullWorker("w1", 0)}}}
+	for i := range jobs {
+		j := job.Default()
+		j.Name, j.Cluster, j.Schedule, j.Command = fmt.Sprint("job-", i), "cluster-a", "1 0 * * *", []string{"true"}
+		inputs = append(inputs, shard.JobChanged{Name: j.Name, Job: new(j.WithDefaults()), AppliedAt: midnight()})
+	}
+	core.Step(inputs, midnight())
+
+	bySecond, written := map[int64]int{}, map[string]bool{}
+	for now := midnight(); len(written) < jobs; {
+		wake, wakes := core.Wake()
+		require.True(t, wakes)
+		now = instant.Latest(now, wake)
+		require.Less(t, now.Sub(midnight()), 3*time.Minute)
+		for _, st := range core.Step(nil, now).States {
+			bySecond[now.Unix()]++
+			if len(st.Active) > 0 {
+				written[st.Job] = true
+			}
+		}
+	}
+	delete(bySecond, midnight().Unix()) // these are the states of new jobs
+	require.LessOrEqual(t, slices.Max(slices.Collect(maps.Values(bySecond))), jobs/10)
 }

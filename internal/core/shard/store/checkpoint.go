@@ -22,6 +22,9 @@ const (
 	// checkpointRuns limits how many states of a checkpoint one Step writes.
 	// Each job counts, with its unfinished runs.
 	checkpointRuns = 1000
+	// checkpointSpread is the time over which the Steps of a large checkpoint are spread. A minute after
+	// a burst, the states of all its jobs would otherwise be written and read at once, which takes a whole core.
+	checkpointSpread = checkpointEvery * 3 / 4
 )
 
 // checkpoint contains the progress of writing states.
@@ -36,6 +39,8 @@ type checkpoint struct {
 	dirty, round []*Job
 	running      bool
 	next         int64
+	// size is the number of jobs with which the round began.
+	size int
 	// began is when the last round began. changes counts the changes to jobs
 	// since then.
 	began   time.Time
@@ -71,14 +76,17 @@ func (s *Store) replayPinned() bool {
 	return false
 }
 
-// dueAt returns when the next round begins, or zero if there is nothing to
+// dueAt returns when the round continues or the next one begins, or zero if there is nothing to
 // write.
 func (c *checkpoint) dueAt() time.Time {
 	switch {
-	case c.running:
-		return c.began
-	case len(c.dirty) == 0:
+	case !c.running && len(c.dirty) == 0:
 		return time.Time{}
+	case c.changes >= checkpointEvents:
+		return c.began
+	case c.running:
+		written := c.size - len(c.round)
+		return c.began.Add(checkpointSpread * time.Duration(written) / time.Duration(c.size))
 	}
 	return c.began.Add(checkpointEvery)
 }
@@ -89,11 +97,12 @@ func (s *Store) writeCheckpoint(now time.Time) {
 	if now.Before(c.began) || c.began.IsZero() {
 		c.began = now // the clock was set back, or this is a new owner
 	}
+	due := c.dueAt()
+	if due.IsZero() || now.Before(due) {
+		return
+	}
 	if !c.running {
-		if len(c.dirty) == 0 || c.changes < checkpointEvents && now.Sub(c.began) < checkpointEvery {
-			return
-		}
-		c.round, c.dirty = c.dirty, nil
+		c.round, c.size, c.dirty = c.dirty, len(c.dirty), nil
 		c.running, c.next, c.began, c.changes = true, s.read, now, 0
 	}
 	for weight := 0; len(c.round) > 0 && weight < checkpointRuns; c.round = c.round[1:] {
