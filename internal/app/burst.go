@@ -10,6 +10,9 @@ import (
 const (
 	// burstGap is the lateness from which a start belongs to a burst, and the pause that ends one.
 	burstGap = 30 * time.Millisecond
+	// longBurstGap replaces that pause once runs are longBurst late. Calls start in groups of
+	// over a hundred, and the history would take a third of the processors between them.
+	longBurst, longBurstGap = 2 * time.Second, 250 * time.Millisecond
 	// The history yields to a burst for maxYield. If that goes on, the history has its turn for
 	// minTurn, so that it is late but never stands still.
 	maxYield, minTurn = time.Second, 250 * time.Millisecond
@@ -20,20 +23,27 @@ const (
 // because it shares their processors. Otherwise the last of 1,000 commands start about a quarter
 // later (the part instant-1000 of test/bench).
 type burstDetector struct {
-	last atomic.Pointer[time.Time]
+	// ends is when the burst is over unless another run starts late.
+	ends atomic.Pointer[time.Time]
 	// turnEnds belongs to the caller of yield.
 	turnEnds time.Time
 }
 
 func (r *burstDetector) observe(ev *run.Event, planned time.Time) {
-	if ev.Type == run.EventStarting && ev.At.Sub(planned) > burstGap {
-		r.last.Store(new(time.Now()))
+	lateness := ev.At.Sub(planned)
+	if ev.Type != run.EventStarting || lateness <= burstGap {
+		return
 	}
+	gap := burstGap
+	if lateness >= longBurst {
+		gap = longBurstGap
+	}
+	r.ends.Store(new(time.Now().Add(gap)))
 }
 
 func (r *burstDetector) active() bool {
-	last := r.last.Load()
-	return last != nil && time.Since(*last) < burstGap
+	ends := r.ends.Load()
+	return ends != nil && time.Now().Before(*ends)
 }
 
 // yield waits for the end of a burst. Only one goroutine at a time may call it.

@@ -24,6 +24,18 @@ func TestBurstLastsAsLongAsLateCommandsStart(t *testing.T) {
 	})
 }
 
+func TestLongBurstOutlastsThePausesBetweenGroupsOfCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var r burstDetector
+		now := time.Now()
+		r.observe(&run.Event{Type: run.EventStarting, At: now}, now.Add(-longBurst))
+		<-time.After(100 * time.Millisecond)
+		require.True(t, r.active())
+		<-time.After(longBurstGap)
+		require.False(t, r.active())
+	})
+}
+
 func TestTheHistoryGivesWayButNotForEver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var r burstDetector
@@ -33,9 +45,9 @@ func TestTheHistoryGivesWayButNotForEver(t *testing.T) {
 			return time.Since(began)
 		}
 		require.Zero(t, waits())
-		r.last.Store(new(time.Now()))
+		r.ends.Store(new(time.Now().Add(burstGap)))
 		require.Equal(t, burstGap, waits())
-		r.last.Store(new(time.Now().Add(time.Hour))) // a burst without end
+		r.ends.Store(new(time.Now().Add(time.Hour))) // a burst without end
 		require.Equal(t, maxYield, waits())
 		<-time.After(minTurn)
 		require.Zero(t, waits())
