@@ -57,6 +57,8 @@ type CredentialCache struct {
 	began    time.Time     // of the latest fetch
 	ended    time.Time
 	err      error
+
+	scram scramKeys
 }
 
 // get returns a credential that has not expired. issuer names where fetch gets it.

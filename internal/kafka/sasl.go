@@ -16,7 +16,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/text/textfile"
@@ -98,7 +97,7 @@ func (o Options) saslOptions() ([]kgo.Opt, error) {
 	case o.SASL.is(mechanismIAM):
 		mechanism = iamMechanism{cache, log}
 	default:
-		mechanism, err = o.SASL.passwordMechanism()
+		mechanism, err = o.SASL.passwordMechanism(cache)
 	}
 	if err != nil {
 		return nil, err
@@ -106,23 +105,19 @@ func (o Options) saslOptions() ([]kgo.Opt, error) {
 	return []kgo.Opt{kgo.SASL(mechanism), kgo.WithHooks(loginHook{o.SASL, cache, log})}, nil
 }
 
-func (s SASL) passwordMechanism() (sasl.Mechanism, error) {
+func (s SASL) passwordMechanism(cache *CredentialCache) (sasl.Mechanism, error) {
 	password, err := s.password()
 	if err != nil {
 		return nil, err
 	}
 	// The file is read for each login, because the password may have changed.
-	scramAuth := func(context.Context) (scram.Auth, error) {
-		current, err := s.password()
-		return scram.Auth{User: s.User, Pass: current}, err
-	}
 	mechanism := map[string]sasl.Mechanism{
 		mechanismPlain: plain.Plain(func(context.Context) (plain.Auth, error) {
 			current, err := s.password()
 			return plain.Auth{User: s.User, Pass: current}, err
 		}),
-		mechanismSCRAM256: scram.Sha256(scramAuth),
-		mechanismSCRAM512: scram.Sha512(scramAuth),
+		mechanismSCRAM256: scramMechanism{s, &cache.scram},
+		mechanismSCRAM512: scramMechanism{s, &cache.scram},
 	}[strings.ToUpper(s.Mechanism)]
 	switch {
 	case mechanism == nil:
