@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -100,6 +101,7 @@ type process struct {
 	// executors are shared by the workers of this process.
 	executors executor.Table
 	bursts    burstDetector
+	workers   sync.Map // the names of those that were started
 	// lockedOut says that the worker can no longer use its topics.
 	lockedOut atomic.Bool
 	// jobFiles is what the source reports and the scheduler's heartbeats carry.

@@ -26,6 +26,9 @@ type SchedulerOptions struct {
 	// OnEvent is called with every event that the scheduler commits. It must
 	// not block.
 	OnEvent func(run.Event)
+
+	// inProcess is set by Up, and reports whether it runs a worker of that name.
+	inProcess func(worker string) bool
 }
 
 // Scheduler runs a scheduler until ctx ends, and then shuts it down.
@@ -54,7 +57,7 @@ func (n *process) startScheduler(ctx context.Context, o SchedulerOptions) {
 		Name: n.Name, Host: n.Host, Version: n.Version, Zones: n.Zones,
 		Kafka: n.Kafka, Names: n.Names, Shards: n.topics.Shards,
 		CreateTopics: n.CreateTopics, MaxQueuePartitions: o.MaxQueuePartitions, Lead: o.Lead,
-		Registry: n.Registry, Log: n.Log, OnEvent: o.OnEvent, JobFiles: n.jobFiles.Load,
+		Registry: n.Registry, Log: n.Log, OnEvent: o.OnEvent, JobFiles: n.jobFiles.Load, InProcess: o.inProcess,
 		Observe: func(state func() readiness.Scheduler) {
 			health.observe(func(now time.Time) []readiness.Reason { return state().Reasons(now) })
 		},

@@ -159,7 +159,7 @@ func (o *UpOptions) runActive(ctx context.Context, n *process, b *broker.Broker,
 	if err := n.identifyTraces(ctx, o.Commands); err != nil { // the scheduler's lines name traces too
 		return unlessEnded(ctx, err)
 	}
-	so := SchedulerOptions{Lead: o.Lead, MaxQueuePartitions: o.MaxQueuePartitions, OnEvent: o.OnSchedule}
+	so := SchedulerOptions{Lead: o.Lead, MaxQueuePartitions: o.MaxQueuePartitions, OnEvent: o.OnSchedule, inProcess: n.runsWorker}
 	if len(used) > 0 { // without stored jobs, it need not wait for the files
 		so.Jobs = o.Jobs
 	}
@@ -384,7 +384,7 @@ func (w *upWorkers) ensure(ctx context.Context, clusters []string) error {
 		wo := WorkerOptions{
 			Cluster: c, Queues: []run.Queue{run.QueueRuns, run.QueueRetries},
 			Slots: w.o.Slots, RetrySlots: w.o.RetrySlots, HeavySlots: w.o.HeavySlots, CallSlots: w.o.CallSlots,
-			Labels: w.o.Labels, Drain: w.o.Drain, Commands: w.o.Commands,
+			Labels: w.o.Labels, Drain: w.o.Drain, Commands: w.o.Commands, slowWhenIdle: true,
 			OnEvent: func(ev run.Event, r run.Run) {
 				w.n.bursts.observe(&ev, r.NotBefore)
 				if w.o.OnRun != nil {

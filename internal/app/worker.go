@@ -48,6 +48,8 @@ type WorkerOptions struct {
 
 	// leftToHosts, if set, reports whether Up has left the cluster to hosts.
 	leftToHosts func() bool
+	// slowWhenIdle is set by Up.
+	slowWhenIdle bool
 }
 
 // Worker runs a worker until ctx ends. It then returns the runs that it has not
@@ -76,6 +78,12 @@ func Worker(ctx context.Context, o WorkerOptions) (err error) {
 	return n.roles.wait(ctx)
 }
 
+// runsWorker reports whether this process has started a worker of that name.
+func (n *process) runsWorker(name string) bool {
+	_, started := n.workers.Load(name)
+	return started
+}
+
 // runWorker starts a worker and returns a function that stops it. Its metrics
 // are labelled with the cluster, because several workers in a process share the
 // registry.
@@ -84,7 +92,7 @@ func (n *process) runWorker(ctx context.Context, o WorkerOptions) (stop func(con
 	health := n.health.begin(o.Name)
 	wo := worker.Options{
 		Name: o.Name, Host: n.Host, Version: n.Version, Zones: n.Zones, Cluster: o.Cluster, Labels: o.Labels,
-		Joined: o.Join != nil, Temporary: o.Temporary, StateDir: o.StateDir,
+		Joined: o.Join != nil, Temporary: o.Temporary, StateDir: o.StateDir, SlowWhenIdle: o.slowWhenIdle,
 		Queues: o.Queues, Slots: o.Slots, RetrySlots: o.RetrySlots, HeavySlots: o.HeavySlots, CallSlots: o.CallSlots, Drain: o.Drain,
 		Kafka: n.Kafka, Names: n.Names, Shards: n.topics.Shards, Keeper: n.Keeper, Shim: n.Shim,
 		ReportDeath: n.ReportDeath, Successor: n.successor, LockedOut: n.lockedOut.Load, Executors: n.executors, Drivers: n.Drivers, Commands: o.Commands,
@@ -94,6 +102,7 @@ func (n *process) runWorker(ctx context.Context, o WorkerOptions) (stop func(con
 			health.observe(func(now time.Time) []readiness.Reason { return state().Reasons(now) })
 		},
 	}
+	n.workers.Store(o.Name, struct{}{})
 	end := n.roles.run(ctx, "worker "+o.Name, func(ctx context.Context) error { return worker.Run(ctx, wo) })
 	return func(limit context.Context) error {
 		if o.leftToHosts != nil && o.leftToHosts() { // the process goes on without this worker

@@ -15,6 +15,7 @@ import (
 // broadcastFreeSlots publishes the free slots of each cluster, so that workers need not
 // read all heartbeats. Only the owner of shard 0 does this.
 func (w *watcher) broadcastFreeSlots(members []member.Member) {
+	w.freeSlotsAt = time.Now()
 	for cluster, room := range member.FreeSlotsByCluster(members) {
 		w.sendControl(run.Control{
 			Type: run.ControlFree, Cluster: cluster,

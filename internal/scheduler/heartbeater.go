@@ -20,6 +20,7 @@ func (s *scheduler) newHeartbeater(lanes int) (*heartbeat.Sender, error) {
 			s.sent.note(seq, time.Since(s.born))
 			return s.self(seq), s.status.clockOff.Load() == 0
 		},
+		Idle:       s.slowedDown,
 		Acked:      func(ack heartbeat.Ack) { s.status.lastHeartbeat.Set(ack.Sent) },
 		Heartbeats: s.metrics.heartbeats, Late: s.metrics.heartbeatsLate,
 		Errors: s.metrics.errors.MustCurryWith(prometheus.Labels{"what": whatHeartbeat}),

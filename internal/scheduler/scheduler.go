@@ -51,6 +51,10 @@ type Options struct {
 	// when they are due.
 	Lead time.Duration
 
+	// InProcess, if set, reports whether a worker runs in this process. While no other member lives and no run is
+	// unfinished, the scheduler then sends fewer heartbeats and reports of free slots.
+	InProcess func(worker string) bool
+
 	Registry prometheus.Registerer
 	Log      *slog.Logger
 
@@ -85,6 +89,8 @@ type scheduler struct {
 	controls    int32 // number of partitions of control
 	heartbeater *heartbeat.Sender
 	sent        sentHeartbeats
+	// alone says that all living members run in this process.
+	alone atomic.Bool
 	// owned contains the loaded shards for the next heartbeat.
 	owned atomic.Pointer[[]int32]
 	// loadSlots has an element for each large shard that is being loaded.

@@ -51,6 +51,8 @@ type watcher struct {
 	stalled []int
 	// ticked is when the last membership snapshot was due.
 	ticked time.Time
+	// freeSlotsAt is when the free slots were last published.
+	freeSlotsAt time.Time
 	// dropped is the number of names that the view had dropped by then.
 	dropped int64
 	// zones is the last warning about members with other time zone data.
@@ -103,6 +105,9 @@ func (w *watcher) observe(r *kgo.Record) bool {
 	w.clocks.Observe(&b, time.Since(w.born))
 	w.skew.observe(&b, time.Now())
 	w.notifyReplaced(b)
+	if w.isOutside(b.ID) { // another scheduler takes over after a pause of member.IdleEvery
+		w.alone.Store(false)
+	}
 	return b.Role == member.RoleScheduler
 }
 
@@ -203,6 +208,7 @@ func (w *watcher) watch(ctx context.Context, next map[int32]int64) error {
 			w.rebalance(ctx)
 			w.checkStalled()
 			members := w.believed()
+			w.noteAlone(members)
 			w.publishCapacity(members)
 			w.endOpenClaims(ctx, members)
 			w.growQueues(ctx, members)
@@ -391,7 +397,7 @@ func (w *watcher) deliver(sv snapshot) {
 		default:
 		}
 	}
-	if w.loops[0] != nil {
+	if w.loops[0] != nil && w.freeSlotsAreDue() {
 		w.broadcastFreeSlots(sv.members)
 	}
 }

@@ -20,6 +20,8 @@ const (
 	// controlFetchWait is a little longer than the time between two reports of free slots, so
 	// that no fetch returns empty. It must be well below claim.ControlFresh.
 	controlFetchWait = 1100 * time.Millisecond
+	// idleControlFetchWait is the same for the reports of an idle `belfry up`.
+	idleControlFetchWait = member.IdleEvery + 100*time.Millisecond
 )
 
 // controlProgress holds how far the control topic was read, for checks that do not wait for the
@@ -80,6 +82,9 @@ func (w *worker) followControl(ctx context.Context, from map[int32]int64) {
 	}
 	options := w.o.Kafka
 	options.FetchWait = controlFetchWait
+	if w.o.SlowWhenIdle {
+		options.FetchWait = idleControlFetchWait
+	}
 	reached(partition, from[partition])
 	var offsets claim.ControlOffsets
 	for {

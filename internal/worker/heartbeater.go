@@ -24,6 +24,7 @@ func (w *worker) newHeartbeater(lanes int) (*heartbeat.Sender, error) {
 	return heartbeat.New(heartbeat.Options{
 		Kafka: w.o.Kafka, Topic: w.o.Names.Members(), Lanes: lanes, Every: member.WorkerEvery, Log: w.o.Log,
 		Next: w.nextHeartbeat,
+		Idle: func() bool { return w.o.SlowWhenIdle && !w.busy.Load() },
 		Acked: func(ack heartbeat.Ack) {
 			sent := ack.Sent.Sub(w.startedAt)
 			w.noteSilence()
@@ -57,6 +58,7 @@ func (w *worker) nextHeartbeat() (member.Heartbeat, bool) {
 		w.checkHealth()
 		said = w.state.Heartbeat(w.now())
 		w.heartbeatSeq.Store(said.Number)
+		w.busy.Store(said.Runs > 0)
 		w.updateOverdue()
 	})
 	for q, slots := range map[run.Queue]member.Slots{

@@ -58,7 +58,11 @@ func (w *worker) loop(ctx context.Context) error {
 				w.o.Name, b.Runs)
 		}
 		w.wakeClaimers()
-		w.progress.setNeeded(w.state.NeedsControlEnd(w.now()))
+		busy := w.state.NeedsControlEnd(w.now())
+		w.progress.setNeeded(busy)
+		if busy {
+			w.busy.Store(true)
+		}
 	}
 	return nil
 }

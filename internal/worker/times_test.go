@@ -26,6 +26,9 @@ func TestOrderOfTimes(t *testing.T) {
 		shorter, longer time.Duration
 	}{
 		{"a heartbeat may be lost before a worker stops", 2 * member.WorkerEvery, claim.HeartbeatFresh},
+		{"an idle worker of up can start a run at once", member.IdleEvery, claim.HeartbeatFresh},
+		{"an idle worker of up can claim a run at once", member.IdleEvery + 100*time.Millisecond, claim.ControlFresh},
+		{"an idle scheduler of up does not take its own heartbeats for delayed", member.IdleEvery, member.OwnReadLag},
 		{"what is in touch may start, what is out of touch gives back", claim.HeartbeatFresh + claim.ExecSoon, claim.HeartbeatStale},
 		{"runs are given back before a shard places them again", claim.HeartbeatStale, counted(member.WorkerSilent)},
 		{"a shard counts on what workers know of control", claim.ControlFresh, member.ControlFresh + time.Nanosecond},

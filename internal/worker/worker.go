@@ -85,6 +85,8 @@ type Options struct {
 	// Successor says that the last process under this name ran on this host and is dead. The
 	// worker sends its last heartbeat if that is missing. The scheduler has died with it, so it must confirm the runs that are still queued.
 	Successor bool
+	// SlowWhenIdle has the worker send fewer heartbeats while it holds no run. It is for the embedded broker, which loses none.
+	SlowWhenIdle bool
 	// StateDir is a folder of this machine that outlasts a reboot. If it is empty, a restart after a crash
 	// looks like a replacement.
 	StateDir string
@@ -207,6 +209,7 @@ type worker struct {
 	retire        context.CancelCauseFunc // ends this worker
 	heartbeater   *heartbeat.Sender
 	heartbeatSeq  atomic.Int64  // number of the latest heartbeat
+	busy          atomic.Bool   // from a claim until a heartbeat lists no run
 	acks          heartbeatAcks // which heartbeats were acknowledged
 	progress      controlProgress
 	drain         drainState

@@ -22,6 +22,9 @@ const (
 const (
 	SchedulerEvery = 500 * time.Millisecond
 	WorkerEvery    = time.Second
+	// IdleEvery replaces both in an idle `belfry up`. It is shorter than every time after which a member
+	// counts as out of touch, so readers need not know which interval applies.
+	IdleEvery = 2 * time.Second
 
 	// ControlFresh is the longest time for which a worker may start runs after it last knew
 	// that it had read control to its end.

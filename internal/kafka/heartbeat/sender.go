@@ -17,6 +17,9 @@ import (
 // lastWait limits the time for sending the last heartbeat.
 const lastWait = 3 * time.Second
 
+// tickJitter is how late a tick may be noticed without costing an idle member an additional heartbeat.
+const tickJitter = 50 * time.Millisecond
+
 // Options are the settings of a Beater.
 type Options struct {
 	Kafka kafka.Options
@@ -27,6 +30,8 @@ type Options struct {
 
 	// Next returns the next heartbeat, or false if none is to be sent now.
 	Next func() (member.Heartbeat, bool)
+	// Idle, if set, reports whether a heartbeat every member.IdleEvery is enough at present.
+	Idle func() bool
 	// Acked is called once for each lane that has acknowledged a heartbeat. Calls come from several goroutines.
 	Acked func(Ack)
 
@@ -80,11 +85,29 @@ func (b *Sender) Run(ctx context.Context) {
 		if heartbeat, ok := b.o.Next(); ok {
 			b.send(ctx, &heartbeat)
 		}
+		b.awaitNext(ctx, tick.C)
+		if ctx.Err() != nil {
+			return
+		}
+	}
+}
+
+// awaitNext returns when the next heartbeat is due, or ctx ends. An idle member skips ticks
+// instead of sleeping longer, so that it is back at its usual interval as soon as it has work.
+func (b *Sender) awaitNext(ctx context.Context, ticks <-chan time.Time) {
+	last := time.Now()
+	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
 		case <-b.soon:
+			return
+		case <-ticks:
+		}
+		idle := b.o.Idle != nil && b.o.Idle()
+		nextTickIsInTime := time.Since(last)+b.o.Every <= member.IdleEvery+tickJitter
+		if !idle || !nextTickIsInTime {
+			return
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/clock"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -69,7 +70,7 @@ func (w *watch) onlyHeartbeats() bool {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return time.Since(w.heartbeatAt) < refreshEvery && time.Since(w.changedAt) > idleRefreshEvery
+	return time.Since(w.heartbeatAt) < member.IdleEvery+member.SchedulerEvery && time.Since(w.changedAt) > idleRefreshEvery
 }
 
 // wanted reports whether the history needs a topic. It does not need the

@@ -42,17 +42,23 @@ func (w *world) launch(name string, network dialFunc, p program) *member {
 	return m
 }
 
+// Members with these names have the options of those in `belfry up`.
+const upScheduler, upWorker = "scheduler-up", "worker-up"
+
 // start starts a scheduler or a worker.
 func (w *world) start(name string) *member {
 	return w.launch(name, w.network.DialContext, func(ctx context.Context, m *member, k kafka.Options) error {
 		if strings.HasPrefix(name, "scheduler") {
-			return scheduler.Run(ctx, scheduler.Options{
-				Name: name, Kafka: k, Names: w.names, Shards: w.shards, Lead: w.lead,
-			})
+			o := scheduler.Options{Name: name, Kafka: k, Names: w.names, Shards: w.shards, Lead: w.lead}
+			if name == upScheduler {
+				o.InProcess = func(id string) bool { return id == upWorker }
+			}
+			return scheduler.Run(ctx, o)
 		}
 		return worker.Run(ctx, worker.Options{
 			Name: name, Cluster: cluster, Queues: []run.Queue{run.QueueRuns, run.QueueRetries}, Slots: w.slots, RetrySlots: w.retrySlots,
 			Drain: time.Second, Kafka: k, Names: w.names, Shards: w.shards, Executors: executor.Table{job.KindExec: &commands{world: w, member: m}},
+			SlowWhenIdle: name == upWorker,
 		})
 	})
 }
