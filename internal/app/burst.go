@@ -10,8 +10,8 @@ import (
 const (
 	// burstGap is the lateness from which a start belongs to a burst, and the pause that ends one.
 	burstGap = 30 * time.Millisecond
-	// longBurstGap replaces that pause once runs are longBurst late. Calls start in groups of
-	// over a hundred, and the history would take a third of the processors between them.
+	// Once runs are longBurst late, the pauses of starts that come together add up, to at most longBurstGap.
+	// Calls start in groups of over a hundred, and the history would take a third of the processors between them.
 	longBurst, longBurstGap = 2 * time.Second, 250 * time.Millisecond
 	// The history yields to a burst for maxYield. If that goes on, the history has its turn for
 	// minTurn, so that it is late but never stands still.
@@ -36,15 +36,20 @@ func (r *burstDetector) observe(ev *run.Event, planned time.Time) {
 	}
 	gap := burstGap
 	if lateness >= longBurst {
-		gap = longBurstGap
+		gap = min(r.remaining()+burstGap, longBurstGap)
 	}
 	r.ends.Store(new(time.Now().Add(gap)))
 }
 
-func (r *burstDetector) active() bool {
+func (r *burstDetector) remaining() time.Duration {
 	ends := r.ends.Load()
-	return ends != nil && time.Now().Before(*ends)
+	if ends == nil {
+		return 0
+	}
+	return max(time.Until(*ends), 0)
 }
+
+func (r *burstDetector) active() bool { return r.remaining() > 0 }
 
 // yield waits for the end of a burst. Only one goroutine at a time may call it.
 func (r *burstDetector) yield() {

@@ -28,7 +28,13 @@ func TestLongBurstOutlastsThePausesBetweenGroupsOfCalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var r burstDetector
 		now := time.Now()
-		r.observe(&run.Event{Type: run.EventStarting, At: now}, now.Add(-longBurst))
+		start := func() { r.observe(&run.Event{Type: run.EventStarting, At: now}, now.Add(-longBurst)) }
+		start()
+		<-time.After(burstGap)
+		require.False(t, r.active(), "a backlog that starts a few runs a second leaves the processors idle")
+		for range 128 {
+			start()
+		}
 		<-time.After(100 * time.Millisecond)
 		require.True(t, r.active())
 		<-time.After(longBurstGap)
