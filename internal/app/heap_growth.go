@@ -1,7 +1,6 @@
 package app
 
 import (
-	"os"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
@@ -16,12 +15,8 @@ const (
 	defaultGrowth   = 100
 )
 
-// LimitHeapGrowth has Go collect garbage more often while the heap is large, until the process ends. GOGC overrides this.
-func LimitHeapGrowth() {
-	if os.Getenv("GOGC") == "" {
-		adjustHeapGrowth(defaultGrowth)
-	}
-}
+// LimitHeapGrowth has Go collect garbage more often while the heap is large, until the process ends.
+func LimitHeapGrowth() { adjustHeapGrowth(defaultGrowth) }
 
 // adjustHeapGrowth runs again after each collection.
 func adjustHeapGrowth(current int) {

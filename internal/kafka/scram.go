@@ -68,7 +68,7 @@ func (k *scramKeys) clientOf(user scramUser) (*scram.Client, error) {
 	if user.mechanism == mechanismSCRAM512 {
 		hash = scram.SHA512
 	}
-	client, err := hash.NewClientUnprepped(user.name, user.password, "") // Kafka does not normalize passwords
+	client, err := hash.NewClientUnprepped(user.name, user.password, "") // Kafka does not normalise passwords
 	if err != nil {
 		return nil, fmt.Errorf("SCRAM: %w", err)
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 func TestSCRAMKeysAreKeptUntilThePasswordChanges(t *testing.T) {
-	const user, password = "team=a,b", "pass\u00adword" // normalizing would remove the soft hyphen
+	const user, password = "team=a,b", "pass\u00adword" // normalising would remove the soft hyphen
 	b, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser(mechanismSCRAM512, user, password))
 	require.NoError(t, err)
 	defer b.Close()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"strings"
 	"syscall"
 	"time"
@@ -82,7 +83,9 @@ func (c *UpCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		defer c.noteStop(ctx, s)()
 	}
 	logZone(s.Log)
-	app.LimitHeapGrowth()
+	if os.Getenv("GOGC") == "" {
+		app.LimitHeapGrowth()
+	}
 	r := role{Name: host.UpName, CreateTopics: true, MetricsAddr: c.MetricsAddr, pprofFlag: c.pprofFlag}
 	node, err := r.node(s, &cmdutil.Connection{Connection: settings.Connection{Brokers: []string{c.Listen}, Prefix: c.Prefix, Wait: upWait}}, "up-"+c.Listen)
 	if err != nil {
