@@ -80,6 +80,20 @@ func (c Clock) DecidedUntil(due time.Time) (until time.Time, decided bool) {
 	return instant.Latest(until, due), true
 }
 
+// UndecidedUntil returns up to when, but not beyond a limit, everything from an instant after Through on is undecided.
+// The result is before from if that is decided itself.
+func (c Clock) UndecidedUntil(from, limit time.Time) time.Time {
+	if from.After(c.Reached) {
+		return limit
+	}
+	for _, p := range c.Reopened {
+		if p.Contains(from) {
+			return instant.Earliest(p.To, limit)
+		}
+	}
+	return from.Add(-Tick)
+}
+
 // Adjacent reports whether no due time is between two periods.
 type Adjacent func(earlier, later Period) bool
 

@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // decideMissed decides the due times up to until that are older than the grace,
@@ -28,6 +29,10 @@ func (dt *dueTimes) decideMissed(j *store.Job, until time.Time, burst int, now t
 	}
 	dt.store.Outage.ResumedAt = now
 	dt.store.NoteCatchUp(j, missed[0], now)
+	if end, reason := dt.uncountedUntil(j, missed, until, now); reason != "" {
+		dt.skipUncounted(j, missed[0], end, reason, now)
+		return true
+	}
 	first := dt.caughtUp(j, missed, newer, now)
 	runs := 0
 	for i, due := range missed {
@@ -41,6 +46,39 @@ func (dt *dueTimes) decideMissed(j *store.Job, until time.Time, burst int, now t
 	}
 	dt.settleMissed(j, missed, first, now)
 	return more
+}
+
+// countedFor is how far back missed due times are always counted, which is as far as a report goes and longer than any catch-up
+// window. Counting those of ten years would stop a job that is due every second for minutes, and a clock can jump further.
+const countedFor = 400 * 24 * time.Hour
+
+// uncountedUntil returns up to when the due times from the first missed one on are skipped without being counted,
+// and why. The reason is "" unless they are older than countedFor, and too many for one Step.
+func (dt *dueTimes) uncountedUntil(j *store.Job, missed []time.Time, until, now time.Time) (end time.Time, reason string) {
+	const day = 24 * time.Hour
+	first := missed[0]
+	// With a whole day, a job and its followers choose the same end.
+	end = now.Add(-countedFor).Truncate(day).Add(-jobstate.Tick)
+	end = j.State.Clock.UndecidedUntil(first, instant.Earliest(end, until))
+	tooMany := len(missed) == maxWalk && missed[maxWalk-1].Before(end)
+	switch {
+	case !tooMany, dt.excused(j, first, now), j.HasRunIn(jobstate.Period{From: first, To: end}, ""):
+		return time.Time{}, ""
+	case j.PausedAt(first) != j.PausedAt(end):
+		return time.Time{}, ""
+	case j.PausedAt(first):
+		return end, run.ReasonPaused
+	}
+	return end, run.ReasonMissed
+}
+
+// skipUncounted skips the due times from first through end with one event, which does not have their number.
+func (dt *dueTimes) skipUncounted(j *store.Job, first, end time.Time, reason string, now time.Time) {
+	dt.store.Write(j)
+	dt.store.Event(run.Event{
+		Type: run.EventSkipped, Job: j.Name, Cluster: j.Def.Cluster, Due: first, Through: end.UTC(), Reason: reason, State: run.StateSkipped,
+	}, now)
+	j.State.Through = end.UTC()
 }
 
 // runsLater reports whether a due time from due to until will run. It looks at
@@ -64,9 +102,11 @@ func runsLater(j *store.Job, due, until time.Time) bool {
 func (dt *dueTimes) settleMissed(j *store.Job, missed []time.Time, first int, now time.Time) {
 	var row span
 	why := ""
+	// Hashing the ID of each due time would take most of the time.
+	anyKnown := j.HasRunIn(jobstate.Period{From: missed[0], To: missed[len(missed)-1]}, "")
 	for i, due := range missed {
 		reason, single := whyMissed(j, due, i >= first || dt.excused(j, due, now))
-		known := j.State.Knows(run.NewID(j.State.Job, due, ""))
+		known := anyKnown && j.State.Knows(run.NewID(j.State.Job, due, ""))
 		if reason != why || single || known || interrupts(j, row, due) {
 			dt.skip(j, row, why, now)
 			row, why = span{}, reason

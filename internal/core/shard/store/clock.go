@@ -42,7 +42,7 @@ func (j *Job) NoteNotDue(until, now time.Time) {
 	if !j.State.Through.IsZero() {
 		p.From = j.State.Through.Add(jobstate.Tick).UTC()
 	}
-	if j.State.Rewound() || j.hasRunIn(p, "") {
+	if j.State.Rewound() || j.HasRunIn(p, "") {
 		p.To = j.State.Through.UTC() // an empty period still shows when the clock is back
 	}
 	j.State.NoteUnstarted(p, j.Adjacent)
@@ -61,17 +61,17 @@ func (s *Store) noteSkip(ev *run.Event, now time.Time) {
 	}
 	p := jobstate.Period{From: ev.Due.UTC(), To: instant.Latest(ev.Due, ev.Through).UTC(), At: now.UTC(), Skipped: true}
 	uncounted := ev.Run == "" && ev.Count == 0
-	mayCoverEarlyRuns := uncounted && j.State.Rewound()
+	mayCoverEarlyRuns := uncounted && j.State.Rewound() && j.State.Clock.UndecidedUntil(p.From, p.To).Before(p.To)
 	decidedAgain := ev.Type == run.EventEnded && ev.Reason == run.ReasonEdited
-	if mayCoverEarlyRuns || decidedAgain || j.hasRunIn(p, ev.Run) {
+	if mayCoverEarlyRuns || decidedAgain || j.HasRunIn(p, ev.Run) {
 		return
 	}
 	s.Write(j)
 	j.State.NoteUnstarted(p, j.Adjacent)
 }
 
-// hasRunIn reports whether a due time in p has a run, apart from one. That happens if it was staged before an edit.
-func (j *Job) hasRunIn(p jobstate.Period, except run.ID) bool {
+// HasRunIn reports whether a due time in p has a run, apart from one. That happens if it was staged before an edit.
+func (j *Job) HasRunIn(p jobstate.Period, except run.ID) bool {
 	counts := func(id run.ID, due time.Time) bool {
 		return id != except && p.Contains(due) && id == run.NewID(j.Name, due, "")
 	}
