@@ -73,17 +73,30 @@ func (dt *dueTimes) followClock(j *store.Job, now time.Time) {
 	if rewindsAt(j, now).Equal(now) {
 		dt.rewind(j, now)
 	}
-	// If it was the earlier time that was wrong, the job must not catch up on the years before it existed.
-	neverOwed := func(p jobstate.Period) bool { return !p.Skipped && now.Sub(p.To) > admission.Grace }
-	if slices.ContainsFunc(j.State.Clock.Reopened, neverOwed) {
-		dt.store.Write(j)
-		j.State.ForgetReopened(neverOwed)
-	}
+	dt.closeNeverOwed(j, now)
 	// Readers would take the job for late while Through stands before due times that ran early.
 	if due, until := earlyDueTime(j); !due.IsZero() && !due.After(now) {
 		dt.store.Write(j)
 		j.State.Through = until
 	}
+}
+
+// closeNeverOwed keeps a job from catching up on the years before it existed, if it was the earlier time that was wrong.
+func (dt *dueTimes) closeNeverOwed(j *store.Job, now time.Time) {
+	neverOwed := func(p jobstate.Period) bool { return !p.Skipped && now.Sub(p.To) > admission.Grace }
+	if !slices.ContainsFunc(j.State.Clock.Reopened, neverOwed) {
+		return
+	}
+	dt.store.Write(j)
+	for _, p := range j.State.Clock.Reopened {
+		// A wrong hardware clock is ahead after each boot, and comes back each time.
+		jumpedOver := p.To.After(j.State.Through) && !p.At.After(now)
+		p.From = instant.Latest(p.From, j.State.Through.Add(jobstate.Tick).UTC())
+		if neverOwed(p) && jumpedOver && !j.HasRunIn(p, "") {
+			j.State.NoteUnstarted(p, j.Adjacent)
+		}
+	}
+	j.State.ForgetReopened(neverOwed)
 }
 
 // rewind reopens what a clock that was ahead has decided about j, apart from the runs that have started.
