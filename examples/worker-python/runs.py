@@ -35,6 +35,7 @@ class Held:
         self.not_before = records.seconds(r.get("not_before")) or 0.0
         staged, self.deadline = records.seconds(r.get("staged_at")), records.seconds(r.get("deadline"))
         self.hold = float("inf") if staged is None else max(0.0, self.not_before - staged)
+        self.longest_wait = float("inf") if staged is None or self.deadline is None else self.deadline - staged
         self.announced, self.retry_at = False, None
         self.announced_at: float = 0.0  # when `starting` was acknowledged
         self.command, self.killed = None, None  # killed contains the state and reason of its end
@@ -53,8 +54,11 @@ class Held:
 
     def too_late(self):
         """Reports whether the start deadline has passed. It also checks the time that the clock
-        would show without any jump since the claim."""
-        steady = self.wall_at + time.monotonic() - self.polled_at
+        would show without any jump since the claim. A clock that is behind does not extend the deadline."""
+        held_for = time.monotonic() - self.polled_at
+        if held_for > self.longest_wait:
+            return True
+        steady = self.wall_at + held_for
         return self.deadline is not None and max(self.deadline - time.time(), self.deadline - steady) < 0
 
     def unexecuted(self):

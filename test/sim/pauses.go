@@ -68,8 +68,8 @@ func (k *worker) pause(long time.Duration) {
 	k.pauses = append(k.pauses, run.Range{From: k.w.real(k.w.now), To: k.w.real(k.w.now + long)})
 }
 
-// driftSince returns how far the monotonic clock of k has strayed since a time. A wall clock that has lagged
-// in that time, after an earlier pause, counts too.
+// driftSince returns how far the monotonic clock of k has strayed since a time. A wall clock that still lags
+// after an earlier pause counts too.
 func (k *worker) driftSince(since time.Time) time.Duration {
 	var drift time.Duration
 	for _, p := range k.pauses {
@@ -80,19 +80,7 @@ func (k *worker) driftSince(since time.Time) time.Duration {
 	if k.rate != 0 {
 		drift += time.Duration(float64(k.w.real(k.w.now).Sub(since)) * (k.rate - 1)).Abs()
 	}
-	for _, c := range k.corrections {
-		if c.To.After(since) {
-			drift += c.To.Sub(c.From)
-		}
-	}
 	return drift + k.wallLag
-}
-
-// correctWallClock sets the wall clock of k ahead, as NTP does some time after a pause.
-func (k *worker) correctWallClock(by time.Duration) {
-	k.wallLag -= by
-	now := k.w.real(k.w.now)
-	k.corrections = append(k.corrections, run.Range{From: now.Add(-by), To: now})
 }
 
 // justPausedFor returns the length of a pause of k that has ended within the last second, or zero.
@@ -114,7 +102,7 @@ func (w *world) pauseMachine(k *worker) {
 	if w.coin() {
 		w.trace("fault", "", "", "the wall clock of %s stops", k.name)
 		k.wallLag += long
-		w.after(long+w.upTo(30*time.Second), func() { k.correctWallClock(long) })
+		w.after(long+w.upTo(30*time.Second), func() { k.wallLag -= long })
 	}
 	if w.coin() {
 		deaf := long + w.upTo(30*time.Second)

@@ -112,13 +112,20 @@ func (h *held) patience() time.Duration { return max(NoSlotWait, 3*(h.claimedAt-
 
 // untilDeadline returns how long the run may still start, and false if it has no
 // deadline. The deadline has passed only if the wall clock says so and would also
-// say so had it not jumped since the run was polled.
+// say so had it not jumped since the run was polled, or if the run was held for
+// all the time that its scheduler gave it.
 func (h *held) untilDeadline(now Now) (time.Duration, bool) {
 	if h.run.Deadline.IsZero() {
 		return 0, false
 	}
-	steady := h.wallAt.Add(now.Mono - h.polledAt)
-	return max(h.run.Deadline.Sub(now.Wall), h.run.Deadline.Sub(steady)), true
+	heldFor := now.Mono - h.polledAt
+	steady := h.wallAt.Add(heldFor)
+	left := max(h.run.Deadline.Sub(now.Wall), h.run.Deadline.Sub(steady))
+	if !h.run.StagedAt.IsZero() {
+		// A wall clock that was behind when the run was polled would extend the deadline by as much.
+		left = min(left, h.run.Deadline.Sub(h.run.StagedAt)-heldFor)
+	}
+	return left, true
 }
 
 // expired reports whether the deadline for the start of the run has passed.
