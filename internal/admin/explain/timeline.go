@@ -32,7 +32,8 @@ func Timeline(r *ledger.Run, span func(time.Duration) string) []Step {
 	for _, n := range r.Notes {
 		nextAttemptTells := n.Type == run.EventRetrying && n.Attempt < len(r.Attempts)
 		needsTell := n.Type == run.EventDeferred && n.Reason == run.ReasonNeeds
-		if !nextAttemptTells && !needsTell {
+		wasOnTime := n.Type == run.EventClockSetBack && n.Reason == run.ClockWasBehind
+		if !nextAttemptTells && !needsTell && !wasOnTime {
 			all = append(all, Step{At: n.At, Event: n.Type, Title: noteWord(n.Type), Detail: noteText(n)})
 		}
 	}

@@ -247,3 +247,23 @@ func (st *JobState) forgetEarlyResults(ended Summary) {
 		}
 	}
 }
+
+// RestoreTimes follows a clock that was behind. ForgetWrongTimes has then moved times to before first, the next due time
+// by that clock, and deadlines would seem to have passed years ago. The due times are the closest that is still known.
+func (st *JobState) RestoreTimes(first, now time.Time) {
+	restore := func(t *time.Time, to time.Time) {
+		moved := !t.IsZero() && t.Before(first)
+		if moved && t.Before(to) {
+			*t = instant.Earliest(to, now.UTC())
+		}
+	}
+	for i := range st.Recent {
+		restore(&st.Recent[i].EndedAt, st.Recent[i].Due)
+	}
+	if w := st.Watch; w != nil {
+		restore(&w.Success, w.SuccessDue)
+		for _, t := range []*time.Time{&w.Since, &w.ExpectFrom, &w.DoneByFrom} {
+			restore(t, st.Clock.Reached)
+		}
+	}
+}

@@ -18,6 +18,9 @@ func (l *Ledger) setBack(e *run.Event) {
 		if e.Reason == run.ClockRanEarly && r.scheduledWithin(e) {
 			r.noteEarly(e)
 		}
+		if e.Reason == run.ClockWasBehind && r.scheduledWithin(e) {
+			r.noteOnTime(e)
+		}
 	}
 	h.runs = slices.DeleteFunc(h.runs, func(r *Run) bool { return r.ReopenedBy(e) })
 }
@@ -43,12 +46,33 @@ func (r *Run) noteEarly(e *run.Event) {
 	}
 }
 
+// noteOnTime takes back what a clock that was behind has said about r. A note from a later time is about another jump.
+func (r *Run) noteOnTime(e *run.Event) {
+	r.Notes = slices.DeleteFunc(slices.Clone(r.Notes), func(n Note) bool { return n.Type == e.Type && !n.At.After(e.Due) })
+	if _, noted := r.lastClockNote(); !noted && r.startedBeforeRecall() {
+		r.note(e)
+	}
+}
+
 // RanEarly reports whether r has started before its due time, because a clock was ahead.
 func (r *Run) RanEarly() bool {
-	if slices.ContainsFunc(r.Notes, func(n Note) bool { return n.Type == run.EventClockSetBack }) {
-		return true
+	if n, noted := r.lastClockNote(); noted {
+		return n.Reason != run.ClockWasBehind
 	}
-	// A worker may start a staged run just after the clock has come back, before the recall reaches it.
+	return r.startedBeforeRecall()
+}
+
+func (r *Run) lastClockNote() (n Note, noted bool) {
+	for _, n := range slices.Backward(r.Notes) {
+		if n.Type == run.EventClockSetBack {
+			return n, true
+		}
+	}
+	return Note{}, false
+}
+
+// startedBeforeRecall reports whether a worker has started the staged run just after the clock was set back, before the recall reached it.
+func (r *Run) startedBeforeRecall() bool {
 	recalled := slices.ContainsFunc(r.Notes, func(n Note) bool { return n.Type == run.EventRecalling })
 	a, _ := r.Last()
 	return recalled && !a.StartedAt.IsZero() && r.Due.Sub(a.StartedAt) > time.Minute

@@ -45,7 +45,7 @@ const (
 	// a success for the jobs that need it.
 	EventMarked EventType = "marked"
 	// EventClockSetBack: the due times from Due through Through were decided by a clock that was ahead. It has no
-	// Run. Its reason is ClockReopened or ClockRanEarly.
+	// Run. Its reason is ClockReopened, ClockRanEarly or ClockWasBehind.
 	EventClockSetBack EventType = "clock_set_back"
 	// EventSignal carries a Signal to Job from the shard of another job. It is no part of the ledger.
 	EventSignal EventType = "signal"
@@ -57,6 +57,8 @@ const (
 	ClockReopened = "reopened"
 	// ClockRanEarly says that the runs among them that have started did so before their time.
 	ClockRanEarly = "ran_early"
+	// ClockWasBehind takes back a ClockRanEarly from before Due, because it was the earlier time that was wrong.
+	ClockWasBehind = "was_behind"
 )
 
 // Events written by workers.

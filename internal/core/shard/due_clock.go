@@ -16,7 +16,8 @@ import (
 // these periods in jobstate.Clock. If the clock comes back to one, the shard moves Through back and decides
 // it again. It passes over all other due times up to the old Through, because they may have started.
 //
-// A clock that is wrongly behind is in no such period, and so changes nothing.
+// A clock that is wrongly behind is in no such period, and so changes nothing. The exceptions are a new job,
+// and one that has run by that clock before: see wasBehindSince.
 
 // horizon returns the latest time that a right clock can have decided about by now.
 func horizon(now time.Time) time.Time { return now.Add(jobstate.ClockTolerance) }
@@ -73,12 +74,36 @@ func (dt *dueTimes) followClock(j *store.Job, now time.Time) {
 	if rewindsAt(j, now).Equal(now) {
 		dt.rewind(j, now)
 	}
+	if first, ok := wasBehindSince(j, now); ok {
+		dt.store.Write(j)
+		j.State.RestoreTimes(first, now)
+		dt.store.Event(setBackEvent(j, run.ClockWasBehind, first, j.State.Clock.Reached), now)
+	}
 	dt.closeNeverOwed(j, now)
 	// Readers would take the job for late while Through stands before due times that ran early.
 	if due, until := earlyDueTime(j); !due.IsZero() && !due.After(now) {
 		dt.store.Write(j)
 		j.State.Through = until
 	}
+}
+
+// wasBehindSince returns the first due time after Through if the clock has returned to the time from which it was
+// set back. The runs that seemed early then were on time, as on a board that starts in 1970 until NTP answers.
+func wasBehindSince(j *store.Job, now time.Time) (first time.Time, returned bool) {
+	clock := &j.State.Clock
+	catchesUp := now.Sub(clock.CaughtUp).Abs() < admission.Grace // an earlier Step has seen the jump
+	if j.Schedule == nil || !j.State.Rewound() || clock.Reached.After(horizon(now)) || catchesUp {
+		return time.Time{}, false
+	}
+	first, ok := j.Schedule.Next(j.State.Through)
+	if !ok || first.After(clock.Reached) || now.Sub(first) <= admission.Grace {
+		return time.Time{}, false
+	}
+	// A night's outage after a clock that was hours ahead looks the same, but then the job has seen the jump ahead.
+	beforeCreation := slices.ContainsFunc(clock.Reopened, func(p jobstate.Period) bool {
+		return !p.Skipped && p.To.After(j.State.Through) && p.At.Sub(p.To) < jobstate.ClockTolerance
+	})
+	return first, beforeCreation || now.Sub(j.State.Through) > wrongClock
 }
 
 // closeNeverOwed keeps a job from catching up on the years before it existed, if it was the earlier time that was wrong.
