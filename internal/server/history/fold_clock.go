@@ -20,8 +20,8 @@ func (f *jobFold) setBack(ctx context.Context, e *logged[run.Event]) error {
 		return err
 	}
 	f.publish(Change{Kind: KindJob, Job: f.name}, e.at)
-	if e.value.Reason == run.ClockRanEarly {
-		return f.markEarly(ctx, rows, e)
+	if e.value.Reason == run.ClockRanEarly || e.value.Reason == run.ClockWasBehind {
+		return f.updateEarly(ctx, rows, e)
 	}
 	for i := range rows {
 		if err := f.retractIfReopened(ctx, &rows[i], &e.value); err != nil {
@@ -31,7 +31,8 @@ func (f *jobFold) setBack(ctx context.Context, e *logged[run.Event]) error {
 	return f.w.exec(ctx, "DELETE FROM gaps WHERE job = ? AND reason = ? AND first >= ? AND last <= ?", f.name, gapUnknownSkip, from, to)
 }
 
-func (f *jobFold) markEarly(ctx context.Context, rows []removed, e *logged[run.Event]) error {
+// updateEarly changes which of the runs count as early.
+func (f *jobFold) updateEarly(ctx context.Context, rows []removed, e *logged[run.Event]) error {
 	for i := range rows {
 		if rows[i].skip {
 			continue

@@ -35,3 +35,16 @@ func TestReopenedDueTimesCountOnce(t *testing.T) {
 	require.EqualValues(t, 1, total.Succeeded)
 	require.Equal(t, 1, count(t, d, "stands WHERE failures = 10"), "the early success hides no failure")
 }
+
+func TestRunsCountAgainAfterAClockWasBehind(t *testing.T) {
+	now, boot := daysLater(1), time.Unix(100, 0).UTC()
+	d := opened(t, Options{Path: filepath.Join(t.TempDir(), "h.db"), Now: func() time.Time { return now }})
+	foldRecords(t, d, runsThat(t, "a", 10, run.StateFailed, 0))
+
+	foldEvent(t, d, run.Event{Type: run.EventClockSetBack, At: boot, Job: "a", Cluster: "c1", Due: boot, Through: now, Reason: run.ClockRanEarly})
+	require.Zero(t, count(t, d, "stands WHERE failures = 10"))
+
+	foldEvent(t, d, run.Event{Type: run.EventClockSetBack, At: now, Job: "a", Cluster: "c1", Due: boot, Through: now, Reason: run.ClockWasBehind})
+	require.Equal(t, 1, count(t, d, "stands WHERE failures = 10"))
+	require.EqualValues(t, 10, january(t, d, "", now).Total.Due)
+}
