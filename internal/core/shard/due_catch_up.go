@@ -48,21 +48,31 @@ func (dt *dueTimes) decideMissed(j *store.Job, until time.Time, burst int, now t
 	return more
 }
 
-// countedFor is how far back missed due times are always counted, which is as far as a report goes and longer than any catch-up
-// window. Counting those of ten years would stop a job that is due every second for minutes, and a clock can jump further.
-const countedFor = 400 * 24 * time.Hour
+// Counting the missed due times of ten years would stop a job that is due every second for minutes, and its whole shard with it.
+const (
+	// countedOutage is the longest outage whose due times are all counted. It is as long as a report, and longer than any catch-up window.
+	countedOutage = 400 * 24 * time.Hour
+	// countedForSeconds is how much of a longer one is counted if a job is due more often than each minute.
+	countedForSeconds = 7 * 24 * time.Hour
+)
 
 // uncountedUntil returns up to when the due times from the first missed one on are skipped without being counted,
-// and why. The reason is "" unless they are older than countedFor, and too many for one Step.
+// and why. The reason is "" unless that is older than countedOutage, and they are too many for one Step.
 func (dt *dueTimes) uncountedUntil(j *store.Job, missed []time.Time, until, now time.Time) (end time.Time, reason string) {
 	const day = 24 * time.Hour
-	first := missed[0]
+	first, last := missed[0], missed[len(missed)-1]
+	if len(missed) < maxWalk || now.Sub(first) <= countedOutage {
+		return time.Time{}, ""
+	}
+	counted := countedOutage
+	if last.Sub(first) < (maxWalk-1)*time.Minute {
+		counted = max(countedForSeconds, j.Def.CatchUp.Window)
+	}
 	// With a whole day, a job and its followers choose the same end.
-	end = now.Add(-countedFor).Truncate(day).Add(-jobstate.Tick)
+	end = now.Add(-counted).Truncate(day).Add(-jobstate.Tick)
 	end = j.State.Clock.UndecidedUntil(first, instant.Earliest(end, until))
-	tooMany := len(missed) == maxWalk && missed[maxWalk-1].Before(end)
 	switch {
-	case !tooMany, dt.excused(j, first, now), j.HasRunIn(jobstate.Period{From: first, To: end}, ""):
+	case !last.Before(end), dt.excused(j, first, now), j.HasRunIn(jobstate.Period{From: first, To: end}, ""):
 		return time.Time{}, ""
 	case j.PausedAt(first) != j.PausedAt(end):
 		return time.Time{}, ""
