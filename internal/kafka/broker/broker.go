@@ -166,7 +166,7 @@ func (b *Broker) start(ctx context.Context) error {
 	}
 	opts := []kfake.Opt{
 		kfake.NumBrokers(1),
-		kfake.WithLogger(logger{b.o.Log, &b.failure}),
+		kfake.WithLogger(logger{b.o.Log, &b.failure, b.beforeTimeout}),
 		kfake.ListenFn(b.listen),
 		kfake.EnableSASL(),
 		kfake.Superuser(Mechanism, User, b.secret),
@@ -345,10 +345,15 @@ func (b *Broker) release() error {
 type logger struct {
 	log     *slog.Logger
 	failure *diskFailure
+	// beforeTimeout is called when a transaction has timed out. kfake has no other hook for that.
+	beforeTimeout func()
 }
 
 // Logf implements kfake.Logger.
 func (l logger) Logf(level kfake.LogLevel, format string, args ...any) {
+	if strings.HasPrefix(format, "txn timeout abort") {
+		l.beforeTimeout()
+	}
 	if l.failure.err() != nil { // every write repeats that error
 		return
 	}

@@ -211,6 +211,22 @@ func (b *Broker) forgetProducers(expired func(pid int64) bool) {
 	})
 }
 
+// lastEpoch is the epoch after which kfake gives a producer a new ID.
+const lastEpoch = math.MaxInt16 - 1
+
+// beforeTimeout runs on the broker's goroutine, just before kfake increases the epoch of a transaction that has timed out and aborts it.
+// At lastEpoch, kfake replaces the producer, aborts the new one, and finds the old transaction again, for ever. With a lower epoch, the
+// second round aborts it. The old ID is unknown by then, so its client stays fenced.
+func (b *Broker) beforeTimeout() {
+	pids := field(reflect.ValueOf(b.cluster), "pids")
+	for producer := range field(pids, "txs").Seq() {
+		replaced := !field(pids, "ids").MapIndex(field(producer, "id")).IsValid()
+		if replaced {
+			field(producer, "epoch").SetInt(lastEpoch - 1)
+		}
+	}
+}
+
 // forgetRequests frees the last request of every connection, also of closed ones, that the
 // functions of guard have seen. kfake only needs them for functions that sleep or see fetches.
 func (b *Broker) forgetRequests() {

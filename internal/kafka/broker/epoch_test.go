@@ -1,0 +1,45 @@
+package broker
+
+import (
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
+)
+
+func TestTransactionTimesOutAtTheLastEpoch(t *testing.T) {
+	dir := t.TempDir()
+	b := start(t, Options{Dir: dir})
+	create(t, client(t, b), "state", 1, nil)
+	transact(t, b, kgo.TryCommit, "before=1")
+	producer := func(cluster reflect.Value) reflect.Value {
+		return field(cluster, "pids", "byTxid").MapIndex(reflect.ValueOf("shard"))
+	}
+	b.exclusive(func(cluster reflect.Value) { field(producer(cluster), "epoch").SetInt(lastEpoch - 1) })
+
+	slow, err := txn.NewClient(options(b), "shard")
+	require.NoError(t, err)
+	defer slow.Close()
+	require.NoError(t, slow.BeginTransaction())
+	produce(t, slow, "state", "slow=1")
+	_, epoch, err := slow.ProducerID(limited(t))
+	require.NoError(t, err)
+	require.EqualValues(t, lastEpoch, epoch)
+	b.exclusive(func(cluster reflect.Value) {
+		field(producer(cluster), "txStart").Set(reflect.ValueOf(time.Now().Add(-time.Hour)))
+	})
+
+	create(t, client(t, b), "other", 1, nil) // kfake looks for timeouts after each request
+	require.Error(t, slow.EndTransaction(limited(t), kgo.TryCommit))
+	transact(t, b, kgo.TryCommit, "after=1")
+	want := []string{"0:before=1", "4:after=1"}
+	require.Equal(t, want, contents(t, b, "state"))
+
+	crashed := start(t, Options{Dir: image(t, dir)})
+	transact(t, crashed, kgo.TryCommit, "again=1")
+	require.Equal(t, append(want, "6:again=1"), contents(t, crashed, "state"))
+}
