@@ -17,7 +17,7 @@ const hostJobs = `
   - name: holder
     lock: db
     on_lost: retry
-    command: 'NOTE; until test -e finish; do sleep 0.2; done; echo holder >>locked'
+    command: 'NOTE; echo start >>locked; until test -e finish; do sleep 0.2; done; echo holder >>locked'
   - {name: waiter, lock: db, command: 'echo waiter >>locked'}
   - name: expire
     timers: {}
@@ -139,9 +139,8 @@ func (c *cluster) requireLockPasses(holder, waiter string) {
 	c.write("finish", "")
 	c.awaitState("holder", holder, "succeeded")
 	c.awaitState("waiter", waiter, "succeeded")
-	want := []string{"holder", "waiter"}
-	if len(c.journal("holder")) > 1 { // the restart took so long that the host gave the permit up
-		slices.Reverse(want)
-	}
-	require.Equal(c.t, want, strings.Fields(c.read("locked")))
+	// If the restart takes so long that the host gives the permit up, the holder is retried. The waiter may have had
+	// no worker meanwhile, and lost its place. Then either goes first, but never during the other's attempt.
+	got := strings.Join(strings.Fields(c.read("locked")), " ")
+	require.Regexp(c.t, `^((start )+holder waiter|(start )+waiter (start )+holder)$`, got)
 }
