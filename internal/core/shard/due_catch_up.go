@@ -52,8 +52,8 @@ func (dt *dueTimes) decideMissed(j *store.Job, until time.Time, burst int, now t
 const (
 	// countedOutage is the longest outage whose due times are all counted. It is as long as a report, and longer than any catch-up window.
 	countedOutage = 400 * 24 * time.Hour
-	// countedForSeconds is how much of a longer one is counted if a job is due more often than each minute.
-	countedForSeconds = 7 * 24 * time.Hour
+	// countedIfFrequent is how much of a longer one is counted if a job is due more often than each minute.
+	countedIfFrequent = 7 * 24 * time.Hour
 )
 
 // uncountedUntil returns up to when the due times from the first missed one on are skipped without being counted,
@@ -66,7 +66,7 @@ func (dt *dueTimes) uncountedUntil(j *store.Job, missed []time.Time, until, now 
 	}
 	counted := countedOutage
 	if last.Sub(first) < (maxWalk-1)*time.Minute {
-		counted = max(countedForSeconds, j.Def.CatchUp.Window)
+		counted = max(countedIfFrequent, j.Def.CatchUp.Window)
 	}
 	// With a whole day, a job and its followers choose the same end.
 	end = now.Add(-counted).Truncate(day).Add(-jobstate.Tick)
