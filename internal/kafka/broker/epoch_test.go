@@ -16,10 +16,7 @@ func TestTransactionTimesOutAtTheLastEpoch(t *testing.T) {
 	b := start(t, Options{Dir: dir})
 	create(t, client(t, b), "state", 1, nil)
 	transact(t, b, kgo.TryCommit, "before=1")
-	producer := func(cluster reflect.Value) reflect.Value {
-		return field(cluster, "pids", "byTxid").MapIndex(reflect.ValueOf("shard"))
-	}
-	b.exclusive(func(cluster reflect.Value) { field(producer(cluster), "epoch").SetInt(lastEpoch - 1) })
+	b.exclusive(func(cluster reflect.Value) { field(shardProducer(cluster), "epoch").SetInt(lastEpoch - 1) })
 
 	slow, err := txn.NewClient(options(b), "shard")
 	require.NoError(t, err)
@@ -30,7 +27,7 @@ func TestTransactionTimesOutAtTheLastEpoch(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, lastEpoch, epoch)
 	b.exclusive(func(cluster reflect.Value) {
-		field(producer(cluster), "txStart").Set(reflect.ValueOf(time.Now().Add(-time.Hour)))
+		field(shardProducer(cluster), "txStart").Set(reflect.ValueOf(time.Now().Add(-time.Hour)))
 	})
 
 	create(t, client(t, b), "other", 1, nil) // kfake looks for timeouts after each request
@@ -42,4 +39,28 @@ func TestTransactionTimesOutAtTheLastEpoch(t *testing.T) {
 	crashed := start(t, Options{Dir: image(t, dir)})
 	transact(t, crashed, kgo.TryCommit, "again=1")
 	require.Equal(t, append(want, "6:again=1"), contents(t, crashed, "state"))
+}
+
+func TestCrashFencesAnOpenTransactionAtTheLastEpoch(t *testing.T) {
+	dir := t.TempDir()
+	b := start(t, Options{Dir: dir})
+	create(t, client(t, b), "state", 1, nil)
+	transact(t, b, kgo.TryCommit, "before=1")
+	b.exclusive(func(cluster reflect.Value) { field(shardProducer(cluster), "epoch").SetInt(lastEpoch - 1) })
+	open, err := txn.NewClient(options(b), "shard")
+	require.NoError(t, err)
+	defer open.Close()
+	require.NoError(t, open.BeginTransaction())
+	produce(t, open, "state", "half=1")
+
+	crashed := start(t, Options{Dir: image(t, dir)})
+	var epoch int64
+	crashed.exclusive(func(cluster reflect.Value) { epoch = field(shardProducer(cluster), "epoch").Int() })
+	require.Greater(t, epoch, int64(lastEpoch), "its client could commit the other half")
+	transact(t, crashed, kgo.TryCommit, "after=1")
+	require.Equal(t, []string{"0:before=1", "4:after=1"}, contents(t, crashed, "state"))
+}
+
+func shardProducer(cluster reflect.Value) reflect.Value {
+	return field(cluster, "pids", "byTxid").MapIndex(reflect.ValueOf("shard"))
 }

@@ -293,8 +293,8 @@ func (c *crash) fence(all map[int64]producer, last *Prepared) error {
 		}
 	}
 	for pid, p := range all {
-		if !p.transactional || p.epoch >= math.MaxInt16-1 {
-			continue // the highest epoch cannot be increased; kfake assigns a new ID
+		if !p.transactional || p.epoch == math.MaxInt16 {
+			continue // only an earlier repair sets that epoch, so no client has it
 		}
 		committed := c.markerWritten(last) && pid == last.ProducerID && p.epoch == last.Epoch
 		entry, err := disk.StateEntry(producerEntry{Type: "endtx", PID: pid, Epoch: p.epoch + 1, Commit: &committed})
