@@ -4,8 +4,12 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/clock"
+	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
 // ProduceByLeader writes the records of a transaction to one leader after the other, and waits for
@@ -16,6 +20,7 @@ import (
 // a time (KIP-890). It refuses the others with CONCURRENT_TRANSACTIONS. Brokers and client then
 // repeat their requests, the more often the busier Kafka is.
 func ProduceByLeader(ctx context.Context, cl *kgo.Client, records []*kgo.Record) (*kgo.Record, error) {
+	awaitNewPartitions(ctx, cl, records)
 	groups := byLeader(cl, records)
 	// The client keeps a record beyond the end of ctx if it may have reached Kafka.
 	answered := make(chan kgo.ProduceResults, 1)
@@ -33,6 +38,35 @@ func ProduceByLeader(ctx context.Context, cl *kgo.Client, records []*kgo.Record)
 		}
 	}
 	return nil, nil
+}
+
+// awaitNewPartitions has cl refresh its metadata if it knows the topic of a record, but not its partition.
+// A queue grows when a worker joins, and other clients learn of that first. cl would fail the record
+// without asking Kafka, and with it the transaction.
+func awaitNewPartitions(ctx context.Context, cl *kgo.Client, records []*kgo.Record) {
+	const limit = 2 * time.Second // a partition that does not exist then fails its record
+	highest := map[string]int32{}
+	for _, r := range records {
+		highest[r.Topic] = max(highest[r.Topic], r.Partition)
+	}
+	deadline := time.Now().Add(limit)
+	for name, number := range highest {
+		for knowsPartition(cl, name, 0) && !knowsPartition(cl, name, number) {
+			if time.Now().After(deadline) {
+				return
+			}
+			cl.ForceMetadataRefresh()
+			if !clock.Sleep(ctx, kafka.MetadataMinAge) {
+				return
+			}
+		}
+	}
+}
+
+// knowsPartition reports whether cl has metadata of a partition. That of an offline one has an error.
+func knowsPartition(cl *kgo.Client, name string, number int32) bool {
+	leader, _, err := cl.PartitionLeader(name, number)
+	return leader >= 0 || err != nil
 }
 
 // byLeader groups records by the leaders of their partitions, -1 where the client knows none.

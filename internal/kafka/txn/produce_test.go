@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -81,4 +82,28 @@ func TestProduceInTurns(t *testing.T) {
 		}
 	}
 	require.Len(t, kafkatest.ReadAll(t, o, "t", fetch.ReadCommitted), rounds*each)
+}
+
+func TestProduceToAPartitionThatWasJustAdded(t *testing.T) {
+	repo.SkipOnRealKafka(t)
+	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(3, "t"))
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	o := kafka.Options{Brokers: c.ListenAddrs()}
+	cl, err := txn.NewClient(o, "growth")
+	require.NoError(t, err)
+	t.Cleanup(cl.Close)
+	kafkatest.Transact(t, cl, kgo.TryAbort, kafkatest.Record("t", 0, "so that three partitions are known"))
+	other, err := o.Client()
+	require.NoError(t, err)
+	t.Cleanup(other.Close)
+	added, err := kadm.NewClient(other).UpdatePartitions(kafkatest.Limited(t), 4, "t")
+	require.NoError(t, err)
+	require.NoError(t, added.Error())
+
+	require.NoError(t, cl.BeginTransaction())
+	_, err = txn.ProduceByLeader(kafkatest.Limited(t), cl, []*kgo.Record{kafkatest.Record("t", 3, "x")})
+	require.NoError(t, err)
+	require.NoError(t, cl.EndTransaction(kafkatest.Limited(t), kgo.TryCommit))
+	require.Len(t, kafkatest.ReadAll(t, o, "t", fetch.ReadCommitted), 1)
 }
