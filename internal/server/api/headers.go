@@ -75,6 +75,9 @@ func (s *server) checkHeaders(o *operation, op *huma.Operation, w http.ResponseW
 			r.Header.Set(name, strings.Join(lines, ", "))
 		}
 	}
+	if err := checkNumberHeaders(op, r.Header); err != nil {
+		return err
+	}
 	emptyCondition := r.Header.Values(ifMatch) != nil && r.Header.Get(ifMatch) == ""
 	if emptyCondition && r.Method != http.MethodGet {
 		return emptyLimit("header." + ifMatch)
@@ -98,6 +101,17 @@ func (s *server) checkHeaders(o *operation, op *huma.Operation, w http.ResponseW
 		}
 	}
 	return conditions{ifMatch: c[ifMatch]}.check("an operation without an ETag", time.Time{}, "*")
+}
+
+// checkNumberHeaders refuses an empty header that the document declares as an integer. huma takes it for a missing one.
+func checkNumberHeaders(op *huma.Operation, header http.Header) error {
+	for _, p := range op.Parameters {
+		isNumber := p.In == "header" && p.Schema.Type == huma.TypeInteger
+		if isNumber && slices.Contains(header.Values(p.Name), "") {
+			return field("header."+p.Name, "must not be empty; omit it instead", "")
+		}
+	}
+	return nil
 }
 
 func (s *server) checkJob(ctx context.Context, c conditions, name string) error {

@@ -73,6 +73,12 @@ func TestAcceptedEmptyLimitsAreWarnedOf(t *testing.T) {
 	}
 }
 
+func TestAnEmptyHeaderIsNotANumber(t *testing.T) {
+	w := newWorld(t)
+	_, fields := w.problem(w.ask(as(access.Admin), "POST", "/api/v1/jobs/a/run", "", "Belfry-Batch-Age: "), http.StatusUnprocessableEntity)
+	require.Equal(t, []string{"header.Belfry-Batch-Age"}, fields)
+}
+
 func TestNoProtectingHeaderIsIgnored(t *testing.T) {
 	w := newWorld(t)
 	ask := func(method, path, body, header string) answer {
