@@ -78,6 +78,23 @@ func ParseBound(text string, zone *time.Location, now time.Time) (Bound, error) 
 	return b, nil
 }
 
+// ErrZeroTime is the error of ParseLimit about Go's zero time.
+var ErrZeroTime = errors.New("0001-01-01 is the zero time, which stands for a time that is not set. Give a real time")
+
+// ParseLimit is like ParseBound for a time that limits a change. It refuses Go's zero time and its
+// date in any zone. A program prints that for a time that is not set, and a repair would have no limit.
+func ParseLimit(text string, zone *time.Location, now time.Time) (Bound, error) {
+	b, err := ParseBound(text, zone, now)
+	if err != nil {
+		return b, err
+	}
+	isZeroDate := b.First.Year() == 1 && b.First.YearDay() == 1
+	if isZeroDate || b.First.IsZero() {
+		return Bound{}, ErrZeroTime
+	}
+	return b, nil
+}
+
 // ParseNext is like ParseBound for something that is to happen. As with at(1), a time of day that has
 // passed is that of tomorrow, and a day without a year is today or the next such day. It also
 // takes a day of the week, as in "monday 08:00".

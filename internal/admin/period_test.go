@@ -128,3 +128,16 @@ func TestParseNextRefusesTheZeroTime(t *testing.T) {
 	_, err := admin.ParseNext("0001-01-01T00:00:00Z", time.UTC, time.Date(2026, 12, 28, 11, 0, 0, 0, time.UTC))
 	require.Error(t, err)
 }
+
+func TestParseLimitRefusesTheZeroTimeInEveryZone(t *testing.T) {
+	now := time.Date(2026, 12, 28, 11, 0, 0, 0, time.UTC)
+	for _, hours := range []int{-5, 0, 9} {
+		zone := time.FixedZone("", hours*3600)
+		for _, text := range []string{"0001-01-01", "0001-01-01 00:00", "0001-01-01T00:00:00Z", "0001-01-01T01:00:00+01:00"} {
+			_, err := admin.ParseLimit(text, zone, now)
+			require.ErrorIs(t, err, admin.ErrZeroTime, "%s at %+d", text, hours)
+		}
+		_, err := admin.ParseLimit("1970-01-01", zone, now)
+		require.NoError(t, err)
+	}
+}

@@ -37,6 +37,9 @@ func (a *Age) UnmarshalText(text []byte) error {
 		return errors.New("must be a duration such as 90m, 12h or 7d, or a time in the past such as yesterday, 03:00 or 2026-03-29")
 	}
 	a.at = b.First
+	if a.at.IsZero() { // it would count as no time, and select nothing
+		a.at = a.at.Add(time.Second)
+	}
 	return nil
 }
 

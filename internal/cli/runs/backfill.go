@@ -75,11 +75,11 @@ func (c *backfillStartCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return err
 	}
-	from, err := admin.ParseBound(c.From, zone, time.Now())
+	from, err := admin.ParseLimit(c.From, zone, time.Now())
 	if err != nil {
 		return cmdutil.UsageError(fmt.Errorf("--from: %w", err))
 	}
-	to, err := admin.ParseBound(c.To, zone, time.Now())
+	to, err := admin.ParseLimit(c.To, zone, time.Now())
 	if err != nil {
 		return cmdutil.UsageError(fmt.Errorf("--to: %w", err))
 	}

@@ -51,7 +51,7 @@ func (c *RepairCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		if err != nil {
 			return err
 		}
-		since, err := admin.ParseBound(c.Since, zone, time.Now())
+		since, err := admin.ParseLimit(c.Since, zone, time.Now())
 		if err != nil {
 			return cmdutil.UsageError(fmt.Errorf("--since: %w", err))
 		}

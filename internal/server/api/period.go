@@ -25,14 +25,18 @@ func (bound) Schema(huma.Registry) *huma.Schema {
 
 // bounds reads the fields from and to of the query or the body. Empty ones are zero.
 func (s *server) bounds(in string, from, to bound, zone *time.Location) (start time.Time, end admin.Bound, err error) {
+	parse := admin.ParseBound
+	if in == "body" { // of a request that writes
+		parse = admin.ParseLimit
+	}
 	read := func(name string, text bound) (admin.Bound, error) {
-		b, err := admin.ParseBound(string(text), zone, s.Now())
+		b, err := parse(string(text), zone, s.Now())
 		switch {
 		case text == "":
+		case errors.Is(err, admin.ErrZeroTime):
+			return b, zeroTime(in + "." + name)
 		case err != nil:
 			return b, field(in+"."+name, err.Error(), "")
-		case in == "body" && b.First.IsZero(): // a repair would have no limit
-			return b, zeroTime(in + "." + name)
 		}
 		return b, nil
 	}

@@ -24,6 +24,7 @@ func TestMistakeIsExplainedAtItsField(t *testing.T) {
 		{"/ask/backfill/crm/sync", "from=yesterday&to=soon&parallel=1", "to", "is not a time"},
 		{"/ask/backfill/crm/sync", "from=yesterday&to=today&parallel=many", "parallel", "must be a number"},
 		{"/ask/repair/crm/sync", "since=soon", "since", "is not a time"},
+		{"/ask/repair/crm/sync", "since=0001-01-01", "since", "is the zero time"},
 	} {
 		form, err := url.ParseQuery(c.form)
 		require.NoError(t, err)

@@ -133,8 +133,8 @@ func chainButton(s *chain.Spec) Button {
 // ChainOptionsOf reads the form of a chainButton as a dry run.
 func ChainOptionsOf(form url.Values, c view.Clock) (admin.ChainOptions, error) {
 	o := admin.ChainOptions{Kind: chain.Kind(form.Get("kind")), Jobs: form["job"]}
-	from, errFrom := site.ParseBound(cmp.Or(form.Get("from"), form.Get("since")), c)
-	to, errTo := site.ParseBound(form.Get("to"), c)
+	from, errFrom := site.ParseLimit(cmp.Or(form.Get("from"), form.Get("since")), c)
+	to, errTo := site.ParseLimit(form.Get("to"), c)
 	o.From, o.To, o.DryRun = from.First, to.Last, true
 	o.OnlyMissed, o.IncludeUnknown, o.Downstream = form.Has("only-missed"), form.Has("include-unknown"), form.Has("downstream")
 	o.IncludeMissed, o.ExcludePaused = form.Has("include-missed"), form.Has("exclude-paused")

@@ -111,6 +111,16 @@ func ParseLabels(text string) (map[string]string, error) {
 // ParseBound reads a bound of a period in the reader's zone. It is zero for an empty text.
 func ParseBound(text string, c view.Clock) (admin.Bound, error) {
 	b, err := admin.ParseBound(text, c.Zone, c.Now)
+	return optionalBound(text, b, err)
+}
+
+// ParseLimit is like ParseBound for a time that limits a change.
+func ParseLimit(text string, c view.Clock) (admin.Bound, error) {
+	b, err := admin.ParseLimit(text, c.Zone, c.Now)
+	return optionalBound(text, b, err)
+}
+
+func optionalBound(text string, b admin.Bound, err error) (admin.Bound, error) {
 	if err != nil && text != "" {
 		return b, BadRequest(err.Error() + ".")
 	}

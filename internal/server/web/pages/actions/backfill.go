@@ -129,8 +129,8 @@ func (s Pages) Backfill(w http.ResponseWriter, r *http.Request) {
 
 // read returns a dry run of the backfill that the form asks for.
 func (f *backfillForm) read(zone *time.Location, now time.Time) (admin.BackfillOptions, error) {
-	from, fromErr := admin.ParseBound(strings.TrimSpace(f.From+" "+f.FromTime), zone, now)
-	to, toErr := admin.ParseBound(strings.TrimSpace(f.To+" "+f.ToTime), zone, now)
+	from, fromErr := admin.ParseLimit(strings.TrimSpace(f.From+" "+f.FromTime), zone, now)
+	to, toErr := admin.ParseLimit(strings.TrimSpace(f.To+" "+f.ToTime), zone, now)
 	b := admin.BackfillOptions{From: from.First, To: to.Last, OnlyMissed: f.Missed, DryRun: true, NeedsOptions: f.Needs.NeedsOptions}
 	if fromErr != nil {
 		return b, site.BadField("from", fromErr.Error()+".")

@@ -42,7 +42,7 @@ func (s Pages) planRepair(ctx context.Context, r *http.Request, rd site.Reader) 
 	if err != nil {
 		return f, o, err
 	}
-	since, wrong := admin.ParseBound(f.Since, zone, rd.Clock.Now)
+	since, wrong := admin.ParseLimit(f.Since, zone, rd.Clock.Now)
 	if wrong != nil && f.Since != "" {
 		f.Problem = wrong.Error() + "."
 		f.mistakes = map[string]string{"since": f.Problem}
