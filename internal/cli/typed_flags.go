@@ -25,7 +25,7 @@ func typedFlags(parsed *kong.Context) map[*kong.Flag]int {
 // checkTypedFlags reports values that would be dropped in silence. Wrappers repeat a flag to override
 // their defaults, so that is no error. An empty limit usually comes from a variable that is not set.
 func checkTypedFlags(s *cmdutil.Session, parsed *kong.Context) error {
-	typed, widened := typedFlags(parsed), widenedByEmpty(parsed.Command())
+	typed, widened := typedFlags(parsed), widenedByEmpty(parsed)
 	limits := []string{"cluster", "label", "job", "host", "since", "policy", "trusted-keys"}
 	for _, f := range parsed.Flags() {
 		hasEmptyItem := f.IsCumulative() && typedEmpty(parsed.Args, f)
@@ -48,15 +48,18 @@ func checkTypedFlags(s *cmdutil.Session, parsed *kong.Context) error {
 }
 
 // widenedByEmpty returns the flags of a command that would make it change more, or for longer, if they were empty.
-func widenedByEmpty(command string) []string {
+func widenedByEmpty(parsed *kong.Context) []string {
 	is := func(names ...string) bool {
-		return slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(command+" ", name+" ") })
+		return slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(parsed.Command()+" ", name+" ") })
 	}
+	deletes := slices.ContainsFunc(parsed.Flags(), func(f *kong.Flag) bool { return f.Name == "delete" && f.IsBool() && f.Target.Bool() })
 	switch {
 	case is("pause", "skip", "mute", "run", "repair"):
 		return []string{"label", "host", "since"}
 	case is("resume", "dead requeue", "dead discard"):
 		return []string{"label", "job", "reason", "timer-key"}
+	case is("logs") && deletes:
+		return []string{"host"}
 	case is("token"):
 		return []string{"label", "cluster", "expires"}
 	case is("host"):

@@ -42,6 +42,8 @@ func (c *LogsCmd) Validate() error {
 	switch {
 	case c.Delete && selectsPart:
 		return errors.New("--delete removes the output of all attempts, and cannot be combined with --follow or --attempt")
+	case c.Delete && c.ID == "": // such as an unset variable, which would select the last run of any job
+		return errors.New("the job or run is empty. Name the one whose output you want to delete")
 	case c.Yes && !c.Delete:
 		return errors.New("--yes only applies to --delete")
 	}
