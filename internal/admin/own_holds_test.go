@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -137,4 +138,35 @@ func TestDeploymentDoesNotResumeAJobThatHasFailedTooOften(t *testing.T) {
 		require.Equal(t, failures == 2, sent.Unchanged, name)
 		require.Len(t, b.requests(name), 3-failures, name)
 	}
+}
+
+func TestAPauseKeepsItsAuthorThroughADeployment(t *testing.T) {
+	b := newBackends(t)
+	b.define(hourly("payouts", "east"))
+	deployer := ann()
+	deployer.Name = "deployer"
+	send := func(who access.Principal, h admin.HoldRequest) {
+		h.Job, h.Recalls = "payouts", &admin.Recalls{}
+		_, err := b.steer.As(who).Hold(t.Context(), h)
+		require.NoError(t, err)
+		st := jobstate.JobState{Job: h.Job}
+		for _, r := range b.requests(h.Job) {
+			st.ApplyHold(&r)
+		}
+		value, err := topic.EncodeState(st)
+		b.put(b.kafka.Names.State(), h.Job, value, err)
+	}
+	pause := func() admin.Pause {
+		j, err := b.kafka.JobStatus(t.Context(), "payouts")
+		require.NoError(t, err)
+		return *j.Pause
+	}
+	send(ann(), admin.HoldRequest{Verb: admin.HoldPause, Reason: "holiday", Until: b.ago(-3000)})
+	before := pause()
+	require.Equal(t, "ann", before.By)
+
+	send(deployer, admin.HoldRequest{Verb: admin.HoldPause, Reason: "deploy", Bulk: true})
+	require.Equal(t, admin.Pause{By: "ann", At: before.At, Reason: "holiday"}, pause())
+	send(deployer, admin.HoldRequest{Verb: admin.HoldResume, Reason: "deploy", Bulk: true})
+	require.Equal(t, before, pause())
 }

@@ -38,7 +38,8 @@ func pauseOf(j *topic.Job, holds jobstate.Holds, lastPause func(name string) aud
 	if last.Action != audit.JobPause {
 		return &Pause{Until: holds.PausedUntil}
 	}
-	return &Pause{By: last.By, At: last.At.UTC(), Reason: PauseNoteOf(&last).Reason, Until: holds.PausedUntil}
+	note := PauseNoteOf(&last)
+	return &Pause{By: note.PausedBy, At: note.PausedAt.UTC(), Reason: note.Reason, Until: holds.PausedUntil}
 }
 
 // PauseNote is what the audit record of a pause says about it.
@@ -48,12 +49,19 @@ type PauseNote struct {
 	// ExtendedFor is the reason of a bulk pause that has moved the end from OwnUntil to Until.
 	ExtendedFor string    `json:"extended_for"`
 	OwnUntil    time.Time `json:"own_until"`
+	// PausedBy and PausedAt say who gave the reason, and when. A record only has them if it extends or
+	// restores the pause of an earlier record, as those of a deployment do.
+	PausedBy string    `json:"paused_by"`
+	PausedAt time.Time `json:"paused_at"`
 }
 
 // PauseNoteOf reads the audit record of a pause.
 func PauseNoteOf(r *audit.Record) (n PauseNote) {
 	_ = topic.Unmarshal(r.After, &n) // a pause without a reason has no fields
 	n.Reason = strings.ToValidUTF8(n.Reason[:min(len(n.Reason), MaxPauseReason)], "")
+	if n.PausedAt.IsZero() {
+		n.PausedBy, n.PausedAt = r.By, r.At
+	}
 	return n
 }
 
@@ -65,6 +73,9 @@ func (n PauseNote) Fields() map[string]any {
 	}
 	if n.ExtendedFor != "" {
 		fields["extended_for"], fields["own_until"] = n.ExtendedFor, n.OwnUntil
+	}
+	if !n.PausedAt.IsZero() {
+		fields["paused_by"], fields["paused_at"] = n.PausedBy, n.PausedAt
 	}
 	return fields
 }

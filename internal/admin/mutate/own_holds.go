@@ -55,7 +55,9 @@ func (s *writer) keepPause(ctx context.Context, q *draft, j *job.Job, sent *admi
 	case own.lastsThrough(until):
 		sent.Unchanged, sent.Until = true, own.Until
 		q.request.Until = own.Until
-	case own.Reason != q.hold.Reason && own.OwnUntil.IsZero():
+	case own.Reason == q.hold.Reason: // the sender takes the pause over
+		note.PausedBy, note.PausedAt = "", time.Time{}
+	case own.OwnUntil.IsZero():
 		note.ExtendedFor, note.OwnUntil = q.hold.Reason, own.Until
 	}
 	q.fields = note.Fields()
@@ -90,7 +92,8 @@ func (s *writer) resumeOnly(ctx context.Context, q *draft, j *job.Job, sent *adm
 		sent.Warnings = append(sent.Warnings, fmt.Sprintf(`%s stays paused after %s. Run "belfry resume %[1]s" when it is fixed`, j.Name, run.FailedRuns(own.failures)))
 	case own.Reason == q.hold.Reason:
 	case own.OwnUntil.After(s.now()):
-		q.action, q.fields = audit.JobPause, admin.PauseNote{Reason: own.Reason}.Fields()
+		restored := admin.PauseNote{Reason: own.Reason, PausedBy: own.PausedBy, PausedAt: own.PausedAt}
+		q.action, q.fields = audit.JobPause, restored.Fields()
 		q.request.Type, q.request.Until = run.RequestPause, own.OwnUntil
 		sent.Until = own.OwnUntil
 	}
