@@ -191,12 +191,14 @@ func (s *Mutator) checkedRecords(who access.Principal, at time.Time, c *admin.Ch
 }
 
 func mayMake(who access.Principal, c *admin.Change) error {
-	if c.Before != nil {
-		if err := who.MayWith(access.Editor, c.Name, c.Before.Cluster, c.Before.Labels); err != nil {
-			return err
-		}
+	if err := who.MayWith(access.Editor, c.Name, c.Job.Cluster, c.Job.Labels); err != nil {
+		return err
 	}
-	return who.MayWith(access.Editor, c.Name, c.Job.Cluster, c.Job.Labels)
+	editor := who.For(access.Editor)
+	if c.Before != nil && !editor.Scope.Covers(c.Before.Cluster, c.Before.Labels) {
+		return &access.DeniedError{Principal: editor, Needed: access.Editor, Job: c.Name, Existing: true}
+	}
+	return nil
 }
 
 // records returns the records of a change: the job and the audit record. overrides is

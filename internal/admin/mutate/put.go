@@ -199,7 +199,7 @@ func (e *edit) try(ctx context.Context) error {
 		return err
 	}
 	if hidden {
-		return &access.DeniedError{Principal: e.who, Needed: access.Editor, Job: e.name}
+		return &access.DeniedError{Principal: e.who, Needed: access.Editor, Job: e.name, Existing: true}
 	}
 	if c.Before != nil && c.Kind != admin.Removed && same(*c.Before, c.Job) {
 		return nil

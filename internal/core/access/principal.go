@@ -37,6 +37,8 @@ type DeniedError struct {
 	Needed    Role
 	// Job is the requested job, if it is outside of the principal's scope.
 	Job string
+	// Existing says that the principal's definition of Job is within the scope, but the stored one is not.
+	Existing bool
 	// Worker is the requested worker, if the scope lacks some jobs of its cluster.
 	Worker string
 	// Limited says that the role would be sufficient without the scope.
@@ -60,9 +62,11 @@ func (e *DeniedError) Error() string {
 	return fmt.Sprintf("%s has the role %s; this needs the role %s", e.Principal.Name, e.Principal.Role, e.Needed)
 }
 
-// remedy says what the scope asks of a job. It says nothing about the job, which may be hidden.
+// remedy says what the scope asks of a job. It says nothing about the job's definition, which may be hidden.
 func (e *DeniedError) remedy() string {
 	switch needs := e.Principal.Scope.requirement(); {
+	case e.Existing:
+		return "A job with this name already exists. Choose another name, or use a token or login that covers that job"
 	case needs == "":
 		return "Use a token or login that covers this job"
 	case e.Needed == Editor:
