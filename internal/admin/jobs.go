@@ -169,6 +169,8 @@ type JobStates struct {
 	Unlisted int        `json:"unlisted"`
 	// Locks are not sent by a server, whose Status has them.
 	Locks []Lock `json:"-"`
+	// RunningDeleted counts the started runs of deleted jobs. A server does not send it either.
+	RunningDeleted int `json:"-"`
 }
 
 // JobSet is the content of job files.

@@ -108,6 +108,13 @@ func (t *Topics) jobStates(ctx context.Context, f admin.JobFilter, waits bool) (
 		s.CountUnlisted(&st)
 		all.Jobs = append(all.Jobs, s)
 	}
+	for name := range states.Jobs {
+		if _, defined := jobs[name]; !defined {
+			st := states.Jobs[name]
+			deleted := admin.JobState{Active: st.ActiveByDue()}
+			all.RunningDeleted += deleted.Running()
+		}
+	}
 	if waits && err == nil {
 		err = t.addWaits(ctx, all.Jobs, states, sources.Job)
 	}

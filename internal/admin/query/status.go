@@ -21,13 +21,13 @@ func (t *Topics) Status(ctx context.Context) (admin.Status, error) {
 	if err != nil {
 		return admin.Status{}, err
 	}
-	v := status.Survey{Facts: diagnosis.Facts{Now: t.now()}, Locks: states.Locks}
+	v := status.Survey{Facts: diagnosis.Facts{Now: t.now()}, Locks: states.Locks, RunningDeleted: states.RunningDeleted}
 	v.SetJobs(states.Jobs)
 	letters, err := t.DeadLetters(ctx, admin.DeadFilter{Since: v.Facts.Now.Add(-24 * time.Hour), Waiting: true, Page: admin.Page{Limit: 1}})
 	if err != nil {
 		return admin.Status{}, err
 	}
-	v.Counts = admin.Counts{Jobs: len(states.Jobs), Aside: states.Unlisted, Dead: letters.Total}
+	v.Counts = admin.Counts{Jobs: len(states.Jobs), Aside: states.Unlisted, Running: states.RunningDeleted, Dead: letters.Total}
 	if v.Facts.Members, err = t.Members(ctx, admin.MemberFilter{}); err != nil {
 		return admin.Status{}, err
 	}

@@ -53,7 +53,7 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 			}
 		}
 	}
-	v.Facts.RunsOmitted = v.attempts() < v.Counts.Running
+	v.Facts.RunsOmitted = v.attempts() < v.Counts.Running-v.RunningDeleted
 	stopped := false
 	for _, f := range diagnosis.Check(&v.Facts) {
 		if f.Problem != "" {

@@ -13,6 +13,8 @@ type Survey struct {
 	// Kafka is what keeps Kafka from taking records, and hosts from connecting.
 	Kafka []admin.Problem
 	Locks []admin.Lock
+	// RunningDeleted is the part of Counts.Running whose jobs were deleted.
+	RunningDeleted int
 
 	jobs []admin.JobState
 }

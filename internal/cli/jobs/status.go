@@ -133,7 +133,7 @@ func (c *StatusCmd) frame(s *cmdutil.Session, status *admin.Status, redraws bool
 
 func printStatus(s *cmdutil.Session, status *admin.Status) error {
 	s.Printf("%s\n", status.Sentence)
-	if n := &status.Counts; n.Jobs > 0 {
+	if n := &status.Counts; n.Jobs > 0 || n.Running > 0 {
 		s.Printf("%s in progress, %s paused.\n", cmdutil.Counted(n.Running, "run"), cmdutil.Counted(n.Paused, "job"))
 	}
 	for _, l := range status.Locks {

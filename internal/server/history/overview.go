@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // Overview summarises the state of all jobs.
@@ -26,6 +28,8 @@ type Overview struct {
 	// requeued nor discarded, up to 10,000.
 	Dead       int   `json:"dead"`
 	Unreadable int64 `json:"unreadable"`
+	// RunningDeleted is the part of Running whose jobs were deleted.
+	RunningDeleted int `json:"-"`
 	// Fires contains the runs due in each minute of the last hour, oldest
 	// first. The last element is the current minute.
 	Fires []Fires `json:"fires"`
@@ -74,6 +78,10 @@ func (d *DB) Overview(ctx context.Context, now time.Time) (Overview, error) {
 			&o.Jobs, &o.Running, &o.Queued, &o.Failing, &o.Late, &o.Paused, &o.Aside, &o.Blocked, &o.NotInTime, &o.Stalled); err != nil {
 			return err
 		}
+		if o.RunningDeleted, err = q.countRunningDeleted(); err != nil {
+			return err
+		}
+		o.Running += o.RunningDeleted
 		if err := q.each("SELECT DISTINCT j.cluster "+jobs+" AND j.paused = 0", stands.args, func(scan func(...any) error) error {
 			var cluster string
 			err := scan(&cluster)
@@ -104,6 +112,19 @@ func (d *DB) Overview(ctx context.Context, now time.Time) (Overview, error) {
 		o.Slots = append(o.Slots, *slots[cluster])
 	}
 	return o, err
+}
+
+// countRunningDeleted counts the started runs of deleted jobs, whose commands run to their end.
+func (q *snapshot) countRunningDeleted() (n int, err error) {
+	const where = "r.state = ? AND r.state <> 5 AND j.digest IS NULL" // as in startedRuns
+	err = q.eachRun(where, []any{stateColumn(run.StateStarted)}, func(r *ledger.Run) error {
+		c := columnsOf(r)
+		if c.running() && !c.child && q.visibility.Run(r) {
+			n++
+		}
+		return nil
+	})
+	return n, err
 }
 
 // slotsOf adds up the slots of the living workers of each cluster.

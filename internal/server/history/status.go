@@ -43,6 +43,7 @@ func (d *DB) StatusOf(ctx context.Context, o *Overview, now time.Time) (admin.St
 		Counts: admin.Counts{Jobs: o.Jobs, Failing: o.Failing, Blocked: o.Blocked, Late: o.Late, Unmet: o.NotInTime, Stalled: o.Stalled, Paused: o.Paused, Aside: o.Aside, Running: o.Running, Dead: o.Dead},
 		Facts:  diagnosis.Facts{Now: now, Limited: scope.LimitsRights(), Filtered: len(scope.Chosen) > 0, Delivery: d.Delivery(ctx)},
 	}
+	v.RunningDeleted = o.RunningDeleted
 	for _, slots := range o.Slots {
 		if slots.Workers == 0 {
 			v.Counts.Unserved = append(v.Counts.Unserved, slots.Cluster)
