@@ -164,7 +164,7 @@ func (s *writer) mute(ctx context.Context, h *admin.HoldRequest) (admin.Receipt,
 func (s *writer) holdWarnings(ctx context.Context, r *run.Request, j *job.Job) (warnings []string) {
 	timedPause := r.Type == run.RequestPause && !r.Until.IsZero()
 	skip := r.Type == run.RequestSkip && !r.Due.IsZero()
-	muteOrUndo := r.Type == run.RequestMute || r.Type == run.RequestSkip
+	muteOrUndo := r.Type == run.RequestMute || r.Type == run.RequestSkip || r.Type == run.RequestResume
 	switch {
 	case timedPause, skip:
 	case muteOrUndo:
@@ -186,10 +186,11 @@ func (s *writer) holdWarnings(ctx context.Context, r *run.Request, j *job.Job) (
 	return warnings
 }
 
-// pendingWarnings says that a mute or an undo waits for a scheduler. The state of the job then lacks
+// pendingWarnings says that a mute, a resume or an undo waits for a scheduler. The state of the job then lacks
 // the other requests that wait, so the receipt cannot name a longer mute among them.
 func (s *writer) pendingWarnings(ctx context.Context, r *run.Request) []string {
-	live, err := s.liveMembersAt(ctx)
+	members := func(ctx context.Context, _ struct{}) (rosterAt, error) { return s.liveMembersAt(ctx) }
+	live, err := admin.AdvisoryRead(ctx, members, struct{}{}) // the request is stored whether or not they can be read
 	if err != nil || admin.NoSchedulerWarning(&live.roster, live.at) == "" {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
@@ -32,28 +33,30 @@ func (c *ResumeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			}
 		}
 		// The request is sent whatever the state says, because a pause may be on its way.
-		def := &j.Job.Job
-		h := c.HoldRequest(admin.HoldResume, def.Name)
+		h := c.HoldRequest(admin.HoldResume, j.Job.Job.Name)
 		h.Reason = c.Reason
 		sent, err := k.Hold(ctx, h)
+		s.NoteAll(sent.Warnings)
+		r := cmdutil.JobResult{Result: "unchanged", Until: sent.Until, Warnings: sent.Warnings}
+		def := &j.Job.Job
 		switch {
 		case def.Paused:
-			return cmdutil.JobResult{Result: "unchanged", Text: fmt.Sprintf("%s stays paused, because it is paused in its definition (%s)", def.Name, render.OrDash(def.Source))}, err
-		case sent.Unchanged && j.Paused:
-			s.NoteAll(sent.Warnings)
-			text := fmt.Sprintf("%s stays paused (%s)", def.Name, j.Pause.Text(render.When))
-			return cmdutil.JobResult{Result: "unchanged", Until: sent.Until, Warnings: sent.Warnings, Text: text}, err
-		case sent.Unchanged:
-			return cmdutil.JobResult{Result: "unchanged", Until: sent.Until, Text: def.Name + " has no pause with this reason"}, err
-		case !sent.Until.IsZero():
-			return cmdutil.JobResult{Result: "unchanged", Until: sent.Until, Text: def.Name + " stays paused until " + render.When(sent.Until) + ", as it was before"}, err
+			r.Until, r.Text = time.Time{}, fmt.Sprintf("%s stays paused, because it is paused in its definition (%s)", def.Name, render.OrDash(def.Source))
 		case withState && !j.Paused && c.Reason == "":
-			return cmdutil.JobResult{Result: "unchanged", Text: def.Name + " was not paused"}, err
+			r.Text = def.Name + " was not paused"
+		case sent.Unchanged && j.Paused:
+			r.Text = fmt.Sprintf("%s stays paused (%s)", def.Name, j.Pause.Text(render.When))
+		case sent.Unchanged && c.Reason != "":
+			r.Text = def.Name + " has no pause with this reason"
+		case !sent.Until.IsZero():
+			r.Text = def.Name + " stays paused until " + render.When(sent.Until) + ", as it was before"
+		default:
+			r.Result, r.Text = "resumed", def.Name+" is resumed"
+			if h.Bulk && c.Reason == "" && j.Pause != nil && j.Pause.Reason != "" {
+				s.Note("%s was %s", def.Name, j.Pause.Text(render.When))
+			}
 		}
-		if h.Bulk && c.Reason == "" && j.Pause != nil && j.Pause.Reason != "" {
-			s.Note("%s was %s", def.Name, j.Pause.Text(render.When))
-		}
-		return cmdutil.JobResult{Result: "resumed", Text: def.Name + " is resumed"}, err
+		return r, err
 	})
 }
 
