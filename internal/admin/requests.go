@@ -24,10 +24,10 @@ type Receipt struct {
 	Warnings   []string  `json:"warnings,omitempty" doc:"Which jobs are left out, and which runs are left waiting."`
 	// Stopped is counted before the request is sent, so it can be off by the runs of that moment.
 	Stopped int       `json:"stopped,omitzero" doc:"For a pause or the cancellation of a job's backlog, the number of waiting runs that it stops."`
-	Skip    time.Time `json:"skip,omitzero" doc:"The due time that is skipped, or that runs after all."`
+	Skip    time.Time `json:"skip,omitzero" doc:"The due time that is skipped, or that runs after all. In the dry run of a run, set if overlap would skip it."`
 
-	Unchanged bool      `json:"unchanged,omitzero" doc:"True if the job keeps its pause or mute, or if a resume finds no pause with its reason."`
-	Until     time.Time `json:"until,omitzero" doc:"The end of the pause or mute that the job keeps."`
+	Unchanged bool      `json:"unchanged,omitzero" doc:"True if the job keeps its pause or mute, or if a resume finds no pause with its reason. In a dry run, also if there is nothing to undo."`
+	Until     time.Time `json:"until,omitzero" doc:"The end of the pause or mute that the job keeps. In a dry run, also of the one that it would get."`
 	// Due and Cluster are those of a new run. A server leaves them out.
 	Due     time.Time `json:"-"`
 	Cluster string    `json:"-"`
@@ -35,7 +35,12 @@ type Receipt struct {
 
 // Unsent returns what r says about a request that is not sent. It names no request and no run.
 func (r *Receipt) Unsent() Receipt {
-	return Receipt{Warnings: r.Warnings, Stopped: r.Stopped, Skip: r.Skip, Unchanged: r.Unchanged, Until: r.Until}
+	unsent := *r
+	unsent.Request, unsent.Run, unsent.Chain, unsent.Downstream = "", "", "", nil
+	for i := range r.Downstream {
+		unsent.Downstream = append(unsent.Downstream, r.Downstream[i].Unsent())
+	}
+	return unsent
 }
 
 // Ref returns the run that the request creates, for Follow of the same backend.

@@ -84,6 +84,35 @@ func (s *writer) describePause(ctx context.Context, q *draft, sent *admin.Receip
 	}
 }
 
+// describeHold adds to the receipt of a dry run when a hold would end, or that the request would change nothing.
+// The real request is sent even then, because an opposite one may be on its way. h may be nil.
+func (s *writer) describeHold(ctx context.Context, h *admin.HoldRequest, j *job.Job, sent *admin.Receipt) {
+	if h == nil || sent.Unchanged {
+		return
+	}
+	if !h.Until.IsZero() {
+		sent.Until = h.Until.UTC()
+		return
+	}
+	st, err := s.stateInTime(ctx, h.Job)
+	if err != nil {
+		return
+	}
+	switch h.Verb {
+	case admin.HoldPause:
+		pausedWithoutEnd := st.Paused && st.Holds.PausedUntil.IsZero()
+		sent.Unchanged = pausedWithoutEnd || j.Paused
+	case admin.HoldResume:
+		nothingToEnd := !st.Paused && h.Reason == "" // with a reason, resumeOnly has found the pause
+		sent.Unchanged = nothingToEnd || j.Paused
+	case admin.HoldUnskip:
+		sent.Unchanged = !st.Holds.Skip.After(s.now())
+	case admin.HoldUnmute:
+		sent.Unchanged = !st.Holds.MutedUntil.After(s.now())
+	case admin.HoldSkip, admin.HoldMute:
+	}
+}
+
 // replacedReason says which other reason a pause replaces, or returns "".
 func (s *writer) replacedReason(ctx context.Context, h *admin.HoldRequest) string {
 	own, _ := s.currentPause(ctx, h.Job) // the pause matters more than its description

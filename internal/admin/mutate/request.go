@@ -123,6 +123,7 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 	if errors.Is(err, admin.ErrWouldSend) {
 		sent.Warnings = slices.Concat(sent.Warnings, s.holdWarnings(ctx, r, &j))
 		s.describeStart(ctx, r, &j, &sent)
+		s.describeHold(ctx, q.hold, &j, &sent)
 		return sent.Unsent(), err
 	} else if err != nil {
 		return admin.Receipt{}, err

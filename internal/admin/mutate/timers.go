@@ -257,7 +257,9 @@ func (s *writer) triggerAt(ctx context.Context, name string, o *admin.RunOptions
 		q.request.Timer, q.fields = &sent[0], map[string]any{"at": r.At, "timer": r.Key, "params": r.Params}
 		return s.writeRequests(ctx, q)
 	})
-	if err != nil {
+	if errors.Is(err, admin.ErrWouldSend) {
+		return admin.Receipt{Job: name, Params: r.Params}, err
+	} else if err != nil {
 		return admin.Receipt{}, err
 	}
 	if results[0].Why != "" {

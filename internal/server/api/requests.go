@@ -28,7 +28,7 @@ func receiptResponse(a admin.Receipt, err error) (*receiptOutput, error) {
 
 // Checked is part of the requests that have a dry run.
 type Checked struct {
-	DryRun bool `query:"dry_run" doc:"Only make the checks. If they pass, the receipt has the warnings, but no IDs."`
+	DryRun bool `query:"dry_run" doc:"Only make the checks. If they pass, the receipt says what the request would do, and has no IDs."`
 
 	BatchAge int32 `header:"Belfry-Batch-Age" minimum:"0" doc:"If you send this request for many jobs in a row, the milliseconds since you began. The server then reuses the states of jobs that it has read since, for up to a minute."`
 }

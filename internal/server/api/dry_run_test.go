@@ -1,0 +1,45 @@
+package api_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/go-json-experiment/json"
+	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
+)
+
+func TestReceiptOfADryRunSaysWhatWouldHappen(t *testing.T) {
+	w, who := newWorld(t), as(access.Admin)
+	got := w.ask(who, "POST", "/api/v1/apply", `{"jobs":[
+		{"name":"a","command":["true"],"schedule":"0 0 1 1 *"},
+		{"name":"b","command":["true"],"needs":[{"job":"a"}]},
+		{"name":"off","command":["true"],"paused":true}]}`)
+	require.Equal(t, http.StatusOK, got.status, got.body)
+	until := time.Now().Add(time.Hour).UTC().Truncate(time.Second)
+	withEnd := `{"until":"` + until.Format(time.RFC3339) + `"}`
+	for _, c := range []struct {
+		path, body string
+		want       admin.Receipt
+	}{
+		{"a/pause", "", admin.Receipt{Job: "a"}},
+		{"a/pause", withEnd, admin.Receipt{Job: "a", Until: until}},
+		{"a/mute", withEnd, admin.Receipt{Job: "a", Until: until}},
+		{"off/pause", "", admin.Receipt{Job: "off", Unchanged: true}},
+		{"a/resume", "", admin.Receipt{Job: "a", Unchanged: true}},
+		{"a/unmute", "", admin.Receipt{Job: "a", Unchanged: true}},
+		{"a/unskip", "", admin.Receipt{Job: "a", Unchanged: true}},
+		{"a/run", `{"env":{"A":"1"}}`, admin.Receipt{Job: "a", EnvNames: []string{"A"}}},
+		{"a/run", `{"downstream":true}`, admin.Receipt{Job: "a", Downstream: []admin.Receipt{{Job: "b"}}}},
+	} {
+		got := w.ask(who, "POST", "/api/v1/jobs/"+c.path+"?dry_run=true", c.body)
+		require.Equal(t, http.StatusAccepted, got.status, got.body)
+		var receipt admin.Receipt
+		require.NoError(t, json.Unmarshal([]byte(got.body), &receipt))
+		receipt.Warnings = nil // no scheduler and no worker is running
+		require.Equal(t, c.want, receipt, c.path)
+	}
+}
