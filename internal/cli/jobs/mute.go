@@ -14,7 +14,7 @@ import (
 type MuteCmd struct {
 	cmdutil.JobTargets
 	untilFlags
-	Undo bool `help:"End the mute now."`
+	Undo bool `help:"End the mute now, whoever set it."`
 }
 
 func (MuteCmd) Help() string {
