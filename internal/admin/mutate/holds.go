@@ -193,10 +193,10 @@ func (s *writer) mute(ctx context.Context, h *admin.HoldRequest) (admin.Receipt,
 func (s *writer) holdWarnings(ctx context.Context, r *run.Request, j *job.Job) (warnings []string) {
 	timedPause := r.Type == run.RequestPause && !r.Until.IsZero()
 	skip := r.Type == run.RequestSkip && !r.Due.IsZero()
-	muteOrUndo := r.Type == run.RequestMute || r.Type == run.RequestSkip || r.Type == run.RequestResume
+	isHold := slices.Contains([]run.RequestType{run.RequestPause, run.RequestResume, run.RequestSkip, run.RequestMute}, r.Type)
 	switch {
 	case timedPause, skip:
-	case muteOrUndo:
+	case isHold:
 		return s.pendingWarnings(ctx, r)
 	default:
 		return nil
@@ -207,7 +207,7 @@ func (s *writer) holdWarnings(ctx context.Context, r *run.Request, j *job.Job) (
 	if j.DependsOnPast {
 		warnings = append(warnings, j.Name+" has depends_on_past, so its later runs are blocked until you repair what is skipped")
 	}
-	live, err := s.liveMembersAt(ctx)
+	live, err := s.membersInTime(ctx)
 	warning := admin.NoSchedulerWarning(&live.roster, live.at)
 	if err == nil && warning != "" {
 		warnings = append(warnings, warning)
@@ -215,11 +215,10 @@ func (s *writer) holdWarnings(ctx context.Context, r *run.Request, j *job.Job) (
 	return warnings
 }
 
-// pendingWarnings says that a mute, a resume or an undo waits for a scheduler. The state of the job then lacks
+// pendingWarnings says that a request waits for a scheduler. The state of the job then lacks
 // the other requests that wait, so the receipt cannot name a longer mute among them.
 func (s *writer) pendingWarnings(ctx context.Context, r *run.Request) []string {
-	members := func(ctx context.Context, _ struct{}) (rosterAt, error) { return s.liveMembersAt(ctx) }
-	live, err := admin.AdvisoryRead(ctx, members, struct{}{}) // the request is stored whether or not they can be read
+	live, err := s.membersInTime(ctx)
 	if err != nil || admin.NoSchedulerWarning(&live.roster, live.at) == "" {
 		return nil
 	}

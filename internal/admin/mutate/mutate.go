@@ -48,10 +48,11 @@ type Mutator struct {
 
 // shared is what all copies of a Mutator have in common.
 type shared struct {
-	hooksUnderWay atomic.Int32
-	accepted      acceptedHooks
-	firstWrite    sync.Once
-	stateTimedOut atomic.Pointer[time.Time]
+	hooksUnderWay   atomic.Int32
+	accepted        acceptedHooks
+	firstWrite      sync.Once
+	stateTimedOut   atomic.Pointer[time.Time]
+	membersTimedOut atomic.Pointer[time.Time]
 
 	unneeded    atomic.Pointer[unneeded]
 	answers     timerAnswers

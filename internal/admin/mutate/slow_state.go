@@ -39,3 +39,17 @@ func (s *Mutator) stateInTime(ctx context.Context, name string) (query.StateAt, 
 	defer cancel()
 	return s.state(ctx, name)
 }
+
+// membersInTime reads the members for a warning. Like stateInTime, it gives up soon, and then fails at once for a while.
+func (s *Mutator) membersInTime(ctx context.Context) (rosterAt, error) {
+	if at := s.membersTimedOut.Load(); at != nil && s.now().Sub(*at) < slowStateFor {
+		return rosterAt{}, context.DeadlineExceeded
+	}
+	ctx, cancel := context.WithTimeout(ctx, countWait)
+	defer cancel()
+	live, err := s.liveMembersAt(ctx)
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		s.membersTimedOut.Store(new(s.now()))
+	}
+	return live, err
+}
