@@ -19,9 +19,11 @@ func (f *Facts) HasDrained(cluster string) bool {
 	return slices.ContainsFunc(f.Members.Drained, func(d member.Drain) bool { return d.Cluster == cluster })
 }
 
-// waitsForDrained reports whether a drained worker could run j, and no other live one.
+// waitsForDrained reports whether a drained worker could run j, and no other live one. A worker that has just
+// started, as to replace the drained one, only counts once it has its partitions.
 func (f *Facts) waitsForDrained(live []*member.Heartbeat, j *Job) bool {
-	if slices.ContainsFunc(live, func(w *member.Heartbeat) bool { return w.TakesRuns() && j.Need.MetBy(w) }) {
+	couldRun := func(w *member.Heartbeat) bool { return w.TakesRuns() && j.Need.MetBy(w) && !awaitsPartitions(w) }
+	if slices.ContainsFunc(live, couldRun) {
 		return false
 	}
 	return slices.ContainsFunc(f.Members.Drained, func(d member.Drain) bool {

@@ -2,6 +2,7 @@ package diagnosis
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -20,6 +21,21 @@ func TestDrainedWorkerIsNoProblem(t *testing.T) {
 
 	f.Jobs[1].Paused = false
 	require.Equal(t, []string{"cluster none has no live worker, so these jobs wait: b"}, problems(t, f))
+}
+
+func TestReplacementOfADrainedWorkerHasTimeToGetAPartition(t *testing.T) {
+	f := healthy()
+	other, drained := f.Members.Members[2], &f.Members.Members[2]
+	other.ID, other.Runs.Partitions = "w-2", []int32{0, 1, 2}
+	drained.Labels, f.Jobs[0].Need.RunsOn = map[string]string{"role": "db"}, "role=db"
+	replacement := *drained
+	replacement.ID, replacement.StartedAt = "w-3", f.Now.Add(-time.Second)
+	drained.Drained, f.Members.Drained = true, []member.Drain{{Worker: "w-1", Cluster: "prod"}}
+	f.Members.Members = append(f.Members.Members, other, replacement)
+	require.Empty(t, problems(t, f))
+
+	f.Members.Members[len(f.Members.Members)-1].StartedAt = replacement.At.Add(-assignedWithin)
+	require.Contains(t, problems(t, f)[0], "not assigned a partition")
 }
 
 func TestStoppingWorkerIsNoReasonToResize(t *testing.T) {

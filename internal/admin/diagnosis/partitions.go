@@ -82,6 +82,16 @@ func (f *Facts) spares(workers []*member.Heartbeat, queue run.Queue) (names []st
 	return names
 }
 
+// awaitsPartitions reports whether w has just started, and has no partition yet of a queue that it reads.
+func awaitsPartitions(w *member.Heartbeat) bool {
+	unassigned := func(s member.Slots) bool { return s.Total > 0 && len(s.Partitions) == 0 }
+	return justStarted(w) && slices.ContainsFunc([]member.Slots{w.Runs, w.Retries}, unassigned)
+}
+
+func justStarted(w *member.Heartbeat) bool {
+	return !w.StartedAt.IsZero() && w.At.Sub(w.StartedAt) < assignedWithin
+}
+
 // mismatch returns why none of a cluster's workers takes the first attempts or the retries of j, or nil.
 // It also returns the queue of those attempts.
 func mismatch(workers []*member.Heartbeat, j *Job) (*member.Mismatch, run.Queue) {
@@ -96,7 +106,7 @@ func mismatch(workers []*member.Heartbeat, j *Job) (*member.Mismatch, run.Queue)
 		_, unassigned := member.Consumers(workers, queue)
 		if i := slices.IndexFunc(unassigned, j.Need.MetBy); i >= 0 {
 			m.Remedy = topic.ResizeCommand(j.Cluster, member.PartitionsNeeded(workers))
-			if w := unassigned[i]; !w.StartedAt.IsZero() && w.At.Sub(w.StartedAt) < assignedWithin {
+			if w := unassigned[i]; justStarted(w) {
 				m.Remedy = w.ID + " has just started; if this lasts, " + m.Remedy
 			}
 		}
