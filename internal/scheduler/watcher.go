@@ -152,6 +152,9 @@ func (w *watcher) checkStalled() {
 	for lane, own := range w.lastEcho {
 		w.metrics.laneAge.WithLabelValues(strconv.Itoa(lane)).Set((reader.Now - own).Seconds())
 	}
+	if w.slowedDown() { // a pause of a second would otherwise count as a stall
+		reader.Now -= member.IdleEvery - member.SchedulerEvery
+	}
 	deaf := reader.StaleLanes(w.heartbeater.Lanes())
 	if slices.Equal(deaf, w.stalled) {
 		return
