@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 
@@ -198,12 +199,21 @@ func Complain(stderr io.Writer, err error) int {
 	return code
 }
 
+// ListenError returns the cause of err if this process cannot listen on an address, or nil. Such an error is not about Kafka.
+func ListenError(err error) *net.OpError {
+	failed, ok := errors.AsType[*net.OpError](err)
+	if !ok || failed.Op != "listen" {
+		return nil
+	}
+	return failed
+}
+
 // unreachableAdvice returns a further line for an error with ExitUnreachable, or "".
 func unreachableAdvice(err error) string {
 	ofServer := errors.As(err, new(*client.UnreachableError)) || errors.As(err, new(*client.ProblemError))
 	hasAdvice := errors.As(err, new(*kafka.CredentialError)) || errors.Is(err, ErrJoinAddress)
 	switch {
-	case ofServer, hasAdvice:
+	case ofServer, hasAdvice, ListenError(err) != nil:
 		return ""
 	case errors.Is(err, kerr.LeaderNotAvailable):
 		return "\n  Start the brokers that hold this partition. Until then, \"belfry status --server URL\" still answers."

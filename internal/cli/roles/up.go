@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"os"
 	"strings"
 	"syscall"
@@ -140,7 +141,7 @@ func (c *UpCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			}
 		},
 	})
-	return explainUp(err)
+	return c.explain(err)
 }
 
 // pages returns the settings of the web interface, which are empty if it is turned off.
@@ -156,11 +157,19 @@ func (c *UpCmd) pages() (app.HTTPOptions, *auth.OIDC, error) {
 	return http, oidc, err
 }
 
-// explainUp adds advice to the errors that are particular to up.
-func explainUp(err error) error {
-	if errors.Is(err, syscall.EADDRINUSE) {
-		return cmdutil.WithExitCode(cmdutil.ExitFailed, fmt.Errorf("%w\n  Is another \"belfry up\" running? Choose another address with --listen, "+
-			"and set BELFRY_BROKERS to it for the other commands.", err))
+func portOf(address string) string {
+	_, port, _ := net.SplitHostPort(address) // an invalid address has none
+	return port
+}
+
+// explain adds advice to the errors that are particular to up.
+func (c *UpCmd) explain(err error) error {
+	if failed := cmdutil.ListenError(err); failed != nil {
+		if errors.Is(err, syscall.EADDRINUSE) && portOf(failed.Addr.String()) == portOf(c.Listen) {
+			err = fmt.Errorf("%w\n  Is another \"belfry up\" running? Choose another address with --listen, "+
+				"and set BELFRY_BROKERS to it for the other commands.", err)
+		}
+		return cmdutil.WithExitCode(cmdutil.ExitFailed, err)
 	}
 	if cmdutil.ExitCode(err) == cmdutil.ExitUnreachable { // the usual advice is to start this command
 		return cmdutil.WithExitCode(cmdutil.ExitFailed, fmt.Errorf("%w\n  The broker in this process did not answer in time. The host is very busy, or its disk is slow.", err))
