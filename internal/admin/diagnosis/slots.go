@@ -137,6 +137,9 @@ func (f *Facts) outOfSlots(j *Job, workers []*member.Heartbeat, running []Job) p
 		}
 		what += " (" + users + ")"
 		remedy = advice.Format("wait for these commands to end, or %s", remedy)
+	case n == 1 && known > 1: // as in a burst, where pausing one job would not help
+		what += " (each is used by a different job)"
+		remedy = advice.Format("%s. If many jobs are due at the same time, spread them with jitter", remedy)
 	case n > 0:
 		what += fmt.Sprintf(" (job %q uses the most: %d)", name, n)
 		remedy = advice.Format(`%s. To free slots now, run "%s" and "%s", and cancel any of its runs that hang`, remedy, advice.Pause{Job: name}, advice.CancelWaiting{Job: name})

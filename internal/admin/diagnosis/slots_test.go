@@ -54,6 +54,17 @@ func TestOverdueRunsHaveTheirRealCause(t *testing.T) {
 	}
 }
 
+func TestBurstIsNotBlamedOnOneJob(t *testing.T) {
+	f, _ := overloaded()
+	for i := range f.Jobs {
+		f.Jobs[i].Heavy = false
+		f.Jobs[i].Running = f.Jobs[i].Running[:min(1, len(f.Jobs[i].Running))]
+	}
+	found := problems(t, f)
+	require.Len(t, found, 1)
+	require.Contains(t, found[0], "out of slots (each is used by a different job)")
+}
+
 func TestSetAttempts(t *testing.T) {
 	now := healthy().Now
 	var j Job
