@@ -113,12 +113,13 @@ func (j *judge) event(b *jobRecord, h *history, ev *run.Event) {
 // noteReopened marks the ended runs whose due times a shard says it decides again. A new owner does
 // that to a staged run if the clock of the old one was far enough ahead of its own.
 func (j *judge) noteReopened(b *jobRecord, ev *run.Event) {
-	if ev.Reason != run.ClockReopened || j.e.Limits.Skew < time.Second {
+	clocksAgree := j.e.Limits.Skew < time.Second
+	if ev.Reason != run.ClockReopened || clocksAgree {
 		return
 	}
 	for _, id := range b.named {
 		h := j.history(id, ev.Job, time.Time{})
-		covered := !h.due.Before(ev.Due) && !h.due.After(ev.Through)
+		covered := run.Range{From: ev.Due, To: ev.Through}.Contains(h.due)
 		if covered && h.final != nil {
 			h.reopenedByClock = true
 		}
