@@ -1,4 +1,4 @@
-// Events starts a job exactly once for each record of a Kafka topic. It turns each record into a timer
+// Command events starts a job exactly once for each record of a Kafka topic. It turns each record into a timer
 // that is due at once, and commits the timers together with its position in the topic.
 package main
 

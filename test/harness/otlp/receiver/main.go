@@ -1,4 +1,4 @@
-// Receiver is the OpenTelemetry Collector's OTLP receiver as a program. It listens for OTLP over
+// Command receiver is the OpenTelemetry Collector's OTLP receiver as a program. It listens for OTLP over
 // HTTP at the address in its argument, and prints each span as a line of JSON.
 //
 // It is a module of its own, so that the Collector stays out of Belfry's go.mod.
