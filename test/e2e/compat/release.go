@@ -43,6 +43,8 @@ type Release struct {
 	Holds bool
 	// Reports says that it has daily totals, and with them revocations, the commit log and the sent notices of an incident.
 	Reports bool
+	// Stalls says that it has when: stalled, and with it the clock in a job's state and the event clock_set_back.
+	Stalls bool
 }
 
 // Releases returns all releases, oldest first. Add each new one here.
@@ -56,6 +58,7 @@ func Releases() []Release {
 		{Commit: "207085a3", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true},
 		{Commit: "011813e8", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true},
 		{Commit: "9735c4ed", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true},
+		{Commit: "144f89ca", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true, Stalls: true},
 	}
 }
 

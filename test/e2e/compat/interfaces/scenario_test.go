@@ -67,6 +67,7 @@ func scenarioFacts(b *sandbox) kinds {
 	s.hooks()
 	s.holds()
 	s.reports()
+	s.deployments()
 	s.jobFiles()
 	s.kinds["exit-codes"].add("up, ended by SIGTERM", strconv.Itoa(stop()))
 	return s.kinds
@@ -157,7 +158,7 @@ func (s *session) images() {
 // and the version that its runs carry.
 func (s *session) jobFiles() {
 	f := s.kinds["job-files"]
-	s.do("apply -f fields.yaml,defaults.yaml", "apply -f version-7.yaml", "apply -f version-8.yaml")
+	s.do("apply -f fields.yaml,defaults.yaml", "apply -f version-7.yaml", "apply -f version-8.yaml", "apply -f version-9.yaml")
 	for _, j := range field[[]any](decode(s.t, []byte(s.exec("jobs -o json").stdout))) {
 		definition := field[object](j, "job")
 		delete(definition, "source") // an absolute path
@@ -166,7 +167,7 @@ func (s *session) jobFiles() {
 	for _, j := range field[[]any](decode(s.t, []byte(s.exec("next fields.yaml --from 2026-03-28T00:00:00Z -n 4 -o json").stdout))) {
 		addValues(f, "next "+field[string](j, "job"), j)
 	}
-	for _, job := range []string{"minimal", "every/field", "words/2", "defaults/overridden", "version-7/env-file", "version-8/output"} {
+	for _, job := range []string{"minimal", "every/field", "words/2", "defaults/overridden", "version-7/env-file", "version-8/output", "version-9/stalled"} {
 		s.do("run " + job)
 		runs := field[[]any](decode(s.t, []byte(s.poll("runs -n 1 -o json --job "+job, `"version"`).stdout)))
 		f.add(job, "run-version="+field[string](runs[0], "version"))
