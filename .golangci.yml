@@ -181,6 +181,17 @@ linters:
           deny:
             - pkg: github.com/belfry-cron/belfry/internal/server/web/pages
               desc: "move what two groups of pages share to a package beside pages: see ARCHITECTURE.md"
+        # Queries must work on a file that another process writes.
+        history-read:
+          files: ["**/internal/server/history/read/*.go", "!$test"]
+          deny:
+            - pkg: github.com/belfry-cron/belfry/internal/server/history/fold
+              desc: &history "move what reading and writing share to history/model"
+        history-write:
+          files: ["**/internal/server/history/fold/*.go", "**/internal/server/history/prune/*.go"]
+          deny:
+            - pkg: github.com/belfry-cron/belfry/internal/server/history/read
+              desc: *history
         recovery:
           list-mode: lax
           files: ["**/internal/recovery/**", "!$test"]
@@ -487,7 +498,7 @@ linters:
         path: internal/admin/admin\.go
       # A query lives as long as the call that runs it.
       - linters: [containedctx]
-        path: internal/server/history/snapshot\.go
+        path: internal/server/history/read/snapshot\.go
       # The answers of /healthz and /readyz are plain text and JSON, not HTML, and
       # html/template has escaped the pages.
       - linters: [gosec]
@@ -510,7 +521,7 @@ linters:
         path: internal/server/web/browser_test\.go
       # Prepared statements are closed with the writer or the query.
       - linters: [sqlclosecheck]
-        path: internal/server/history/(writer|snapshot)\.go
+        path: internal/server/history/schema/statements\.go
 
       # These calls do not block.
       - linters: [noctx]

@@ -158,7 +158,7 @@ func name(t reflect.Type, hint string) string {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice || t.Kind() == reflect.Array || t.Kind() == reflect.Map {
 		t = t.Elem()
 	}
-	released := strings.NewReplacer("/jobstate", "/shard", "/admin/explain", "/admin") // their types have moved since
+	released := strings.NewReplacer("/jobstate", "/shard", "/admin/explain", "/admin", "/history/model", "/history", "/history/read", "/history") // their types have moved since
 	path := released.Replace(t.PkgPath())
 	if at := strings.LastIndexByte(path, '/'); at >= 0 && !strings.HasSuffix(path, "/internal/server/api") && strings.Contains(path, "belfry") {
 		pkg := []rune(path[at+1:])

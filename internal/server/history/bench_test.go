@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -13,9 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/server/history/model"
 )
 
 // busy generates the events of jobs that are due every minute: four events for
@@ -149,8 +150,7 @@ func questions(b *testing.B) *DB {
 	return d
 }
 
-// fill writes rows of runs without folding events, in the order of the log, and
-// then the state of the jobs. One run in 50 fails.
+// fill folds jobs and their runs. One run in 50 fails.
 func fill(b *testing.B, d *DB, runs, jobs int) {
 	b.Helper()
 	ctx := context.Background()
@@ -163,20 +163,19 @@ func fill(b *testing.B, d *DB, runs, jobs int) {
 	}
 	_, err := d.Fold(ctx, records)
 	require.NoError(b, err)
-	w := d.file.w
-	for from := 0; from < runs; from += 50_000 {
-		require.NoError(b, w.within(ctx, func(ctx context.Context) error {
-			counts := newCounts()
-			for i := from; i < min(runs, from+50_000); i++ {
-				if err := d.write(ctx, counts, i, jobs); err != nil {
-					return err
-				}
+	offset := int64(0)
+	for from := 0; from < runs; from += 5000 {
+		records = records[:0]
+		for i := from; i < min(runs, from+5000); i++ {
+			for _, e := range eventsOfRun(i, jobs) {
+				value, err := topic.EncodeEvent(e)
+				require.NoError(b, err)
+				records = append(records, Record{Topic: "belfry.events", Offset: offset, At: e.At, Key: []byte(e.Job), Value: value})
+				offset++
 			}
-			if err := w.writeSummaries(ctx); err != nil {
-				return err
-			}
-			return (&batch{d: d, w: w, counts: counts}).writeCounts(ctx)
-		}))
+		}
+		_, err := d.Fold(ctx, records)
+		require.NoError(b, err)
 	}
 }
 
@@ -189,72 +188,57 @@ func multiply(b *testing.B, d *DB, times int, span time.Duration) {
 	}
 	ctx, w := context.Background(), d.file.w
 	var indexes, names []string
-	require.NoError(b, w.each(ctx, "SELECT name, sql FROM sqlite_master WHERE type = 'index' AND tbl_name = 'runs'", nil, func(scan func(...any) error) error {
+	require.NoError(b, w.Each(ctx, "SELECT name, sql FROM sqlite_master WHERE type = 'index' AND tbl_name = 'runs'", nil, func(scan func(...any) error) error {
 		var name, text string
 		err := scan(&name, &text)
 		names, indexes = append(names, name), append(indexes, text)
 		return err
 	}))
 	for _, name := range names {
-		require.NoError(b, w.exec(ctx, "DROP INDEX "+name))
+		require.NoError(b, w.Exec(ctx, "DROP INDEX "+name))
 	}
 	var last int64
-	_, err := w.first(ctx, "SELECT max(id) FROM runs", nil, &last)
+	_, err := w.First(ctx, "SELECT max(id) FROM runs", nil, &last)
 	require.NoError(b, err)
 	for i := 1; i < times; i++ {
 		behind := span * time.Duration(i)
-		require.NoError(b, w.exec(ctx, `INSERT INTO runs (run, job, due, state, begun, duration, lateness, ended, cluster, worker, trigger, exit, body)
+		require.NoError(b, w.Exec(ctx, `INSERT INTO runs (run, job, due, state, begun, duration, lateness, ended, cluster, worker, trigger, exit, body)
 			SELECT randomblob(16), job, due + ?, state, begun, duration, lateness, ended + ?, cluster, worker, trigger, exit, body FROM runs WHERE id <= ? ORDER BY id`,
 			behind.Microseconds(), behind.Microseconds(), last))
-		require.NoError(b, w.exec(ctx, `INSERT INTO minutes SELECT cluster, minute + ?, succeeded, failed, skipped, other FROM minutes WHERE minute < ?`,
-			int64(behind/time.Minute), floor(micros(day().Add(span)), time.Minute)))
-		require.NoError(b, w.exec(ctx, `INSERT INTO quarters SELECT job, quarter + ?, cluster, succeeded, failed, skipped, other FROM quarters WHERE quarter < ?
+		require.NoError(b, w.Exec(ctx, `INSERT INTO minutes SELECT cluster, minute + ?, succeeded, failed, skipped, other FROM minutes WHERE minute < ?`,
+			int64(behind/time.Minute), model.Floor(model.Micros(day().Add(span)), time.Minute)))
+		require.NoError(b, w.Exec(ctx, `INSERT INTO quarters SELECT job, quarter + ?, cluster, succeeded, failed, skipped, other FROM quarters WHERE quarter < ?
 			ON CONFLICT DO UPDATE SET succeeded = succeeded + excluded.succeeded, failed = failed + excluded.failed`,
-			int64(behind/quarter), floor(micros(day().Add(span)), quarter)))
+			int64(behind/model.Quarter), model.Floor(model.Micros(day().Add(span)), model.Quarter)))
 	}
 	for _, text := range indexes {
-		require.NoError(b, w.exec(ctx, text))
+		require.NoError(b, w.Exec(ctx, text))
 	}
 }
 
 func jobName(i int) string { return fmt.Sprintf("job-%05d", i) }
 
-// write writes the row of a run as folding its events would.
-func (d *DB) write(ctx context.Context, counts *counts, i, jobs int) error {
+// eventsOfRun returns the events of run number i.
+func eventsOfRun(i, jobs int) []run.Event {
 	name := jobName(i % jobs)
 	due := day().Add(time.Duration(i/jobs) * time.Minute)
-	state, exit := run.StateSucceeded, 0
+	started := due.Add(3 * time.Millisecond)
+	outcome := &run.Outcome{State: run.StateSucceeded, StartedAt: started, EndedAt: started.Add(time.Duration(i%977) * 7 * time.Millisecond), OutputBytes: 41}
+	events := []run.Event{
+		{Type: run.EventEnqueued, At: due.Add(-5 * time.Second), NotBefore: due},
+		{Type: run.EventClaimed, At: due.Add(-4 * time.Second)},
+		{Type: run.EventFinished, At: outcome.EndedAt, Outcome: outcome},
+	}
 	if i%50 == 49 {
-		state, exit = run.StateFailed, 2
+		outcome.State, outcome.ExitCode = run.StateFailed, 2
+		events = append(events, run.Event{Type: run.EventEnded, At: outcome.EndedAt, State: run.StateDead, Reason: run.ReasonAttemptsUsed})
 	}
-	r := ledger.Run{
-		ID: run.NewID(name, due, ""), Job: name, Cluster: fmt.Sprint("cluster-", i%jobs%5), Due: due, Trigger: run.TriggerSchedule, State: state,
-		EnqueuedAt: due.Add(-5 * time.Second), EndedAt: due.Add(2 * time.Second), NotBefore: due, Fence: int64(i),
-		Attempts: []ledger.Attempt{{
-			Number: 1, Fence: int64(i), State: state, Worker: fmt.Sprint("worker-", i%37), EnqueuedAt: due.Add(-5 * time.Second), NotBefore: due, ClaimedAt: due.Add(-4 * time.Second),
-			StartedAt: due.Add(3 * time.Millisecond),
-			Outcome:   &run.Outcome{State: state, ExitCode: exit, StartedAt: due.Add(3 * time.Millisecond), EndedAt: due.Add(time.Duration(i%977) * 7 * time.Millisecond).Add(3 * time.Millisecond), OutputBytes: 41},
-		}},
+	for n := range events {
+		e := &events[n]
+		e.Job, e.Run, e.Due, e.Trigger = name, run.NewID(name, due, ""), due, run.TriggerSchedule
+		e.Cluster, e.By, e.Attempt, e.Fence = fmt.Sprint("cluster-", i%jobs%5), fmt.Sprint("worker-", i%37), 1, int64(i+1)
 	}
-	if state != run.StateSucceeded {
-		r.State, r.Reason = run.StateDead, run.ReasonAttemptsUsed
-	}
-	f := &jobFold{batch: &batch{d: d, w: d.file.w}}
-	var err error
-	if f.job, err = f.w.jobID(ctx, name); err != nil {
-		return err
-	}
-	c := columnsOf(&r)
-	if err := f.storeRow(ctx, &touched{}, &c, d.packer.pack(&r)); err != nil {
-		return err
-	}
-	s, err := f.w.dirtySummary(ctx, f.job)
-	if err != nil {
-		return err
-	}
-	s.change(nil, &c)
-	counts.run(f.job, &c, 1)
-	return nil
+	return events
 }
 
 // BenchmarkQuestions runs the queries of the web interface on BELFRY_BENCH_RUNS
@@ -271,7 +255,7 @@ func BenchmarkQuestions(b *testing.B) {
 		ask  func(i int) error
 	}{
 		{"jobs with strips", func(i int) error {
-			_, err := d.SearchJobs(ctx, JobSearch{After: cursor(jobName(i * 61 % jobs))}, now)
+			_, err := d.SearchJobs(ctx, JobSearch{After: model.Cursor(jobName(i * 61 % jobs))}, now)
 			return err
 		}},
 		{"failing jobs", func(int) error { _, err := d.SearchJobs(ctx, JobSearch{Health: HealthFailing}, now); return err }},
@@ -336,7 +320,8 @@ func BenchmarkQuestions(b *testing.B) {
 				all = append(all, time.Since(begun))
 			}
 			b.ReportMetric(float64((processor(b)-before).Microseconds())/float64(b.N)/1000, "cpu-ms/op")
-			b.ReportMetric(float64(quantile(all, 0.95).Microseconds())/1000, "p95-ms")
+			slices.Sort(all)
+			b.ReportMetric(float64(all[model.RankOf(0.95, len(all))].Microseconds())/1000, "p95-ms")
 		})
 	}
 }
@@ -346,6 +331,7 @@ func latestOf(b *testing.B, d *DB) (time.Time, int) {
 	b.Helper()
 	var due int64
 	var jobs int
-	require.NoError(b, d.file.read.QueryRow("SELECT max(due), (SELECT count(*) FROM jobs) FROM runs").Scan(&due, &jobs))
-	return instant(due), jobs
+	_, err := d.file.w.First(b.Context(), "SELECT max(due), (SELECT count(*) FROM jobs) FROM runs", nil, &due, &jobs)
+	require.NoError(b, err)
+	return model.Instant(due), jobs
 }

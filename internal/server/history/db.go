@@ -13,48 +13,14 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-	"modernc.org/sqlite"
-	sqlite3 "modernc.org/sqlite/lib"
 
-	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/server/history/fold"
+	"github.com/belfry-cron/belfry/internal/server/history/model"
+	"github.com/belfry-cron/belfry/internal/server/history/prune"
+	"github.com/belfry-cron/belfry/internal/server/history/read"
+	"github.com/belfry-cron/belfry/internal/server/history/schema"
 )
-
-// Options are the settings of a DB.
-type Options struct {
-	// Path is the path of the file. SQLite creates two more files with the
-	// suffixes -wal and -shm, and this package an empty one with the suffix
-	// -lock.
-	Path string
-	// Names are the names of the topics. Default: those with
-	// topic.DefaultPrefix.
-	Names topic.Names
-	// Shards is the number of shards. Records of a job in the partition of
-	// another shard are treated as unreadable; zero disables this check.
-	Shards int32
-	// KeepFor is how long runs are kept after their end, or after their last event
-	// if they have not ended. Default: 90 days.
-	KeepFor time.Duration
-	// KeepPerJob is the maximum number of ended runs, and of skips, for each
-	// job. Default: 10,000.
-	KeepPerJob int
-	// Now returns the time for the answers of admin.Reader. Default: time.Now.
-	Now func() time.Time
-	Log *slog.Logger // nil discards messages
-	// KafkaProblems, if set, tells Status what keeps Kafka from taking records.
-	KafkaProblems func(context.Context) []admin.Problem
-	// Delivery answers for DB.Delivery. It may be nil.
-	Delivery func(context.Context) *diagnosis.Delivery
-	// Standby describes a passive Kafka. It may be nil, or return nil.
-	Standby func(context.Context) *diagnosis.Standby
-	// Yield, if set, is called before the events of each job are folded. It may wait while the
-	// processors have more urgent work. Queries go on meanwhile.
-	Yield func()
-
-	// maxPages limits the size of the file, so that tests can fill it.
-	maxPages int
-}
 
 // The defaults of Options.
 const (
@@ -65,20 +31,20 @@ const (
 // DB is the run history in a file. It implements admin.Reader. Any number of
 // goroutines can query it, but only one can fold and prune.
 type DB struct {
-	o      Options
-	packer *packer
-	lock   *os.File
+	*read.Reader
 
-	// using is locked for reading while the file is used, and for writing while
+	o       Options
+	members *model.Members
+	lock    *os.File
+
+	// inUse is locked for reading while the file is used, and for writing while
 	// it is replaced or closed.
-	using sync.RWMutex
+	inUse sync.RWMutex
 	file  *file // nil after Close
 
-	folding   sync.Mutex // held while writing
-	pruning   pruning
+	folding   sync.Mutex  // held while writing
 	damaged   atomic.Bool // a query found damage; the next fold rebuilds the file
 	lastError atomic.Pointer[string]
-	members   memberView
 }
 
 // ErrRebuilt means that the file was damaged and has been replaced by an empty
@@ -106,7 +72,11 @@ func Open(ctx context.Context, o Options) (*DB, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	d := &DB{o: o, packer: newPacker()}
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	d := &DB{o: o, members: &model.Members{}}
+	d.Reader = read.New(o, d.members, d.reading)
 	if err := d.lockFile(); err != nil {
 		return nil, err
 	}
@@ -132,9 +102,49 @@ func (d *DB) lockFile() error {
 	return nil
 }
 
+// file is an open SQLite file.
+type file struct {
+	w      *fold.Writer
+	pruner *prune.Pruner
+	read   *read.File
+}
+
+func (d *DB) openFile(ctx context.Context) (*file, error) {
+	w, err := fold.Open(ctx, d.o, d.members)
+	if err != nil {
+		return nil, err
+	}
+	r, err := read.OpenFile(d.o.Path)
+	if err != nil {
+		return nil, errors.Join(err, w.Close())
+	}
+	return &file{w: w, pruner: prune.New(d.o, w, d.members), read: r}, nil
+}
+
+func (f *file) close() error { return errors.Join(f.read.Close(), f.w.Close()) }
+
+// using calls do with the file, and keeps that from being replaced or closed meanwhile.
+func (d *DB) using(do func(*file) error) error {
+	d.inUse.RLock()
+	defer d.inUse.RUnlock()
+	if d.file == nil {
+		return ErrClosed
+	}
+	return do(d.file)
+}
+
+// reading runs a query, and notes if that finds damage.
+func (d *DB) reading(query func(*read.File) error) error {
+	err := d.using(func(f *file) error { return query(f.read) })
+	if schema.IsDamage(err) {
+		d.damaged.Store(true)
+	}
+	return err
+}
+
 func (d *DB) open(ctx context.Context) error {
-	f, err := openFile(ctx, d.o)
-	if why := setAsideFor(err); why != "" {
+	f, err := d.openFile(ctx)
+	if why := schema.SetAsideFor(err); why != "" {
 		if f, err = d.recreate(ctx, why, err); err != nil {
 			return err
 		}
@@ -143,19 +153,7 @@ func (d *DB) open(ctx context.Context) error {
 		return fmt.Errorf("opening the history file %s: %w", d.o.Path, err)
 	}
 	d.file = f
-	return d.members.load(ctx, f)
-}
-
-// setAsideFor returns why a file that cannot be opened must be set aside, or ""
-// if it must not.
-func setAsideFor(err error) string {
-	switch {
-	case errors.Is(err, errLater):
-		return "later"
-	case isDamage(err), errors.Is(err, errLayout), isCode(err, sqlite3.SQLITE_ERROR): // such as an unsupported file format
-		return "damaged"
-	}
-	return ""
+	return nil
 }
 
 // recreate sets the file aside and creates an empty one.
@@ -180,7 +178,7 @@ func (d *DB) recreate(ctx context.Context, why string, because error) (*file, er
 	}
 	d.o.Log.Warn("the history file cannot be used; it has been renamed and is being rebuilt from Kafka",
 		"file", d.o.Path, "set_aside", aside, "reason", because)
-	f, err := openFile(ctx, d.o)
+	f, err := d.openFile(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("creating the history file %s: %w", d.o.Path, err)
 	}
@@ -195,8 +193,8 @@ func escaped(path string) string {
 // Rebuild replaces a file that is damaged, or does not fit the log, and returns
 // ErrRebuilt.
 func (d *DB) Rebuild(ctx context.Context, because error) error {
-	d.using.Lock()
-	defer d.using.Unlock()
+	d.inUse.Lock()
+	defer d.inUse.Unlock()
 	if d.file == nil {
 		return ErrClosed
 	}
@@ -210,18 +208,17 @@ func (d *DB) Rebuild(ctx context.Context, because error) error {
 	}
 	d.file = f
 	d.damaged.Store(false)
-	d.members.forget()
 	return ErrRebuilt
 }
 
 // Close waits for all queries and closes the file.
 func (d *DB) Close() error {
-	d.using.Lock()
-	defer d.using.Unlock()
+	d.inUse.Lock()
+	defer d.inUse.Unlock()
 	if d.file == nil {
 		return nil
 	}
-	d.flushHeartbeats()
+	d.file.w.FlushHeartbeats()
 	err := d.file.close()
 	d.file = nil
 	return errors.Join(err, d.lock.Close())
@@ -234,34 +231,4 @@ func (d *DB) LastError() string {
 		return *words
 	}
 	return ""
-}
-
-// isDamage reports whether the error means that the file is damaged.
-func isDamage(err error) bool {
-	return isCode(err, sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB) || errors.Is(err, errPacked)
-}
-
-// isFull reports whether the error means that there is no space left.
-func isFull(err error) bool {
-	return isCode(err, sqlite3.SQLITE_FULL) || errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT)
-}
-
-func isCode(err error, codes ...int) bool {
-	var e *sqlite.Error
-	if !errors.As(err, &e) {
-		return false
-	}
-	for _, code := range codes {
-		if e.Code()&0xff == code { // ignores the extended part of the code
-			return true
-		}
-	}
-	return false
-}
-
-func (d *DB) now() time.Time {
-	if d.o.Now == nil {
-		return time.Now()
-	}
-	return d.o.Now()
 }

@@ -16,60 +16,21 @@
 // each gets its own run, and lists may omit one of the two at the end of a
 // page.
 //
-// # The file
+// # Packages
 //
-// schema/NNN_*.sql are the migrations; PRAGMA user_version is the number of
-// those applied. Released migrations never change. Tables:
+// This package opens, replaces and closes the file, and is the only one that others import.
 //
-//	offsets       the position in each partition, written together with the data
-//	runs          runs, and due times skipped together: the columns that lists
-//	              search, and the complete ledger.Run as a body (pack.go)
-//	jobs, labels, definitions, contents
-//	              names, current definitions, and all that were ever applied
-//	stands        the state of each job, derived from its runs: strip and counts
-//	blocked       what needs keep from running, copied from the states of jobs
-//	verdicts      stalls and missed deadlines, copied likewise
-//	rosters, locks, timers, holds
-//	              the hosts of jobs, the queues of locks, the counts of timers and the holds, copied likewise
-//	minutes, quarters, hours
-//	              counts per cluster and minute, and per job and quarter of an hour;
-//	              histograms per cluster and hour
-//	totals        counts and histograms per job and day, for Report; recount.go computes them after an upgrade
-//	deadlines     the missed done_by and expect_success_within, from the states and the notices
-//	gaps          the time ranges for which counts may be too low
-//	tails, chunks the end of the output of runs
-//	deletions     the runs whose output is deleted, and is in no other table
-//	dead, settled dead letters, and what shards decided about their runs
-//	beats         the latest heartbeats of each member, to restore their view; they
-//	              wait for the transaction of other records (fold_heartbeats.go)
-//	entries       audit log and notices, as written
-//	pruned        how recent the removed runs were, so that a list knows when it may lack some
-//	backfills, unreadable, sums
-//
-// Only package ledger folds runs: for the runs in a batch, a ledger is created
-// (load), folded, and stored (fold_events.go). The counts of a run only depend
-// on its columns (columns.go). When a run changes, its old contribution is
-// subtracted and its new one added.
-//
-// The definition that a run used is found by the version in its events
-// (job.Job.Version). If several definitions have this version, it is the latest
-// that was applied before the last attempt was enqueued, according to the
-// clocks of the writers. Events of earlier releases have no version; then it is
-// the definition that was current at that time (ranBy).
-//
-// # Visibility
-//
-// Every query answers for the principal in its context (access.Of), as if what is hidden
-// from it did not exist. Visibility has the rules, visible.go applies them,
-// and conceal.go removes hidden jobs from what visible ones say about their needs. They use
-// the definitions in the file, so the caller must first wait until it has the latest ones
-// (Ingester.CatchUp in package ingest). Unreadable is the exception: its caller checks.
+//	schema   the tables and their migrations
+//	model    what rows contain, and the rules that derive it
+//	fold     writes records into the file
+//	prune    removes what exceeds the limits
+//	read     answers queries
 //
 // # States
 //
 // Open, until Close. Full, if there is no disk space: Fold returns errors and
 // LastError describes the problem, queries still work, and Fold continues as soon
-// as there is space, which Prune can free (space.go). Damaged: the file is set aside (one of each kind is kept)
+// as there is space, which Prune can free (fold/space.go). Damaged: the file is set aside (one of each kind is kept)
 // and replaced by an empty one; Fold and Prune return ErrRebuilt once, and
 // Offsets is empty.
 //

@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/server/history/schema"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )
 
@@ -60,7 +61,8 @@ func opened(t *testing.T, o Options) *DB {
 func count(t *testing.T, d *DB, table string) int {
 	t.Helper()
 	var n int
-	require.NoError(t, d.file.read.QueryRow("SELECT count(*) FROM "+table).Scan(&n))
+	_, err := d.file.w.First(t.Context(), "SELECT count(*) FROM "+table, nil, &n)
+	require.NoError(t, err)
 	return n
 }
 
@@ -68,8 +70,9 @@ func count(t *testing.T, d *DB, table string) int {
 // queries must still work, and folding must continue when there is space again.
 func TestAFullDiskStopsHistoryOnly(t *testing.T) {
 	repo.Slow(t, "it folds 2,000 runs")
-	d := opened(t, Options{Path: filepath.Join(t.TempDir(), "h.db"), maxPages: 60})
+	d := opened(t, Options{Path: filepath.Join(t.TempDir(), "h.db")})
 	ctx := context.Background()
+	require.NoError(t, d.file.w.Exec(ctx, "PRAGMA max_page_count(60)"))
 	records := runsThat(t, "a", 2000, run.StateSucceeded, 0)
 	var folded int
 	var err error
@@ -79,7 +82,7 @@ func TestAFullDiskStopsHistoryOnly(t *testing.T) {
 			folded += 20
 		}
 	}
-	require.True(t, isFull(err), "%v", err)
+	require.True(t, schema.IsFull(err), "%v", err)
 	require.Contains(t, d.LastError(), "is full")
 	offsets, err := d.Offsets(ctx)
 	require.NoError(t, err)
@@ -88,7 +91,7 @@ func TestAFullDiskStopsHistoryOnly(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEmpty(t, page.Runs)
 
-	require.NoError(t, d.file.w.exec(ctx, "PRAGMA max_page_count(100000)"))
+	require.NoError(t, d.file.w.Exec(ctx, "PRAGMA max_page_count(100000)"))
 	got, err := d.Fold(ctx, records)
 	require.NoError(t, err)
 	require.Equal(t, len(records)-folded, got.Records)
@@ -145,9 +148,9 @@ func TestDamageMetLaterIsBuiltAnew(t *testing.T) {
 	records := runsThat(t, "a", 10, run.StateSucceeded, 0)
 	_, err := d.Fold(ctx, records)
 	require.NoError(t, err)
-	require.NoError(t, d.file.w.exec(ctx, "UPDATE runs SET body = x'07'"))
+	require.NoError(t, d.file.w.Exec(ctx, "UPDATE runs SET body = x'07'"))
 	_, err = d.SearchRuns(ctx, RunSearch{})
-	require.ErrorIs(t, err, errPacked)
+	require.ErrorIs(t, err, schema.ErrBadBody)
 	_, err = d.Fold(ctx, records)
 	require.ErrorIs(t, err, ErrRebuilt)
 	offsets, err := d.Offsets(ctx)
@@ -167,7 +170,7 @@ func TestAFileOfALaterReleaseIsSetAside(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "h.db")
 	d, err := Open(ctx, Options{Path: path})
 	require.NoError(t, err)
-	require.NoError(t, d.file.w.exec(ctx, "PRAGMA user_version = 99"))
+	require.NoError(t, d.file.w.Exec(ctx, "PRAGMA user_version = 99"))
 	require.NoError(t, d.Close())
 	opened(t, Options{Path: path})
 	aside, err := filepath.Glob(path + ".later-*")
@@ -183,9 +186,9 @@ func TestTwoProcessesDoNotShareAFile(t *testing.T) {
 	require.ErrorContains(t, err, "each server needs its own")
 }
 
-// prune calls Prune until nothing is left to do, and returns the number of
+// pruneAll calls Prune until nothing is left to do, and returns the number of
 // steps.
-func prune(t *testing.T, d *DB, now time.Time) int {
+func pruneAll(t *testing.T, d *DB, now time.Time) int {
 	t.Helper()
 	for steps := 1; ; steps++ {
 		more, err := d.Prune(context.Background(), now)
@@ -220,18 +223,16 @@ func TestPrunedByCountAndAge(t *testing.T) {
 		return all
 	}
 	newest := ids("a")[:50]
-	require.Greater(t, prune(t, d, day()), 5)
+	require.Greater(t, pruneAll(t, d, day()), 5)
 	require.Equal(t, 1000, ranOf(t, d, "a"), "the calendar counts runs that are no longer listed")
 	require.Equal(t, newest, ids("a"))
 	require.Len(t, ids("b"), 100)
 	more, err := d.Prune(ctx, day().Add(time.Second))
 	require.NoError(t, err)
 	require.False(t, more, "the next round is a minute later")
-	row, err := d.file.w.loadSummary(ctx, d.file.w.jobs["a"])
-	require.NoError(t, err)
-	require.EqualValues(t, 50, row.ended)
+	require.Equal(t, 1, count(t, d, "stands JOIN jobs ON id = job WHERE name = 'a' AND ended = 50"))
 
-	prune(t, d, day().Add(24*time.Hour+30*time.Minute))
+	pruneAll(t, d, day().Add(24*time.Hour+30*time.Minute))
 	require.Len(t, ids("b"), 40+30)
 	require.Equal(t, newest, ids("a"))
 	require.Equal(t, 970, ranOf(t, d, "a"))
@@ -258,7 +259,7 @@ func TestChildrenArePrunedWithTheirParent(t *testing.T) {
 	_, err := d.Fold(t.Context(), records)
 	require.NoError(t, err)
 	require.Equal(t, 3*70, count(t, d, "runs"))
-	prune(t, d, day())
+	pruneAll(t, d, day())
 	require.Equal(t, 3*50, count(t, d, "runs"))
 	require.Equal(t, 70, ranOf(t, d, "a"))
 }
@@ -291,9 +292,9 @@ func TestAnEarlierLayoutIsMigrated(t *testing.T) {
 	require.NoError(t, err)
 	value, err := topic.EncodeState(jobstate.JobState{Job: "a"})
 	foldIn(t, d, "belfry.state", "a", value, err)
-	require.NoError(t, d.file.w.exec(ctx, "UPDATE stands SET failures = 1"))
-	require.NoError(t, d.file.w.exec(ctx, "DROP TABLE quarters"))
-	require.NoError(t, d.file.w.exec(ctx, "PRAGMA user_version = 1"))
+	require.NoError(t, d.file.w.Exec(ctx, "UPDATE stands SET failures = 1"))
+	require.NoError(t, d.file.w.Exec(ctx, "DROP TABLE quarters"))
+	require.NoError(t, d.file.w.Exec(ctx, "PRAGMA user_version = 1"))
 	require.NoError(t, d.Close())
 
 	d = opened(t, o)
@@ -334,7 +335,7 @@ func TestOutputOfTheLastSuccesses(t *testing.T) {
 	}
 	before := said()
 	require.Len(t, before, 50)
-	prune(t, d, day())
+	pruneAll(t, d, day())
 	require.Equal(t, 50, count(t, d, "chunks"))
 	require.Equal(t, before, said())
 }

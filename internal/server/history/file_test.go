@@ -61,7 +61,7 @@ func TestPruningFreesAFullDisk(t *testing.T) {
 	}
 	require.Contains(t, d.LastError(), "is full")
 
-	prune(t, d, day().AddDate(0, 1, 0))
+	pruneAll(t, d, day().AddDate(0, 1, 0))
 	require.Zero(t, count(t, d, "runs"))
 	_, err = d.Fold(t.Context(), records[:100])
 	require.NoError(t, err)

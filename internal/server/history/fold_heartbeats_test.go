@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/server/history/fold"
 )
 
 func TestHeartbeatsWaitForATransaction(t *testing.T) {
@@ -41,9 +42,9 @@ func TestHeartbeatsWaitForATransaction(t *testing.T) {
 	}
 
 	before := walSize()
-	send(maxUnwritten - 1)
+	send(fold.MaxUnwritten - 1)
 	require.Equal(t, before, walSize())
-	require.Equal(t, sent, d.members.members()[0].Seq)
+	require.Equal(t, sent, d.members.All()[0].Seq)
 	offsets, err := d.Offsets(ctx)
 	require.NoError(t, err)
 	require.Equal(t, sent, offsets[members][0])
@@ -52,16 +53,16 @@ func TestHeartbeatsWaitForATransaction(t *testing.T) {
 	require.Equal(t, sent, stored(), "too many have waited")
 
 	send(3)
-	require.EqualValues(t, maxUnwritten, stored())
+	require.EqualValues(t, fold.MaxUnwritten, stored())
 	_, err = d.Fold(ctx, runsThat(t, "a", 1, run.StateSucceeded, 0))
 	require.NoError(t, err)
-	require.EqualValues(t, maxUnwritten, stored(), "other records do not take them along")
+	require.EqualValues(t, fold.MaxUnwritten, stored(), "other records do not take them along")
 
 	send(3)
 	require.NoError(t, d.Close())
 	d = opened(t, Options{Path: path})
 	require.Equal(t, sent, stored(), "closing writes them")
-	require.Equal(t, sent, d.members.members()[0].Seq)
+	require.Equal(t, sent, d.members.All()[0].Seq)
 }
 
 func TestUnwrittenHeartbeatsOfARecreatedTopicLeaveNoOffset(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/server/history/model"
 )
 
 func daysLater(n int) time.Time { return day().AddDate(0, 0, n) }
@@ -35,7 +36,7 @@ func ofTeam(name, team string) job.Job {
 func foldRecords(t *testing.T, d *DB, records []Record) {
 	t.Helper()
 	for i := range records {
-		records[i].Offset = d.file.w.offsets[topicPartition{records[i].Topic, 0}] + int64(i)
+		records[i].Offset = d.file.w.Offsets()[records[i].Topic][0] + int64(i)
 	}
 	_, err := d.Fold(t.Context(), records)
 	require.NoError(t, err)
@@ -60,7 +61,7 @@ func TestTotalsOutliveRunsAndJobs(t *testing.T) {
 	gaps, err := d.StatsGaps(t.Context(), "a", "", day(), now)
 	require.NoError(t, err)
 	require.Empty(t, gaps)
-	prune(t, d, now)
+	pruneAll(t, d, now)
 	gaps, err = d.StatsGaps(t.Context(), "a", "", day(), now)
 	require.NoError(t, err)
 	require.Len(t, gaps, 1)
@@ -69,13 +70,13 @@ func TestTotalsOutliveRunsAndJobs(t *testing.T) {
 	foldEvent(t, d, run.Event{Type: run.EventDiscarded, Job: "a", Run: run.NewID("a", day(), ""), Due: day(), At: now, State: run.StateDead})
 	foldRecords(t, d, []Record{{Topic: "belfry.jobs", At: now, Key: []byte("a")}})
 	now = daysLater(admin.ReportDays)
-	prune(t, d, now)
+	pruneAll(t, d, now)
 	require.Zero(t, count(t, d, "runs"))
 	got := january(t, d, "team", now)
 	require.Equal(t, want.Groups, got.Groups)
 	require.Equal(t, "The counts are incomplete from 2025-12-01 to 2026-01-09: daily totals are kept for 400 days.", got.Incomplete[0].String())
 
-	prune(t, d, daysLater(admin.ReportDays+2))
+	pruneAll(t, d, daysLater(admin.ReportDays+2))
 	require.Zero(t, count(t, d, "totals")+count(t, d, "jobs"))
 }
 
@@ -86,7 +87,7 @@ func TestTotalsAreComputedAfterAnUpgrade(t *testing.T) {
 	o := Options{Path: filepath.Join(t.TempDir(), "h.db"), KeepPerJob: 4000, Now: func() time.Time { return now }}
 	d := opened(t, o)
 	reopenAfter := func(script string) {
-		_, err := d.file.w.conn.ExecContext(t.Context(), script)
+		_, err := d.file.w.Change(t.Context(), script)
 		require.NoError(t, err)
 		require.NoError(t, d.Close())
 		d = opened(t, o)
@@ -102,8 +103,8 @@ func TestTotalsAreComputedAfterAnUpgrade(t *testing.T) {
 	reopenAfter("DROP TABLE totals; DROP TABLE gaps; DROP TABLE deadlines; DELETE FROM sums")
 	require.Equal(t, want, january(t, d, "", now))
 
-	prune(t, d, now)
-	reopenAfter(fmt.Sprint("UPDATE sums SET n = 1; DELETE FROM totals WHERE day > ", dayOf(daysLater(2))))
+	pruneAll(t, d, now)
+	reopenAfter(fmt.Sprint("UPDATE sums SET n = 1; DELETE FROM totals WHERE day > ", model.DayOf(daysLater(2))))
 	require.Equal(t, want, january(t, d, "", now), "the totals of pruned runs stay")
 
 	reopenAfter("DROP TABLE totals; DELETE FROM sums")
@@ -144,7 +145,7 @@ func TestADeadlineIsOnlyMissedIfNoRunHasMetIt(t *testing.T) {
 	}
 	require.Zero(t, january(t, d, "", daysLater(1)).Total.MissedDeadlines)
 	require.EqualValues(t, 2, january(t, d, "", daysLater(4)).Total.MissedDeadlines)
-	prune(t, d, daysLater(100))
+	pruneAll(t, d, daysLater(100))
 	require.EqualValues(t, 2, january(t, d, "", daysLater(100)).Total.MissedDeadlines)
 }
 
@@ -180,14 +181,16 @@ func BenchmarkReport(b *testing.B) {
 	fill(b, d, 0, jobs)
 	first := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	now := first.AddDate(0, 1, 0)
-	for day := dayOf(first.AddDate(0, -1, 0)); day < dayOf(now); day++ {
-		changes := dailyTotals{}
-		for i := range int64(jobs) {
-			t := changes.of(totalsKey{day, jobName(int(i)), fmt.Sprint("cluster-", i%5)})
-			t.figures[dueSucceeded], t.figures[dueFailed] = 24-i%3, i%3
-			t.durations, t.latenesses = histogram{70 + i%20: 20, 72 + i%20 + day%3: 4}, histogram{10: 12, 12 + day%5: 8, 20: 4}
-		}
-		require.NoError(b, d.file.w.within(b.Context(), func(ctx context.Context) error { return d.file.w.addTotals(ctx, changes) }))
+	for day := model.DayOf(first.AddDate(0, -1, 0)); day < model.DayOf(now); day++ {
+		require.NoError(b, d.file.w.Transaction(b.Context(), func(ctx context.Context) error {
+			for i := range int64(jobs) {
+				var t model.Totals
+				t.Figures[model.DueSucceeded], t.Figures[model.DueFailed] = 24-i%3, i%3
+				t.Durations, t.Latenesses = model.Histogram{70 + i%20: 20, 72 + i%20 + day%3: 4}, model.Histogram{10: 12, 12 + day%5: 8, 20: 4}
+				require.NoError(b, d.file.w.Exec(ctx, "INSERT INTO totals VALUES (?, ?, ?, ?)", day, jobName(int(i)), fmt.Sprint("cluster-", i%5), t.Pack()))
+			}
+			return nil
+		}))
 	}
 	for _, by := range []string{"team", "job"} {
 		b.Run("by_"+by, func(b *testing.B) {

@@ -15,6 +15,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/server/history/model"
+	"github.com/belfry-cron/belfry/internal/server/history/prune"
 )
 
 // foldIn folds a value as the only record of its topic.
@@ -140,7 +142,7 @@ func TestMarksOfAnEarlierRelease(t *testing.T) {
 		id := run.NewID(how, day(), "")
 		value, err := topic.EncodeDeadLetter(run.DeadLetter{At: day(), Run: &run.Run{ID: id, Job: how, Due: day()}})
 		foldIn(t, d, "belfry.dead.c1", string(id), value, err)
-		require.NoError(t, d.file.w.exec(t.Context(), "INSERT INTO settled VALUES (?, ?, ?)", keyOf(id).column(), how, micros(day())))
+		require.NoError(t, d.file.w.Exec(t.Context(), "INSERT INTO settled VALUES (?, ?, ?)", model.KeyOf(id).Column(), how, model.Micros(day())))
 		page, err := d.DeadLetters(t.Context(), admin.DeadFilter{Job: how})
 		require.NoError(t, err)
 		require.Equal(t, want, page.Letters[0].Marks)
@@ -156,7 +158,7 @@ func TestRunsOfABackfillAreKept(t *testing.T) {
 	d := opened(t, Options{Path: filepath.Join(t.TempDir(), "h.db")})
 	due := day().AddDate(-1, 0, 0)
 	tell := func(e run.Event) {
-		for i := range pruneRows + 5 { // more than one step
+		for i := range prune.StepRows + 5 { // more than one step
 			e.Job, e.Due, e.Cluster, e.Attempt, e.Fence = "a", due.Add(time.Duration(i)*time.Hour), "c1", 1, 1
 			e.Run = run.NewID("a", e.Due, "")
 			value, err := topic.EncodeEvent(e)
@@ -164,14 +166,14 @@ func TestRunsOfABackfillAreKept(t *testing.T) {
 		}
 	}
 	tell(run.Event{Type: run.EventEnqueued, Trigger: run.TriggerBackfill, At: day()})
-	prune(t, d, day().AddDate(0, 0, 89))
-	require.Equal(t, pruneRows+5, count(t, d, "runs"))
+	pruneAll(t, d, day().AddDate(0, 0, 89))
+	require.Equal(t, prune.StepRows+5, count(t, d, "runs"))
 
 	ended := day().AddDate(0, 0, 89)
 	tell(run.Event{Type: run.EventFinished, At: ended, Outcome: &run.Outcome{State: run.StateSucceeded, StartedAt: day(), EndedAt: ended}})
-	prune(t, d, ended.AddDate(0, 0, 89))
-	require.Equal(t, pruneRows+5, count(t, d, "runs"))
-	prune(t, d, ended.AddDate(0, 0, 91))
+	pruneAll(t, d, ended.AddDate(0, 0, 89))
+	require.Equal(t, prune.StepRows+5, count(t, d, "runs"))
+	pruneAll(t, d, ended.AddDate(0, 0, 91))
 	require.Zero(t, count(t, d, "runs"))
 }
 

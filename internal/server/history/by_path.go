@@ -1,0 +1,59 @@
+package history
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/server/history/fold"
+	"github.com/belfry-cron/belfry/internal/server/history/read"
+	"github.com/belfry-cron/belfry/internal/server/history/schema"
+)
+
+// ErrNoTotals means that the file belongs to a release without daily totals.
+var ErrNoTotals = errors.New("the history has no daily totals")
+
+// ReportIn is like DB.Report, for the file at path, which a server has open.
+func ReportIn(ctx context.Context, path string, names topic.Names, request admin.ReportRequest, now time.Time) (_ admin.Report, err error) {
+	f, err := read.OpenFile(path)
+	if err != nil {
+		return admin.Report{}, err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	hasTotals, err := f.HasTotals(ctx)
+	if !hasTotals {
+		return admin.Report{}, cmp.Or(err, ErrNoTotals)
+	}
+	use := func(query func(*read.File) error) error { return query(f) }
+	return read.New(Options{Names: names}, nil, use).Report(ctx, request, now)
+}
+
+// OffsetsIn is like DB.Offsets, for what is written in the file at path, which a server has open. The
+// cleaner of the embedded broker deletes no records beyond them.
+func OffsetsIn(ctx context.Context, path string) (map[string]map[int32]int64, error) {
+	return fold.OffsetsIn(ctx, path)
+}
+
+// Copy writes the history file at path, as it is at one instant, into the empty file to. Another
+// process may use the history meanwhile. Copy migrates and repairs nothing.
+func Copy(ctx context.Context, path, to string) error {
+	db, err := schema.Connect(path, 1)
+	if err != nil {
+		return err
+	}
+	if to, err = filepath.Abs(to); err == nil { // SQLite would take "file:…" for a URI
+		_, err = db.ExecContext(ctx, "VACUUM INTO ?", to)
+	}
+	if schema.IsDamage(err) {
+		err = fmt.Errorf("%w; delete it while its server is stopped, and the next start rebuilds it", err)
+	}
+	if err = errors.Join(err, db.Close()); err != nil {
+		return fmt.Errorf("copying the history file %s: %w", path, err)
+	}
+	return nil
+}

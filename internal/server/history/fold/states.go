@@ -1,0 +1,148 @@
+package fold
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/server/history/model"
+)
+
+// stateRecord is the part of a job's state that is read. It is empty if the
+// state was removed.
+type stateRecord struct {
+	details stateDetails
+	lock    *jobstate.LockState
+	through time.Time // the newest decided due time
+	rewound bool      // through was moved back
+}
+
+// state handles a record of the state topic.
+func (b *batch) state(r *model.Record) error {
+	name := string(r.Key)
+	switch {
+	case name == topic.ShardKey:
+		s, err := topic.DecodeShard(r.Value)
+		if err == nil {
+			err = topic.CheckShardPartition(r.Place(), s)
+		}
+		if err != nil {
+			return err
+		}
+		if b.shards == nil {
+			b.shards = map[int32]logged[topic.ShardRecord]{}
+		}
+		b.shards[r.Partition] = logged[topic.ShardRecord]{s, r}
+	case topic.IsJobKey(name):
+		return b.jobState(r, name)
+	}
+	return nil
+}
+
+func (b *batch) jobState(r *model.Record, name string) error {
+	err := b.checkPartition(r, name)
+	if len(r.Value) == 0 {
+		if err == nil { // otherwise it removes a copy in the wrong partition
+			b.states = append(b.states, logged[stateRecord]{at: r})
+		}
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	s, err := topic.DecodeState(r.Value)
+	record := stateRecord{details: stateDetailsOf(&s), lock: s.Lock, through: s.Through, rewound: s.Rewound()}
+	record.details.unreadable = err != nil
+	b.states = append(b.states, logged[stateRecord]{record, r})
+	return err
+}
+
+func (b *batch) writeStates(ctx context.Context) error {
+	for i := range b.states {
+		if err := b.writeState(ctx, &b.states[i].value, b.states[i].at); err != nil {
+			return err
+		}
+	}
+	for partition, s := range b.shards {
+		if err := b.setAside(ctx, partition, &s); err != nil {
+			return fmt.Errorf("storing the jobs set aside: %w", err)
+		}
+		for _, g := range s.value.Gaps {
+			if err := b.w.noteGap(ctx, "", g.From, g.To, g.Reason); err != nil {
+				return fmt.Errorf("storing a gap in the events: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+func (b *batch) writeState(ctx context.Context, s *stateRecord, at *model.Record) error {
+	key := string(at.Key)
+	if name, isLock := run.LockOf(key); isLock {
+		return b.storeLock(ctx, name, s.lock)
+	}
+	if _, isWorker := run.WorkerOf(key); isWorker {
+		return nil
+	}
+	id, err := b.w.jobID(ctx, key)
+	if err != nil {
+		return err
+	}
+	if err := b.w.decided(ctx, id, s.through, s.rewound); err != nil {
+		return err
+	}
+	// A checkpoint after a burst has the states of all its jobs, and each would take eight statements that find no row.
+	hasNoDetails := s.details.isZero()
+	if hasNoDetails && b.w.withoutDetails[id] {
+		return nil
+	}
+	b.w.withoutDetails[id] = hasNoDetails
+	return b.storeDetails(ctx, id, &s.details, at)
+}
+
+// decided notes the newest decided due time of a job. The event about it may be gone:
+// the log keeps events for a month, and a job can be due once a year.
+func (w *Writer) decided(ctx context.Context, id int64, through time.Time, rewound bool) error {
+	if through.IsZero() {
+		return nil
+	}
+	s, err := w.LoadSummary(ctx, id)
+	if err != nil {
+		return err
+	}
+	if model.Micros(through) <= s.Newest && !rewound {
+		return nil
+	}
+	s.Newest = model.Micros(through)
+	w.changed[id] = s
+	return nil
+}
+
+// setAside writes which jobs of a shard are set aside, if this changed.
+func (b *batch) setAside(ctx context.Context, partition int32, s *logged[topic.ShardRecord]) error {
+	list := fmt.Sprint(s.value.Aside)
+	if known, ok := b.w.aside[partition]; ok && known == list {
+		return nil
+	}
+	if err := b.w.Exec(ctx, "UPDATE jobs SET aside = '', aside_by = NULL WHERE aside_by = ?", partition); err != nil {
+		return err
+	}
+	for _, a := range s.value.Aside {
+		if _, isLock := run.LockOf(a.Job); isLock {
+			continue
+		}
+		id, err := b.w.jobID(ctx, a.Job)
+		if err != nil {
+			return err
+		}
+		if err := b.w.Exec(ctx, "UPDATE jobs SET aside = ?, aside_by = ? WHERE id = ?", a.Reason, partition, id); err != nil {
+			return err
+		}
+		b.publish(model.Change{Kind: model.KindJob, Job: a.Job}, s.at)
+	}
+	b.w.aside[partition] = list
+	return nil
+}

@@ -1,0 +1,80 @@
+package model
+
+import (
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+// packedNeeds is what a body has about needs, hosts, timers, marks and outputs. It is JSON, because few runs have it.
+type packedNeeds struct {
+	Needs  []run.NeedStatus `json:"needs,omitempty"`
+	Until  time.Time        `json:"until,omitzero"`
+	Marked *ledger.Mark     `json:"marked,omitempty"`
+
+	OtherParams bool         `json:"other_params,omitzero"`
+	MissedBy    run.MissedBy `json:"missed_by,omitempty"`
+	// Outputs and Killed are by the index of their attempt.
+	Outputs map[int]map[string]string `json:"outputs,omitempty"`
+	Killed  map[int]string            `json:"killed,omitempty"`
+
+	TimerKey    string           `json:"timer,omitempty"`
+	Parent      run.ID           `json:"parent,omitempty"`
+	Host        string           `json:"host,omitempty"`
+	Hosts       []string         `json:"hosts,omitempty"`
+	HostResults *run.HostResults `json:"host_results,omitzero"`
+}
+
+// packNeeds returns the packedNeeds of a run, or "" if it has none.
+func packNeeds(r *ledger.Run) string {
+	p := packedNeeds{
+		Needs: r.Needs, Until: r.NeedsUntil, Marked: r.Marked, OtherParams: r.OtherParams, MissedBy: r.MissedBy, TimerKey: r.TimerKey,
+		Parent: r.Parent, Host: r.Host, Hosts: r.Hosts, HostResults: r.HostResults,
+	}
+	for i := range r.Attempts {
+		if o := r.Attempts[i].Outcome; o != nil && len(o.Outputs) > 0 {
+			if p.Outputs == nil {
+				p.Outputs = map[int]map[string]string{}
+			}
+			p.Outputs[i] = o.Outputs
+		}
+		if o := r.Attempts[i].Outcome; o != nil && o.Killed != "" {
+			if p.Killed == nil {
+				p.Killed = map[int]string{}
+			}
+			p.Killed[i] = o.Killed
+		}
+	}
+	hasLists := len(p.Needs)+len(p.Outputs)+len(p.Killed) > 0
+	hasValues := p.TimerKey != "" || !p.Until.IsZero() || p.Marked != nil || p.OtherParams || p.MissedBy != ""
+	if !hasLists && !hasValues && !r.IsChild() && !r.IsParent() {
+		return ""
+	}
+	text, _ := topic.Marshal(p) // never fails for what was read from JSON
+	return string(text)
+}
+
+// unpackNeeds adds packedNeeds to a run that has its attempts, and reports whether they are sound.
+func unpackNeeds(text string, into *ledger.Run) bool {
+	var p packedNeeds
+	if topic.Unmarshal([]byte(text), &p) != nil {
+		return false
+	}
+	into.Needs, into.NeedsUntil, into.Marked, into.TimerKey = p.Needs, p.Until, p.Marked, p.TimerKey
+	into.OtherParams, into.MissedBy = p.OtherParams, p.MissedBy
+	into.Parent, into.Host, into.Hosts, into.HostResults = p.Parent, p.Host, p.Hosts, p.HostResults
+	for i, outputs := range p.Outputs {
+		if i < 0 || i >= len(into.Attempts) || into.Attempts[i].Outcome == nil {
+			return false
+		}
+		into.Attempts[i].Outcome.Outputs = outputs
+	}
+	for i := range into.Attempts {
+		if o := into.Attempts[i].Outcome; o != nil {
+			o.Killed = p.Killed[i]
+		}
+	}
+	return true
+}

@@ -1,0 +1,64 @@
+package read
+
+import (
+	"context"
+	"math"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/server/history/model"
+)
+
+// Members implements admin.Reader. Members that are gone are known for an hour. Unowned
+// shards are only included if Options.Shards is set.
+func (d *Reader) Members(ctx context.Context, f admin.MemberFilter) (roster member.Roster, err error) {
+	roster = d.members.Roster(d.o.Shards, f.All, d.o.Now())
+	if access.Of(ctx).Scope.LimitsRights() {
+		for i := range roster.Members { // heartbeats of earlier releases list the runs of all jobs
+			roster.Members[i].Held, roster.Members[i].Started = nil, nil
+			roster.Members[i].JobFiles = roster.Members[i].JobFiles.Concealed()
+		}
+	}
+	if f.Runs {
+		err = roster.ListRuns(func() ([]member.Holding, error) { return d.Holdings(ctx) })
+	}
+	return roster, err
+}
+
+// Holdings returns the runs that workers hold.
+func (d *Reader) Holdings(ctx context.Context) ([]member.Holding, error) {
+	var all []member.Holding
+	err := d.view(ctx, func(q *snapshot) error {
+		// SQLite uses the partial index only if the query repeats its condition.
+		where := &conditions{}
+		where.and("r.state IN (?, ?) AND r.state <> 5", model.StateColumn(run.StateClaimed), model.StateColumn(run.StateStarted))
+		runs, err := q.runs(where, "r.state", math.MaxInt)
+		for _, r := range runs {
+			if a, ok := r.Last(); ok && !r.IsParent() {
+				all = append(all, member.Holding{
+					Worker: a.Worker, Job: r.Job, Key: run.Key{ID: r.ID, Fence: a.Fence}, Started: r.State == run.StateStarted,
+				})
+			}
+		}
+		return err
+	})
+	return all, err
+}
+
+// ClaimedRuns returns the runs that workers have claimed and not started.
+func (d *Reader) ClaimedRuns(ctx context.Context) ([]admin.ClaimedRun, error) {
+	var all []admin.ClaimedRun
+	err := d.view(ctx, func(q *snapshot) error {
+		where := &conditions{}
+		where.and("r.state = ? AND r.state <> 5", model.StateColumn(run.StateClaimed)) // as in Holdings
+		runs, err := q.runs(where, "r.state", math.MaxInt)
+		for _, r := range runs {
+			last, _ := r.Last()
+			all = append(all, admin.ClaimedRun{Cluster: r.Cluster, Attempt: last.Number, NotBefore: r.NotBefore})
+		}
+		return err
+	})
+	return all, err
+}

@@ -1,0 +1,281 @@
+package read
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"encoding/hex"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/server/history/model"
+)
+
+// This file applies a Visibility to the rows of queries. SQL leaves out the jobs that the
+// scope has never covered, and Go checks the rows of the others before they are counted or
+// paged, so that totals and cursors say nothing about hidden ones.
+
+// everVisible requires that the scope has ever covered the job whose name is in a column. The
+// plus keeps SQLite from choosing an index by this condition.
+func (q *snapshot) everVisible(where *conditions, column string) {
+	if q.visibility != nil {
+		where.and("+"+column+" IN (SELECT key FROM json_each(?))", q.visibility.ever())
+	}
+}
+
+// sqlLimit returns the LIMIT of a query for n visible rows. With a scope there is none, and the
+// caller stops with errEnough.
+func (q *snapshot) sqlLimit(n int) int {
+	if q.visibility != nil {
+		return -1
+	}
+	return n
+}
+
+// runVisible checks a run that a record names. If the file does not have it, it checks
+// what the record says about it.
+func (q *snapshot) runVisible(named ledger.Run) (bool, error) {
+	err := q.eachRun("r.run = ? AND j.name = ?", []any{model.KeyOf(named.ID).Column(), named.Job}, func(r *ledger.Run) error {
+		named = *r
+		return nil
+	})
+	return err == nil && q.visibility.Run(&named), err
+}
+
+// rowVisible checks a row of the table runs. It only reads the body if the due time does not decide.
+func (q *snapshot) rowVisible(name string, id, due int64) (bool, error) {
+	if q.visibility == nil {
+		return true, nil
+	}
+	t := q.visibility.jobs[name]
+	if t == nil || due >= t.clear {
+		return t != nil, nil
+	}
+	r := ledger.Run{Job: name}
+	var skips sql.NullInt64
+	var body []byte
+	if _, err := q.first("SELECT cluster, count, body FROM runs WHERE id = ?", []any{id}, &r.Cluster, &skips, &body); err != nil {
+		return false, err
+	}
+	if skips.Valid {
+		s := ledger.Skip{Job: name}
+		err := q.d.packer.UnpackSkip(body, &s)
+		return err == nil && q.visibility.cluster(r.Cluster) && q.visibility.Skip(&s), err
+	}
+	err := q.d.packer.Unpack(body, &r)
+	return err == nil && q.visibility.Run(&r), err
+}
+
+// letterVisible checks a dead letter. Those about unreadable records can contain any job.
+func (q *snapshot) letterVisible(l *admin.DeadLetter) (bool, error) {
+	if q.visibility == nil || l.Run == nil {
+		return q.visibility == nil || l.Timer != nil && q.visibility.At(l.Job, l.At), nil
+	}
+	at := startOf(l.Outcome, cmp.Or(l.Run.StagedAt, l.At))
+	if !q.visibility.At(l.Job, at) || !q.visibility.cluster(l.Run.Cluster) {
+		return false, nil
+	}
+	return q.runVisible(ledger.Run{ID: l.Run.ID, Job: l.Job, Due: l.Run.Due, Trigger: l.Run.Trigger, EndedAt: at})
+}
+
+// entryVisible checks an audit record or a notice. Unreadable ones are hidden.
+func (q *snapshot) entryVisible(kind model.Kind, e *admin.Entry) (bool, error) {
+	if q.visibility == nil {
+		return true, nil
+	}
+	if kind == model.KindNotice {
+		return q.noticeVisible(e)
+	}
+	r, err := topic.DecodeAudit(e.Record)
+	switch {
+	case err != nil || changesDefinition(&r):
+		return err == nil && q.visibility.edit(&r), nil
+	case r.Run == "" || !q.visibility.At(r.Job, r.At):
+		return q.visibility.At(r.Job, r.At), nil
+	}
+	named := ledger.Run{ID: r.Run, Job: r.Job, Due: r.At, EndedAt: r.At}
+	aboutOldRun := []audit.Action{audit.RunCancel, audit.RunDiscard, audit.RunMarkSucceeded, audit.RunDeleteOutput}
+	if slices.Contains(aboutOldRun, r.Action) { // the others name a new run
+		named.EndedAt = r.At.Add(-aftermath)
+	}
+	return q.runVisible(named)
+}
+
+func (q *snapshot) noticeVisible(e *admin.Entry) (bool, error) {
+	n, err := q.toldNotice(e)
+	if err != nil || !q.visibility.At(n.Job, n.At) || !q.visibility.At(e.Job, e.At) || !q.visibility.cluster(n.Cluster) {
+		return false, err
+	}
+	if n.Run == "" {
+		return true, nil
+	}
+	return q.runVisible(ledger.Run{ID: n.Run, Job: n.Job, Due: n.Due, Trigger: n.Trigger, EndedAt: startOf(n.Outcome, n.At)})
+}
+
+// startOf returns when the attempt of an outcome started, or otherwise if that is unknown.
+func startOf(o *run.Outcome, otherwise time.Time) time.Time {
+	if o == nil || o.StartedAt.IsZero() {
+		return otherwise
+	}
+	return o.StartedAt
+}
+
+// edit reports whether the scope covers the definitions on both sides of an audit record.
+func (v *Visibility) edit(r *audit.Record) bool {
+	covers := func(side []byte, at time.Time) bool {
+		covered, known := v.side(side)
+		return len(side) == 0 || covered || !known && v.At(r.Job, at)
+	}
+	return covers(r.Before, r.At.Add(-time.Microsecond)) && covers(r.After, r.At)
+}
+
+// toldNotice returns the notice of an entry. For the result of a delivery, which does not name
+// the run, that is the delivered notice if it may be hidden. An unreadable one is zero.
+func (q *snapshot) toldNotice(e *admin.Entry) (run.Notice, error) {
+	n, _ := topic.DecodeNotice(e.Record)
+	if t := q.visibility.jobs[e.Job]; t == nil || n.Type == run.NoticeTold || n.ID == "" || model.Micros(e.At) >= t.clear {
+		return n, nil
+	}
+	var body []byte
+	_, err := q.first("SELECT body FROM entries INDEXED BY entries_job WHERE kind = ? AND job = ? AND at > ? AND instr(body, ?) > 0 ORDER BY at LIMIT 1",
+		[]any{string(model.KindNotice), e.Job, model.Micros(e.At.Add(-aftermath)), []byte(`"id":` + model.JSONText(n.ID))}, &body)
+	n, _ = topic.DecodeNotice(body)
+	return n, err
+}
+
+// VisibleChange returns a change as the principal in the context sees it, or nil.
+func (d *Reader) VisibleChange(ctx context.Context, c *model.Change) (*model.Change, error) {
+	visible := false
+	err := d.view(ctx, func(q *snapshot) (err error) {
+		v := q.visibility
+		switch {
+		case v == nil:
+			visible = true
+		case c.Kind == model.KindMember:
+			b, concealed := *c.Heartbeat, *c
+			b.JobFiles, concealed.Heartbeat = b.JobFiles.Concealed(), &b
+			c, visible = &concealed, true
+		case c.Dead != nil:
+			visible, err = q.letterVisible(c.Dead)
+		case c.Entry != nil:
+			visible, err = q.entryVisible(c.Kind, c.Entry)
+		case c.Row != nil && c.Row.Skip != nil:
+			visible = v.cluster(c.Cluster) && v.Skip(c.Row.Skip)
+		case c.Row != nil && v.cluster(c.Cluster):
+			visible, err = q.runVisible(ledger.Run{ID: c.Run, Job: c.Job, Due: c.Row.Due, EndedAt: c.Row.Due})
+		case c.Kind == model.KindJob && c.Topic == d.o.Names.Jobs():
+			var removed bool
+			if visible, removed = v.revision(c.Job, c.Offset); removed {
+				c = &model.Change{Kind: model.KindJob, Job: c.Job}
+			}
+		case c.Kind == model.KindJob:
+			visible = v.Job(c.Job)
+		}
+		if visible {
+			c = v.concealedChange(c)
+		}
+		return err
+	})
+	if err != nil || !visible {
+		return nil, err
+	}
+	return c, nil
+}
+
+// HiddenSkip reports whether s is hidden from the principal in the context, or may be.
+func (d *Reader) HiddenSkip(ctx context.Context, s *ledger.Skip) bool {
+	v, err := d.Visibility(ctx)
+	return err != nil || !v.Skip(s)
+}
+
+// summaries is the table stands, or a query with its arguments that replaces it.
+type summaries struct {
+	table string
+	args  []any
+}
+
+// summariesOf returns the summaries of a job, or of all (""). With a scope, those of hidden jobs
+// are missing, and the others leave out hidden runs. Queries about jobs join it.
+func (q *snapshot) summariesOf(name string) (summaries, error) {
+	v := q.visibility
+	if v == nil {
+		return summaries{table: "stands"}, nil
+	}
+	jobs := v.current()
+	if name != "" {
+		if jobs = "{}"; v.Job(name) {
+			jobs = model.JSONText(map[string]int64{name: v.jobs[name].clear})
+		}
+	}
+	var stored []int64
+	var corrected [][]any
+	err := q.each(`SELECT j.id, j.name, s.running + s.queued, coalesce(s.last_success, 0), coalesce(s.last_end, 0), s.overdue,
+		coalesce(s.last_success < v.value OR s.last_end < v.value, 0) OR EXISTS (SELECT 1 FROM runs WHERE job = j.id AND due < v.value)
+		FROM json_each(?) v CROSS JOIN jobs j ON j.name = v.key CROSS JOIN stands s ON s.job = j.id`, []any{jobs}, func(scan func(...any) error) error {
+		var id, unfinished int64
+		var name string
+		var all model.Summary
+		var overdue any
+		var unclear bool
+		if err := scan(&id, &name, &unfinished, &all.LastSuccess, &all.LastEnd, &overdue, &unclear); err != nil {
+			return err
+		}
+		if !unclear {
+			stored = append(stored, id)
+			return nil
+		}
+		s, err := q.visibleSummary(id, name, &all, unfinished > 0)
+		corrected = append(corrected, []any{
+			id, hex.EncodeToString(model.PackStrip(s.Strip)), s.Failures(), s.Running, s.Queued, s.LastSuccess, s.LastEnd, model.Nullable(s.Oldest, s.Oldest != 0), overdue,
+		})
+		return err
+	})
+	return summaries{
+		`(SELECT job, strip, failures, running, queued, last_success, last_end, oldest, overdue FROM stands
+		WHERE job IN (SELECT value FROM json_each(?)) UNION ALL
+		SELECT value->>0, unhex(value->>1), value->>2, value->>3, value->>4, value->>5, value->>6, value->>7, value->>8 FROM json_each(?))`,
+		[]any{model.JSONText(stored), model.JSONText(corrected)},
+	}, err
+}
+
+// visibleSummary computes the summary of a job from the visible runs of its strip and, if there are
+// any, its unfinished ones. all has the last success and the last end of all its runs.
+func (q *snapshot) visibleSummary(id int64, name string, all *model.Summary, unfinished bool) (*model.Summary, error) {
+	s, hidden := &model.Summary{Marked: map[run.ID]int64{}}, false
+	err := q.eachRun("r.job = ? AND r.begun = 1 ORDER BY r.due DESC, r.run DESC LIMIT ?", []any{id, model.StripRuns}, func(r *ledger.Run) error {
+		if !q.visibility.Run(r) {
+			hidden = true
+			return nil
+		}
+		c := model.ColumnsOf(r)
+		if r.Marked != nil {
+			s.Marked[r.ID] = c.Ended
+		}
+		s.NoteResult(&c)
+		s.Strip, s.LastSuccess, s.LastEnd = append(s.Strip, c.Strip()), max(s.LastSuccess, model.SuccessOf(&c)), max(s.LastEnd, model.EndOf(&c))
+		return nil
+	})
+	if !hidden && q.visibility.At(name, model.Instant(all.LastSuccess)) {
+		s.LastSuccess = max(s.LastSuccess, all.LastSuccess)
+	}
+	if !hidden && q.visibility.At(name, model.Instant(all.LastEnd)) {
+		s.LastEnd = max(s.LastEnd, all.LastEnd)
+	}
+	if err != nil || !unfinished {
+		return s, err
+	}
+	states := []any{id, model.StateColumn(run.StateQueued), model.StateColumn(run.StateClaimed), model.StateColumn(run.StateStarted), model.StateColumn(run.StateWaiting)}
+	return s, q.eachRun("r.job = ? AND r.state IN (?, ?, ?, ?)", states, func(r *ledger.Run) error {
+		if c := model.ColumnsOf(r); q.visibility.Run(r) {
+			if s.Count(&c, 1); c.Waiting && (s.Oldest == 0 || c.Waits < s.Oldest) {
+				s.Oldest = c.Waits
+			}
+		}
+		return nil
+	})
+}
