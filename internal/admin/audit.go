@@ -61,6 +61,8 @@ func AuditWords(r *audit.Record) string {
 		return "added host " + hostIn(r.After)
 	case audit.HostRenew:
 		return "renewed host " + hostIn(r.After)
+	case audit.HostRevokeOld:
+		return "revoked the old join file of host " + hostIn(r.After)
 	case audit.HostRemove:
 		return "removed host " + hostIn(r.Before)
 	}

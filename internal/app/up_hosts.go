@@ -216,37 +216,48 @@ func (u *upHosts) follow(ctx context.Context, r host.Registry, after map[int32]i
 
 func (u *upHosts) apply(ctx context.Context, r *host.Registry) (err error) {
 	err = u.reserve(ctx, r)
-	now, hosts, said, wanted := time.Now(), map[string]front.Host{}, map[string]string{}, map[string]bool{}
+	now, hosts, said, wanted := time.Now(), map[string]front.Host{}, map[string]string{}, map[string]host.Host{}
 	for _, h := range r.Hosts {
 		what, remedy := r.Problem(&h, now)
 		if said[h.Name] = what; what != "" && what != u.said[h.Name] {
 			u.n.Log.Warn("a host needs attention", "what", what, "do", remedy)
 		}
-		known := front.Host{Name: h.Name, User: h.User, Addresses: h.Addresses}
-		known.Groups, known.Transactions = acl.Coordinated(acl.WorkerRights(u.n.Names, h.Cluster))
+		known := u.client(&h)
 		if h.Expired(now) {
 			known.Refusal = what + ". To fix it on the Belfry server: " + remedy
 		}
-		hosts[h.Certificate], wanted[h.User] = known, true
+		hosts[h.Certificate], wanted[h.User] = known, h
+		for _, old := range h.OldFiles {
+			if !old.Expired(now) {
+				hosts[old.Certificate], wanted[old.User] = u.client(&old), old
+			}
+		}
 	}
 	if u.said = said; u.listener == nil {
 		return err
 	}
 	u.listener.Set(hosts)
 	for user, mechanism := range u.users {
-		if !wanted[user] {
+		if _, ok := wanted[user]; !ok {
 			if err := u.n.acls.DeleteUser(ctx, mechanism, user); err != nil {
 				return err
 			}
 			delete(u.users, user)
 		}
 	}
-	for _, h := range r.Hosts {
+	for _, h := range wanted {
 		if u.users[h.User] == "" && h.Certificate != "" {
 			err = errors.Join(err, u.createUser(ctx, &h))
 		}
 	}
 	return err
+}
+
+// client returns what the listener needs to know about a join file.
+func (u *upHosts) client(h *host.Host) front.Host {
+	known := front.Host{Name: h.Name, User: h.User, Addresses: h.Addresses}
+	known.Groups, known.Transactions = acl.Coordinated(acl.WorkerRights(u.n.Names, h.Cluster))
+	return known
 }
 
 // reserve keeps up's own workers from the clusters of hosts, in this process and in later ones.

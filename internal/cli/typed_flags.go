@@ -63,7 +63,7 @@ func widenedByEmpty(parsed *kong.Context) []string {
 	case is("token"):
 		return []string{"label", "cluster", "expires"}
 	case is("host"):
-		return []string{"expires"}
+		return []string{"expires", "grace"}
 	}
 	return nil
 }

@@ -57,8 +57,9 @@ type NewHost struct {
 	// Topics are the patterns of the topics to which the host may send messages.
 	Topics []string
 	EndsAt time.Time
-	// Replace allows the name to be taken. The earlier file then stops working.
+	// Replace allows the name to be taken. The earlier file then stops working after Grace.
 	Replace bool
+	Grace   time.Duration
 }
 
 func (s *Hosts) warn(text string) { s.Warnings = append(s.Warnings, text) }
@@ -81,6 +82,14 @@ func (s *Hosts) Add(ctx context.Context, o NewHost) (host.File, error) {
 	if err := s.newCredential(&h, &f); err != nil {
 		return f, err
 	}
+	var old host.Replacement
+	if earlier, ok := s.Registry.Hosts[h.Name]; ok {
+		old = earlier.Replace(h.User, o.Grace, h.MadeAt)
+	}
+	if len(old.Kept) > host.MaxOldFiles {
+		return f, invalidHost("host %s already has %d old join files that still work. Revoke them first: %s", h.Name, host.MaxOldFiles, host.RevokeOldCommand(h.Name))
+	}
+	h.OldFiles = old.Kept
 	_, errRecord := topic.EncodeHost(h)
 	rights, errRights := acl.HostRights(s.writer.topics.Names, &h)
 	if err := errors.Join(errRecord, errRights); err != nil {
@@ -89,11 +98,11 @@ func (s *Hosts) Add(ctx context.Context, o NewHost) (host.File, error) {
 	if err := s.grant(ctx, &h, &f, rights); err != nil {
 		return f, err
 	}
-	if err := s.finishAdd(ctx, &h, &f); err != nil {
+	if err := s.finishAdd(ctx, &h, &f, old.Revoked); err != nil {
 		if !h.External {
 			undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), accessWait)
 			defer cancel()
-			err = errors.Join(err, s.revoke(undo, &h))
+			err = errors.Join(err, s.revoke(undo, removeCommand(h.Name), h))
 		}
 		return f, err
 	}
@@ -135,7 +144,7 @@ func (s *Hosts) checkNew(ctx context.Context, o *NewHost) error {
 		return invalidHost("%v", err)
 	}
 	for _, other := range s.Registry.Hosts {
-		if other.User == f.User && other.Name != f.Name {
+		if other.HasUser(f.User) && other.Name != f.Name {
 			return invalidHost("host %s has the user %s; each host needs its own, so that it can be removed alone", other.Name, f.User)
 		}
 	}
@@ -154,18 +163,16 @@ func (s *Hosts) checkNew(ctx context.Context, o *NewHost) error {
 	return err
 }
 
-// finishAdd ends the earlier file of the name only when the new one is known to work.
-func (s *Hosts) finishAdd(ctx context.Context, h *host.Host, f *host.File) error {
+// finishAdd revokes the replaced files only when the new one is known to work.
+func (s *Hosts) finishAdd(ctx context.Context, h *host.Host, f *host.File, replaced []host.Host) error {
 	if _, err := s.kafka.EnsureTopics(ctx, []string{h.Cluster}, 0, topicadmin.EnsureOptions{SkipHidden: true}); err != nil {
 		return fmt.Errorf("making the topics of %s: %w", h.Cluster, err)
 	}
 	if err := s.tryLogin(ctx, h, f); err != nil {
 		return err
 	}
-	if earlier, ok := s.Registry.Hosts[h.Name]; ok && earlier.User != h.User {
-		if err := s.revoke(ctx, &earlier); err != nil {
-			return err
-		}
+	if err := s.revoke(ctx, removeCommand(h.Name), replaced...); err != nil {
+		return err
 	}
 	return s.write(ctx, audit.HostAdd, h.Name, h)
 }
@@ -185,7 +192,7 @@ func (s *Hosts) Renew(ctx context.Context, name string, endsAt time.Time) error 
 		return err
 	}
 	if h.Certificate == "" {
-		return invalidHost("Kafka users do not expire; for a new password or CA, run: %s", host.ReplaceCommand(name, h.Cluster))
+		return invalidHost("Kafka users do not expire; for a new password or CA, run: %s", host.RotateCommand(name, h.Cluster))
 	}
 	h.EndsAt = endsAt
 	return s.write(ctx, audit.HostRenew, name, &h)
@@ -196,7 +203,7 @@ func (s *Hosts) Renew(ctx context.Context, name string, endsAt time.Time) error 
 func (s *Hosts) Remove(ctx context.Context, name string, keepUser bool) (host.Host, error) {
 	h, err := s.find(name)
 	if err == nil && !keepUser {
-		err = s.revoke(ctx, &h)
+		err = s.revoke(ctx, removeCommand(name), h.Files()...)
 	}
 	if err != nil {
 		return h, err
@@ -205,6 +212,32 @@ func (s *Hosts) Remove(ctx context.Context, name string, keepUser bool) (host.Ho
 		return h, err
 	}
 	return h, s.awaitUp(ctx, &h, false)
+}
+
+func removeCommand(name string) string { return "belfry host remove " + name }
+
+// RevokeOld ends the grace periods of the replaced join files of a host, and returns their records. keepUser is as in Remove.
+func (s *Hosts) RevokeOld(ctx context.Context, name string, keepUser bool) ([]host.Host, error) {
+	h, err := s.find(name)
+	old := h.OldFiles
+	if err != nil || len(old) == 0 {
+		return nil, err
+	}
+	if !keepUser {
+		if err := s.revoke(ctx, host.RevokeOldCommand(name), old...); err != nil {
+			return nil, err
+		}
+	}
+	h.OldFiles = nil
+	if err := s.write(ctx, audit.HostRevokeOld, name, &h); err != nil {
+		return nil, err
+	}
+	for i := range old {
+		if err := s.awaitUp(ctx, &old[i], false); err != nil {
+			return nil, err
+		}
+	}
+	return old, nil
 }
 
 // write writes a host, or its tombstone if h is nil, with an audit record.
@@ -238,5 +271,7 @@ func auditedHost(h *host.Host) ([]byte, error) {
 		User    string    `json:"user"`
 		Topics  []string  `json:"topics,omitempty"`
 		EndsAt  time.Time `json:"ends_at,omitzero"`
-	}{h.Name, h.Cluster, h.User, h.Topics, h.EndsAt})
+
+		OldFileEndsAt time.Time `json:"old_file_ends_at,omitzero"`
+	}{h.Name, h.Cluster, h.User, h.Topics, h.EndsAt, h.OldFilesEnd()})
 }

@@ -71,8 +71,20 @@ func aclCommands(user string, rights []acl.ACL) string {
 	return strings.Join(lines, "\n")
 }
 
-// revoke undoes grant. Of a user that somebody else has made, it only deletes a worker's ACLs.
-func (s *Hosts) revoke(ctx context.Context, h *host.Host) error {
+// revoke undoes grant for join files of one host. finish is the command that takes --keep-user, for a caller who may not do that.
+func (s *Hosts) revoke(ctx context.Context, finish string, files ...host.Host) error {
+	var failures []error
+	for i := range files {
+		failures = append(failures, s.revokeFile(ctx, &files[i]))
+	}
+	if err := errors.Join(failures...); err != nil {
+		return fmt.Errorf("%w\nThen finish the removal, without touching the Kafka user again: %s --keep-user", err, finish)
+	}
+	return nil
+}
+
+// revokeFile deletes the user of a join file. Of a user that somebody else has made, it only deletes a worker's ACLs.
+func (s *Hosts) revokeFile(ctx context.Context, h *host.Host) error {
 	if h.Certificate != "" {
 		return nil
 	}
@@ -85,8 +97,8 @@ func (s *Hosts) revoke(ctx context.Context, h *host.Host) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("host %s may still have access: %w\nAsk Kafka's administrator to delete the user %s and the ACLs below. Deleting the ACLs also blocks its open connections:\n%s\n"+
-		"Then finish the removal, without touching the Kafka user again: belfry host remove %[1]s --keep-user", h.Name, err, h.User, strings.ReplaceAll(aclCommands(h.User, rights), " --add ", " --remove "))
+	return fmt.Errorf("host %s may still have access: %w\nAsk Kafka's administrator to delete the user %s and the ACLs below. Deleting the ACLs also blocks its open connections:\n%s",
+		h.Name, err, h.User, strings.ReplaceAll(aclCommands(h.User, rights), " --add ", " --remove "))
 }
 
 // tryLogin waits until a Kafka accepts a new file. It leaves out a file for other addresses than

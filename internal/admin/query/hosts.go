@@ -46,7 +46,7 @@ func (t *Topics) UnlistedHosts(ctx context.Context, r *host.Registry) map[string
 	}
 	users, _ := acl.NewAdmin(t.Client, t.Names).UsersWithRights(ctx, t.Names.Control())
 	for _, h := range r.Hosts {
-		users = slices.DeleteFunc(users, func(user string) bool { return user == h.User })
+		users = slices.DeleteFunc(users, h.HasUser)
 	}
 	generated := regexp.MustCompile(`^` + regexp.QuoteMeta(host.UserPrefix) + `(.+)\.[a-z2-7]{8}$`)
 	for _, user := range users {

@@ -22,6 +22,8 @@ type HostCmd struct {
 	List   hostListCmd   `cmd:"" help:"List the hosts that have joined."`
 	Renew  hostRenewCmd  `cmd:"" help:"Extend the credentials (join files) of hosts of \"belfry up\"."`
 	Remove hostRemoveCmd `cmd:"" help:"Revoke the access of a host."`
+
+	RevokeOld hostRevokeOldCmd `cmd:"" help:"Revoke the join files that were replaced with a grace period."`
 }
 
 // changeHosts connects to Kafka and calls change.
@@ -63,6 +65,9 @@ type listedHost struct {
 	EndsAt    time.Time         `json:"ends_at,omitzero"`
 	Problem   string            `json:"wrong,omitempty"`
 	Remedy    string            `json:"do,omitempty"`
+
+	// OldFileEndsAt is set during the grace period of a replaced join file.
+	OldFileEndsAt time.Time `json:"old_file_ends_at,omitzero"`
 }
 
 func listHosts(r *host.Registry, members []member.Listed, now time.Time) []listedHost {
@@ -76,6 +81,9 @@ func listHosts(r *host.Registry, members []member.Listed, now time.Time) []liste
 			l.State = "expired"
 		} else if l.Live {
 			l.State = "live"
+		}
+		if end := h.OldFilesEnd(); end.After(now) {
+			l.OldFileEndsAt = end
 		}
 		l.Problem, l.Remedy = r.Problem(&h, now)
 		all = append(all, l)
@@ -119,6 +127,9 @@ func (c *hostListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		if h.Problem != "" {
 			s.Note("%s. To fix it: %s", h.Problem, h.Remedy)
 		}
+		if !h.OldFileEndsAt.IsZero() {
+			s.Note("the old join file of host %s is in its grace period %s", h.Name, until(h.OldFileEndsAt))
+		}
 	}
 	return err
 }
@@ -130,7 +141,7 @@ type hostRenewCmd struct {
 }
 
 func (hostRenewCmd) Help() string {
-	return "Existing join files stay valid, and expired ones work again, so you need not copy new ones. A worker whose file had expired must be started again. For a new key, use \"belfry host add --replace\".\n\n" +
+	return "Existing join files stay valid, and expired ones work again, so you need not copy new ones. A worker whose file had expired must be started again. For a new key, use \"belfry host add --replace --grace 24h\".\n\n" +
 		"Examples:\n\n    belfry host renew web1 web2"
 }
 
@@ -166,6 +177,10 @@ func (hostRemoveCmd) Help() string {
 func (c *hostRemoveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	return changeHosts(ctx, &c.Connection, s, func(k *cmdutil.Connected, hosts *mutate.Hosts) error {
 		_, joined := hosts.Registry.Hosts[c.Name]
+		warning := ""
+		if joined {
+			warning = admin.LostRunsWarning(ctx, k, c.Name)
+		}
 		unlisted, err := c.revokeUnlisted(ctx, hosts)
 		if err != nil {
 			return err
@@ -174,6 +189,7 @@ func (c *hostRemoveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		if err != nil && joined {
 			return err
 		}
+		warnOfLostRuns(s, warning)
 		jobs, errJobs := mutate.New(mutate.Options{Topics: &k.Topics}).RemoveHost(ctx, cmdutil.LocalPrincipal(), c.Name)
 		if errJobs == nil {
 			errJobs = c.nameJobs(ctx, s, k, jobs)
@@ -192,10 +208,8 @@ func (c *hostRemoveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			return nil
 		}
 		s.Printf("host %s is removed\n", h.Name)
-		switch l := hosts.Registry.Listener; {
-		case h.Certificate == "" && (c.KeepUser || h.External):
-			s.Note("ask Kafka's administrator to remove the host's Kafka user %s", h.User)
-		case h.Certificate != "" && l.UpChooses() && !slices.Contains(hosts.Registry.Clusters(), h.Cluster):
+		noteRemainingUsers(s, h.Files(), c.KeepUser)
+		if h.Certificate != "" && hosts.Registry.Listener.UpChooses() && !slices.Contains(hosts.Registry.Clusters(), h.Cluster) {
 			s.Note(`cluster %s has no hosts left, so after its next restart, "belfry up" will run that cluster's jobs itself. To prevent that, add a host or pause the jobs`, h.Cluster)
 			s.Note(`there is one exception: if a job with "each: worker" would match this machine, "belfry up" only runs the cluster's jobs after you add %s to --clusters`, h.Cluster)
 		}

@@ -10,8 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/mutate"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/text/textfile"
 )
@@ -23,7 +25,8 @@ type hostAddCmd struct {
 	Label   []string `placeholder:"NAME=VALUE" help:"A label by which jobs can choose this host (runs_on). The label \"host\" with the host's name is always set."`
 	Address []string `placeholder:"HOST:PORT" help:"Where the host connects to (default: what \"belfry up\" advertises, or else --brokers)."`
 	Policy  string   `placeholder:"FILE" predictor:"file" help:"Also grant write access to the topics listed in FILE, which is the file of 'belfry worker --policy'."`
-	Replace bool     `help:"Make a new file for a host that has joined; the earlier one stops working."`
+	Replace bool     `help:"Make a new file for a host that has joined. The old one stops working at once, unless you add --grace."`
+	Grace   string   `placeholder:"TIME" help:"With --replace: how long the old file keeps working, such as 1h or 7d (default: 0)."`
 	Expires string   `placeholder:"TIME" help:"With \"belfry up\": how long the file is valid, such as 90d, or never (default 365d)."`
 
 	Mechanism    string `enum:",SCRAM-SHA-256,SCRAM-SHA-512" default:"" placeholder:"NAME" help:"With an external Kafka: SCRAM-SHA-256 or SCRAM-SHA-512 (default: the one that you log in with, or else SCRAM-SHA-512)."`
@@ -34,7 +37,8 @@ type hostAddCmd struct {
 func (hostAddCmd) Help() string {
 	return "The file contains the address, the trusted certificates, and a credential with the rights of a worker of the cluster. It cannot be printed again. " +
 		"Start \"belfry up\" with --hosts-listen, so that hosts can connect. Once a cluster has a host, its jobs run there, and no longer in \"belfry up\". With an external Kafka, the command creates a SCRAM user with ACLs, or prints what to ask the administrator for.\n\n" +
-		"Examples:\n\n    belfry host add web1 --cluster cluster-a > web1.join\n    belfry worker --join web1.join --label role=web    # on web1"
+		"Examples:\n\n    belfry host add web1 --cluster cluster-a > web1.join\n    belfry worker --join web1.join --label role=web    # on web1\n" +
+		"    belfry host add web1 --cluster cluster-a --replace --grace 24h > web1.join    # rotate its file"
 }
 
 // Run adds a host.
@@ -50,6 +54,9 @@ func (c *hostAddCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return cmdutil.UsageError(fmt.Errorf("--label: %s is the host's name; choose another label", host.Label))
 	}
 	o := mutate.NewHost{File: host.File{Name: c.Name, Cluster: c.Cluster, Labels: labels, Brokers: c.Address}, Replace: c.Replace}
+	if o.Grace, err = c.grace(); err != nil {
+		return cmdutil.UsageError(err)
+	}
 	if c.Policy != "" {
 		p, err := cmdutil.ReadPolicy(c.Policy)
 		if err != nil {
@@ -70,6 +77,7 @@ func (c *hostAddCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		if err != nil {
 			return cmdutil.UsageError(err)
 		}
+		lostRuns := lostRunsWarning(ctx, k, &hosts.Registry, &o)
 		f, err := hosts.Add(ctx, o)
 		if err != nil {
 			return err
@@ -78,11 +86,58 @@ func (c *hostAddCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			return fmt.Errorf("host %s has joined, but its file was not written; repeat this with --replace: %w", f.Name, err)
 		}
 		noteJoined(s, &f, o.EndsAt, hosts.Registry.Listener)
+		noteGrace(s, hosts.Registry.Hosts[c.Name])
+		warnOfLostRuns(s, lostRuns)
+		if lostRuns != "" && o.Grace == 0 {
+			s.Note("unless a file was stolen, replace it with --grace, so that running commands keep their results")
+		}
 		for _, warning := range hosts.Warnings {
 			s.Note("%s", warning)
 		}
 		return nil
 	})
+}
+
+func (c *hostAddCmd) grace() (time.Duration, error) {
+	if c.Grace == "" {
+		return 0, nil
+	}
+	if !c.Replace {
+		return 0, errors.New("--grace needs --replace, because it applies to the file that is replaced")
+	}
+	grace, err := admin.ParseGrace(c.Grace)
+	if err != nil {
+		return 0, fmt.Errorf("--grace: %w", err)
+	}
+	return grace, nil
+}
+
+// lostRunsWarning names the runs of a host if adding it revokes the file that its worker may be using.
+func lostRunsWarning(ctx context.Context, from admin.Reader, r *host.Registry, o *mutate.NewHost) string {
+	earlier, taken := r.Hosts[o.File.Name]
+	if !taken || !o.Replace {
+		return ""
+	}
+	revoked := earlier.Replace(o.File.User, o.Grace, time.Now()).Revoked
+	if len(revoked) == 0 {
+		return ""
+	}
+	revokesLatest := revoked[0].User == earlier.User
+	if !revokesLatest && !admin.MayUseOldFile(ctx, from, &earlier) {
+		return ""
+	}
+	return admin.LostRunsWarning(ctx, from, earlier.Name)
+}
+
+func noteGrace(s *cmdutil.Session, h host.Host) {
+	switch end := h.OldFilesEnd(); {
+	case end.IsZero():
+	case h.Certificate != "":
+		s.Note("the old join file works %s. Restart the worker with the new file before then", until(end))
+	default:
+		s.Note("Kafka users do not expire, so the old join file works until you revoke it. Restart the worker with the new file, and then run: %s", host.RevokeOldCommand(h.Name))
+		s.Note(`"belfry status" warns of the old file after %s`, render.When(end))
+	}
 }
 
 func (c *hostAddCmd) forUp(o *mutate.NewHost, l *host.Listener) (err error) {

@@ -31,6 +31,7 @@ const (
 	HostAdd       Action = "host.add"
 	HostRenew     Action = "host.renew"
 	HostRemove    Action = "host.remove"
+	HostRevokeOld Action = "host.revoke_old"
 
 	RunMarkSucceeded Action = "run.mark_succeeded"
 	JobRemoveHost    Action = "job.remove_host"

@@ -58,6 +58,8 @@ type Host struct {
 	MadeBy string    `json:"made_by"`
 	// EndsAt is when `belfry up` stops accepting it, or when a CA certificate in its file expires. Zero means never.
 	EndsAt time.Time `json:"ends_at,omitzero"`
+	// OldFiles are the records of the files that were replaced with a grace period, which ends at their EndsAt.
+	OldFiles []Host `json:"old_files,omitempty"`
 
 	Unknown map[string]any `json:",embed"`
 }
@@ -138,10 +140,13 @@ func (r *Registry) CheckRoom() error {
 	return nil
 }
 
-// Problem says why a host cannot connect, or soon cannot, and what to do. Both are empty if all is well.
+// Problem says why a host cannot connect, soon cannot, or still can with an old file, and what to do. Both are empty if all is well.
 func (r *Registry) Problem(h *Host, now time.Time) (what, remedy string) {
 	onUp, replace := h.Certificate != "", ReplaceCommand(h.Name, h.Cluster)
+	overdue := h.overdueFile(now)
 	switch {
+	case overdue != nil:
+		return "the old join file of host " + h.Name + " still works, although its grace period ended at " + overdue.EndsAt.UTC().Format(time.RFC3339), RevokeOldCommand(h.Name)
 	case onUp && r.Listener == nil:
 		return "host " + h.Name + " cannot connect, because nothing listens for hosts", `start "belfry up" with --hosts-listen, or: belfry host remove ` + h.Name
 	case onUp && h.Trusts != Fingerprint(r.Listener.Certificate):
@@ -156,7 +161,7 @@ func (r *Registry) Problem(h *Host, now time.Time) (what, remedy string) {
 	if ends += h.EndsAt.UTC().Format(time.RFC3339); onUp {
 		return "the join file of host " + h.Name + ends, "belfry host renew " + h.Name
 	}
-	return "a CA certificate in the join file of host " + h.Name + ends, "with the new --tls-ca: " + replace
+	return "a CA certificate in the join file of host " + h.Name + ends, "with the new --tls-ca: " + RotateCommand(h.Name, h.Cluster)
 }
 
 // CheckName returns an error unless a host may have the name. It becomes that of a worker, and a label's value.

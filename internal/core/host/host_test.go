@@ -73,3 +73,28 @@ func TestAuthoritiesLeaveKeysOut(t *testing.T) {
 	require.Equal(t, certificate, valid)
 	require.Equal(t, 9999, end.Year())
 }
+
+func TestReplace(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	in := func(hours int) time.Time { return now.Add(time.Duration(hours) * time.Hour) }
+	h := Host{User: "current", OldFiles: []Host{{User: "long", EndsAt: in(48)}, {User: "short", EndsAt: in(1)}, {User: "over", EndsAt: now}}}
+
+	require.Equal(t, Replacement{
+		Kept:    []Host{{User: "current", EndsAt: in(24)}, {User: "long", EndsAt: in(24)}, {User: "short", EndsAt: in(1)}},
+		Revoked: []Host{{User: "over", EndsAt: now}},
+	}, h.Replace("new", 24*time.Hour, now))
+
+	atOnce := h.Replace("new", 0, now)
+	require.Empty(t, atOnce.Kept)
+	require.Len(t, atOnce.Revoked, 4)
+	require.Len(t, h.Replace("long", 0, now).Revoked, 3, "the user of the new file keeps its rights")
+}
+
+func TestOldFileOnKafkaIsAProblemAfterItsGracePeriod(t *testing.T) {
+	end := time.Unix(1e9, 0)
+	h := Host{Name: "web1", OldFiles: []Host{{EndsAt: end}}}
+	what, _ := new(Registry).Problem(&h, end.Add(-time.Second))
+	require.Empty(t, what)
+	_, remedy := new(Registry).Problem(&h, end)
+	require.Equal(t, "belfry host revoke-old web1", remedy)
+}

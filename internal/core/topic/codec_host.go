@@ -23,6 +23,20 @@ func DecodeHost(value []byte) (host.Host, error) {
 		return host.Host{}, err
 	}
 	var b bounds
+	b.joinFile(&h)
+	b.length("old_files", len(h.OldFiles), host.MaxOldFiles)
+	for i := range h.OldFiles {
+		old := &h.OldFiles[i]
+		b.joinFile(old)
+		b.length("old_files of an old file", len(old.OldFiles), 0)
+	}
+	if err := within(&b, value, &h); err != nil {
+		return host.Host{}, err
+	}
+	return h, nil
+}
+
+func (b *bounds) joinFile(h *host.Host) {
 	b.plain("name", h.Name, maxID)
 	b.plain("cluster", h.Cluster, maxWho)
 	b.text("user", h.User, maxWho)
@@ -40,10 +54,6 @@ func DecodeHost(value []byte) (host.Host, error) {
 	b.instant("made_at", h.MadeAt)
 	b.text("made_by", h.MadeBy, maxWho)
 	b.unknown(h.Unknown)
-	if err := within(&b, value, &h); err != nil {
-		return host.Host{}, err
-	}
-	return h, nil
 }
 
 // EncodeListener returns the value of the record with host.ListenerKey.

@@ -3,6 +3,7 @@ package notify
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/host"
@@ -87,6 +88,8 @@ func (f *hostFacts) recovery(n *run.Notice) string {
 	switch problem, _ := f.joined.Problem(&h, f.now); {
 	case n.When == run.WhenJoinFile && !joined:
 		return "was removed"
+	case n.When == run.WhenJoinFile && problem == "" && strings.HasSuffix(n.Reason, host.RevokeOldCommand(n.Host)):
+		return "its old join file is revoked"
 	case n.When == run.WhenJoinFile && problem == "":
 		return "its join file is valid again"
 	case n.When == run.WhenJoinFile:

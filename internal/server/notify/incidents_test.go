@@ -61,4 +61,8 @@ func TestOneNoticeForEachProblemOfAHost(t *testing.T) {
 	require.Contains(t, after(41*day), "expired at 2026-12-11")
 	f.joined.Hosts["web1"] = host.Host{Name: "web1"}
 	require.Equal(t, "[ops] host web1 its join file is valid again\n", after(42*day))
+	f.joined.Hosts["web1"] = host.Host{Name: "web1", OldFiles: []host.Host{{EndsAt: f.now}}}
+	require.Contains(t, after(43*day), "belfry host revoke-old web1")
+	f.joined.Hosts["web1"] = host.Host{Name: "web1"}
+	require.Equal(t, "[ops] host web1 its old join file is revoked\n", after(44*day))
 }

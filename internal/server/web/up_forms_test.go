@@ -184,6 +184,7 @@ func TestHostForms(t *testing.T) {
 	require.Contains(t, words(u.get("/hosts").one("#host-web1")), "the join file of host web1 expires at")
 	require.Regexp(t, `^web1 down web .* in 36[45] d`, words(u.post("/hosts/renew", url.Values{"host": {"web1"}}).one("#host-web1")))
 
+	require.Contains(t, words(u.post("/hosts", form).one("#confirm")), "--replace --grace 24h")
 	second := joinFile(u.agree(u.post("/hosts", form)))
 	require.NotEqual(t, first.Key, second.Key)
 

@@ -19,7 +19,7 @@ import (
 
 // changing matches the commands that change something.
 const changing = `belfry (apply|run|pause|resume|cancel|delete|dismiss|repair|backfill(?: list)?|mark-succeeded|dead (?:requeue|discard)|timer (?:set|cancel)|` +
-	`topics (?:create|resize)|acls|host (?:add|remove|renew)|token (?:create|rotate|revoke)|passive (?:on|off)|move|recover|restore|salvage)\b`
+	`topics (?:create|resize)|acls|host (?:add|remove|renew|revoke-old)|token (?:create|rotate|revoke)|passive (?:on|off)|move|recover|restore|salvage)\b`
 
 func TestEachPrintedCommandIsListed(t *testing.T) {
 	list, err := os.ReadFile("places.txt")

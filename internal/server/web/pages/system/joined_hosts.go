@@ -124,7 +124,7 @@ func (s Pages) AddHost(w http.ResponseWriter, r *http.Request) {
 	}
 	if earlier, taken := hosts.Registry.Hosts[o.File.Name]; taken && err == nil {
 		if q := replaceQuestion(&o.File); !q.Confirmed(r) {
-			forms.Ask(s.Env, w, r, q)
+			s.askToRevoke(w, r, q, &hosts.Registry, o.File.Name)
 			return
 		}
 		o.Replace, o.Topics = true, earlier.Topics
@@ -151,6 +151,18 @@ func (s Pages) AddHost(w http.ResponseWriter, r *http.Request) {
 	s.Show(w, r, rd, http.StatusOK, site.Frame{Page: "secret", Title: "Join file for " + file.Name, Nav: "/hosts", Body: b})
 }
 
+// askToRevoke asks a question about the join file of a host, and names the runs that need that file.
+func (s Pages) askToRevoke(w http.ResponseWriter, r *http.Request, q *forms.Question, registry *host.Registry, name string) {
+	warning := ""
+	if _, joined := registry.Hosts[name]; joined {
+		warning = admin.LostRunsWarning(r.Context(), s.History, name)
+	}
+	if warning != "" {
+		q.Notes = append(q.Notes, warning+".")
+	}
+	forms.Ask(s.Env, w, r, q)
+}
+
 func replaceQuestion(f *host.File) *forms.Question {
 	labels := cmp.Or(admin.PairsText(f.Labels), "none")
 	return &forms.Question{
@@ -158,6 +170,7 @@ func replaceQuestion(f *host.File) *forms.Question {
 		Notes: []string{
 			f.Name + " has already joined. Its current file stops working at once.",
 			"The new file is for cluster " + f.Cluster + ". Labels in the new file: " + labels + ".",
+			"To keep the current file working while you install the new one, run this instead: " + host.RotateCommand(f.Name, f.Cluster),
 		},
 	}
 }
@@ -177,7 +190,7 @@ func (s Pages) ChangeHost(w http.ResponseWriter, r *http.Request) {
 		forms.Finish(w, r, "/hosts", "Renewed the join file of "+name+". "+expiryText(endsAt, rd.Clock), err)
 	case "remove":
 		if q := removeQuestion(name, &hosts.Registry); !q.Confirmed(r) {
-			forms.Ask(s.Env, w, r, q)
+			s.askToRevoke(w, r, q, &hosts.Registry, name)
 			return
 		}
 		done, err := s.removeHost(ctx, rd, hosts, name)

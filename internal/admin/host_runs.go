@@ -1,0 +1,42 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/core/host"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// maxNamedRuns limits the runs that LostRunsWarning names. A worker can have hundreds.
+const maxNamedRuns = 20
+
+// LostRunsWarning names the runs whose results are lost if the join file that a host uses is revoked now.
+// It returns "" if there are none. It does not fail, because nothing may prevent the answer to a theft.
+func LostRunsWarning(ctx context.Context, from Reader, hostName string) string {
+	running := RunFilter{States: []run.State{run.StateStarted}, Worker: hostName, Host: AllHosts, Brief: true}
+	list, err := AdvisoryRead(ctx, from.Runs, running)
+	if err != nil {
+		return fmt.Sprintf("%s cannot report the results of its runs with a revoked join file. Those runs could not be listed: %v", hostName, err)
+	}
+	if len(list.Runs) == 0 {
+		return ""
+	}
+	var names []string
+	for _, r := range list.Runs[:min(len(list.Runs), maxNamedRuns)] {
+		names = append(names, fmt.Sprintf("%s (%.*s)", r.Job, ShortID, r.ID))
+	}
+	if more := len(list.Runs) - len(names); more > 0 {
+		names = append(names, fmt.Sprintf("and %d more", more))
+	}
+	return fmt.Sprintf("%s is running %s. A worker cannot report results with a revoked join file. Its runs count as lost, and a retry repeats their work",
+		hostName, strings.Join(names, ", "))
+}
+
+// MayUseOldFile reports whether the worker of a host may not have its latest join file. A worker reads its file when it starts.
+func MayUseOldFile(ctx context.Context, from Reader, h *host.Host) bool {
+	roster, err := AdvisoryRead(ctx, from.Members, MemberFilter{})
+	worker := FindWorker(h.Name, roster.Members)
+	return err != nil || worker == nil || worker.StartedAt.Before(h.MadeAt)
+}
