@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -179,4 +180,30 @@ type DeadPage struct {
 	Letters []DeadLetter `json:"letters"`
 	Next    string       `json:"next,omitempty"`
 	Total   int          `json:"total"`
+}
+
+// CompleteLetters adds the letters that Kafka has deleted to its page, from the history's answer to the same filter.
+// completed is false if the history has nothing to add.
+func CompleteLetters(inKafka, kept DeadPage, p Page) (page DeadPage, completed bool, err error) {
+	byID := map[string]DeadLetter{}
+	for _, l := range inKafka.Letters {
+		byID[l.ID] = l
+	}
+	for _, l := range kept.Letters {
+		known, found := byID[l.ID]
+		lacksMarks := known.Expired && !l.Expired
+		if !found || lacksMarks {
+			byID[l.ID], completed = l, true
+		}
+	}
+	if !completed {
+		return inKafka, false, nil
+	}
+	page.Total = max(inKafka.Total, kept.Total)
+	page.Letters, page.Next, err = Cut(slices.Collect(maps.Values(byID)), p)
+	moreFollow := inKafka.Next != "" || kept.Next != ""
+	if err == nil && page.Next == "" && moreFollow {
+		page.Next = page.Letters[len(page.Letters)-1].cursor().encode()
+	}
+	return page, true, err
 }

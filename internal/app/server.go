@@ -45,6 +45,8 @@ type ServerOptions struct {
 	// must share it. If it is empty, the server creates a key of its own in
 	// Data.
 	KeyFile string
+	// HistoryFolders are where other commands of the same user look for the history.
+	HistoryFolders []string
 	// OIDC is the login provider, or nil.
 	OIDC *auth.OIDC
 	// Notices are the targets of notices. If it is nil, this server delivers
@@ -72,9 +74,23 @@ func Server(ctx context.Context, o ServerOptions) (err error) {
 	if err != nil {
 		return unlessEnded(ctx, err)
 	}
+	o.announceHistory(st)
 	n.started()
 	o.OnServe(url)
 	return n.roles.wait(ctx)
+}
+
+// announceHistory stores where other commands of this user find the history. The name of a server is unique on its machine.
+func (o *ServerOptions) announceHistory(st *stack) {
+	if len(o.HistoryFolders) == 0 {
+		return
+	}
+	withdraw, err := broker.Announce(o.HistoryFolders, o.Names.Prefix+o.Name, filepath.Join(o.Data, history.FileName))
+	if err != nil {
+		o.Log.Info("other belfry commands on this machine only find the history if BELFRY_DATA names its folder", "error", err)
+		return
+	}
+	st.push("announcement of the history", func(context.Context) error { return withdraw() })
 }
 
 // keyBytes is the length of a session key.
@@ -140,7 +156,7 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	}
 	disk.IgnoreInGit(o.data)
 	db, err := history.Open(ctx, history.Options{
-		Path: filepath.Join(o.data, "history.db"), Names: n.Names, Shards: n.topics.Shards, Log: n.Log, Yield: n.bursts.yield,
+		Path: filepath.Join(o.data, history.FileName), Names: n.Names, Shards: n.topics.Shards, Log: n.Log, Yield: n.bursts.yield,
 		KeepFor: n.HistoryRetention, KafkaProblems: n.topics.KafkaProblems(n.Log), Delivery: n.topics.CachedDelivery(n.Log),
 		Standby: n.topics.CachedStandby(n.Log),
 	})

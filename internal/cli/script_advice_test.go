@@ -73,6 +73,24 @@ func dropTopics(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(deleted.Error())
 }
 
+// expireRecords deletes all records of topics, as their retention would:
+//
+//	expire TOPIC...
+func expireRecords(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) == 0 {
+		ts.Fatalf("usage: expire TOPIC...")
+	}
+	client, err := kadm.NewOptClient(kgo.SeedBrokers(ts.Getenv("BELFRY_BROKERS")))
+	ts.Check(err)
+	defer client.Close()
+	ends, err := client.ListCommittedOffsets(context.Background(), args...)
+	ts.Check(err)
+	ts.Check(ends.Error())
+	deleted, err := client.DeleteRecords(context.Background(), ends.Offsets())
+	ts.Check(err)
+	ts.Check(deleted.Error())
+}
+
 // mirror copies the topics of one broker to another as MirrorMaker does, with "east." before their names:
 //
 //	mirror FROM TO

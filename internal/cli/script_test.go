@@ -73,6 +73,7 @@ func TestScript(t *testing.T) {
 			"follow":    follow,
 			"kafka":     serveKafka,
 			"drop":      dropTopics,
+			"expire":    expireRecords,
 			"mirror":    mirror,
 			"capture":   capture,
 			"get":       get,

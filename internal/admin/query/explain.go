@@ -70,6 +70,8 @@ type explanation struct {
 	through time.Time // all due times up to this one were decided
 	ledger  *ledger.Ledger
 	gaps    run.Gaps
+	// keptSkips are those that only the history has.
+	keptSkips []ledger.Skip
 	// aside is the reason why the job is set aside, or empty.
 	aside  string
 	hidden func(ledger.Entry) bool // may be nil
@@ -97,6 +99,11 @@ func (t *Topics) Explain(ctx context.Context, name string, s admin.Span) (admin.
 	if err != nil {
 		return admin.Explained{}, err
 	}
+	keptSkips, err := t.completeSpan(ctx, l, name, s)
+	if err != nil {
+		return admin.Explained{}, err
+	}
+	hasEvents = hasEvents || len(keptSkips) > 0 || len(l.Entries(name, s.From, s.To)) > 0
 	x := admin.Explained{Job: name, Definition: def.Job, Zone: def.Zone.String(), Aside: states.Jobs[name].Aside, Refused: l.Refusals(name)}
 	x.Postponed = states.Jobs[name].Links != nil && len(states.Jobs[name].Links.Postponed.Ranges) > 0
 	x.Period = admin.NewPeriod(s.From, s.To, def.Zone)
@@ -109,7 +116,7 @@ func (t *Topics) Explain(ctx context.Context, name string, s admin.Span) (admin.
 	if def.Times != nil {
 		x.Next, _ = def.Times.Next(s.To)
 	}
-	e := explanation{def: def, now: t.now(), through: states.Jobs[name].Through, ledger: l, aside: x.Aside, hidden: s.Hidden}
+	e := explanation{def: def, now: t.now(), through: states.Jobs[name].Through, ledger: l, keptSkips: keptSkips, aside: x.Aside, hidden: s.Hidden}
 	e.gaps = states.Gaps[topic.Partition(name, t.Shards)]
 	x.Verdicts = e.verdicts(s.From, s.To, s.Limit)
 	for i := range x.Verdicts {
@@ -145,6 +152,10 @@ const MaxDueTimes = 1_000_000
 // the newest ones, at most limit, or all if limit is 0.
 func (e *explanation) verdicts(from, to time.Time, limit int) []admin.Verdict {
 	entries := e.ledger.Entries(e.def.Name, from, to)
+	for i := range e.keptSkips {
+		entries = append(entries, ledger.Entry{Due: e.keptSkips[i].Due, Skip: &e.keptSkips[i]})
+	}
+	slices.SortStableFunc(entries, func(a, b ledger.Entry) int { return a.Due.Compare(b.Due) })
 	if e.hidden != nil {
 		entries = slices.DeleteFunc(entries, e.hidden)
 	}

@@ -45,7 +45,7 @@ func (t *Topics) Output(ctx context.Context, f admin.RunRef, attempt int, each f
 	if d, ok := deleted[f.ID]; ok && !d.IsParent {
 		return each(d.Placeholder(f.ID, attempt))
 	}
-	return t.readOutput(ctx, f, newOutput(f.ID, attempt, each))
+	return t.completeOutput(ctx, f, attempt, each)
 }
 
 func (t *Topics) readOutput(ctx context.Context, f admin.RunRef, o *output) error {

@@ -36,7 +36,7 @@ func (t *Topics) Runs(ctx context.Context, f admin.RunFilter) (admin.RunList, er
 	if err := t.hideInRuns(ctx, list.Runs); err != nil {
 		return admin.RunList{}, err
 	}
-	return list, nil
+	return t.completeList(ctx, list, f)
 }
 
 // eachEvent calls each for the events of some shards (nil: all) that runs due since the given time can have.
@@ -79,10 +79,7 @@ func (t *Topics) RunOf(ctx context.Context, ref admin.RunRef) (ledger.Run, error
 	if err := t.fold(ctx, l, ref.Job, ref.Due, string(ref.ID), func(e topic.EventHead) bool { return string(e.Run) == string(ref.ID) }); err != nil {
 		return ledger.Run{}, err
 	}
-	if r, ok := l.Run(ref.ID); ok {
-		return r, nil
-	}
-	return ledger.Run{}, &admin.NoRunError{Prefix: string(ref.ID)}
+	return t.completeRun(ctx, string(ref.ID), l.Runs())
 }
 
 // LedgerOf returns a ledger with all runs of some due times of a job. due must be sorted, and not empty.
@@ -124,7 +121,7 @@ func (t *Topics) Run(ctx context.Context, prefix string) (ledger.Run, error) {
 	if err := t.fold(ctx, l, within.Job, within.Due, lower, firstWithPrefix([]byte(lower))); err != nil {
 		return ledger.Run{}, err
 	}
-	return admin.OnlyRun(prefix, append(l.Runs(), runs...))
+	return t.completeRun(ctx, prefix, append(l.Runs(), runs...))
 }
 
 // firstWithPrefix returns a function that selects the events of the runs whose ID begins with prefix. It leaves

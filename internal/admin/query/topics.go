@@ -35,6 +35,8 @@ type Topics struct {
 	// Claimed, if set, returns the claimed runs. A server asks its history, which is faster
 	// than reading the states of all jobs.
 	Claimed func(context.Context) ([]admin.ClaimedRun, error)
+	// History, if set, completes Explain, Output, Run, RunOf and Runs.
+	History *History
 	// TimerCache, if set, makes it quick to read the timer of one key.
 	TimerCache *TimerCache
 	// Searches, if set, limits the reads of runs, states and timers, and Downloads those of output.

@@ -84,6 +84,7 @@ type kafkaBackend struct {
 	*query.Topics
 	admin.Writer
 	listed map[string]topic.Job
+	local  *lazyHistory // nil unless it was opened by OpenWithHistory
 }
 
 // Jobs implements admin.Reader. It remembers the definitions, so that requests about many of the jobs

@@ -39,12 +39,14 @@ func (c *Connection) FindLogin() kafka.SASL { return c.Login(SecretFolders()) }
 
 // SecretFolders returns where up stores its broker's secret for other commands:
 // in the user's settings folder, or else in a temporary one.
-func SecretFolders() []string {
+func SecretFolders() []string { return announcementFolders("brokers") }
+
+func announcementFolders(name string) []string {
 	var all []string
 	if dir, err := os.UserConfigDir(); err == nil {
-		all = append(all, filepath.Join(dir, "belfry", "brokers"))
+		all = append(all, filepath.Join(dir, "belfry", name))
 	}
-	return append(all, filepath.Join(HostFolder(), "brokers"))
+	return append(all, filepath.Join(HostFolder(), name))
 }
 
 // Names returns the names of the topics.

@@ -55,7 +55,7 @@ type showAnswer struct {
 
 // Run describes a job.
 func (c *ShowCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	k, err := c.Open(ctx, s)
+	k, err := c.OpenWithHistory(ctx, s)
 	if err != nil {
 		return err
 	}

@@ -87,7 +87,7 @@ func (c *ServerCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	node.HistoryRetention = time.Duration(c.HistoryRetention)
 	return app.Server(ctx, app.ServerOptions{
-		Node: node, HTTPOptions: http, Data: c.Data, KeyFile: c.SessionKey, OIDC: oidc, Notices: notices,
+		Node: node, HTTPOptions: http, Data: c.Data, HistoryFolders: cmdutil.HistoryFolders(), KeyFile: c.SessionKey, OIDC: oidc, Notices: notices,
 		OnServe: func(url string) { s.Log.Info("serving the web interface and the API", "url", url, "data", c.Data) },
 	})
 }

@@ -37,7 +37,7 @@ func (deadListCmd) Help() string {
 
 // Run lists dead letters.
 func (c *deadListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	k, err := c.Open(ctx, s)
+	k, err := c.OpenWithHistory(ctx, s)
 	if err != nil {
 		return err
 	}

@@ -37,6 +37,16 @@ func (c *deadRuns) Validate() error {
 	return c.Check(append([]string{c.Job}, c.Runs...))
 }
 
+// open uses a local history only for runs and jobs that are named. A nightly "dead requeue '*'" should not
+// repeat runs that "dead list" stopped showing weeks ago.
+func (c *deadRuns) open(ctx context.Context, s *cmdutil.Session) (admin.Backend, error) {
+	onlyLabels := len(c.Runs) == 0 && c.Job == ""
+	if onlyLabels || admin.IsPattern(c.Job) || slices.ContainsFunc(c.Runs, admin.IsPattern) {
+		return c.Open(ctx, s)
+	}
+	return c.OpenWithHistory(ctx, s)
+}
+
 // choose returns a request for each selected run, oldest first, once the user has approved of them.
 // There is at least one.
 func (c *deadRuns) choose(ctx context.Context, s *cmdutil.Session, from admin.Inspector, verb string) ([]admin.DeadRequest, error) {

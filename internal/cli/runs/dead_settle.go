@@ -37,7 +37,7 @@ func (deadRequeueCmd) Help() string {
 
 // Run requeues dead runs and prints what their shards decided.
 func (c *deadRequeueCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	k, err := c.Open(ctx, s)
+	k, err := c.open(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ func (deadDiscardCmd) Help() string {
 
 // Run discards dead runs.
 func (c *deadDiscardCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	k, err := c.Open(ctx, s)
+	k, err := c.open(ctx, s)
 	if err != nil {
 		return err
 	}

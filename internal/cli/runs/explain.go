@@ -79,7 +79,7 @@ func (v *verdict) state(now time.Time) render.Wording {
 
 // Run explains due times.
 func (c *ExplainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	k, err := c.Open(ctx, s)
+	k, err := c.OpenWithHistory(ctx, s)
 	if err != nil {
 		return err
 	}

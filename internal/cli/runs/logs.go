@@ -52,7 +52,7 @@ func (c *LogsCmd) Validate() error {
 
 // Run prints the output of a run.
 func (c *LogsCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	k, err := c.Open(ctx, s)
+	k, err := c.OpenWithHistory(ctx, s)
 	if err != nil {
 		return err
 	}

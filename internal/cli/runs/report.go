@@ -5,9 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -17,13 +14,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka/broker/archive"
-	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
-
-// historyWait is how long a report waits for the history of a local "belfry up" to catch up.
-const historyWait = 2 * time.Second
 
 // ReportCmd is "belfry report".
 type ReportCmd struct {
@@ -37,7 +29,7 @@ type ReportCmd struct {
 }
 
 func (ReportCmd) Help() string {
-	return "A report covers whole days in UTC, up to 400 days back. It needs a history: that of --server, or of a \"belfry up\" on this machine. " +
+	return "A report covers whole days in UTC, up to 400 days back. It needs a history: that of --server, or of a \"belfry up\" or a server on this machine. " +
 		"\"belfry manual report\" explains the columns.\n\n" +
 		"Examples:\n\n    belfry report --since 30d --by team\n    belfry report --month 2026-12 --label team=data -o csv > december.csv"
 }
@@ -54,7 +46,7 @@ func (c *ReportCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	read := c.fromServer
 	if c.Server == "" {
-		read = c.fromUp
+		read = c.fromLocalHistory
 	}
 	report, defined, err := read(ctx, s, request)
 	if err != nil {
@@ -133,54 +125,34 @@ func (c *ReportCmd) fromServer(ctx context.Context, s *cmdutil.Session, request 
 	return report, defined, err
 }
 
-// fromUp reads the history file of the "belfry up" whose broker the flags name.
-func (c *ReportCmd) fromUp(ctx context.Context, s *cmdutil.Session, request admin.ReportRequest) (admin.Report, definedJobs, error) {
+// fromLocalHistory reads the history file of a "belfry up" or a server on this machine.
+func (c *ReportCmd) fromLocalHistory(ctx context.Context, s *cmdutil.Session, request admin.ReportRequest) (admin.Report, definedJobs, error) {
 	k, err := c.Connect(ctx, s)
 	if err != nil {
 		return admin.Report{}, nil, err
 	}
 	defer k.Close()
-	// The broker's secret is in the data folder.
-	secret := c.FindLogin().PasswordFile
-	path := filepath.Join(filepath.Dir(secret), archive.HistoryFile)
-	if _, err := os.Stat(path); secret == "" || errors.Is(err, fs.ErrNotExist) {
-		return admin.Report{}, nil, cmdutil.UsageError(errors.New("a report needs the history of a server, and there is no \"belfry up\" with one on this machine. " +
+	h, err := c.FindHistory(ctx, &k.Topics)
+	if errors.Is(err, cmdutil.ErrNoHistory) {
+		err = cmdutil.UsageError(errors.New("a report needs the history of a server, and this user cannot find one of these topics on this machine. " +
 			"Use --server URL, with a token in BELFRY_TOKEN"))
 	}
-	caughtUp, err := awaitHistory(ctx, k, path)
 	if err != nil {
 		return admin.Report{}, nil, err
 	}
-	report, err := history.ReportIn(ctx, path, k.Names, request, time.Now())
+	defer h.Close()
+	caughtUp, err := h.AwaitTopic(ctx, k.Names.Events())
+	if err != nil {
+		return admin.Report{}, nil, err
+	}
+	report, err := history.ReportIn(ctx, h.Path, k.Names, request, time.Now())
 	if errors.Is(err, history.ErrNoTotals) {
-		return report, nil, errors.New("the running \"belfry up\" is too old for reports; restart it with this release")
+		return report, nil, errors.New("the running \"belfry up\" or server is too old for reports; restart it with this release")
 	}
 	if !caughtUp {
 		report.Incomplete = append(report.Incomplete, admin.CatchingUp(report.Period))
 	}
 	return report, c.readJobs(ctx, k.Definitions), err
-}
-
-// awaitHistory waits until the history file has the events that Kafka has now, and reports whether it has.
-func awaitHistory(ctx context.Context, k *cmdutil.Connected, path string) (caughtUp bool, err error) {
-	events := k.Names.Events()
-	starts, err := fetch.AwaitOffsets(ctx, k.Client, events, fetch.Start())
-	if err != nil {
-		return false, err
-	}
-	ends, err := fetch.AwaitOffsets(ctx, k.Client, events, fetch.Stable())
-	if err != nil {
-		return false, err
-	}
-	err = cmdutil.Poll(ctx, historyWait, func() (bool, error) {
-		read, err := history.OffsetsIn(ctx, path)
-		caughtUp = true
-		for partition, end := range ends {
-			caughtUp = caughtUp && max(starts[partition], read[events][partition]) >= end
-		}
-		return caughtUp, err
-	})
-	return caughtUp, err
 }
 
 func printReport(s *cmdutil.Session, r *admin.Report) error {

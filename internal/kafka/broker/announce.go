@@ -19,6 +19,7 @@ import (
 // commands of the same user find it. It uses the first folder that it can
 // create, or that exists and belongs to the user alone. It also removes records
 // of earlier brokers whose data folder is gone. withdraw removes the record.
+// Servers announce their history files in the same way, in other folders.
 func Announce(folders []string, addr, secret string) (withdraw func() error, err error) {
 	secret, err = filepath.Abs(secret)
 	if err != nil {
@@ -29,7 +30,7 @@ func Announce(folders []string, addr, secret string) (withdraw func() error, err
 			return func() error { return withdrawFrom(dir, addr, secret) }, nil
 		}
 	}
-	return nil, fmt.Errorf("announcing the secret: %w", err)
+	return nil, fmt.Errorf("announcing %s: %w", secret, err)
 }
 
 func announce(dir, addr, secret string) error {
@@ -76,6 +77,22 @@ func SecretFile(folders []string, addr string) (path string, ok bool) {
 		}
 	}
 	return "", false
+}
+
+// Announced returns the files that were announced in the folders, under any name.
+func Announced(folders []string) (paths []string) {
+	for _, dir := range folders {
+		if checkPrivate(dir) != nil {
+			continue
+		}
+		entries, _ := os.ReadDir(dir) // then there are none
+		for _, e := range entries {
+			if at, err := word(filepath.Join(dir, e.Name())); err == nil {
+				paths = append(paths, at)
+			}
+		}
+	}
+	return paths
 }
 
 // replaced reports whether the broker of a secret is dead, and another program listens at its address.

@@ -126,7 +126,7 @@ func (s *server) wholeLog(ctx context.Context, hc huma.Context, in *logsInput, d
 		return // it was never enqueued and wrote nothing
 	}
 	var start admin.LogStart
-	err := s.Kafka.Output(ctx, admin.OutputRefOf(&d.Run), in.Attempt, func(o run.Output) error {
+	err := s.Kafka.WithHistory(s.History).Output(ctx, admin.OutputRefOf(&d.Run), in.Attempt, func(o run.Output) error {
 		afterGap := start.Add(&o)
 		if afterGap && in.Format != "chunks" { // chunks have their numbers
 			w.Header().Add("Warning", warningHeader(admin.StartExpired))

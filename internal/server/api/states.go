@@ -118,7 +118,7 @@ func (s *server) explain(ctx context.Context, who access.Principal, in *explainI
 		return nil, &admin.NoJobError{Job: in.Job}
 	}
 	hidden := func(e ledger.Entry) bool { return e.Run != nil && !v.Run(e.Run) || e.Skip != nil && !v.Skip(e.Skip) }
-	x, err := s.Kafka.Explain(ctx, in.Job, admin.Span{From: from, To: to, Limit: oneMore(in.Limit), Hidden: hidden, AsDeleted: !v.Job(in.Job)})
+	x, err := s.Kafka.WithHistory(s.History).Explain(ctx, in.Job, admin.Span{From: from, To: to, Limit: oneMore(in.Limit), Hidden: hidden, AsDeleted: !v.Job(in.Job)})
 	if err != nil {
 		return nil, err
 	}

@@ -5,32 +5,58 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/history/fold"
+	"github.com/belfry-cron/belfry/internal/server/history/model"
 	"github.com/belfry-cron/belfry/internal/server/history/read"
 	"github.com/belfry-cron/belfry/internal/server/history/schema"
 )
+
+// FileName is the name of the history in the data folder of a server.
+const FileName = "history.db"
+
+// Shared answers queries from a file that a server may have open. It knows no members.
+type Shared struct {
+	*read.Reader
+	file *read.File
+}
+
+// OpenShared opens the file at path for reading. If that is missing, the error is fs.ErrNotExist.
+func OpenShared(path string, names topic.Names) (*Shared, error) {
+	if _, err := os.Stat(path); err != nil { // SQLite would create it
+		return nil, err
+	}
+	f, err := read.OpenFile(path)
+	if err != nil {
+		return nil, err
+	}
+	use := func(query func(*read.File) error) error { return query(f) }
+	return &Shared{read.New(Options{Names: names, Now: time.Now}, &model.Members{}, use), f}, nil
+}
+
+// Close closes the file.
+func (s *Shared) Close() error { return s.file.Close() }
 
 // ErrNoTotals means that the file belongs to a release without daily totals.
 var ErrNoTotals = errors.New("the history has no daily totals")
 
 // ReportIn is like DB.Report, for the file at path, which a server has open.
 func ReportIn(ctx context.Context, path string, names topic.Names, request admin.ReportRequest, now time.Time) (_ admin.Report, err error) {
-	f, err := read.OpenFile(path)
+	s, err := OpenShared(path, names)
 	if err != nil {
 		return admin.Report{}, err
 	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	hasTotals, err := f.HasTotals(ctx)
+	defer func() { err = errors.Join(err, s.Close()) }()
+	hasTotals, err := s.file.HasTotals(ctx)
 	if !hasTotals {
 		return admin.Report{}, cmp.Or(err, ErrNoTotals)
 	}
-	use := func(query func(*read.File) error) error { return query(f) }
-	return read.New(Options{Names: names}, nil, use).Report(ctx, request, now)
+	return s.Report(ctx, request, now)
 }
 
 // OffsetsIn is like DB.Offsets, for what is written in the file at path, which a server has open. The

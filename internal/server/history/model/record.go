@@ -1,6 +1,7 @@
 package model
 
 import (
+	"encoding/binary"
 	"maps"
 	"slices"
 	"time"
@@ -132,6 +133,12 @@ const TopicIDPrefix = "topic "
 
 // TopicIDs contains a number for each topic that changes when it is deleted and created again.
 type TopicIDs map[string]int64
+
+// Has reports whether a topic has the ID that Kafka gives for it.
+func (ids TopicIDs) Has(name string, id [16]byte) bool {
+	stored, known := ids[name]
+	return known && stored == int64(binary.BigEndian.Uint64(id[:])>>1)
+}
 
 // Changed returns the topics that have another ID than before.
 func (ids TopicIDs) Changed(before TopicIDs) (names []string) {

@@ -190,3 +190,25 @@ func (l *runLister) complete() (bool, error) {
 		[]any{model.JSONText(jobs), model.Micros(earliest), model.Micros(f.Since)}, &job)
 	return !lacking, err
 }
+
+// Skips implements query.HistoryReader.
+func (d *Reader) Skips(ctx context.Context, job string, from, to time.Time) (skips []ledger.Skip, err error) {
+	const ofJob = "SELECT r.body FROM runs r JOIN jobs j ON j.id = r.job WHERE j.name = ? AND r.count IS NOT NULL AND r.due <= ? ORDER BY r.due"
+	err = d.view(ctx, func(q *snapshot) error {
+		return q.each(ofJob, []any{job, model.Micros(to)}, func(scan func(...any) error) error {
+			var body []byte
+			if err := scan(&body); err != nil {
+				return err
+			}
+			s := ledger.Skip{Job: job}
+			if err := d.packer.UnpackSkip(body, &s); err != nil {
+				return err
+			}
+			if !s.Through.Before(from) && q.visibility.Skip(&s) {
+				skips = append(skips, s)
+			}
+			return nil
+		})
+	})
+	return skips, err
+}

@@ -252,6 +252,15 @@ func (d *Reader) Output(ctx context.Context, id run.ID) (Tail, error) {
 	return tail, err
 }
 
+// OutputTail implements query.HistoryReader.
+func (d *Reader) OutputTail(ctx context.Context, id run.ID) ([]run.Output, error) {
+	tail, err := d.Output(ctx, id)
+	if len(tail.Chunks) > 0 {
+		tail.Chunks[0].CutBytes += tail.Before
+	}
+	return tail.Chunks, err
+}
+
 func (q *snapshot) tailOf(id run.ID) (Tail, error) {
 	tail := Tail{Chunks: []run.Output{}}
 	var number int64
