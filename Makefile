@@ -1,8 +1,8 @@
 # `make` lists the everyday targets, and `make help-all` all of them.
 # The targets are in mk/, by subject. This file has the settings that they share.
 
-SHELL := /bin/bash
-.SHELLFLAGS := -eu -o pipefail -c
+# The flags are part of SHELL, because make 3.81 of macOS ignores .SHELLFLAGS.
+SHELL := /bin/bash -eu -o pipefail
 .DEFAULT_GOAL := help
 
 GO ?= go
@@ -19,7 +19,7 @@ TOOLS := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/belfry
 KAFKAS ?= 4.3.1 3.9.2
 
 # Tests that start belfry use the binary of `build`.
-WITH_BINARY := BELFRY_TEST_BINARY=$(CURDIR)/bin/belfry
+WITH_BINARY := BELFRY_TEST_BINARY="$(CURDIR)/bin/belfry"
 # Many tests wait for processes, so more of them run at a time than there are cores.
 # go vet would analyse all dependencies again; `lint` runs its checks.
 # The tests and the compiler have small heaps, so the default GOGC costs them a third of their time.

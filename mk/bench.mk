@@ -15,9 +15,9 @@ bench-failover: ## Measure the effect of broker failures (hours); FAILOVER="-rou
 .PHONY: bench-microvm
 bench-microvm: ## Compare a run in a virtual machine with a bare boot; VMM=firecracker (apt: qemu-system-x86; fetches a kernel).
 	tools/microvm-parts bin/microvm
-	BELFRY_TEST_MICROVM=$(CURDIR)/bin/microvm BELFRY_TEST_VMM=$(or $(VMM),emulation) \
+	BELFRY_TEST_MICROVM="$(CURDIR)/bin/microvm" BELFRY_TEST_VMM=$(or $(VMM),emulation) \
 	  $(GO) test -run '^$$' -bench Run -benchtime 10x -timeout 20m ./internal/worker/executor/microvm/
-	BELFRY_TEST_MICROVM=$(CURDIR)/bin/microvm BELFRY_TEST_VMM=$(or $(VMM),emulation) \
+	BELFRY_TEST_MICROVM="$(CURDIR)/bin/microvm" BELFRY_TEST_VMM=$(or $(VMM),emulation) \
 	  $(GO) test -run '^$$' -bench Cgroups -benchtime 1x -timeout 20m ./internal/worker/executor/microvm/
 
 .PHONY: bench-containers

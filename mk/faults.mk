@@ -20,7 +20,7 @@ chaos-short: build ## Three experiments in short form, in under five minutes.
 
 .PHONY: chaos-containers
 chaos-containers: ## Stop, kill and pause the containers of Kafka and ZooKeeper (20 minutes); first: make images IMAGES="kafka-zookeeper scheduler worker".
-	BELFRY_TEST_COMPOSE="$(COMPOSE)" BELFRY_TEST_CONTAINERS=$(CURDIR)/bin/containers.md $(GO) test -count=1 -timeout 1h -v -run Containers ./test/e2e/compose/
+	BELFRY_TEST_COMPOSE="$(COMPOSE)" BELFRY_TEST_CONTAINERS="$(CURDIR)/bin/containers.md" $(GO) test -count=1 -timeout 1h -v -run Containers ./test/e2e/compose/
 
 .PHONY: chaos-heal
 chaos-heal: ## Remove what a killed `make chaos` left.

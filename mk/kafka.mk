@@ -51,7 +51,7 @@ test-clients: build ## Read jobs' messages with librdkafka, kafka-python and Kaf
 	python3 -m venv bin/clients
 	bin/clients/bin/pip install --quiet kafka-python==3.0.13 confluent-kafka==2.16.2
 	npm install --silent --ignore-scripts --prefix bin/clients kafkajs@2.2.4
-	$(WITH_BINARY) BELFRY_TEST_CLIENTS=$(CURDIR)/bin/clients $(GOTEST) -v ./test/e2e/clients/
+	$(WITH_BINARY) BELFRY_TEST_CLIENTS="$(CURDIR)/bin/clients" $(GOTEST) -v ./test/e2e/clients/
 
 .PHONY: test-acls
 test-acls: ## Test the rights that `belfry acls` grants on real Kafka, from the oldest version that Belfry supports to the latest.

@@ -3,7 +3,7 @@
 .PHONY: test-microvm
 test-microvm: ## Commands in real virtual machines, emulated: no KVM is needed (apt: qemu-system-x86; fetches a kernel).
 	tools/microvm-parts bin/microvm
-	BELFRY_TEST_MICROVM=$(CURDIR)/bin/microvm BELFRY_TEST_VMM=$(or $(VMM),emulation) \
+	BELFRY_TEST_MICROVM="$(CURDIR)/bin/microvm" BELFRY_TEST_VMM=$(or $(VMM),emulation) \
 	  $(GO) test -count=1 -timeout 20m -v ./internal/worker/executor/microvm/
 
 .PHONY: test-firecracker
@@ -15,7 +15,7 @@ test-firecracker: ## The same with Firecracker, which must be in PATH, on a host
 test-systemd: build ## Start, restart and upgrade the systemd units in an emulated Debian (root; apt: qemu-system-x86 debootstrap e2fsprogs).
 	tools/microvm-parts bin/microvm
 	tools/debian-root bin/systemd
-	$(WITH_BINARY) BELFRY_TEST_SYSTEMD=$(CURDIR)/bin $(GO) test -count=1 -timeout 30m -v ./test/e2e/systemd/
+	$(WITH_BINARY) BELFRY_TEST_SYSTEMD="$(CURDIR)/bin" $(GO) test -count=1 -timeout 30m -v ./test/e2e/systemd/
 
 FAILURES ?= 20
 
@@ -27,4 +27,4 @@ test-disk: build ## Fail the Nth write, sync and rename of the broker and of up,
 .PHONY: test-vm
 test-vm: build ## Pause a worker's machine and cut the power of up's, 20 times each; VM="-rounds 3 -seed 7" (apt: qemu-system-x86 e2fsprogs).
 	tools/microvm-parts bin/microvm
-	$(WITH_BINARY) BELFRY_TEST_VM=$(CURDIR)/bin/microvm $(GO) test -count=1 -timeout 2h -v ./test/faults/vm/ $(VM)
+	$(WITH_BINARY) BELFRY_TEST_VM="$(CURDIR)/bin/microvm" $(GO) test -count=1 -timeout 2h -v ./test/faults/vm/ $(VM)

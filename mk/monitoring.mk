@@ -13,4 +13,4 @@ test-hour: ## Work on real Kafka for an hour without faults; nobody may be paged
 
 .PHONY: test-dashboards
 test-dashboards: ## Run the query of each dashboard panel on real data and draw the dashboards in bin/dashboards; DASHBOARDS=3.9.2 for ZooKeeper (apt: prometheus prometheus-alertmanager prometheus-node-exporter prometheus-blackbox-exporter).
-	BELFRY_PICTURES=$(CURDIR)/bin/dashboards BELFRY_TEST_DASHBOARDS=$(or $(DASHBOARDS),$(firstword $(KAFKAS))) $(GO) test -count=1 -v -run Panels ./tools/dashboards/
+	BELFRY_PICTURES="$(CURDIR)/bin/dashboards" BELFRY_TEST_DASHBOARDS=$(or $(DASHBOARDS),$(firstword $(KAFKAS))) $(GO) test -count=1 -v -run Panels ./tools/dashboards/

@@ -13,7 +13,7 @@ screenshots: ## Update the pictures of the README and of docs/jobs/web.md (apt: 
 	mkdir -p docs/web
 	BELFRY_TEST_WEB=1 BELFRY_SCREENSHOTS='$(CURDIR)/docs/web' $(GO) test -count=1 -timeout 20m -v -run Screenshots ./internal/server/web/
 
-MERMAID := npx --yes @mermaid-js/mermaid-cli@11.12.0 --puppeteerConfigFile $(CURDIR)/tools/web-assets/puppeteer.json
+MERMAID := npx --yes @mermaid-js/mermaid-cli@11.12.0 --puppeteerConfigFile "$(CURDIR)/tools/web-assets/puppeteer.json"
 
 .PHONY: diagrams
 diagrams: ## Draw the manual's Mermaid blocks for the web interface (apt: chromium npm).
@@ -33,11 +33,11 @@ venv/bin/pyspark:
 
 .PHONY: test-api
 test-api: $(filter venv/%,$(PYTHON_BIN)/schemathesis) ## Test the API with a generated client and schemathesis; PYTHON_BIN=venv/bin.
-	BELFRY_TEST_PYTHON=$(abspath $(PYTHON_BIN)) $(GO) test -count=1 -timeout 20m -v ./test/e2e/api/
+	BELFRY_TEST_PYTHON="$(abspath $(PYTHON_BIN))" $(GO) test -count=1 -timeout 20m -v ./test/e2e/api/
 
 .PHONY: test-pipeline
 test-pipeline: examples/pipeline/jars $(filter venv/%,$(PYTHON_BIN)/pyspark) ## A day of examples/pipeline on real Kafka, Spark and PostgreSQL, with a worker killed, PostgreSQL restarted and a slow processor (apt: postgresql); PYTHON_BIN=venv/bin.
-	BELFRY_TEST_PIPELINE=$(abspath $(PYTHON_BIN)) $(GO) test -count=1 -timeout 2h -v ./test/e2e/pipeline/
+	BELFRY_TEST_PIPELINE="$(abspath $(PYTHON_BIN))" $(GO) test -count=1 -timeout 2h -v ./test/e2e/pipeline/
 
 examples/pipeline/jars:
 	mvn -q -B -f examples/pipeline/pom.xml dependency:copy-dependencies -DoutputDirectory=jars
@@ -49,7 +49,7 @@ test-cron: ## Compare schedules with Debian's cron (root; apt: cron libfaketime 
 .PHONY: test-beside-cron
 test-beside-cron: ## Run one crontab under Debian's cron and under a static build, through a network cut and restarts (7 minutes; root; apt: cron iproute2).
 	CGO_ENABLED=0 $(GO) build -o bin/belfry-static ./cmd/belfry
-	BELFRY_TEST_BINARY=$(CURDIR)/bin/belfry-static BELFRY_TEST_HOSTS=1 $(GOTEST) -v -run BesideCron ./test/e2e/hosts/
+	BELFRY_TEST_BINARY="$(CURDIR)/bin/belfry-static" BELFRY_TEST_HOSTS=1 $(GOTEST) -v -run BesideCron ./test/e2e/hosts/
 
 .PHONY: test-mail
 test-mail: ## Test e-mail on a real Exim that only queues it (apt: exim4-daemon-light; run as root).
