@@ -9,6 +9,7 @@ import (
 	"os/user"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -107,11 +108,10 @@ func strange(info fs.FileInfo) string {
 // contains the user, as on many systems, does not count.
 func writable(info fs.FileInfo) string {
 	group := ownerOf(info).Gid
-	private := int(group) == os.Geteuid()
 	switch mode := info.Mode().Perm(); {
 	case mode&0o002 != 0:
 		return fmt.Sprintf("is writable by everybody (mode %04o)", mode)
-	case mode&0o020 != 0 && group != 0 && !private:
+	case mode&0o020 != 0 && group != 0 && !isOwnGroup(group):
 		return fmt.Sprintf("is writable by group %d (mode %04o)", group, mode)
 	}
 	return ""
@@ -127,10 +127,36 @@ func Readable(path string) string {
 	switch mode := info.Mode().Perm(); {
 	case mode&0o004 != 0:
 		return fmt.Sprintf("is readable by everybody (mode %04o)", mode)
-	case mode&0o040 != 0 && group != 0 && int(group) != os.Geteuid():
+	case mode&0o040 != 0 && group != 0 && !isOwnGroup(group):
 		return fmt.Sprintf("is readable by group %d (mode %04o)", group, mode)
 	}
 	return ""
+}
+
+// isOwnGroup reports whether a group is the user's private one. Its number differs from the user's
+// if another group had taken that, so Ubuntu grants umask 002 by equal names.
+func isOwnGroup(gid uint32) bool {
+	if int(gid) == os.Geteuid() {
+		return true
+	}
+	id := strconv.FormatUint(uint64(gid), 10)
+	me, err := user.LookupId(strconv.Itoa(os.Geteuid()))
+	if err != nil || me.Gid != id {
+		return false
+	}
+	groups, _ := os.ReadFile("/etc/group") // os/user does not list members
+	return hasPrivateGroup(string(groups), me.Username, id)
+}
+
+// hasPrivateGroup reports whether the text of /etc/group has a group with the user's name, the ID, and no other member.
+func hasPrivateGroup(groups, name, id string) bool {
+	for line := range strings.Lines(groups) {
+		fields := strings.Split(strings.TrimSpace(line), ":")
+		if len(fields) == 4 && fields[0] == name && fields[2] == id {
+			return fields[3] == "" || fields[3] == name
+		}
+	}
+	return false
 }
 
 func ownerOf(info fs.FileInfo) *syscall.Stat_t { return info.Sys().(*syscall.Stat_t) }

@@ -51,6 +51,7 @@ func TestSettingsOfOthersAreNotBelieved(t *testing.T) {
 				t.Skip("only root gives files away")
 			}
 			dir := t.TempDir()
+			require.NoError(t, os.Chmod(dir, 0o700)) // whatever the umask is
 			t.Chdir(dir)
 			require.NoError(t, os.WriteFile("belfry.yaml", []byte("tls: true\n"), 0o644))
 			if c.change != nil {
@@ -101,4 +102,16 @@ func TestSettingsHaveABound(t *testing.T) {
 	require.ErrorContains(t, err, "is a folder")
 	_, _, err = readSettings("absent.yaml", false)
 	require.ErrorIs(t, err, os.ErrNotExist)
+}
+
+func TestPrivateGroupWithAnotherNumber(t *testing.T) {
+	for groups, want := range map[string]bool{
+		"root:x:0:\nann:x:4243:\n": true,
+		"ann:x:4243:ann\n":         true,
+		"ann:x:4243:ann,bob\n":     false,
+		"staff:x:4243:\n":          false,
+		"ann:x:4244:\n":            false,
+	} {
+		require.Equal(t, want, hasPrivateGroup(groups, "ann", "4243"), groups)
+	}
 }
