@@ -60,6 +60,9 @@ func (w *folderWalk) readSubfolders(top string) error {
 	visited := map[string]bool{root: true}
 	for i := 0; i < len(w.subfolders); i++ { //nolint:intrange // the list grows in the loop
 		path := w.subfolders[i]
+		if levelsBelow(top, path) > jobfile.MaxFolderDepth {
+			return fmt.Errorf("%.200s… is more than the maximum of %d levels below %s. Move it up, or out of that folder", path, jobfile.MaxFolderDepth, top)
+		}
 		target, err := resolve(path)
 		switch {
 		case err != nil:
@@ -75,6 +78,11 @@ func (w *folderWalk) readSubfolders(top string) error {
 		}
 	}
 	return nil
+}
+
+func levelsBelow(top, path string) int {
+	below, _ := filepath.Rel(top, path) // path begins with top
+	return strings.Count(below, string(filepath.Separator)) + 1
 }
 
 func resolve(path string) (string, error) {

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -36,6 +37,19 @@ func TestTooManySubfolders(t *testing.T) {
 	}
 	_, err := ReadFiles(t.Context(), Recursive, dir)
 	require.ErrorContains(t, err, "more than the maximum of 5000 subfolders")
+}
+
+func TestTooDeepSubfolders(t *testing.T) {
+	dir := t.TempDir()
+	deepest := filepath.Join(dir, strings.Repeat("d/", jobfile.MaxFolderDepth))
+	require.NoError(t, os.MkdirAll(deepest, 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(deepest, "jobs.yaml"), nil, 0o600))
+	_, err := ReadFiles(t.Context(), Recursive, dir)
+	require.NoError(t, err)
+
+	require.NoError(t, os.Mkdir(filepath.Join(deepest, "d"), 0o700))
+	_, err = ReadFiles(t.Context(), Recursive, dir)
+	require.ErrorContains(t, err, "more than the maximum of 100 levels below "+dir)
 }
 
 func TestWatchedSubfolders(t *testing.T) {

@@ -17,6 +17,8 @@ const (
 	MaxJobs  = 250_000
 	// MaxSubfolders limits the folders below one that is read recursively, at all levels.
 	MaxSubfolders = 5_000
+	// MaxFolderDepth limits their levels. The time to resolve the links in a path grows with the square of its depth.
+	MaxFolderDepth = 100
 
 	// maxLines limits the lines of a file, each of which takes 16 bytes.
 	maxLines = 2_000_000
