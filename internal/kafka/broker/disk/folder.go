@@ -78,7 +78,18 @@ func secureRoot(dir string) error {
 	if err := os.Chmod(dir, 0o700); err != nil {
 		return fmt.Errorf("making the data folder private: %w", err)
 	}
-	return nil
+	return checkMadePrivate(dir)
+}
+
+// checkMadePrivate fails if others can still write to a folder after chmod. On a Windows drive in WSL, everything
+// has mode 0777 and chmod has no effect, so the next start would refuse the folder with its data.
+func checkMadePrivate(dir string) error {
+	info, err := os.Stat(dir)
+	if err != nil || info.Mode().Perm()&0o022 == 0 {
+		return err
+	}
+	return fmt.Errorf("the data folder %s cannot be made private, because its file system ignores chmod (the mode stays %04o). "+
+		"Use --dir to choose a folder on a Linux file system, such as ~/belfry-data", dir, info.Mode().Perm())
 }
 
 // secureEntry refuses files that the broker cannot have created, and removes the
