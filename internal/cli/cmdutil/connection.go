@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/cli/settings"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/broker"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
@@ -82,8 +83,15 @@ func (c *Connection) Dial(ctx context.Context, s *Session) (*Connected, error) {
 		return nil, err
 	}
 	o.Log = s.QuietLog()
+	fullDisk := fullDiskOfUp(o.SASL.PasswordFile)
+	if fullDisk != "" {
+		s.Note("warning: %s", fullDisk)
+	}
 	s.Progress.Say("reaching Kafka")
 	seed, err := app.AwaitKafka(ctx, &o, c.FindLogin, c.Wait, o.Log)
+	if err != nil && fullDisk != "" {
+		return nil, fmt.Errorf("%w\n%w", err, errFullDisk)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -100,4 +108,20 @@ func (c *Connection) Dial(ctx context.Context, s *Session) (*Connected, error) {
 		},
 		Admin: topicadmin.NewAdmin(cl, c.Names()),
 	}, nil
+}
+
+// errFullDisk replaces the advice to start a broker.
+var errFullDisk = errors.New(`"belfry up" waits while the disk of its data folder is full. Delete other files there`)
+
+// fullDiskOfUp names the disk if a secret is that of a "belfry up" which cannot write. Otherwise it returns "".
+func fullDiskOfUp(secret string) string {
+	if secret == "" {
+		return ""
+	}
+	dir := filepath.Dir(secret)
+	lacking := broker.Exhausted(dir)
+	if lacking == "" {
+		return ""
+	}
+	return fmt.Sprintf(`the disk with the data folder %s has no free %s, so "belfry up" cannot write`, dir, lacking)
 }

@@ -211,7 +211,7 @@ func ListenError(err error) *net.OpError {
 // unreachableAdvice returns a further line for an error with ExitUnreachable, or "".
 func unreachableAdvice(err error) string {
 	ofServer := errors.As(err, new(*client.UnreachableError)) || errors.As(err, new(*client.ProblemError))
-	hasAdvice := errors.As(err, new(*kafka.CredentialError)) || errors.Is(err, ErrJoinAddress)
+	hasAdvice := errors.As(err, new(*kafka.CredentialError)) || errors.Is(err, ErrJoinAddress) || errors.Is(err, errFullDisk)
 	switch {
 	case ofServer, hasAdvice, ListenError(err) != nil:
 		return ""

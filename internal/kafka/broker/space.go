@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sys/unix"
+
+	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
 )
 
 // space refuses records while the disk is nearly full. It does so
@@ -139,4 +141,20 @@ func (s *space) confirmFull() bool {
 		s.log.Error("the disk is full; the embedded broker waits until there is more space", "folder", s.dir)
 	}
 	return full
+}
+
+// Exhausted returns what the file system of a data folder has run out of, "space" or "inodes", or else "". A broker
+// may then wait in a write, and cannot tell its clients why.
+func Exhausted(dir string) string {
+	if !disk.IsDataFolder(dir) {
+		return ""
+	}
+	free, err := freeSpace(dir)
+	switch {
+	case err == nil && free < defaultReserve/32:
+		return "space"
+	case outOfInodes(dir):
+		return "inodes"
+	}
+	return ""
 }
