@@ -64,6 +64,7 @@ func (DoctorCmd) Help() string {
 
 // Run examines the installation. A check that fails is a finding and stops no other.
 func (c *DoctorCmd) Run(ctx context.Context, s *cmdutil.Session) error {
+	c.noteDefaultBroker(s)
 	var findings []topicadmin.Finding
 	k, unreached := c.Dial(ctx, s)
 	switch {
@@ -90,6 +91,13 @@ func (c *DoctorCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return fmt.Errorf("%d of %d checks found a problem", wrong, len(findings))
 	}
 	return nil
+}
+
+// noteDefaultBroker is for users with BELFRY_SERVER. Their other commands ask that server, so they expect doctor to examine its Kafka.
+func (c *DoctorCmd) noteDefaultBroker(s *cmdutil.Session) {
+	if len(c.Server) > 0 && slices.Equal(c.Brokers, []string{cmdutil.DefaultListen}) {
+		s.Note("doctor only asks the server whether it is ready. Its other checks use Kafka at %s. Set --brokers if that is not the server's Kafka", cmdutil.DefaultListen)
+	}
 }
 
 func (c *DoctorCmd) print(s *cmdutil.Session, findings []topicadmin.Finding) error {
