@@ -59,6 +59,9 @@ const (
 	unknownTopicRetries = 50
 )
 
+// The bounds of Options.MaxRequestBytes. A request must have room for a batch of 1,000,012 bytes, and the client accepts at most 1 GiB.
+const minRequestLimit, maxRequestLimit = 1_010_000, 1 << 30
+
 // Options says how to connect to a Kafka cluster. Only Brokers is required. The
 // default is a connection without encryption and authentication.
 type Options struct {
@@ -76,6 +79,9 @@ type Options struct {
 	// Compression is the codec of the records that clients write: none, gzip, snappy, lz4 or
 	// zstd. It is snappy if empty.
 	Compression string `json:"compression,omitempty"`
+
+	// MaxRequestBytes limits the size of a request. Zero means Kafka's default, 100 MiB.
+	MaxRequestBytes int32 `json:"max_request_bytes,omitzero"`
 
 	// Environment has the variables with which the libraries find credentials, as
 	// NAME=value. A process that gets these options but not the environment sets them.
@@ -138,6 +144,10 @@ func (o Options) Check() error {
 	}
 	if _, known := o.codec(); !known {
 		return errors.New("compression must be none, gzip, snappy, lz4 or zstd")
+	}
+	requestLimitFits := o.MaxRequestBytes >= minRequestLimit && o.MaxRequestBytes <= maxRequestLimit
+	if o.MaxRequestBytes != 0 && !requestLimitFits {
+		return fmt.Errorf("max_request_bytes must be between %d and %d", minRequestLimit, maxRequestLimit)
 	}
 	if err := o.SASL.check(); err != nil {
 		return err
@@ -251,6 +261,9 @@ func (o Options) base(transactional bool) ([]kgo.Opt, error) {
 		kgo.DisableClientMetrics(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.FetchMaxWait(o.fetchWait()),
+	}
+	if o.MaxRequestBytes != 0 {
+		opts = append(opts, kgo.BrokerMaxWriteBytes(o.MaxRequestBytes))
 	}
 	watch := &metadataWatch{via: o.MetadataClient}
 	opts = append(opts, watch.options()...)

@@ -105,3 +105,42 @@ func TestACLsAreNotAdvisedForIAM(t *testing.T) {
 	require.ErrorContains(t, SASL{Mechanism: mechanismIAM}.WriteDenied("ticks"), "kafka-cluster:WriteData on topic ticks")
 	require.ErrorContains(t, SASL{}.WriteDenied("ticks"), "belfry acls")
 }
+
+// limitedConn fails like Event Hubs, which closes the connection of a request that is too large.
+type limitedConn struct {
+	net.Conn
+	limit int
+}
+
+func (c limitedConn) Write(request []byte) (int, error) {
+	if len(request) > c.limit {
+		return 0, errors.Join(errors.New("the request is too large"), c.Close())
+	}
+	return c.Conn.Write(request)
+}
+
+func TestRequestsStayWithinTheLimit(t *testing.T) {
+	const limit, partitions = 1_046_528, 8
+	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(partitions, "jobs"))
+	require.NoError(t, err)
+	defer broker.Close()
+	o := Options{Brokers: broker.ListenAddrs(), Compression: "none", MaxRequestBytes: limit, RequestTimeout: MaxTimeout}
+	o.Dialer = func(ctx context.Context, network, host string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, host)
+		return limitedConn{conn, limit}, err
+	}
+	cl, err := o.Client(kgo.ManualFlushing())
+	require.NoError(t, err)
+	defer cl.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	written := kgo.AbortingFirstErrPromise(cl)
+	for p := range int32(partitions) {
+		cl.Produce(ctx, &kgo.Record{Topic: "jobs", Partition: p, Value: make([]byte, 900_000)}, written.Promise())
+	}
+	require.NoError(t, cl.Flush(ctx))
+	require.NoError(t, written.Err())
+
+	o.MaxRequestBytes = 1000
+	require.ErrorContains(t, o.Check(), "max_request_bytes must be between")
+}

@@ -114,6 +114,7 @@ func (c *WorkerCmd) join(s *cmdutil.Session) (*host.File, error) {
 	c.Name, c.Cluster, c.CreateTopics, c.labels = f.Name, f.Cluster, false, labels
 	c.Connection.Connection = settings.Connection{
 		Prefix: f.Prefix, Wait: c.Wait, ConnectTimeout: c.ConnectTimeout, RequestTimeout: c.RequestTimeout, Compression: c.Compression,
+		MaxRequestBytes: c.MaxRequestBytes,
 	}
 	return &f, nil
 }

@@ -22,6 +22,8 @@ type Connection struct {
 	RequestTimeout time.Duration `group:"connection" default:"1.5s" env:"BELFRY_REQUEST_TIMEOUT" help:"How long a broker may take for a request before it is sent again."`
 	Compression    string        `group:"connection" default:"snappy" placeholder:"CODEC" env:"BELFRY_COMPRESSION" help:"Compression for Belfry's own records: none, gzip, snappy (the default), lz4 or zstd."`
 
+	MaxRequestBytes int32 `group:"connection" placeholder:"N" env:"BELFRY_MAX_REQUEST_BYTES" help:"Largest request to a broker, for services with a limit such as Event Hubs (default: 100 MiB)."`
+
 	TLS           *bool  `group:"connection" name:"tls" env:"BELFRY_TLS" help:"Use TLS; all other --tls-… flags imply it."`
 	TLSCA         string `group:"connection" name:"tls-ca" placeholder:"FILE" predictor:"file" env:"BELFRY_TLS_CA" help:"Trust these CA certificates (PEM) instead of the system's."`
 	TLSCert       string `group:"connection" name:"tls-cert" placeholder:"FILE" predictor:"file" env:"BELFRY_TLS_CERT" help:"Client certificate (PEM)."`
@@ -61,7 +63,7 @@ func (c *Connection) Options(secretFolders []string, log *slog.Logger) (kafka.Op
 			ServerName: c.TLSServerName, Insecure: c.TLSInsecure,
 		},
 		SASL: c.Login(secretFolders), Credentials: new(kafka.CredentialCache),
-		ConnectTimeout: c.ConnectTimeout, RequestTimeout: c.RequestTimeout, Compression: c.Compression,
+		ConnectTimeout: c.ConnectTimeout, RequestTimeout: c.RequestTimeout, Compression: c.Compression, MaxRequestBytes: c.MaxRequestBytes,
 		Log: log,
 	}
 	o.Environment = o.SASL.Environment(os.Environ())
