@@ -28,7 +28,7 @@ services:
     build: {<<: *build, target: scheduler}
     environment: {BELFRY_LOG_FORMAT: text, BELFRY_JOBS: /etc/belfry/jobs, BELFRY_RECURSIVE: "${JOBS_RECURSIVE:-false}"}
     volumes: !override
-      - ${JOBS_DIR:-./examples/compose}:/etc/belfry/jobs:ro
+      - ${JOBS_DIR:-./examples/compose}:/etc/belfry/jobs:ro,z
       - scheduler-crashes:/tmp/belfry-65532
     # The scheduler applies the jobs, whose first due times would be missed without workers.
     depends_on:
@@ -85,7 +85,7 @@ services:
 
   prometheus:
     extends: {file: deploy/compose/compose.yaml, service: prometheus}
-    volumes: [./deploy/compose/demo-targets:/etc/prometheus/targets:ro]
+    volumes: ["./deploy/compose/demo-targets:/etc/prometheus/targets:ro,z"]
     depends_on: !override [scheduler]
   alertmanager:
     extends: {file: deploy/compose/compose.yaml, service: alertmanager}

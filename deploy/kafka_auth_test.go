@@ -17,12 +17,13 @@ func TestChartLogsInWithTokens(t *testing.T) {
 	}{
 		"client credentials": {
 			values: oauth + "kafka.sasl.oauth.tokenUrl=https://login.example.org:8443/token,kafka.sasl.oauth.clientId=c,kafka.sasl.oauth.scopes={a,b}," +
-				"kafka.sasl.oauth.audience=k,kafka.sasl.oauth.privateCA=true,kafka.requestTimeout=30s,kafka.connectTimeout=5s,kafka.compression=none",
+				"kafka.sasl.oauth.audience=k,kafka.sasl.oauth.privateCA=true,kafka.requestTimeout=30s,kafka.connectTimeout=5s,kafka.compression=none,kafka.maxRequestBytes=1046528",
 			port: "8443",
 			each: []string{
 				`OAUTH_TOKEN_URL, value: "https://login.example.org:8443/token"`, `OAUTH_CLIENT_ID, value: "c"`, `OAUTH_SCOPES, value: "a,b"`,
 				`OAUTH_AUDIENCE, value: "k"`, "sasl/client-secret", "sasl/ca.crt", "secretName: s,", `REQUEST_TIMEOUT, value: "30s"`, `CONNECT_TIMEOUT, value: "5s"`,
 				`COMPRESSION, value: "none"`,
+				`MAX_REQUEST_BYTES, value: "1046528"`,
 			},
 			never: []string{"SASL_USER", "OAUTH_TOKEN_FILE"},
 		},

@@ -130,7 +130,7 @@ services:
       BELFRY_NAME: scheduler-1
       BELFRY_JOBS: /etc/belfry/jobs.yaml
     volumes:
-      - &jobs "${JOBS:-../../examples/jobs.yaml}:/etc/belfry/jobs.yaml:ro"
+      - &jobs "${JOBS:-../../examples/jobs.yaml}:/etc/belfry/jobs.yaml:ro,z"
       - scheduler-1-crashes:/tmp/belfry-65532
   scheduler-2:
     <<: *scheduler
@@ -178,7 +178,7 @@ services:
     volumes:
       - server:/var/lib/belfry
       - server-crashes:/tmp/belfry-65532
-      - ${NOTICES:-./notices}:/etc/belfry/notices:ro
+      - ${NOTICES:-./notices}:/etc/belfry/notices:ro,z
 
   # The profile small: one of each.
   kafka:
@@ -250,7 +250,7 @@ services:
     # Only the containers of this file can reach it.
     environment: {POSTGRES_USER: pipeline, POSTGRES_HOST_AUTH_METHOD: trust, PGDATA: /var/lib/postgresql/data/pipeline}
     volumes:
-      - ../../examples/pipeline/chart/schema.sql:/docker-entrypoint-initdb.d/schema.sql:ro
+      - ../../examples/pipeline/chart/schema.sql:/docker-entrypoint-initdb.d/schema.sql:ro,z
       - postgres:/var/lib/postgresql/data
 
   prometheus:
@@ -262,9 +262,9 @@ services:
     command: [--config.file=/etc/prometheus/prometheus.yml, --storage.tsdb.path=/prometheus, --enable-feature=exemplar-storage]
     ports: ["127.0.0.1:${PORT_PROMETHEUS:-9090}:9090"]
     volumes:
-      - ../prometheus/prometheus.yml:/etc/prometheus/prometheus.yml:ro
-      - ../prometheus/rules:/etc/prometheus/rules:ro
-      - ./targets:/etc/prometheus/targets:ro
+      - ../prometheus/prometheus.yml:/etc/prometheus/prometheus.yml:ro,z
+      - ../prometheus/rules:/etc/prometheus/rules:ro,z
+      - ./targets:/etc/prometheus/targets:ro,z
       - prometheus:/prometheus
   alertmanager:
     image: ${ALERTMANAGER_IMAGE:-prom/alertmanager:v0.28.1}
@@ -274,10 +274,10 @@ services:
     entrypoint: [/bin/sh, /etc/alertmanager/start, /etc/alertmanager, /alertmanager]
     ports: ["127.0.0.1:${PORT_ALERTMANAGER:-9093}:9093"]
     volumes:
-      - ./start-alertmanager:/etc/alertmanager/start:ro
-      - ../alertmanager/alertmanager.yml:/etc/alertmanager/alertmanager.yml:ro
-      - ./secrets/pagerduty-key:/etc/alertmanager/pagerduty.key:ro
-      - ./secrets/pagerduty-key:/etc/alertmanager/pagerduty-cluster-b.key:ro
+      - ./start-alertmanager:/etc/alertmanager/start:ro,z
+      - ../alertmanager/alertmanager.yml:/etc/alertmanager/alertmanager.yml:ro,z
+      - ./secrets/pagerduty-key:/etc/alertmanager/pagerduty.key:ro,z
+      - ./secrets/pagerduty-key:/etc/alertmanager/pagerduty-cluster-b.key:ro,z
       - alertmanager:/alertmanager
   grafana:
     image: ${GRAFANA_IMAGE:-grafana/grafana:12.1.0}
@@ -290,8 +290,9 @@ services:
       GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /var/lib/grafana/dashboards/belfry/belfry-overview.json
     ports: ["127.0.0.1:${PORT_GRAFANA:-3000}:3000"]
     volumes:
-      - ../grafana/provisioning:/etc/grafana/provisioning:ro
-      - ../grafana/dashboards:/var/lib/grafana/dashboards/belfry:ro
+      - ../grafana/provisioning/dashboards:/etc/grafana/provisioning/dashboards:ro,z
+      - ../grafana/provisioning/datasources:/etc/grafana/provisioning/datasources:ro,z
+      - ../grafana/dashboards:/var/lib/grafana/dashboards/belfry:ro,z
 
 secrets:
   session-key: {file: ./secrets/session-key}

@@ -54,7 +54,7 @@ services:
     volumes: [zookeeper-3:/var/lib/kafka]
 
   prometheus:
-    volumes: ["./zookeeper/targets.yml:/etc/prometheus/targets/zookeeper.yml:ro"]
+    volumes: ["./zookeeper/targets.yml:/etc/prometheus/targets/zookeeper.yml:ro,z"]
 
 volumes:
   zookeeper-1:

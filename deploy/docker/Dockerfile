@@ -16,6 +16,9 @@
 # `make images` builds them with BuildKit, and takes Go, Maven and Debian from other
 # images. With BINARIES=host and JARS=host-jars, it takes the programs and jars from
 # bin/image instead (see tools/images-local).
+#
+# Files of the clone are copied with --chmod, because a clone that was made with umask 027 or 077
+# hides them from the images' users. That mode also applies to the folders that COPY creates.
 ARG GO_IMAGE=golang:1.26-bookworm
 ARG MAVEN_IMAGE=maven:3.9-eclipse-temurin-17
 ARG BASE_IMAGE=debian:bookworm-slim
@@ -150,7 +153,7 @@ LABEL org.opencontainers.image.source=https://github.com/belfry-cron/belfry \
       org.opencontainers.image.licenses=Apache-2.0 \
       org.opencontainers.image.revision=$REVISION \
       org.opencontainers.image.version=$VERSION
-COPY deploy/docker/kafka /opt/kafka/bin
+COPY --chmod=755 deploy/docker/kafka /opt/kafka/bin
 RUN groupadd --gid 65533 kafka && useradd --uid 65533 --gid 65533 --no-create-home kafka \
  && mkdir -p /var/lib/kafka /etc/kafka && chown kafka:kafka /var/lib/kafka /etc/kafka
 USER 65533:65533
@@ -159,7 +162,7 @@ FROM java AS kafka
 LABEL org.opencontainers.image.title="Kafka for Belfry"
 COPY --from=kafka-jars /out/kafka /opt/kafka/libs
 COPY --from=kafka-jars /out/jmx/jmx_prometheus_javaagent-*.jar /opt/jmx/agent.jar
-COPY deploy/jmx/kafka.yml /opt/jmx/
+COPY --chmod=755 deploy/jmx/kafka.yml /opt/jmx/
 USER root
 RUN for name in topics console-producer console-consumer consumer-groups configs broker-api-versions metadata-quorum storage; do \
       ln -s /opt/kafka/bin/command "/bin/kafka-$name"; done
@@ -180,7 +183,7 @@ USER 65533:65533
 FROM java AS jmx-exporter
 LABEL org.opencontainers.image.title="Kafka's figures for Prometheus"
 COPY --from=kafka-jars /out/jmx /opt/jmx
-COPY deploy/jmx/kafka.yml /opt/jmx/
+COPY --chmod=755 deploy/jmx/kafka.yml /opt/jmx/
 EXPOSE 9404
 HEALTHCHECK --interval=5s --timeout=5s --start-period=60s CMD ["/opt/kafka/bin/healthy", "9404"]
 ENTRYPOINT ["/opt/kafka/bin/start-exporter"]
@@ -205,12 +208,12 @@ FROM ${SPARK_BASE} AS worker-spark
 LABEL org.opencontainers.image.title="Belfry worker with Spark"
 COPY --from=python-packages /out/spark /usr/local/lib/python3.11/dist-packages
 COPY --from=kafka-jars /out/pipeline /opt/pipeline/jars
-COPY examples/pipeline/*.py examples/pipeline/regions.csv examples/pipeline/spark-executor /opt/pipeline/
+COPY --chmod=755 examples/pipeline/*.py examples/pipeline/regions.csv examples/pipeline/spark-executor /opt/pipeline/
 
 FROM ${PYTHON_IMAGE} AS pipeline-web
 LABEL org.opencontainers.image.title="The page of the example pipeline"
 COPY --from=python-packages /out/web /opt/python
-COPY examples/pipeline/settings.py examples/pipeline/web.py /opt/pipeline/
+COPY --chmod=755 examples/pipeline/settings.py examples/pipeline/web.py /opt/pipeline/
 ENV PYTHONPATH=/opt/python PYTHONDONTWRITEBYTECODE=1
 USER 65532:65532
 WORKDIR /opt/pipeline
@@ -218,7 +221,7 @@ EXPOSE 5000
 ENTRYPOINT ["python3", "-m", "waitress", "--port", "5000", "web:app"]
 
 FROM ${POSTGRES_BASE} AS postgres
-COPY deploy/docker/postgres /usr/local/bin/postgres-start
+COPY --chmod=755 deploy/docker/postgres /usr/local/bin/postgres-start
 RUN groupmod --gid 999 postgres && usermod --uid 999 postgres \
  && install -d -o postgres -g postgres /var/run/postgresql /var/lib/postgresql/data
 USER 999:999

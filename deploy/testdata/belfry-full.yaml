@@ -38,6 +38,7 @@ spec:
     - ports: [{port: 9393, protocol: TCP}]
   egress:
     - ports: [{port: 53, protocol: UDP}, {port: 53, protocol: TCP}]
+    - ports: [{port: 5353, protocol: UDP}, {port: 5353, protocol: TCP}] # the name servers of OpenShift
     - ports:
         - {port: 9092, protocol: TCP}
         - {port: 9094, protocol: TCP}
@@ -343,7 +344,7 @@ spec:
         app.kubernetes.io/version: 1.2.3
         helm.sh/chart: belfry-0.1.0
       annotations:
-        checksum/config: 992cbbf794d8542a0492cc9f9f49be55b73c2e39a9dbd328dc0de8486e572e72
+        checksum/config: fc112fcaab73f3ad8419f84f1c8df21d0418deed7dd488a109598ba65e93a9b5
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -475,7 +476,7 @@ spec:
         app.kubernetes.io/version: 1.2.3
         helm.sh/chart: belfry-0.1.0
       annotations:
-        checksum/config: 992cbbf794d8542a0492cc9f9f49be55b73c2e39a9dbd328dc0de8486e572e72
+        checksum/config: fc112fcaab73f3ad8419f84f1c8df21d0418deed7dd488a109598ba65e93a9b5
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -634,7 +635,7 @@ spec:
         app.kubernetes.io/version: 1.2.3
         helm.sh/chart: belfry-0.1.0
       annotations:
-        checksum/config: 992cbbf794d8542a0492cc9f9f49be55b73c2e39a9dbd328dc0de8486e572e72
+        checksum/config: fc112fcaab73f3ad8419f84f1c8df21d0418deed7dd488a109598ba65e93a9b5
         checksum/policy: bbc05cc84f80f76fe0808333d2932e3ffef3d56516f0762d3cbc9f997a6db1cd
     spec:
       automountServiceAccountToken: true
@@ -781,7 +782,7 @@ spec:
         app.kubernetes.io/version: 1.2.3
         helm.sh/chart: belfry-0.1.0
       annotations:
-        checksum/config: 992cbbf794d8542a0492cc9f9f49be55b73c2e39a9dbd328dc0de8486e572e72
+        checksum/config: fc112fcaab73f3ad8419f84f1c8df21d0418deed7dd488a109598ba65e93a9b5
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -1004,7 +1005,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   # kubectl apply cannot change a Job, so other values give it another name.
-  name: belfry-topics-d0df9d08
+  name: belfry-topics-6139e317
   namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry

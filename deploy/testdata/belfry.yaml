@@ -38,6 +38,7 @@ spec:
     - ports: [{port: 9393, protocol: TCP}]
   egress:
     - ports: [{port: 53, protocol: UDP}, {port: 53, protocol: TCP}]
+    - ports: [{port: 5353, protocol: UDP}, {port: 5353, protocol: TCP}] # the name servers of OpenShift
     - ports:
         - {port: 9092, protocol: TCP}
         - {port: 9094, protocol: TCP}
@@ -223,7 +224,7 @@ spec:
         app.kubernetes.io/version: dev
         helm.sh/chart: belfry-0.1.0
       annotations:
-        checksum/config: 50933a02cf54f78bf4c3634ad34fcd85411cbdf0ac425dc8c866e8deefdb1cc5
+        checksum/config: 00e95912afddd7b6224f9ed53a81f312f031bd59a3302145a5953a99f33dc733
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -333,7 +334,7 @@ spec:
         app.kubernetes.io/version: dev
         helm.sh/chart: belfry-0.1.0
       annotations:
-        checksum/config: 50933a02cf54f78bf4c3634ad34fcd85411cbdf0ac425dc8c866e8deefdb1cc5
+        checksum/config: 00e95912afddd7b6224f9ed53a81f312f031bd59a3302145a5953a99f33dc733
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -459,7 +460,7 @@ spec:
         app.kubernetes.io/version: dev
         helm.sh/chart: belfry-0.1.0
       annotations:
-        checksum/config: 50933a02cf54f78bf4c3634ad34fcd85411cbdf0ac425dc8c866e8deefdb1cc5
+        checksum/config: 00e95912afddd7b6224f9ed53a81f312f031bd59a3302145a5953a99f33dc733
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -577,7 +578,7 @@ spec:
         app.kubernetes.io/version: dev
         helm.sh/chart: belfry-0.1.0
       annotations:
-        checksum/config: 50933a02cf54f78bf4c3634ad34fcd85411cbdf0ac425dc8c866e8deefdb1cc5
+        checksum/config: 00e95912afddd7b6224f9ed53a81f312f031bd59a3302145a5953a99f33dc733
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -733,7 +734,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   # kubectl apply cannot change a Job, so other values give it another name.
-  name: belfry-topics-91333f11
+  name: belfry-topics-a5c9ad18
   namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry

@@ -33,6 +33,8 @@ kafka:
   requestTimeout: ""
   # The codec of Belfry's own records: none, gzip, snappy (the default), lz4 or zstd.
   compression: ""
+  # The largest request, such as 1046528 for Event Hubs. 0 means 100 MiB.
+  maxRequestBytes: 0
 
 # An existing ServiceAccount for all pods. With AWS_MSK_IAM, it is the one with the role.
 serviceAccountName: ""

@@ -1,11 +1,16 @@
 {{- define "belfry.name" -}}{{ printf "%s-%s" .Release.Name .Chart.Name | trimSuffix "-belfry" | trunc 40 | trimSuffix "-" }}{{- end }}
 
+{{/* Flux appends +DIGEST to a chart's version, and a tag may have @sha256:DIGEST. A label allows neither. */}}
+{{- define "belfry.labelValue" -}}
+{{ regexReplaceAll "[^A-Za-z0-9_.-]" (toString . | splitList "@" | first) "_" | trunc 63 | trimAll "-_." }}
+{{- end }}
+
 {{- define "belfry.labels" -}}
 app.kubernetes.io/name: belfry
 app.kubernetes.io/instance: {{ .Release.Name }}
-app.kubernetes.io/version: {{ .Values.image.tag | default .Chart.AppVersion | quote }}
+app.kubernetes.io/version: {{ include "belfry.labelValue" (.Values.image.tag | default .Chart.AppVersion) | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
-helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
+helm.sh/chart: {{ include "belfry.labelValue" (printf "%s-%s" .Chart.Name .Chart.Version) }}
 {{- end }}
 
 {{/* What tells the pods of one role: (dict "root" $ "component" NAME). */}}
@@ -49,6 +54,9 @@ app.kubernetes.io/component: {{ .component }}
 {{- end }}
 {{- with .Values.kafka.connectTimeout }}
 - {name: BELFRY_CONNECT_TIMEOUT, value: {{ . | quote }}}
+{{- end }}
+{{- with .Values.kafka.maxRequestBytes }}
+- {name: BELFRY_MAX_REQUEST_BYTES, value: {{ int64 . | quote }}}
 {{- end }}
 {{- with .Values.kafka.compression }}
 - {name: BELFRY_COMPRESSION, value: {{ . | quote }}}

@@ -2,6 +2,9 @@
 {{- with .Values.monitoring }}
 {{- $monitoring := . }}
 {{- if .prometheusRule }}
+{{- if not ($.Files.Glob "files/rules/*") }}
+{{- fail "files/rules is a symbolic link, which this copy of the chart lacks. Flux drops links from a Git source. Install the result of helm package instead." }}
+{{- end }}
 {{- $link := "{{ $externalLabels.grafana }}" }}
 {{- range .ruleFiles }}
 {{- $rules := $.Files.Get (printf "files/rules/%s.yml" .) | required (printf "monitoring.ruleFiles has %q, but there is no deploy/prometheus/rules/%s.yml. Name the files without .yml." . .) }}
@@ -21,6 +24,9 @@ spec:
 {{- end }}
 {{- end }}
 {{- if .dashboards }}
+{{- if not ($.Files.Glob "files/dashboards/*") }}
+{{- fail "files/dashboards is a symbolic link, which this copy of the chart lacks. Flux drops links from a Git source. Install the result of helm package instead." }}
+{{- end }}
 {{- range $path, $_ := $.Files.Glob "files/dashboards/*.json" }}
 ---
 apiVersion: v1

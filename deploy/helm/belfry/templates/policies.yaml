@@ -34,6 +34,7 @@ spec:
     - ports: [{port: 9393, protocol: TCP}]
   egress:
     - ports: [{port: 53, protocol: UDP}, {port: 53, protocol: TCP}]
+    - ports: [{port: 5353, protocol: UDP}, {port: 5353, protocol: TCP}] # the name servers of OpenShift
     - ports:
         {{- range uniq $ports }}
         - {port: {{ . }}, protocol: TCP}

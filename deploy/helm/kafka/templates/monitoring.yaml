@@ -32,6 +32,6 @@ metadata:
   namespace: {{ $.Release.Namespace | quote }}
   labels: {{ toJson $labels }}
 spec:
-  {{- $.Files.Get "files/kafka.yml" | replace $link (.grafanaURL | default $link | trimSuffix "/") | nindent 2 }}
+  {{- $.Files.Get "files/kafka.yml" | required "files/kafka.yml is a symbolic link, which this copy of the chart lacks. Flux drops links from a Git source. Install the result of helm package instead." | replace $link (.grafanaURL | default $link | trimSuffix "/") | nindent 2 }}
 {{- end }}
 {{- end }}
