@@ -16,6 +16,30 @@ import (
 // JobFilter selects jobs.
 type JobFilter struct {
 	Cluster string // "" for all
+	// Names, unless it is empty, has the only jobs to read. Those that do not exist are left out.
+	Names []string
+	// WithLinked adds at least the jobs that have needs or are needed to Names.
+	WithLinked bool
+}
+
+// Matcher returns a function that reports whether Names and WithLinked allow the job of a name.
+func (f JobFilter) Matcher() func(name string) bool {
+	if len(f.Names) == 0 || f.WithLinked {
+		return func(string) bool { return true }
+	}
+	named := make(map[string]bool, len(f.Names))
+	for _, name := range f.Names {
+		named[name] = true
+	}
+	return func(name string) bool { return named[name] }
+}
+
+// Filter returns a filter for the jobs that s may select.
+func (s Selector) Filter() JobFilter {
+	if slices.ContainsFunc(s.Names, IsPattern) {
+		return JobFilter{}
+	}
+	return JobFilter{Names: s.Names}
 }
 
 // JobStatus is a job's definition, and whether and when it runs.
@@ -167,10 +191,6 @@ func (j *JobState) SlotsTaken() (n int) {
 type JobStates struct {
 	Jobs     []JobState `json:"jobs"`
 	Unlisted int        `json:"unlisted"`
-	// Locks are not sent by a server, whose Status has them.
-	Locks []Lock `json:"-"`
-	// RunningDeleted counts the started runs of deleted jobs. A server does not send it either.
-	RunningDeleted int `json:"-"`
 }
 
 // JobSet is the content of job files.

@@ -9,11 +9,13 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -348,4 +350,59 @@ func TestReaderAudit(t *testing.T) {
 	rest := list(admin.EntryFilter{Page: admin.Page{After: first.Next}})
 	require.Len(t, rest.Entries, 5)
 	require.Empty(t, rest.Next)
+}
+
+func TestReaderJobsByName(t *testing.T) {
+	b := newBackends(t)
+	follower := hourly("follower", "east")
+	follower.Schedule, follower.Needs = "", []job.Need{{Job: "leader"}}
+	for _, j := range []job.Job{hourly("leader", "east"), follower, hourly("team/other", "west")} {
+		b.define(j)
+	}
+	skipped := b.now.Truncate(time.Hour).Add(time.Hour)
+	value, err := topic.EncodeState(jobstate.JobState{Job: "leader", Holds: jobstate.Holds{Skip: skipped}})
+	b.put(b.kafka.Names.State(), "leader", value, err)
+
+	list := func(f admin.JobFilter) []admin.JobStatus {
+		return answer(b, func(r admin.Reader) ([]admin.JobStatus, error) { return r.Jobs(t.Context(), f) })
+	}
+	all := list(admin.JobFilter{})
+	require.Equal(t, skipped.Add(time.Hour), all[0].Next, "the follower loses the due time that its leader skips")
+	names := []string{"team/other", "missing", "follower", "follower"}
+	require.Equal(t, []admin.JobStatus{all[0], all[2]}, list(admin.JobFilter{Names: names}))
+	require.Equal(t, all[2:], list(admin.JobFilter{Names: names, Cluster: "west"}))
+	require.Empty(t, list(admin.JobFilter{Names: []string{"no such job"}}))
+
+	for _, from := range []admin.Inspector{b.kafka, b.client} {
+		states, err := from.JobStates(t.Context(), admin.JobFilter{Names: names[1:]})
+		require.NoError(t, err)
+		require.Len(t, states.Jobs, 1)
+		require.Equal(t, all[0].Next, states.Jobs[0].Next)
+	}
+}
+
+// TestStatusOfManyLateJobs has more jobs than a sample keeps, and than a shard decodes at a time.
+func TestStatusOfManyLateJobs(t *testing.T) {
+	const jobs = 600
+	b := newBackends(t)
+	for i := range jobs {
+		j := hourly(fmt.Sprintf("job-%03d", i), "east")
+		if i >= jobs-2 {
+			j.Cluster = "west"
+		}
+		value, err := topic.EncodeJob(topic.Job{AppliedAt: b.now.Add(-24 * time.Hour), Job: j})
+		b.put(b.kafka.Names.Jobs(), j.Name, value, err)
+		value, err = topic.EncodeState(jobstate.JobState{Job: j.Name, Through: b.now.Add(-3 * time.Hour), Paused: i%3 == 0})
+		b.put(b.kafka.Names.State(), j.Name, value, err)
+	}
+	s := answer(b, func(r admin.Reader) (admin.Status, error) { return r.Status(t.Context()) })
+	require.Equal(t, []int{jobs, 400, 200}, []int{s.Counts.Jobs, s.Counts.Late, s.Counts.Paused})
+	require.Equal(t, "job-001", s.Jobs[0].Job)
+	problems := fmt.Sprint(s.Problems)
+	require.Contains(t, problems, "cluster east has no live worker, so these jobs wait: job-001, job-002, job-004 and more")
+	require.Contains(t, problems, "cluster west has no live worker, so these jobs wait: job-598, job-599 ")
+
+	sample, err := b.kafka.SampleJobs(t.Context(), status.FactsOf)
+	require.NoError(t, err)
+	require.Len(t, sample.Jobs, 2*admin.MaxTroubled+2, "the first late and paused ones of east, and those of west")
 }

@@ -97,7 +97,7 @@ func NewRunSelection(ctx context.Context, from Reader, f RunFilter) (RunSelectio
 	if len(f.Jobs.Labels) == 0 {
 		return s, nil
 	}
-	jobs, err := from.Jobs(ctx, JobFilter{})
+	jobs, err := from.Jobs(ctx, f.Jobs.Filter())
 	s.labelled = map[string]bool{}
 	for i := range jobs {
 		if j := &jobs[i].Job.Job; f.Jobs.Match(j) {

@@ -7,6 +7,7 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -57,18 +58,50 @@ func (j *jobRow) status() admin.JobStatus {
 
 // Jobs implements admin.Reader.
 func (c *Client) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus, error) {
-	all := []admin.JobStatus{}
+	if asksByName(f) {
+		named, err := c.namedJobs(ctx, f)
+		if !isInvalid(err) { // the API refuses a name that no job can have
+			return named, err
+		}
+	}
+	all, wanted := []admin.JobStatus{}, f.Matcher()
 	_, err := pages(ctx, c, "/jobs", given("cluster", f.Cluster), "", math.MaxInt, func(p *struct {
 		Jobs []jobRow `json:"jobs"`
 		Next string   `json:"next"`
 	},
 	) (int, string) {
 		for _, j := range p.Jobs {
-			all = append(all, j.status())
+			if wanted(j.Definition.Job.Name) {
+				all = append(all, j.status())
+			}
 		}
 		return len(p.Jobs), p.Next
 	})
 	return all, err
+}
+
+// maxNamedJobs is for how many jobs the client asks by name. For more, it reads all.
+const maxNamedJobs = 20
+
+func asksByName(f admin.JobFilter) bool {
+	return len(f.Names) > 0 && len(f.Names) <= maxNamedJobs && !f.WithLinked
+}
+
+func (c *Client) namedJobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus, error) {
+	all := []admin.JobStatus{}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(f.Names))) {
+		var row jobRow
+		missing := &admin.NoJobError{Job: name}
+		err := ifMissing(c.get(ctx, jobPath(name), nil, &row), missing)
+		switch {
+		case errors.Is(err, missing):
+		case err != nil:
+			return nil, err
+		case f.Cluster == "" || f.Cluster == row.Definition.Job.Cluster:
+			all = append(all, row.status())
+		}
+	}
+	return all, nil
 }
 
 // minPrefix is the minimum length of an ID prefix in the API.
@@ -152,7 +185,17 @@ func (c *Client) Definitions(ctx context.Context) (map[string]topic.Job, error) 
 // JobStates implements admin.Inspector.
 func (c *Client) JobStates(ctx context.Context, f admin.JobFilter) (admin.JobStates, error) {
 	var all admin.JobStates
+	if asksByName(f) {
+		q := given("cluster", f.Cluster)
+		q["job"] = f.Names
+		err := c.get(ctx, "/states", q, &all)
+		if !isInvalid(err) { // a server of release 0.9 or earlier refuses the parameter
+			return all, err
+		}
+	}
 	err := c.get(ctx, "/states", given("cluster", f.Cluster), &all)
+	wanted := f.Matcher()
+	all.Jobs = slices.DeleteFunc(all.Jobs, func(j admin.JobState) bool { return !wanted(j.Job.Job.Name) })
 	return all, err
 }
 

@@ -51,7 +51,7 @@ func (c *Chain) gather(ctx context.Context, from admin.Reader, held, cause *ledg
 	if last.Job == "" || last.Result == run.ResultPending && !c.skipped() && last.Failure == nil {
 		return nil
 	}
-	jobs, err := from.Jobs(ctx, admin.JobFilter{})
+	jobs, err := from.Jobs(ctx, admin.JobFilter{Names: []string{c.Job, last.Job}, WithLinked: true})
 	if err != nil {
 		return err
 	}
@@ -89,9 +89,9 @@ func hostsGone(ctx context.Context, from admin.Reader, r *ledger.Run) (bool, err
 	hosts := j.Job.Hosts
 	if inspector, ok := from.(admin.Inspector); ok && err == nil && len(hosts) == 0 {
 		var states admin.JobStates
-		states, err = inspector.JobStates(ctx, admin.JobFilter{Cluster: j.Job.Cluster})
-		if i := slices.IndexFunc(states.Jobs, func(s admin.JobState) bool { return s.Job.Job.Name == r.Job }); i >= 0 {
-			hosts = (&jobstate.Roster{Hosts: states.Jobs[i].Hosts}).Expected()
+		states, err = inspector.JobStates(ctx, admin.JobFilter{Names: []string{r.Job}})
+		if len(states.Jobs) > 0 {
+			hosts = (&jobstate.Roster{Hosts: states.Jobs[0].Hosts}).Expected()
 		}
 	}
 	return len(hosts) > 0 && !slices.ContainsFunc(results.Failed.Names, func(host string) bool { return slices.Contains(hosts, host) }), err

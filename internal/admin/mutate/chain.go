@@ -149,9 +149,9 @@ func (s *writer) checkChain(o *admin.ChainOptions) error {
 	return nil
 }
 
-// facts returns the definitions, as the principal may see them.
-func (s *writer) facts(ctx context.Context) (*chain.Facts, error) {
-	f, err := s.topics.Facts(ctx, s.instant())
+// facts returns the query.Topics.Facts of some jobs, as the principal may see them.
+func (s *writer) facts(ctx context.Context, names ...string) (*chain.Facts, error) {
+	f, err := s.topics.Facts(ctx, s.instant(), names...)
 	f.Hidden = func(j *job.Job) bool { return !s.who.Scope.Covers(j.Cluster, j.Labels) }
 	if !s.who.Scope.Whole() && s.history != nil { // a job may have been outside of the scope when it ran
 		f.HiddenRun = func(id run.ID) bool { _, _, err := s.history(ctx, id); return err != nil }
@@ -163,7 +163,7 @@ func (s *writer) facts(ctx context.Context) (*chain.Facts, error) {
 }
 
 func (s *writer) planChain(ctx context.Context, o *admin.ChainOptions) (f *chain.Facts, plan chain.Plan, err error) {
-	if f, err = s.facts(ctx); err != nil {
+	if f, err = s.facts(ctx, o.Jobs...); err != nil {
 		return nil, plan, err
 	}
 	spec := chain.Spec{

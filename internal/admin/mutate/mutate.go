@@ -124,17 +124,17 @@ func New(o Options) *Mutator {
 type writer struct {
 	*Mutator
 	who access.Principal
-	// jobs, unless it is nil, has all definitions as they were read once for many requests.
+	// jobs has definitions as they were read once for many requests. That of a missing job is zero.
 	jobs map[string]topic.Job
 }
 
-// find returns a job from s.jobs, or without those from read.
+// find returns a job from s.jobs, or else from read.
 func (s *writer) find(ctx context.Context, read func(context.Context, string) (topic.Job, error), name string) (topic.Job, error) {
-	if s.jobs == nil {
+	j, known := s.jobs[name]
+	if !known {
 		return read(ctx, name)
 	}
-	j, ok := s.jobs[name]
-	if !ok {
+	if j.Job.Name == "" {
 		return j, &admin.NoJobError{Job: name}
 	}
 	return j, nil

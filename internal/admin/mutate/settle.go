@@ -51,7 +51,7 @@ func (s *writer) SettleDead(ctx context.Context, letters []admin.DeadLetter, o a
 	b.cannotClose = slices.ContainsFunc(letters, func(l admin.DeadLetter) bool { return l.Run == nil }) &&
 		topicadmin.NewAdmin(s.topics.Client, s.topics.Names).WriteDenied(ctx, s.topics.Names.Dead())
 	if len(letters) > 1 {
-		b.jobs, err = s.topics.Definitions(ctx)
+		err = b.readJobs(ctx, letters)
 	}
 	if err == nil && !o.Discard {
 		b.later, err = s.laterRequests(ctx, letters, o.To)
@@ -220,4 +220,15 @@ func (b *settling) flush(ctx context.Context) error {
 		return err
 	}
 	return b.write(ctx, b.closings...)
+}
+
+// readJobs reads the jobs of all letters at once.
+func (b *settling) readJobs(ctx context.Context, letters []admin.DeadLetter) error {
+	b.jobs = map[string]topic.Job{}
+	for i := range letters {
+		b.jobs[letters[i].Job] = topic.Job{}
+	}
+	found, err := b.topics.DefinitionsOf(ctx, slices.Collect(maps.Keys(b.jobs)))
+	maps.Copy(b.jobs, found)
+	return err
 }

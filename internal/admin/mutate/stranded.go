@@ -45,7 +45,7 @@ func (s *writer) stranded(ctx context.Context, r *run.Request) []string {
 			return nil
 		}
 	}
-	f, err := s.facts(ctx)
+	f, err := s.facts(ctx, r.Job)
 	spec := chain.Spec{Kind: chain.Repair, Jobs: []string{r.Job}, From: period.From}
 	if err != nil || f.Graph.Job(r.Job) == nil || s.topics.ReadFacts(ctx, f, spec.Reads(f)) != nil {
 		return nil

@@ -84,7 +84,7 @@ func (s *Mutator) readHosts(ctx context.Context, name string, due []time.Time) (
 }
 
 func (s *writer) readNeeds(ctx context.Context, name string, from, to time.Time) (*chain.Facts, error) {
-	f, err := s.facts(ctx)
+	f, err := s.facts(ctx, name)
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/chain"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -24,10 +25,19 @@ const maxChainRuns = 250_000
 // ErrTooManyRuns says that the ledger has more runs in a period than a chain can take into account.
 var ErrTooManyRuns = fmt.Errorf("these jobs have more than %d runs in the period", maxChainRuns)
 
-// Facts returns facts that only have the definitions.
-func (t *Topics) Facts(ctx context.Context, now time.Time) (*chain.Facts, error) {
-	all, err := t.Definitions(ctx)
-	return chain.NewFacts(admin.GraphOfRecords(all), now), err
+// Facts returns facts that only have definitions: those of the named jobs, and of all that have needs or are needed.
+// Without names, or if one is unknown, it has all, from which a hint can be made.
+func (t *Topics) Facts(ctx context.Context, now time.Time, names ...string) (*chain.Facts, error) {
+	var jobs map[string]topic.Job
+	var err error
+	if len(names) > 0 {
+		jobs, err = t.linkedDefinitions(ctx, names)
+	}
+	hasNamed := len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool { return jobs[name].Job.Name == "" })
+	if err == nil && !hasNamed {
+		jobs, err = t.Definitions(ctx)
+	}
+	return chain.NewFacts(admin.GraphOfRecords(jobs), now), err
 }
 
 // ReadFacts adds the states, the events and the requests of some jobs to f.
@@ -105,7 +115,11 @@ func (t *Topics) Chain(ctx context.Context, prefix string) (chain.Status, error)
 	if err != nil {
 		return chain.Status{}, err
 	}
-	f, err := t.Facts(ctx, t.now())
+	names := make([]string, len(requests))
+	for i := range requests {
+		names[i] = requests[i].Job
+	}
+	f, err := t.Facts(ctx, t.now(), names...)
 	if err != nil {
 		return chain.Status{}, err
 	}
@@ -172,12 +186,10 @@ func (t *Topics) ChainRequests(ctx context.Context, prefix string) (id string, r
 
 // eachUnfinishedBackfill rebuilds their requests, which a long backfill outlasts in Kafka.
 func (t *Topics) eachUnfinishedBackfill(ctx context.Context, each func(*run.Request)) error {
-	states, err := t.States(ctx, "")
-	for name, st := range states.Jobs {
+	return t.eachStateOfAll(ctx, func(st *jobstate.JobState) {
 		for _, b := range st.Backfills {
 			p := &b.Progress
-			each(&run.Request{Type: run.RequestBackfill, ID: p.ID, Job: name, At: p.At, By: p.By, From: p.From, To: p.To, Ranges: b.Ranges, Chain: p.Chain})
+			each(&run.Request{Type: run.RequestBackfill, ID: p.ID, Job: st.Job, At: p.At, By: p.By, From: p.From, To: p.To, Ranges: b.Ranges, Chain: p.Chain})
 		}
-	}
-	return err
+	})
 }

@@ -18,7 +18,7 @@
 //   - Results. A list or an explanation has admin.MaxRunsPerJob runs of a job. An
 //     explanation covers MaxDueTimes due times.
 //   - Memory. A read decodes and keeps only what can be part of its answer. A
-//     server also limits how many run at a time (Budget).
+//     status keeps a sample of the jobs (job_sample.go). A server also limits how many run at a time (Budget).
 //
 // The package must never import the packages of schedulers and workers, app or
 // the command line, and it never prints or logs.

@@ -10,14 +10,25 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 // Definitions returns all jobs by name. It ignores unreadable records, which applying
 // the job again repairs, and records in the wrong partition.
 func (t *Topics) Definitions(ctx context.Context) (map[string]topic.Job, error) {
-	jobs, err := t.definitionsOf(ctx, nil, func(string) bool { return true })
+	jobs, err := t.definitionsOf(ctx, nil, anyJob)
+	if err != nil {
+		return nil, fmt.Errorf("reading the jobs: %w", err)
+	}
+	return jobs, nil
+}
+
+// DefinitionsOf is like Definitions for some jobs. It only reads their shards.
+func (t *Topics) DefinitionsOf(ctx context.Context, names []string) (map[string]topic.Job, error) {
+	if len(names) == 0 {
+		return map[string]topic.Job{}, nil
+	}
+	jobs, err := t.definitionsOf(ctx, t.shardsOfJobs(slices.Values(names)), admin.JobFilter{Names: names}.Matcher())
 	if err != nil {
 		return nil, fmt.Errorf("reading the jobs: %w", err)
 	}
@@ -25,21 +36,48 @@ func (t *Topics) Definitions(ctx context.Context) (map[string]topic.Job, error) 
 }
 
 func (t *Topics) definitionsOf(ctx context.Context, partitions []int32, wanted func(string) bool) (map[string]topic.Job, error) {
-	jobs := map[string]topic.Job{}
-	return jobs, t.readAll(ctx, t.Names.Jobs(), partitions, func(r *kgo.Record) error {
-		name := string(r.Key)
-		if !wanted(name) || r.Partition != topic.Partition(name, t.Shards) {
-			return nil
-		}
-		delete(jobs, name)
-		if r.Value == nil {
-			return nil
-		}
-		if j, err := topic.DecodeJob(r.Value); err == nil {
+	stored, err := t.latestDefinitions(ctx, partitions, wanted)
+	jobs := make(map[string]topic.Job, len(stored.records))
+	for name := range stored.records {
+		if j := stored.take(name); j != nil {
 			jobs[name] = *j
+		}
+	}
+	return jobs, err
+}
+
+// storedDefinitions has the last record of some jobs. A decoded definition takes five times the memory.
+type storedDefinitions struct {
+	t       *Topics
+	records map[string][]byte
+	fields  job.FieldTable
+}
+
+func (t *Topics) latestDefinitions(ctx context.Context, partitions []int32, wanted func(string) bool) (*storedDefinitions, error) {
+	s := &storedDefinitions{t: t, records: map[string][]byte{}}
+	return s, t.readAll(ctx, t.Names.Jobs(), partitions, func(r *kgo.Record) error {
+		name := string(r.Key)
+		switch {
+		case !wanted(name) || r.Partition != topic.Partition(name, t.Shards):
+		case r.Value == nil:
+			delete(s.records, name)
+		default:
+			s.records[name] = append(s.records[name][:0], r.Value...) // the value would keep its whole batch in memory
 		}
 		return nil
 	})
+}
+
+// take decodes the record of a job and removes it. It returns nil if that is missing or unreadable.
+func (s *storedDefinitions) take(name string) *topic.Job {
+	value, found := s.records[name]
+	if !found {
+		return nil
+	}
+	delete(s.records, name)
+	s.t.countDecoded()
+	j, _ := topic.DecodeJobWith(&s.fields, value)
+	return j
 }
 
 // Job implements admin.Reader.
@@ -62,11 +100,7 @@ func jobAmong(jobs map[string]topic.Job, name string, err error) (topic.Job, err
 
 // Jobs implements admin.Reader.
 func (t *Topics) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus, error) {
-	states, err := t.jobStates(ctx, f, false)
-	all := make([]admin.JobStatus, len(states.Jobs))
-	for i := range all {
-		all[i] = states.Jobs[i].JobStatus
-	}
+	all, _, err := listJobs(ctx, t, f, func(j *scannedJob) admin.JobStatus { return j.JobStatus })
 	return all, err
 }
 
@@ -77,46 +111,54 @@ func (t *Topics) JobStates(ctx context.Context, f admin.JobFilter) (admin.JobSta
 		return admin.JobStates{}, err
 	}
 	defer release()
-	return t.jobStates(ctx, f, true)
+	work := map[string]unfinishedWork{}
+	jobs, scan, err := listJobs(ctx, t, f, func(j *scannedJob) admin.JobState {
+		if !j.work.isEmpty() {
+			work[j.Job.Job.Name] = j.work
+		}
+		return j.JobState
+	})
+	if err != nil {
+		return admin.JobStates{}, err
+	}
+	return admin.JobStates{Jobs: jobs, Unlisted: scan.unlisted}, scan.addWaits(ctx, jobs, work)
 }
 
-// jobStates leaves out the waits unless they are wanted, because they can take a read of the members.
-func (t *Topics) jobStates(ctx context.Context, f admin.JobFilter, waits bool) (admin.JobStates, error) {
-	jobs, err := t.Definitions(ctx)
+// listJobs returns a row for each job of a filter, by name.
+func listJobs[T any](ctx context.Context, t *Topics, f admin.JobFilter, rowOf func(*scannedJob) T) ([]T, *jobScan, error) {
+	if f.WithLinked && len(f.Names) > 0 {
+		linked, err := t.linkedDefinitions(ctx, f.Names)
+		if err != nil {
+			return nil, nil, err
+		}
+		f.Names = slices.AppendSeq(slices.Clone(f.Names), maps.Keys(linked))
+	}
+	scan := t.newJobScan(ctx, f.Names)
+	stored, err := scan.definitions(ctx, scan.partitions)
 	if err != nil {
-		return admin.JobStates{}, err
+		return nil, nil, err
 	}
-	states, err := t.States(ctx, "")
-	if err != nil {
-		return admin.JobStates{}, err
-	}
-	all := admin.JobStates{Jobs: []admin.JobState{}, Unlisted: states.Unlisted, Locks: states.Locks}
-	sources := t.jobSources(ctx)
-	sources.Job = func(name string) (*job.Job, error) { return admin.JobOrNil(jobAmong(jobs, name, nil)) }
-	sources.Holds = func(name string) (jobstate.Holds, error) { return states.Jobs[name].Holds, nil }
-	builder := sources.Builder(t.now(), &err)
-	for _, name := range slices.Sorted(maps.Keys(jobs)) {
-		j, st := jobs[name], states.Jobs[name]
-		if f.Cluster != "" && j.Job.Cluster != f.Cluster {
-			continue
-		}
-		s := builder.State(j, &st)
-		s.Active = st.ActiveByDue()
-		if n := len(st.Recent); n > 0 {
-			s.Last = &st.Recent[n-1]
-		}
-		s.CountUnlisted(&st)
-		all.Jobs = append(all.Jobs, s)
-	}
-	for name := range states.Jobs {
-		if _, defined := jobs[name]; !defined {
-			st := states.Jobs[name]
-			deleted := admin.JobState{Active: st.ActiveByDue()}
-			all.RunningDeleted += deleted.Running()
+	// Each row is written to its place at once, because growing and sorting a list of them would take twice the memory.
+	names := slices.Sorted(maps.Keys(stored.records))
+	rows, filled := make([]T, len(names)), make([]bool, len(names))
+	scan.visit = func(j *scannedJob) {
+		i, found := slices.BinarySearch(names, j.Job.Job.Name)
+		inCluster := f.Cluster == "" || j.Job.Job.Cluster == f.Cluster
+		if found && inCluster {
+			rows[i], filled[i] = rowOf(j), true
 		}
 	}
-	if waits && err == nil {
-		err = t.addWaits(ctx, all.Jobs, states, sources.Job)
+	if err := scan.add(ctx, scan.partitions, stored); err != nil {
+		return nil, nil, err
 	}
-	return all, err
+	if err := scan.finish(ctx); err != nil {
+		return nil, nil, err
+	}
+	kept := rows[:0]
+	for i := range rows {
+		if filled[i] {
+			kept = append(kept, rows[i])
+		}
+	}
+	return kept, scan, nil
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -34,19 +35,15 @@ func (t *Topics) Members(ctx context.Context, f admin.MemberFilter) (member.Rost
 
 // holdings returns the runs that workers hold. It reads the states of all jobs.
 func (t *Topics) holdings(ctx context.Context) ([]member.Holding, error) {
-	states, err := t.States(ctx, "")
-	if err != nil {
-		return nil, err
-	}
 	var all []member.Holding
-	for name, st := range states.Jobs {
+	err := t.eachStateOfAll(ctx, func(st *jobstate.JobState) {
 		for _, a := range st.Active {
 			if started := a.Phase == phase.Running; started || a.Phase == phase.Claimed {
-				all = append(all, member.Holding{Worker: a.Holder, Job: name, Key: run.Key{ID: a.ID, Fence: a.Fence}, Started: started})
+				all = append(all, member.Holding{Worker: a.Holder, Job: st.Job, Key: run.Key{ID: a.ID, Fence: a.Fence}, Started: started})
 			}
 		}
-	}
-	return all, nil
+	})
+	return all, err
 }
 
 // claimedRuns returns the runs that workers have claimed and not started.
@@ -54,14 +51,13 @@ func (t *Topics) claimedRuns(ctx context.Context) ([]admin.ClaimedRun, error) {
 	if t.Claimed != nil {
 		return t.Claimed(ctx)
 	}
-	states, err := t.States(ctx, "")
 	var all []admin.ClaimedRun
-	for _, st := range states.Jobs {
+	err := t.eachStateOfAll(ctx, func(st *jobstate.JobState) {
 		for _, a := range st.Active {
 			if a.Phase == phase.Claimed {
 				all = append(all, admin.ClaimedRun{Cluster: a.Cluster, Attempt: a.Attempt, NotBefore: a.NotBefore})
 			}
 		}
-	}
+	})
 	return all, err
 }

@@ -107,12 +107,12 @@ func (t *Topics) Run(ctx context.Context, prefix string) (ledger.Run, error) {
 		return ledger.Run{}, err
 	}
 	defer release()
-	states, err := t.States(ctx, "")
+	lower := strings.ToLower(prefix)
+	var runs []ledger.Run
+	err = t.eachStateOfAll(ctx, func(st *jobstate.JobState) { runs = append(runs, remembered(st, lower)...) })
 	if err != nil {
 		return ledger.Run{}, err
 	}
-	lower := strings.ToLower(prefix)
-	runs := remembered(states.Jobs, lower)
 	var within ledger.Run // the job and the due time that limit the search
 	if len(runs) == 1 && len(prefix) >= uniquePrefix {
 		within = runs[0]
@@ -142,21 +142,19 @@ func firstWithPrefix(prefix []byte) func(topic.EventHead) bool {
 }
 
 // remembered returns what the job states say about the runs whose ID begins with prefix.
-func remembered(states map[string]jobstate.JobState, prefix string) []ledger.Run {
+func remembered(st *jobstate.JobState, prefix string) []ledger.Run {
 	var runs []ledger.Run
 	add := func(r ledger.Run) {
 		if strings.HasPrefix(string(r.ID), prefix) {
 			runs = append(runs, r)
 		}
 	}
-	for name, st := range states {
-		for _, r := range health.Unfinished(&st) {
-			r.Attempts, r.Needs = nil, nil // the state has too little of them
-			add(r)
-		}
-		for _, r := range st.Recent {
-			add(ledger.Run{ID: r.ID, Job: name, Due: r.Due, State: r.State, EndedAt: r.EndedAt})
-		}
+	for _, r := range health.Unfinished(st) {
+		r.Attempts, r.Needs = nil, nil // the state has too little of them
+		add(r)
+	}
+	for _, r := range st.Recent {
+		add(ledger.Run{ID: r.ID, Job: st.Job, Due: r.Due, State: r.State, EndedAt: r.EndedAt})
 	}
 	return runs
 }

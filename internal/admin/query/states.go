@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -16,7 +15,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/lock"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
@@ -57,56 +55,62 @@ func (t *Topics) Locks(ctx context.Context) ([]admin.Lock, error) {
 }
 
 func (t *Topics) statesOf(ctx context.Context, partitions []int32, wanted func(string) bool) (States, error) {
+	jobs := map[string]jobstate.JobState{}
+	states, err := t.eachState(ctx, partitions, wanted, func(st *jobstate.JobState) { jobs[st.Job] = *st })
+	states.Jobs = jobs
+	return states, err
+}
+
+// eachStateOfAll is eachState for all jobs.
+func (t *Topics) eachStateOfAll(ctx context.Context, each func(*jobstate.JobState)) error {
+	_, err := t.eachState(ctx, nil, anyJob, each)
+	return err
+}
+
+func anyJob(string) bool { return true }
+
+// eachState calls each for the states of the wanted jobs, in no order. The result has no Jobs.
+func (t *Topics) eachState(ctx context.Context, partitions []int32, wanted func(string) bool, each func(*jobstate.JobState)) (States, error) {
 	records, err := t.latestStates(ctx, partitions, wanted)
 	if err != nil {
 		return States{}, fmt.Errorf("reading the schedulers' state: %w", err)
 	}
-	shards, from := map[int32]*shard.Shard{}, map[int32]int64{}
-	states := States{Jobs: map[string]jobstate.JobState{}, Gaps: map[int32]run.Gaps{}, complete: map[int32]bool{}}
-	aside, unlisted := map[int32][]topic.Aside{}, map[int32]int{}
+	states := States{Gaps: map[int32]run.Gaps{}, complete: map[int32]bool{}}
+	shards, from := map[int32]*storedShard{}, map[int32]int64{}
 	for p, byKey := range records {
-		if rec, unreadable := topic.DecodeShard(byKey[topic.ShardKey]); unreadable == nil {
-			from[p], aside[p], unlisted[p] = rec.Replay, rec.Aside, rec.AsideMore
-			states.Gaps[p], states.complete[p] = rec.Gaps, rec.AsideMore == 0
-		}
+		rec, unreadable := topic.DecodeShard(byKey[topic.ShardKey])
 		delete(byKey, topic.ShardKey)
-		shards[p] = restore(p, byKey)
-		delete(records, p)
+		shards[p] = t.newStoredShard(p, byKey)
+		if unreadable != nil {
+			continue
+		}
+		from[p] = rec.Replay
+		states.Gaps[p], states.complete[p] = rec.Gaps, rec.AsideMore == 0
+		states.Unlisted += rec.AsideMore
+		for _, a := range rec.Aside {
+			if wanted(a.Job) {
+				shards[p].aside[a.Job] = a.Reason
+			}
+		}
 	}
 	if err := t.replay(ctx, shards, from, wanted); err != nil {
 		return States{}, err
 	}
-	for p, core := range shards {
-		core.States(func(st jobstate.JobState) {
-			states.Jobs[st.Job] = st
+	states.readAt = t.now()
+	queues := map[string]lock.Queue{}
+	for p, s := range shards {
+		s.each(from[p], func(st *jobstate.JobState) {
 			if st.Aside != "" {
 				delete(states.complete, p)
 			}
+			if name, isLock := run.LockOf(st.Job); isLock {
+				queues[name] = cmp.Or(st.Lock, &jobstate.LockState{}).Queue
+			} else if namesJob(st.Job) {
+				each(st)
+			}
 		})
 	}
-	for p, listed := range aside {
-		states.Unlisted += unlisted[p]
-		for _, a := range listed {
-			if wanted(a.Job) {
-				st := states.Jobs[a.Job]
-				st.Job, st.Aside = a.Job, a.Reason
-				states.Jobs[a.Job] = st
-				delete(states.complete, p)
-			}
-		}
-	}
-	queues := map[string]lock.Queue{}
-	for key, st := range states.Jobs {
-		if name, isLock := run.LockOf(key); isLock {
-			queues[name] = cmp.Or(st.Lock, &jobstate.LockState{}).Queue
-			delete(states.Jobs, key)
-		}
-		if _, isWorker := run.WorkerOf(key); isWorker {
-			delete(states.Jobs, key)
-		}
-	}
-	states.Locks = admin.LocksOf(queues, func(string) bool { return true })
-	states.readAt = t.now()
+	states.Locks = admin.LocksOf(queues, anyJob)
 	return states, nil
 }
 
@@ -129,40 +133,21 @@ func (t *Topics) latestStates(ctx context.Context, partitions []int32, wanted fu
 	})
 }
 
-// restore returns a shard with the states of its jobs.
-func restore(partition int32, byJob map[string][]byte) *shard.Shard {
-	core := shard.New(shard.Config{Shard: partition}, nil)
-	for name, value := range byJob {
-		if len(value) == 0 {
-			continue
-		}
-		if st, err := topic.DecodeState(value); err == nil {
-			core.Restore(&st)
-		} else {
-			core.Step([]shard.Input{shard.SetAside{Job: name, Reason: run.ReasonUnreadableState}}, time.Now())
-		}
-	}
-	return core
-}
-
 // replay applies the events that came after the written states. This includes
 // reports that no scheduler has read yet.
-func (t *Topics) replay(ctx context.Context, shards map[int32]*shard.Shard, from map[int32]int64, wanted func(string) bool) error {
+func (t *Topics) replay(ctx context.Context, shards map[int32]*storedShard, from map[int32]int64, wanted func(string) bool) error {
 	if len(from) == 0 {
 		return nil // there was never a scheduler
 	}
 	ofWantedJob := func(e topic.EventHead) bool { return wanted(string(e.Job)) }
 	_, err := fetch.ReadFrom(ctx, t.Kafka, t.Names.Events(), from, fetch.ReadResolved, func(r *kgo.Record) error {
 		return decodeWanted(ofWantedJob, func(e run.Event) error {
-			shards[r.Partition].Replay(run.Logged{Event: e, Offset: r.Offset})
+			shards[r.Partition].replay(run.Logged{Event: e, Offset: r.Offset})
 			return nil
 		})(r)
 	})
 	if err != nil {
 		return fmt.Errorf("reading the schedulers' state: %w", err)
-	}
-	for p, core := range shards {
-		core.EndReplay(math.MaxInt64, from[p])
 	}
 	return nil
 }

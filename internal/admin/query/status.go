@@ -4,30 +4,36 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/admin/status"
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // Status implements admin.Reader.
 func (t *Topics) Status(ctx context.Context) (admin.Status, error) {
-	states, err := t.JobStates(ctx, admin.JobFilter{})
+	counter := jobCounter{activeClusters: map[string]bool{}}
+	sample, err := t.SampleJobs(ctx, func(j *admin.JobState) diagnosis.Job {
+		counter.add(j)
+		return status.FactsOf(j)
+	})
 	if err != nil {
 		return admin.Status{}, err
 	}
-	v := status.Survey{Facts: diagnosis.Facts{Now: t.now()}, Locks: states.Locks, RunningDeleted: states.RunningDeleted}
-	v.SetJobs(states.Jobs)
+	v := status.Survey{Counts: counter.Counts, Facts: diagnosis.Facts{Now: t.now(), Graph: sample.Graph}, Locks: sample.Locks, RunningDeleted: sample.RunningDeleted}
+	v.SetJobs(sample.Jobs)
 	letters, err := t.DeadLetters(ctx, admin.DeadFilter{Since: v.Facts.Now.Add(-24 * time.Hour), Waiting: true, Page: admin.Page{Limit: 1}})
 	if err != nil {
 		return admin.Status{}, err
 	}
-	v.Counts = admin.Counts{Jobs: len(states.Jobs), Aside: states.Unlisted, Running: states.RunningDeleted, Dead: letters.Total}
+	v.Counts.Aside += sample.Unlisted
+	v.Counts.Running += sample.RunningDeleted
+	v.Counts.Dead = letters.Total
 	if v.Facts.Members, err = t.Members(ctx, admin.MemberFilter{}); err != nil {
 		return admin.Status{}, err
 	}
@@ -36,35 +42,46 @@ func (t *Topics) Status(ctx context.Context) (admin.Status, error) {
 	}
 	v.Facts.Delivery, _ = t.Delivery(ctx) // a group without a coordinator must not hide the jobs; doctor reports it
 	v.Facts.Standby, _ = t.Standby(ctx)   // without it, the passive mark is still reported
-	countJobs(&v, states.Jobs)
+	v.Counts.Unserved = counter.unserved(&v.Facts.Members)
 	return status.Of(ctx, t, &v)
 }
 
-// countJobs adds all jobs to the counts and the graph of v.
-func countJobs(v *status.Survey, jobs []admin.JobState) {
-	served := map[string]bool{}
-	for i := range v.Facts.Members.Members {
-		if m := &v.Facts.Members.Members[i]; m.Role == member.RoleWorker && m.Status == member.StatusLive {
-			served[m.Cluster] = true
+// jobCounter counts jobs by their conditions.
+type jobCounter struct {
+	admin.Counts
+	activeClusters map[string]bool // those with a job that is not paused
+}
+
+func (c *jobCounter) add(j *admin.JobState) {
+	count := func(n *int, counts bool) {
+		if counts {
+			*n++
 		}
 	}
-	c, definitions, words := &v.Counts, make([]*job.Job, len(jobs)), map[string]int{}
-	for i := range jobs {
-		j := &jobs[i]
-		for _, word := range j.Health().Words() {
-			words[word]++
-		}
-		definitions[i] = &j.Job.Job
-		c.Running += j.Running()
-		cluster := j.Job.Job.Cluster
-		if !j.Paused && !served[cluster] && !slices.Contains(c.Unserved, cluster) {
-			c.Unserved = append(c.Unserved, cluster)
+	h := j.Health()
+	c.Jobs++
+	c.Running += j.Running()
+	count(&c.Failing, h.Failing)
+	count(&c.Blocked, h.Blocked)
+	count(&c.Late, h.Late)
+	count(&c.Paused, h.Paused)
+	count(&c.Aside, h.Suspended)
+	count(&c.Unmet, h.NotInTime)
+	count(&c.Stalled, h.Stalled)
+	if !j.Paused {
+		c.activeClusters[j.Job.Job.Cluster] = true
+	}
+}
+
+// unserved returns the active clusters without a live worker, sorted.
+func (c *jobCounter) unserved(roster *member.Roster) []string {
+	left := maps.Clone(c.activeClusters)
+	for i := range roster.Members {
+		if m := &roster.Members[i]; m.Role == member.RoleWorker && m.Status == member.StatusLive {
+			delete(left, m.Cluster)
 		}
 	}
-	c.Failing, c.Blocked, c.Late, c.Paused, c.Aside = words["failing"], words["blocked"], words["late"], words["paused"], c.Aside+words["suspended"]
-	c.Unmet, c.Stalled = words["not in time"], words["stalled"]
-	slices.Sort(c.Unserved)
-	v.Facts.Graph = job.NewGraph(slices.Values(definitions))
+	return slices.Sorted(maps.Keys(left))
 }
 
 // blockers returns what keeps Kafka from taking records, and hosts from connecting.

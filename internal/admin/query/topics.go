@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -48,6 +49,8 @@ type Topics struct {
 	// each record. Both may be nil. They are not called while following.
 	OnTopic  func(name string)
 	OnRecord func()
+	// Decoded, if set, counts the definitions and states that are decoded. Close logs it at the debug level.
+	Decoded *atomic.Int64
 }
 
 // shardOf returns the partition with the records about a job, or nil (all
@@ -114,6 +117,12 @@ func (t *Topics) counted(name string, each func(*kgo.Record) error) func(*kgo.Re
 	}
 }
 
+func (t *Topics) countDecoded() {
+	if t.Decoded != nil {
+		t.Decoded.Add(1)
+	}
+}
+
 func placeOf(r *kgo.Record) topic.Position {
 	return topic.Position{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset}
 }
@@ -126,7 +135,12 @@ func (t *Topics) now() time.Time {
 }
 
 // Close closes Client.
-func (t *Topics) Close() { t.Client.Close() }
+func (t *Topics) Close() {
+	if t.Decoded != nil && t.Kafka.Log != nil {
+		t.Kafka.Log.Debug("read definitions and states of jobs", "decoded", t.Decoded.Load())
+	}
+	t.Client.Close()
+}
 
 // LedgerReaches reports whether the events of a job are complete since the
 // given time, so that Kafka has deleted at most older ones.

@@ -48,22 +48,22 @@ func (f *BulkFlags) Check(names []string) error {
 // names or patterns selects none.
 func SelectJobs(ctx context.Context, s *Session, from admin.Reader, sel admin.Selector) ([]admin.JobStatus, error) {
 	s.Progress.Say("reading the jobs")
-	jobs, err := from.Jobs(ctx, admin.JobFilter{})
+	jobs, err := from.Jobs(ctx, sel.Filter())
 	if err != nil {
 		return nil, err
 	}
 	return Select(jobs, sel)
 }
 
-// ListForChange returns all jobs for a command that changes something. In an overload, reading their state can
+// ListForChange returns the jobs of a filter for a command that changes something. In an overload, reading their state can
 // take minutes, and the change may be what ends the overload. The jobs then only have their definitions.
-func ListForChange(ctx context.Context, s *Session, from admin.Inspector) (jobs []admin.JobStatus, withState bool, err error) {
+func ListForChange(ctx context.Context, s *Session, from admin.Inspector, f admin.JobFilter) (jobs []admin.JobStatus, withState bool, err error) {
 	s.Progress.Say("reading the jobs")
 	if _, isServer := from.(*client.Client); isServer { // it answers from its history
-		jobs, err = from.Jobs(ctx, admin.JobFilter{})
+		jobs, err = from.Jobs(ctx, f)
 		return jobs, true, err
 	}
-	jobs, err = admin.AdvisoryRead(ctx, from.Jobs, admin.JobFilter{})
+	jobs, err = admin.AdvisoryRead(ctx, from.Jobs, f)
 	if !errors.Is(err, admin.ErrAdvisoryTimeout) {
 		return jobs, true, err
 	}
@@ -186,12 +186,12 @@ func (c *JobTargets) Choose(ctx context.Context, s *Session, from admin.Inspecto
 		j.Job.Job.Name = c.Jobs[0]
 		return []admin.JobStatus{j}, nil
 	}
-	all, withState, err := ListForChange(ctx, s, from)
+	sel, _ := c.Selector(c.Jobs...) // Validate has checked it
+	all, withState, err := ListForChange(ctx, s, from, sel.Filter())
 	if err != nil {
 		return nil, err
 	}
 	c.withState = withState
-	sel, _ := c.Selector(c.Jobs...) // Validate has checked it
 	jobs, err := Select(all, sel)
 	if err != nil || len(c.Jobs) > 0 && !slices.ContainsFunc(c.Jobs, admin.IsPattern) { // the user has named each one
 		return jobs, err

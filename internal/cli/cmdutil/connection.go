@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/app"
@@ -102,7 +103,7 @@ func (c *Connection) Dial(ctx context.Context, s *Session) (*Connected, error) {
 	}
 	return &Connected{
 		Topics: query.Topics{
-			Kafka: o, Client: cl, Names: c.Names(),
+			Kafka: o, Client: cl, Names: c.Names(), Decoded: new(atomic.Int64),
 			OnTopic:  func(name string) { s.Progress.Say("reading " + name) },
 			OnRecord: s.Progress.Count,
 		},

@@ -91,7 +91,11 @@ func (c *GraphCmd) graph(ctx context.Context, s *cmdutil.Session) (*job.Graph, e
 	}
 	defer k.Close()
 	s.Progress.Say("reading the jobs")
-	jobs, err := k.Jobs(ctx, admin.JobFilter{})
+	var filter admin.JobFilter
+	if c.Job != "" {
+		filter = admin.JobFilter{Names: []string{c.Job}, WithLinked: true}
+	}
+	jobs, err := k.Jobs(ctx, filter)
 	return admin.GraphOf(jobs), err
 }
 

@@ -121,7 +121,7 @@ func (f *jobSetFlags) checkPrune(ctx context.Context, s *cmdutil.Session, from a
 	if err != nil {
 		return err
 	}
-	jobs, _, err := cmdutil.ListForChange(ctx, s, from)
+	jobs, _, err := cmdutil.ListForChange(ctx, s, from, admin.JobFilter{})
 	if err != nil {
 		return err
 	}

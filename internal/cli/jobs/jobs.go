@@ -36,7 +36,7 @@ func (ListCmd) Help() string {
 
 // jobAnswer is the answer of jobs about one job.
 type jobAnswer struct {
-	admin.JobState
+	*admin.JobState
 	// AsideWhy explains why the job is set aside, or is empty.
 	AsideWhy string `json:"set_aside_why,omitempty"`
 }
@@ -56,7 +56,10 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	defer k.Close()
 	s.Progress.Say("reading the jobs")
-	found, err := k.JobStates(ctx, admin.JobFilter{Cluster: c.Cluster})
+	found, err := k.JobStates(ctx, admin.JobFilter{Cluster: c.Cluster, Names: selector.Filter().Names})
+	if err == nil && len(found.Jobs) == 0 && len(c.Names) > 0 { // the note says whether there are other jobs
+		found, err = k.JobStates(ctx, admin.JobFilter{Cluster: c.Cluster})
+	}
 	if err != nil {
 		return err
 	}
@@ -66,12 +69,13 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	defer onHost.note(s)
 	jobs := make([]jobAnswer, 0, len(found.Jobs))
-	for _, j := range found.Jobs {
-		if !selector.Match(&j.Job.Job) || !c.matches(&j) {
+	for i := range found.Jobs {
+		j := &found.Jobs[i]
+		if !selector.Match(&j.Job.Job) || !c.matches(j) {
 			continue
 		}
-		onHost.count(&j)
-		if !onHost.selects(&j) {
+		onHost.count(j)
+		if !onHost.selects(j) {
 			continue
 		}
 		a := jobAnswer{JobState: j}
@@ -156,7 +160,7 @@ func jobsTable(s *cmdutil.Session, jobs []jobAnswer, host string, now time.Time)
 	t.Rename("LAST", "LAST RUN")
 	zones := map[string]*time.Location{}
 	for i := range jobs {
-		j := &jobs[i].JobState
+		j := jobs[i].JobState
 		def, zone := &j.Job.Job, j.Job.Job.Timezone
 		action := admin.ActionText(&def.Action)
 		if host != "" {

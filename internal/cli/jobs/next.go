@@ -263,7 +263,7 @@ func (c *NextCmd) jobs(ctx context.Context, s *cmdutil.Session) (jobs, known []j
 		}
 		known, name = append(known, j.Job), j.Job.Follows()
 	}
-	c.readLive(ctx, k, known[:1])
+	c.readLive(ctx, k, known[:1], known)
 	return known[:1], known, nil
 }
 

@@ -32,18 +32,27 @@ type liveState struct {
 	notes, gaps []string
 }
 
-// readLive reads the live state of the selected jobs.
-func (c *NextCmd) readLive(ctx context.Context, from admin.Inspector, jobs []job.Job) {
+// readLive reads the live state of the selected jobs. known also has the jobs that they follow.
+func (c *NextCmd) readLive(ctx context.Context, from admin.Inspector, jobs, known []job.Job) {
 	ctx, cancel := context.WithTimeout(ctx, liveWait)
 	defer cancel()
 	selected := map[string]bool{}
 	for i := range jobs {
 		selected[jobs[i].Name] = true
 	}
+	var filter admin.JobFilter
+	only := "" // all jobs
+	if len(jobs) == 1 {
+		only = jobs[0].Name
+		filter.Names = []string{only}
+		for _, upstream := range job.NewCompiler().Among(job.GraphOf(known).Job).Followed(&jobs[0]) {
+			filter.Names = append(filter.Names, upstream.Name)
+		}
+	}
 	l := &c.live
-	err := l.readStates(ctx, from, selected, c.span, c.now)
+	err := l.readStates(ctx, from, filter, selected, c.span, c.now)
 	if err == nil {
-		err = l.readBackfills(ctx, from, selected)
+		err = l.readBackfills(ctx, from, only, selected)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf(`timed out after %s. Check Kafka with "belfry status"`, liveWait)
@@ -65,8 +74,8 @@ func (l *liveState) noteUnprocessed(ctx context.Context, from admin.Reader) {
 	}
 }
 
-func (l *liveState) readStates(ctx context.Context, from admin.Inspector, selected map[string]bool, w plan.Window, now time.Time) error {
-	states, err := from.JobStates(ctx, admin.JobFilter{})
+func (l *liveState) readStates(ctx context.Context, from admin.Inspector, f admin.JobFilter, selected map[string]bool, w plan.Window, now time.Time) error {
+	states, err := from.JobStates(ctx, f)
 	l.holds = map[string]admin.Hold{}
 	for i := range states.Jobs {
 		j := &states.Jobs[i]
@@ -109,8 +118,8 @@ func (l *liveState) readTimers(ctx context.Context, from admin.Inspector, j *job
 	return nil
 }
 
-func (l *liveState) readBackfills(ctx context.Context, from admin.Inspector, selected map[string]bool) error {
-	backfills, err := from.Backfills(ctx, "")
+func (l *liveState) readBackfills(ctx context.Context, from admin.Inspector, only string, selected map[string]bool) error {
+	backfills, err := from.Backfills(ctx, only)
 	for _, b := range backfills {
 		left := b.Total - b.Begun - b.Blocked
 		if selected[b.Job] && b.Phase == run.PhaseRunning && left > 0 {

@@ -137,7 +137,7 @@ func (c *NextCmd) installed(ctx context.Context, s *cmdutil.Session) (jobs, all 
 	if len(jobs) == 0 && selector.String() != "" {
 		return nil, nil, cmdutil.NotFound("no job matches %s", selector)
 	}
-	c.readLive(ctx, k, jobs)
+	c.readLive(ctx, k, jobs, all)
 	return jobs, all, nil
 }
 

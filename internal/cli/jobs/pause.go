@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -89,7 +90,7 @@ func awaitRuns(ctx context.Context, s *cmdutil.Session, from admin.Inspector, jo
 	}
 	told := map[string]run.WaitKind{}
 	for last, again := "", true; again; again = clock.Sleep(ctx, runsPollEvery) {
-		states, err := from.JobStates(ctx, admin.JobFilter{})
+		states, err := from.JobStates(ctx, admin.JobFilter{Names: slices.Collect(maps.Keys(wasPaused))})
 		var unpaused, busy, causes []string
 		for i := range states.Jobs {
 			j := &states.Jobs[i]

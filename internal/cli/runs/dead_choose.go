@@ -114,7 +114,7 @@ func (c *deadRuns) chooseBy(ctx context.Context, s *cmdutil.Session, from admin.
 func (c *deadRuns) candidates(ctx context.Context, s *cmdutil.Session, from admin.Inspector) ([]admin.DeadRequest, error) {
 	labelled := map[string]bool{}
 	if len(c.Label) > 0 {
-		all, _, err := cmdutil.ListForChange(ctx, s, from)
+		all, _, err := cmdutil.ListForChange(ctx, s, from, admin.JobFilter{})
 		if err != nil {
 			return nil, err
 		}

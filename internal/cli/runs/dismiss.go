@@ -29,7 +29,7 @@ func (c *DismissCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	jobs, err := k.Jobs(ctx, admin.JobFilter{})
+	jobs, err := k.Jobs(ctx, admin.Selector{Names: c.Jobs}.Filter())
 	if err != nil {
 		return err
 	}

@@ -229,9 +229,9 @@ func noteEarlierBlocked(ctx context.Context, s *cmdutil.Session, from admin.Read
 	if x.Definition == nil || !x.Definition.Job.Waits() {
 		return nil
 	}
-	jobs, err := from.Jobs(ctx, admin.JobFilter{Cluster: x.Definition.Job.Cluster})
+	jobs, err := from.Jobs(ctx, admin.JobFilter{Names: []string{x.Job}})
 	for i := range jobs {
-		if b := jobs[i].Blocked; jobs[i].Job.Job.Name == x.Job && b != nil && b.Since.Before(since) {
+		if b := jobs[i].Blocked; b != nil && b.Since.Before(since) {
 			s.Note(`earlier runs are blocked, or were skipped because of a dependency; "belfry explain %s" says why`, render.Short(b.Run))
 		}
 	}
@@ -245,9 +245,9 @@ func notePause(ctx context.Context, s *cmdutil.Session, from admin.Reader, x *ad
 	}) {
 		return nil
 	}
-	jobs, err := from.Jobs(ctx, admin.JobFilter{Cluster: x.Definition.Job.Cluster})
+	jobs, err := from.Jobs(ctx, admin.JobFilter{Names: []string{x.Job}})
 	for i := range jobs {
-		if j := &jobs[i]; j.Job.Job.Name == x.Job && j.Pause != nil {
+		if j := &jobs[i]; j.Pause != nil {
 			s.Note("%s is %s", x.Job, j.Pause.Text(func(at time.Time) string { return render.WhenIn(at, zone) }))
 		}
 	}

@@ -13,11 +13,11 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/phase"
@@ -176,7 +176,8 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 		return []topicadmin.Finding{topicadmin.Unchecked("members and jobs", err)}
 	}
 	facts := diagnosis.Facts{Now: time.Now(), WantStandby: !c.embedded()}
-	var states admin.JobStates
+	var sample query.JobSample
+	var troubled troubledJobs
 	var membersErr, jobsErr, kafkaErr, deliveryErr error
 	var read time.Time
 	var wg sync.WaitGroup
@@ -191,16 +192,20 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 	wg.Go(func() { tokens, _ = k.Tokens(ctx) }) // CheckHosts reports it if their topic cannot be read
 	wg.Go(func() { hooks = k.CheckHooks(ctx) })
 	wg.Go(func() { facts.Standby, _ = k.Standby(ctx) }) // without it, the passive mark is still reported
-	wg.Go(func() { states, jobsErr = k.JobStates(ctx, admin.JobFilter{}) })
+	now := facts.Now
+	wg.Go(func() {
+		sample, jobsErr = k.SampleJobs(ctx, func(j *admin.JobState) diagnosis.Job {
+			troubled.add(j)
+			return jobFacts(j, now)
+		})
+	})
 	wg.Go(func() { facts.Kafka, kafkaErr = k.Admin.Blockers(ctx) })
 	wg.Go(func() { facts.Delivery, deliveryErr = k.Delivery(ctx) })
 	wg.Wait()
-	var definitions []*job.Job
-	for i := range states.Jobs {
-		facts.Jobs = append(facts.Jobs, jobFacts(&states.Jobs[i], facts.Now))
-		definitions = append(definitions, &states.Jobs[i].Job.Job)
+	for i := range sample.Jobs {
+		facts.Jobs = append(facts.Jobs, jobFacts(&sample.Jobs[i], facts.Now))
 	}
-	facts.Graph = job.NewGraph(slices.Values(definitions))
+	facts.Graph = sample.Graph
 	var findings []topicadmin.Finding
 	if kafkaErr != nil {
 		facts.Kafka = []topicadmin.Finding{topicadmin.Unchecked(topicadmin.WritesCheck, kafkaErr)}
@@ -217,7 +222,7 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 	if deliveryErr != nil {
 		findings = append(findings, topicadmin.Unchecked(diagnosis.NoticesCheck, deliveryErr))
 	}
-	for _, note := range jobNotes(states.Jobs) {
+	for _, note := range troubled.notes(sample.Jobs) {
 		s.Note("%s", note)
 	}
 	for _, warning := range admin.ExpiryWarnings(admin.ExpiringTokens(tokens, facts.Now), facts.Now, render.When) {

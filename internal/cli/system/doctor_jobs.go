@@ -2,49 +2,54 @@ package system
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// jobNotes names the jobs that "belfry status" lists as failing, late, overdue or stalled. They are not findings,
+// troubledJobs collects the jobs that "belfry status" lists as failing, late, overdue or stalled. They are not findings,
 // because the installation may be sound, and doctor's exit code is about that.
-func jobNotes(jobs []admin.JobState) (notes []string) {
-	var failing, overdue, stalled []string
-	late := 0
-	for i := range jobs {
-		j := &jobs[i]
-		name, health := j.Job.Job.Name, j.Health()
-		if health.Failing {
-			failing = append(failing, name)
-		}
-		if health.NotInTime {
-			overdue = append(overdue, name)
-		}
-		if health.Stalled {
-			stalled = append(stalled, name)
-		}
-		if !health.Late {
-			continue
-		}
-		late++
-		if late <= admin.MaxTroubled {
-			notes = append(notes, fmt.Sprintf("job %s is late: %s", name, status.WhyLate(j)))
+type troubledJobs struct {
+	failing, overdue, stalled []string
+	late                      int
+}
+
+func (t *troubledJobs) add(j *admin.JobState) {
+	name, health := j.Job.Job.Name, j.Health()
+	if health.Failing {
+		t.failing = append(t.failing, name)
+	}
+	if health.NotInTime {
+		t.overdue = append(t.overdue, name)
+	}
+	if health.Stalled {
+		t.stalled = append(t.stalled, name)
+	}
+	if health.Late {
+		t.late++
+	}
+}
+
+// notes describes the jobs. sample has the first late ones, with their waits.
+func (t *troubledJobs) notes(sample []admin.JobState) (notes []string) {
+	for i := range sample {
+		if j := &sample[i]; j.Late && len(notes) < admin.MaxTroubled {
+			notes = append(notes, fmt.Sprintf("job %s is late: %s", j.Job.Job.Name, status.WhyLate(j)))
 		}
 	}
-	if late > admin.MaxTroubled {
-		notes = append(notes, fmt.Sprintf(`%d jobs are late in total. Run "belfry jobs --health late" to list them`, late))
+	if t.late > admin.MaxTroubled {
+		notes = append(notes, fmt.Sprintf(`%d jobs are late in total. Run "belfry jobs --health late" to list them`, t.late))
 	}
-	const seeStatus = `. Run "belfry status" for details`
-	if len(failing) > 0 {
-		notes = append(notes, "failing jobs: "+run.JobList(failing)+seeStatus)
+	list := func(title string, names []string) {
+		if len(names) > 0 {
+			slices.Sort(names)
+			notes = append(notes, title+": "+run.JobList(names)+`. Run "belfry status" for details`)
+		}
 	}
-	if len(overdue) > 0 {
-		notes = append(notes, "jobs whose success is overdue: "+run.JobList(overdue)+seeStatus)
-	}
-	if len(stalled) > 0 {
-		notes = append(notes, "stalled jobs: "+run.JobList(stalled)+seeStatus)
-	}
+	list("failing jobs", t.failing)
+	list("jobs whose success is overdue", t.overdue)
+	list("stalled jobs", t.stalled)
 	return notes
 }

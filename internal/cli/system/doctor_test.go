@@ -67,6 +67,13 @@ func TestJobFactsFindOverdueRuns(t *testing.T) {
 }
 
 func TestDoctorNamesTheJobsThatStatusLists(t *testing.T) {
+	jobNotes := func(jobs []admin.JobState) []string {
+		var troubled troubledJobs
+		for i := range jobs {
+			troubled.add(&jobs[i])
+		}
+		return troubled.notes(jobs)
+	}
 	jobs := make([]admin.JobState, 4)
 	for i, name := range []string{"fine", "stuck", "broken", "slow"} {
 		jobs[i].Job.Job.Name = name

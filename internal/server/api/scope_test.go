@@ -78,7 +78,7 @@ func variants(now time.Time) map[string][]string {
 		"GET /api/v1/jobs": slices.Concat(searches, healths), "GET /jobs": slices.Concat(searches, healths),
 		"GET /api/v1/runs": slices.Concat(searches, lists, []string{"skips=true", "state=running"}), "GET /runs": slices.Concat(searches, lists),
 		"GET /api/v1/dead": append(lists, "run={run}"), "GET /api/v1/audit": lists, "GET /api/v1/notices": lists,
-		"GET /dead": lists, "GET /audit": lists, "GET /notices": lists, "GET /api/v1/backfills": lists[:2],
+		"GET /dead": lists, "GET /audit": lists, "GET /notices": lists, "GET /api/v1/backfills": lists[:2], "GET /api/v1/states": lists[:2],
 		"GET /api/v1/stats": {"job={job}", "cluster=cluster-a"}, "GET /api/v1/calendar": {"job={job}", "cluster=cluster-a"},
 		"GET /calendar": {"", day, "job={job}", day + "&job={job}"}, "GET /find": {"q={job}", "q={run}"}, "GET /changes": {"job={job}", "run={run}"},
 		"GET /runs/{id}/lines": {"", "text=e&stderr=1"},

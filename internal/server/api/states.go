@@ -13,7 +13,8 @@ import (
 )
 
 type statesInput struct {
-	Cluster string `query:"cluster" maxLength:"100" doc:"Only jobs of this cluster."`
+	Cluster string   `query:"cluster" maxLength:"100" doc:"Only jobs of this cluster."`
+	Jobs    []string `query:"job,explode" maxItems:"100" doc:"Only the jobs with these names, which is much faster."`
 }
 
 type statesOutput struct{ Body admin.JobStates }
@@ -58,7 +59,7 @@ func (s *server) states() {
 }
 
 func (s *server) listStates(ctx context.Context, who access.Principal, in *statesInput) (*statesOutput, error) {
-	all, err := s.Kafka.JobStates(ctx, admin.JobFilter{Cluster: in.Cluster})
+	all, err := s.Kafka.JobStates(ctx, admin.JobFilter{Cluster: in.Cluster, Names: in.Jobs})
 	if err != nil {
 		return nil, err
 	}

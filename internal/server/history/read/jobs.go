@@ -145,7 +145,11 @@ func (d *Reader) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus
 		if err != nil {
 			return err
 		}
-		rows, err := q.jobs(stands, (&JobSearch{Cluster: f.Cluster}).where(now), math.MaxInt, now)
+		search := JobSearch{Cluster: f.Cluster}
+		if !f.WithLinked {
+			search.Names = f.Names
+		}
+		rows, err := q.jobs(stands, search.where(now), math.MaxInt, now)
 		for _, r := range rows {
 			all = append(all, r.state().JobStatus)
 		}

@@ -1,0 +1,33 @@
+package diagnosis
+
+import (
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/core/member"
+)
+
+// GroupSize is how many jobs of a Group Check needs. It names some, and says whether there are more.
+const GroupSize = namedJobs + 1
+
+// Group has the facts by which Check judges a job that is not Individual. Check finds the same
+// for all jobs of a group, so Facts only needs the first GroupSize of each, by name.
+type Group struct {
+	Cluster, Aside, OnlyHosts, Targets          string
+	Need                                        member.Need
+	Next                                        Attempt
+	Paused, Retries, Late, Blocked, Heavy, Each bool
+}
+
+// Group returns the group of j.
+func (j *Job) Group() Group {
+	return Group{
+		Cluster: j.Cluster, Aside: j.Aside, OnlyHosts: strings.Join(j.OnlyHosts, " "), Targets: strings.Join(j.Targets, " "),
+		Need: j.Need, Next: j.Next,
+		Paused: j.Paused, Retries: j.Retries, Late: j.Late, Blocked: j.Blocked, Heavy: j.Heavy, Each: j.Each,
+	}
+}
+
+// Individual reports whether j has facts that are counted or listed for each job, so that no other job can stand for it.
+func (j *Job) Individual() bool {
+	return len(j.Running)+len(j.Hosts)+len(j.Unknown) > 0 || j.Starved
+}
