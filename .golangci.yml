@@ -436,10 +436,10 @@ linters:
         text: (writing|reading|canonical) is a global
         path: internal/core/(topic/codec|job/version)\.go
 
-      # An index of a constant table.
+      # What is derived from a constant table.
       - linters: [gochecknoglobals]
-        text: reasons is a global
-        path: internal/core/run/reason\.go
+        text: (reasons|emptyJob) is a global
+        path: internal/core/(run/reason|job/defaults)\.go
 
       # As in package time, all code of a process must use the same time zone
       # data.

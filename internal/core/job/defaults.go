@@ -33,13 +33,16 @@ func (j *Job) SetDefaults(t *FieldTable) {
 	j.settle(t, true)
 }
 
+// emptyJob only has defaults. Nothing changes it. Finding them for each job would be a third of the time of encoding it.
+var emptyJob = Job{}.WithDefaults()
+
 // WithoutDefaults returns j without the policies that WithDefaults would fill in.
 func (j Job) WithoutDefaults() Job {
-	d := Job{Retries: j.Retries}.WithDefaults()
+	d := &emptyJob
 	leaveOut(&j.Overlap, d.Overlap)
 	leaveOut(&j.CatchUp, d.CatchUp)
 	leaveOut(&j.RetryBackoff, d.RetryBackoff)
-	leaveOut(&j.OnLost, d.OnLost)
+	leaveOut(&j.OnLost, j.defaultOnLost().(OnLost))
 	return j
 }
 

@@ -10,14 +10,14 @@ import (
 // A field may mean nothing to a job's action, as stdin does to an HTTP request. A job that sets
 // such a field is refused. If only the defaults of its file set it, the job does without.
 
-// unused yields the fields of j that are set and mean nothing to its action.
-func (j *Job) unused() iter.Seq[Field] {
+// unused yields the fields of j that are set and mean nothing to its action. fields has those of j.
+func (j *Job) unused(fields Group) iter.Seq[Field] {
 	return func(yield func(Field) bool) {
 		if j.RecordVersion() < Version3 { // nearly all jobs, and none has such a field
 			return
 		}
 		names := strings.Fields(j.Kind().Properties().unused)
-		for f := range j.Fields {
+		for f := range fields.Fields {
 			if slices.Contains(names, f.Name) && !f.IsZero() && !yield(f) {
 				return
 			}
@@ -25,9 +25,9 @@ func (j *Job) unused() iter.Seq[Field] {
 	}
 }
 
-// DropUnused removes the unused fields that the job's own entry in its file does not set.
-func (j *Job) DropUnused(isWritten func(key string) bool) {
-	for f := range j.unused() {
+// DropUnused removes the unused fields that the job's own entry in its file does not set. fields has those of j.
+func (j *Job) DropUnused(fields Group, isWritten func(key string) bool) {
+	for f := range j.unused(fields) {
 		if !isWritten(fileKey(f.Name)) {
 			f.Elem().SetZero()
 		}
@@ -43,7 +43,7 @@ func fileKey(name string) string {
 }
 
 func (c *Checker) unused(j *Job) {
-	for f := range j.unused() {
+	for f := range j.unused(c.table.Of(j)) {
 		if f.Name == "secrets" && len(j.Env) > 0 {
 			continue // env has been reported
 		}

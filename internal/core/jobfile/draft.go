@@ -25,10 +25,23 @@ type draft struct {
 	impliesWindow bool
 	// localTimes has the texts of blackouts that still need a time zone, by field.
 	localTimes map[string]string
+	// fields are the declarations, which point into this draft. They are nil until Fields is called.
+	fields []job.Field
 }
 
 // Fields declares the fields of the job, and those that only its file has.
 func (d *draft) Fields(yield func(job.Field) bool) {
+	if d.fields == nil {
+		d.fields = slices.Collect(d.declare)
+	}
+	for i := range d.fields {
+		if !yield(d.fields[i]) {
+			return
+		}
+	}
+}
+
+func (d *draft) declare(yield func(job.Field) bool) {
 	job.Declare(yield, []job.Field{
 		{Value: &d.job},
 		{Name: "lint_ignore", Value: &d.ignored, Page: "reference/lints.md", Help: "The warnings of `belfry validate` to suppress for this job: their codes, each with a reason."},
@@ -37,10 +50,19 @@ func (d *draft) Fields(yield func(job.Field) bool) {
 
 // child returns a copy of d for a job that begins at at.
 func (d *draft) child(at span) *draft {
-	c := &draft{job: d.job, source: d.source, at: at, places: slices.Clone(d.places), broken: maps.Clone(d.broken), ignored: d.ignored, doubts: slices.Clone(d.doubts)}
-	c.defaults, c.localTimes = d.places, d.localTimes
-	cloneMaps(c)
+	c := &draft{}
+	c.startFrom(d, at)
 	return c
+}
+
+// startFrom makes d a child of base. A draft that is used again for each job of a file declares its fields only once.
+func (d *draft) startFrom(base *draft, at span) {
+	*d = draft{
+		job: base.job, source: base.source, at: at, ignored: base.ignored, defaults: base.places, localTimes: base.localTimes,
+		places: slices.Clone(base.places), broken: maps.Clone(base.broken), doubts: slices.Clone(base.doubts),
+		fields: d.fields,
+	}
+	cloneMaps(d)
 }
 
 func newDraft(s *source, at span) *draft {

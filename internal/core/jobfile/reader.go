@@ -46,7 +46,7 @@ func (r *reader) readJob(d *draft, n *node) bool {
 			return false
 		}
 	}
-	d.job.DropUnused(func(key string) bool { return valueOf(n, key) != nil })
+	d.job.DropUnused(d, func(key string) bool { return valueOf(n, key) != nil })
 	return r.spent <= r.room
 }
 

@@ -223,7 +223,7 @@ func (y *yamlFile) read(p *parse) {
 	inherited := r.spent - p.spent
 	count := len(y.items) + len(cmp.Or(y.jobs, &node{}).Items)
 	r.spent += inherited * count
-	measured := false
+	measured, d := false, &draft{}
 	for i, n := range y.eachJob(p) {
 		if p.stopped() {
 			break
@@ -239,7 +239,7 @@ func (y *yamlFile) read(p *parse) {
 				r.spent = r.room + 1
 			}
 		}
-		d := base.child(y.source.at(n))
+		d.startFrom(base, y.source.at(n))
 		room := r.readJob(d, n)
 		p.fail(r.problems...)
 		r.problems, p.spent = r.problems[:0], r.spent
@@ -347,7 +347,7 @@ func (d *draft) checkDefaults(c *job.Checker) []job.Problem {
 	if j.Each != "" || len(j.Hosts) > 0 || j.StopOnFailure { // each job may add what these require
 		j.Each, j.MaxParallel, j.Timeout = cmp.Or(j.Each, job.EachWorker), cmp.Or(j.MaxParallel, 1), cmp.Or(j.Timeout, job.MaxDuration)
 	}
-	j.DropUnused(func(string) bool { return false })
+	j.DropUnused(&j, func(string) bool { return false })
 	c.SetDefaults(&j)
 	findings := slices.DeleteFunc(c.Check(&j), func(f job.Finding) bool {
 		return d.where(f.Field) == d.at || strings.HasSuffix(f.Field, ".required") // a job may have no schedule
