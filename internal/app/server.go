@@ -147,7 +147,6 @@ type serving struct {
 // startServer starts the history and everything that answers from it, and
 // returns the URL.
 func (n *process) startServer(ctx context.Context, o serving) (string, error) {
-	fitHeapInCgroup()
 	began := time.Now()
 	health := n.health.begin(n.Name + "-server")
 	n.exportHosts(ctx)

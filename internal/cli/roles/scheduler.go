@@ -2,16 +2,10 @@ package roles
 
 import (
 	"context"
-	"os"
-	"runtime/debug"
 
 	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 )
-
-// schedulerGCPercent is a scheduler's default for GOGC. Its heap consists of jobs that rarely
-// change: with Go's default of 100, a million of them take more than 800 MB.
-const schedulerGCPercent = 75
 
 // growthFlag is shared by the commands that run a scheduler.
 type growthFlag struct {
@@ -47,9 +41,6 @@ func (c *SchedulerCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	node, err := c.node(s, &c.Connection, c.Name)
 	if err != nil {
 		return err
-	}
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(schedulerGCPercent)
 	}
 	return app.Scheduler(ctx, app.SchedulerOptions{
 		Node: node, Jobs: c.Jobs, Depth: c.Depth(), Clusters: c.Clusters, Lead: c.Lead, MaxQueuePartitions: int(c.MaxQueuePartitions),

@@ -7,7 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"os"
 	"strings"
 	"syscall"
 	"time"
@@ -84,9 +83,6 @@ func (c *UpCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		defer c.noteStop(ctx, s)()
 	}
 	logZone(s.Log)
-	if os.Getenv("GOGC") == "" {
-		app.LimitHeapGrowth()
-	}
 	r := role{Name: host.UpName, CreateTopics: true, MetricsAddr: c.MetricsAddr, pprofFlag: c.pprofFlag}
 	node, err := r.node(s, &cmdutil.Connection{Connection: settings.Connection{Brokers: []string{c.Listen}, Prefix: c.Prefix, Wait: upWait}}, "up-"+c.Listen)
 	if err != nil {

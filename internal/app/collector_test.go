@@ -28,7 +28,7 @@ func TestLargeHeapGrowsLessBetweenCollections(t *testing.T) {
 			return setting[0].Value.Uint64() == percent
 		}, time.Minute, time.Millisecond)
 	}
-	LimitHeapGrowth()
+	TuneCollector("")
 	large := make([]byte, largeHeap)
 	awaitGrowth(largeHeapGrowth)
 	runtime.KeepAlive(large)

@@ -1,0 +1,55 @@
+package app
+
+import (
+	"math"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+)
+
+// From largeHeap bytes in use, the heap may grow by largeHeapGrowth percent between two collections.
+// With Go's default of 100, a burst of 50,000 runs takes 800 MB although it uses a third of that.
+// A small heap keeps the default, because it would be collected many times a second.
+const (
+	largeHeap       = 128 << 20
+	largeHeapGrowth = 50
+	defaultGrowth   = 100
+)
+
+// TuneCollector sets the policy of Go's garbage collector, which is the same for all roles, until the process ends.
+// gogc is the value of the variable GOGC, which overrides how much the heap may grow.
+func TuneCollector(gogc string) {
+	if gogc == "" {
+		adjustHeapGrowth(defaultGrowth)
+	}
+	fitHeapInCgroup()
+}
+
+// adjustHeapGrowth runs again after each collection.
+func adjustHeapGrowth(current int) {
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(live)
+	wanted := defaultGrowth
+	if live[0].Value.Uint64() >= largeHeap {
+		wanted = largeHeapGrowth
+	}
+	if wanted != current { // a change stops all goroutines for a moment
+		debug.SetGCPercent(wanted)
+	}
+	garbage := new(*byte) // the cleanup of a small object without pointers may never run
+	runtime.AddCleanup(garbage, adjustHeapGrowth, wanted)
+}
+
+// outsideHeap is the memory that Go does not manage: the program itself, and in a server the caches of SQLite.
+const outsideHeap = 160 << 20
+
+// fitHeapInCgroup has Go collect garbage before the process reaches the memory limit of its control
+// group. Otherwise the heap grows to twice what is in use, and a server that is rebuilding its
+// history can be killed although it needs half of its limit. GOMEMLIMIT overrides this.
+func fitHeapInCgroup() {
+	limit := int64(ownCgroup("/").memoryLimit())
+	setByUser := debug.SetMemoryLimit(-1) != math.MaxInt64
+	if limit > 0 && !setByUser {
+		debug.SetMemoryLimit(max(limit-outsideHeap, limit/2))
+	}
+}
