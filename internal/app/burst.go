@@ -13,20 +13,15 @@ const (
 	// Once runs are longBurst late, the pauses of starts that come together add up, to at most longBurstGap.
 	// Calls start in groups of over a hundred, and the history would take a third of the processors between them.
 	longBurst, longBurstGap = 2 * time.Second, 250 * time.Millisecond
-	// The history yields to a burst for maxYield. If that goes on, the history has its turn for
-	// minTurn, so that it is late but never stands still.
-	maxYield, minTurn = time.Second, 250 * time.Millisecond
 )
 
 // burstDetector notices that the workers of this process start late commands one after the other, as
-// they do when many are due at once. The history of `belfry up` waits for the end of such a burst,
-// because it shares their processors. Otherwise the last of 1,000 commands start about a quarter
+// they do when many are due at once. The throttle of the history waits for the end of such a burst,
+// because in `belfry up` it shares their processors. Otherwise the last of 1,000 commands start about a quarter
 // later (the part instant-1000 of test/bench).
 type burstDetector struct {
 	// ends is when the burst is over unless another run starts late.
 	ends atomic.Pointer[time.Time]
-	// turnEnds belongs to the caller of yield.
-	turnEnds time.Time
 }
 
 func (r *burstDetector) observe(ev *run.Event, planned time.Time) {
@@ -47,16 +42,4 @@ func (r *burstDetector) remaining() time.Duration {
 		return 0
 	}
 	return max(time.Until(*ends), 0)
-}
-
-func (r *burstDetector) active() bool { return r.remaining() > 0 }
-
-// yield waits for the end of a burst. Only one goroutine at a time may call it.
-func (r *burstDetector) yield() {
-	for began := time.Now(); r.active() && began.After(r.turnEnds); <-time.After(burstGap / 3) {
-		if time.Since(began) >= maxYield {
-			r.turnEnds = time.Now().Add(minTurn)
-			return
-		}
-	}
 }

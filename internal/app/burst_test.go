@@ -16,11 +16,11 @@ func TestBurstLastsAsLongAsLateCommandsStart(t *testing.T) {
 		now := time.Now()
 		r.observe(&run.Event{Type: run.EventStarting, At: now}, now)
 		r.observe(&run.Event{Type: run.EventFinished, At: now}, now.Add(-time.Second))
-		require.False(t, r.active())
+		require.Zero(t, r.remaining())
 		r.observe(&run.Event{Type: run.EventStarting, At: now}, now.Add(-time.Second))
-		require.True(t, r.active())
+		require.Positive(t, r.remaining())
 		<-time.After(burstGap)
-		require.False(t, r.active())
+		require.Zero(t, r.remaining())
 	})
 }
 
@@ -31,33 +31,13 @@ func TestLongBurstOutlastsThePausesBetweenGroupsOfCalls(t *testing.T) {
 		start := func() { r.observe(&run.Event{Type: run.EventStarting, At: now}, now.Add(-longBurst)) }
 		start()
 		<-time.After(burstGap)
-		require.False(t, r.active(), "a backlog that starts a few runs a second leaves the processors idle")
+		require.Zero(t, r.remaining(), "a backlog that starts a few runs a second leaves the processors idle")
 		for range 128 {
 			start()
 		}
 		<-time.After(100 * time.Millisecond)
-		require.True(t, r.active())
+		require.Positive(t, r.remaining())
 		<-time.After(longBurstGap)
-		require.False(t, r.active())
-	})
-}
-
-func TestTheHistoryGivesWayButNotForEver(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var r burstDetector
-		waits := func() time.Duration {
-			began := time.Now()
-			r.yield()
-			return time.Since(began)
-		}
-		require.Zero(t, waits())
-		r.ends.Store(new(time.Now().Add(burstGap)))
-		require.Equal(t, burstGap, waits())
-		r.ends.Store(new(time.Now().Add(time.Hour))) // a burst without end
-		require.Equal(t, maxYield, waits())
-		<-time.After(minTurn)
-		require.Zero(t, waits())
-		<-time.After(time.Millisecond)
-		require.Equal(t, maxYield, waits())
+		require.Zero(t, r.remaining())
 	})
 }

@@ -155,7 +155,7 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	}
 	disk.IgnoreInGit(o.data)
 	db, err := history.Open(ctx, history.Options{
-		Path: filepath.Join(o.data, history.FileName), Names: n.Names, Shards: n.topics.Shards, Log: n.Log, Yield: n.bursts.yield,
+		Path: filepath.Join(o.data, history.FileName), Names: n.Names, Shards: n.topics.Shards, Log: n.Log,
 		KeepFor: n.HistoryRetention, KafkaProblems: n.topics.KafkaProblems(n.Log), Delivery: n.topics.CachedDelivery(n.Log),
 		Standby: n.topics.CachedStandby(n.Log),
 	})
@@ -163,7 +163,7 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 		return "", err
 	}
 	n.stack.push("history", func(context.Context) error { return db.Close() })
-	ingester := ingest.New(ingest.Options{Kafka: n.Kafka, Names: n.Names, History: db, Log: n.Log, EndsAtStart: o.endsAtStart})
+	ingester := ingest.New(ingest.Options{Kafka: n.Kafka, Names: n.Names, History: db, Log: n.Log, EndsAtStart: o.endsAtStart, Burst: n.bursts.remaining})
 	n.roles.start(ctx, "history", ingester.Run)
 	health.observe(func(now time.Time) []readiness.Reason {
 		p := ingester.Progress()

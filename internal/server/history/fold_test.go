@@ -84,19 +84,3 @@ func TestSignalsChangeNothing(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, history.Folded{Records: 1}, folded)
 }
-
-func TestFoldYieldsBeforeEachJobOfABatch(t *testing.T) {
-	gave := 0
-	d, err := history.Open(t.Context(), history.Options{Path: fresh(t, t.TempDir()), Shards: 1, Yield: func() { gave++ }})
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, d.Close()) })
-	var batch []history.Record
-	for i, name := range []string{"a", "b", "a", "c"} {
-		due := dueAt(i)
-		value, err := topic.EncodeEvent(run.Event{Type: run.EventEnqueued, Job: name, Run: run.NewID(name, due, ""), Due: due, At: due, Attempt: 1, Fence: 1})
-		require.NoError(t, err)
-		batch = append(batch, history.Record{Topic: names().Events(), Offset: int64(i), At: due, Key: []byte(name), Value: value})
-	}
-	fold(t, d, [][]history.Record{batch})
-	require.Equal(t, 3, gave)
-}

@@ -47,6 +47,8 @@ type Options struct {
 	// EndsAtStart, if set, says where the partitions ended when the embedded broker started. After a power cut, they
 	// may have grown past the history's offsets again before the Ingester looks.
 	EndsAtStart map[string]map[int32]int64
+	// Burst, if set, returns for how long workers in this process will at least go on starting late runs.
+	Burst func() time.Duration
 }
 
 // Ingester reads all topics into the history and informs listeners.
@@ -176,7 +178,7 @@ func (t *Ingester) session(ctx context.Context) error {
 // read folds records until something fails.
 func (t *Ingester) read(ctx context.Context, cl *kgo.Client) error {
 	wait := pollWait
-	var next throttle
+	next := &throttle{burst: t.o.Burst}
 	for {
 		records, err := t.gather(ctx, cl, wait, next)
 		if err != nil {
@@ -188,7 +190,7 @@ func (t *Ingester) read(ctx context.Context, cl *kgo.Client) error {
 			if err := t.fold(ctx, records); err != nil {
 				return err
 			}
-			next = throttleAfter(began, !isFull(records) && t.Progress().Ready)
+			next.folded(began, !isFull(records) && t.Progress().Ready)
 		}
 		more, err := t.prune(ctx)
 		if err != nil {
@@ -218,7 +220,7 @@ func (t *Ingester) prune(ctx context.Context) (more bool, err error) {
 
 // gather returns the records that come until the throttle allows the next fold, and then
 // waits at most wait for the first one. While somebody follows output, it keeps polling meanwhile.
-func (t *Ingester) gather(ctx context.Context, cl *kgo.Client, wait time.Duration, next throttle) ([]history.Record, error) {
+func (t *Ingester) gather(ctx context.Context, cl *kgo.Client, wait time.Duration, next *throttle) ([]history.Record, error) {
 	var records []history.Record
 	for {
 		if !t.followed() {
@@ -231,11 +233,15 @@ func (t *Ingester) gather(ctx context.Context, cl *kgo.Client, wait time.Duratio
 			return nil, err
 		}
 		t.forwardOutput(fresh)
-		if len(records) == 0 && beginsBurst(len(fresh)) && t.Progress().Ready {
-			next = throttle{time.Now().Add(maxThrottle)}
+		if len(records) == 0 && len(fresh) > 0 {
+			next.beginBatch()
 		}
 		records = append(records, fresh...)
-		if wait = next.remaining(); wait <= 0 || isFull(records) {
+		if isFull(records) {
+			return records, next.await(ctx)
+		}
+		wait = next.remaining()
+		if wait <= 0 {
 			return records, nil
 		}
 	}

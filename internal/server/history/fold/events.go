@@ -55,9 +55,6 @@ type jobFold struct {
 
 func (b *batch) writeEvents(ctx context.Context) error {
 	for _, j := range b.order {
-		if b.w.o.Yield != nil {
-			b.w.o.Yield()
-		}
 		f := &jobFold{batch: b, name: j.name, ledger: ledger.New(ledger.Options{}), runs: make(map[run.ID]*touched, len(j.events)/3+1)}
 		if err := f.write(ctx, j.events); err != nil {
 			return fmt.Errorf("folding events of job %s: %w", j.name, err)

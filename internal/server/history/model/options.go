@@ -37,7 +37,4 @@ type Options struct {
 	Delivery func(context.Context) *diagnosis.Delivery
 	// Standby describes a passive Kafka. It may be nil, or return nil.
 	Standby func(context.Context) *diagnosis.Standby
-	// Yield, if set, is called before the events of each job are folded. It may wait while the
-	// processors have more urgent work. Queries go on meanwhile.
-	Yield func()
 }
