@@ -422,11 +422,12 @@ func (w *upWorkers) follow(ctx context.Context, after map[int32]int64) error {
 }
 
 func (w *upWorkers) followJobs(ctx context.Context, after map[int32]int64) error {
+	var fields job.FieldTable
 	return fetch.Follow(ctx, w.n.Kafka, w.n.Names.Jobs(), after, fetch.ReadCommitted, func(r *kgo.Record) error {
 		if r.Value == nil {
 			return nil // the job was deleted
 		}
-		j, err := topic.DecodeJob(r.Value)
+		j, err := topic.DecodeJobWith(&fields, r.Value)
 		if err == nil {
 			w.warnExcluded(j.Job.Cluster)
 			err = w.ensure(ctx, []string{j.Job.Cluster})

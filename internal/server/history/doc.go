@@ -51,7 +51,7 @@
 //	                       of 500 runs, and its cursor continues from there
 //	Stats, Calendar        MaxBuckets, MaxDays
 //	a step of Prune        200 rows
-//	in memory              cached data of 50,000 jobs; the Visibility of 64 scopes; 2,000 heartbeats
+//	in memory              the summaries of 20,000 jobs; the Visibility of 64 scopes; 2,000 heartbeats
 //
 // The package has no Kafka client and starts no goroutines; package ingest passes
 // records to it. It must never import kafka or higher layers.

@@ -191,3 +191,54 @@ func TestOnlyARepetitionOfAnEarlierDueTimeLeavesAJobFailing(t *testing.T) {
 		require.Equal(t, failures, row.FailuresInRow, trigger)
 	}
 }
+
+// TestTraitsFollowAnEarlierRelease changes the file as a release without the table traits would.
+func TestTraitsFollowAnEarlierRelease(t *testing.T) {
+	o := Options{Path: filepath.Join(t.TempDir(), "h.db")}
+	d := opened(t, o)
+	needing := func(name string) job.Job {
+		j := ofTeam(name, "data")
+		j.Needs = []job.Need{{Job: "first"}}
+		return j
+	}
+	appliedJob(t, d, ofTeam("first", "data"), day())
+	appliedJob(t, d, ofTeam("edited", "data"), day())
+	appliedJob(t, d, needing("deleted"), day())
+	require.NoError(t, d.file.w.Exec(t.Context(), "CREATE TABLE before AS SELECT name, digest, has_needs, has_each, demand FROM traits"))
+	appliedJob(t, d, needing("edited"), day())
+	appliedJob(t, d, needing("added"), day())
+	foldIn(t, d, "belfry.jobs", "deleted", nil, nil)
+	require.NoError(t, d.file.w.Exec(t.Context(), "DELETE FROM traits; INSERT INTO traits SELECT name, digest, has_needs, has_each, demand FROM before"))
+	require.NoError(t, d.Close())
+
+	d = opened(t, o)
+	_, err := d.Fold(t.Context(), nil)
+	require.NoError(t, err)
+	links, err := d.Links(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, []string{"added", "edited"}, links.Graph.Dependants("first"))
+	require.Equal(t, 3, count(t, d, "traits"))
+}
+
+// TestDetailsAreClearedAfterARestart checks that the writer finds the stored details of a job that it has not seen yet.
+func TestDetailsAreClearedAfterARestart(t *testing.T) {
+	o := Options{Path: filepath.Join(t.TempDir(), "h.db")}
+	d := opened(t, o)
+	changes := func(s jobstate.JobState) int {
+		value, err := topic.EncodeState(s)
+		require.NoError(t, err)
+		folded, err := d.Fold(t.Context(), []Record{{Topic: "belfry.state", Offset: d.file.w.Offsets()["belfry.state"][0], Key: []byte(s.Job), Value: value}})
+		require.NoError(t, err)
+		return len(folded.Changes)
+	}
+	skipping := jobstate.JobState{Job: "a", Holds: jobstate.Holds{Skip: day()}}
+	require.Equal(t, 1, changes(skipping))
+	require.Zero(t, changes(skipping))
+	require.Equal(t, 1, changes(jobstate.JobState{Job: "b", Paused: true}))
+	require.NoError(t, d.Close())
+
+	d = opened(t, o)
+	require.Equal(t, 1, changes(jobstate.JobState{Job: "a"}))
+	require.Equal(t, 1, changes(jobstate.JobState{Job: "b"}))
+	require.Zero(t, count(t, d, "holds")+count(t, d, "jobs WHERE paused"))
+}

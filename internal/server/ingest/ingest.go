@@ -83,6 +83,8 @@ func (t *Ingester) Run(ctx context.Context) error {
 	defer t.end()
 	t.retention = t.o.History.OpenRetention()
 	t.retention.Adjust(time.Now())
+	// The first fold upgrades the file, and there may be no new records. The session meets any error again.
+	_ = t.fold(ctx, nil)
 	for {
 		err := t.session(ctx)
 		switch {

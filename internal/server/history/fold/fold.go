@@ -19,7 +19,7 @@ import (
 // and the caller can retry with the same records.
 // Batches work best with a few thousand records.
 func (w *Writer) Fold(ctx context.Context, records []model.Record) (model.Folded, error) {
-	if err := w.recountIfStale(ctx); err != nil {
+	if err := w.upgrade(ctx); err != nil {
 		return model.Folded{}, err
 	}
 	b := w.newBatch()

@@ -1,6 +1,7 @@
 package fold
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -50,57 +51,32 @@ func (b *batch) writeDefinitions(ctx context.Context) error {
 	return nil
 }
 
+// definitionRow is a record of the jobs topic as the file stores it.
+type definitionRow struct {
+	name            string
+	job             *job.Job // without a name if it was removed
+	digest, version any      // nil if it was removed
+	applied         int64
+}
+
 func (b *batch) define(ctx context.Context, d *logged[topic.Job]) error {
-	name, w := string(d.at.Key), b.w
-	id, err := w.jobID(ctx, name)
+	w, j := b.w, &d.value.Job
+	row := &definitionRow{name: string(d.at.Key), job: j, applied: model.Micros(cmp.Or(d.value.AppliedAt, d.at.At))}
+	if j.Name == "" { // schedulers repeat a tombstone, see mutate.RenewOverrides
+		var removed bool
+		const latest = "SELECT d.digest IS NULL FROM definitions d JOIN jobs j ON j.id = d.job WHERE j.name = ? ORDER BY d.offset DESC LIMIT 1"
+		if _, err := w.First(ctx, latest, []any{row.name}, &removed); err != nil || removed {
+			return err
+		}
+	} else if err := w.storeContent(ctx, row); err != nil {
+		return err
+	}
+	id, err := w.storeJob(ctx, row)
 	if err != nil {
 		return err
 	}
-	var digest, version any
-	j := &d.value.Job
-	if j.Name == "" { // schedulers repeat a tombstone, see mutate.RenewOverrides
-		var removed bool
-		if _, err := w.First(ctx, "SELECT digest IS NULL FROM definitions WHERE job = ? ORDER BY offset DESC LIMIT 1", []any{id}, &removed); err != nil || removed {
-			return err
-		}
-	}
-	applied := d.at.At
-	if j.Name != "" {
-		if !d.value.AppliedAt.IsZero() {
-			applied = d.value.AppliedAt
-		}
-		body, err := topic.EncodeJob(topic.Job{Job: *j})
-		if err != nil {
-			return err
-		}
-		digest, version = j.Digest(), j.Version()
-		if err := w.Exec(ctx, "INSERT OR IGNORE INTO contents (digest, body) VALUES (?, ?)", digest, body); err != nil {
-			return err
-		}
-	}
 	if err := w.Exec(ctx, "REPLACE INTO definitions (job, offset, applied, by, digest, version) VALUES (?, ?, ?, ?, ?, ?)",
-		id, d.at.Offset, model.Micros(applied), d.value.AppliedBy, digest, version); err != nil {
-		return err
-	}
-	if err := w.Exec(ctx, `DELETE FROM definitions WHERE job = ? AND offset <=
-		(SELECT offset FROM definitions WHERE job = ? ORDER BY offset DESC LIMIT 1 OFFSET ?)`, id, id, maxDefinitions); err != nil {
-		return err
-	}
-	if err := w.Exec(ctx, "UPDATE jobs SET digest = ?, cluster = ?, search = ?, applied = ?, paused = (paused & 2) | ? WHERE id = ?",
-		digest, j.Cluster, searched(j), model.Micros(applied), j.Paused, id); err != nil {
-		return err
-	}
-	if err := w.label(ctx, id, j); err != nil {
-		return err
-	}
-	w.plans[id] = w.planOf(j, model.Micros(applied))
-	b.publish(model.Change{Kind: model.KindJob, Job: name, Cluster: j.Cluster}, d.at)
-	_, err = w.DirtySummary(ctx, id)
-	return err
-}
-
-func (w *Writer) label(ctx context.Context, id int64, j *job.Job) error {
-	if err := w.Exec(ctx, "DELETE FROM labels WHERE job = ?", id); err != nil {
+		id, d.at.Offset, row.applied, d.value.AppliedBy, row.digest, row.version); err != nil {
 		return err
 	}
 	for name, value := range j.Labels {
@@ -108,7 +84,48 @@ func (w *Writer) label(ctx context.Context, id int64, j *job.Job) error {
 			return err
 		}
 	}
-	return nil
+	w.plans[id] = w.planOf(j, row.applied)
+	b.publish(model.Change{Kind: model.KindJob, Job: row.name, Cluster: j.Cluster}, d.at)
+	if _, err := w.DirtySummary(ctx, id); err != nil {
+		return err
+	}
+	return w.storeTraits(ctx, row)
+}
+
+// storeContent stores a definition by its digest, and sets the digest and the version of the row.
+func (w *Writer) storeContent(ctx context.Context, row *definitionRow) error {
+	body, err := topic.EncodeJob(topic.Job{Job: *row.job})
+	if err != nil {
+		return err
+	}
+	row.digest, row.version = row.job.Digest(), row.job.Version()
+	return w.Exec(ctx, "INSERT OR IGNORE INTO contents (digest, body) VALUES (?, ?)", row.digest, body)
+}
+
+// storeJob writes the row of the table jobs, and makes room for its labels and its definition. A new
+// job takes a single statement, because a large apply consists of those.
+func (w *Writer) storeJob(ctx context.Context, row *definitionRow) (id int64, err error) {
+	values := []any{row.name, row.digest, row.job.Cluster, searched(row.job), row.applied, row.job.Paused}
+	id, inserted, err := w.Insert(ctx, "INSERT OR IGNORE INTO jobs (name, digest, cluster, search, applied, paused) VALUES (?, ?, ?, ?, ?, ?)", values...)
+	if inserted > 0 {
+		w.jobs[row.name], w.summaries[id] = id, &model.Summary{}
+		return id, nil
+	}
+	if err == nil {
+		id, err = w.jobID(ctx, row.name)
+	}
+	if err != nil {
+		return 0, err
+	}
+	const update = "UPDATE jobs SET digest = ?2, cluster = ?3, search = ?4, applied = ?5, paused = (paused & 2) | ?6 WHERE name = ?1"
+	if err := w.Exec(ctx, update, values...); err != nil {
+		return 0, err
+	}
+	if err := w.Exec(ctx, "DELETE FROM labels WHERE job = ?", id); err != nil {
+		return 0, err
+	}
+	return id, w.Exec(ctx, `DELETE FROM definitions WHERE job = ?1 AND offset <=
+		(SELECT offset FROM definitions WHERE job = ?1 ORDER BY offset DESC LIMIT 1 OFFSET ?2)`, id, maxDefinitions-1)
 }
 
 // searched returns the text by which a job can be found.

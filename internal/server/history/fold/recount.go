@@ -17,31 +17,37 @@ func (w *Writer) noteCounted(ctx context.Context, events string) error {
 	return w.Exec(ctx, "REPLACE INTO sums (name, n) VALUES ('counted', "+model.EventsRead+")", events)
 }
 
-// recountIfStale computes the daily totals from the runs if an earlier release has folded events without
-// them. That happens at the first upgrade, and again after each rollback. It takes seconds for a million runs,
-// so the first Fold does it and not Open: a server that does not listen yet would fail its liveness probe.
-func (w *Writer) recountIfStale(ctx context.Context) error {
-	events := w.o.Names.Events()
-	if w.totalsChecked {
+// upgrade computes what an earlier release has left out, at the first upgrade and again after each rollback. It takes seconds
+// for a million runs, so the first Fold does it and not Open: a server that does not listen yet would fail its liveness probe.
+func (w *Writer) upgrade(ctx context.Context) error {
+	if w.upgraded {
 		return nil
 	}
+	err := w.Transaction(ctx, func(ctx context.Context) error {
+		if err := w.updateTraits(ctx); err != nil {
+			return err
+		}
+		return w.recountIfStale(ctx)
+	})
+	if err != nil {
+		return fmt.Errorf("upgrading the history: %w", err)
+	}
+	w.upgraded = true
+	return nil
+}
+
+// recountIfStale computes the daily totals from the runs if an earlier release has folded events without them.
+func (w *Writer) recountIfStale(ctx context.Context) error {
+	events := w.o.Names.Events()
 	var stale bool
-	_, err := w.First(ctx, model.TotalsAreStale, []any{events}, &stale)
-	if err != nil || !stale {
-		w.totalsChecked = err == nil
+	if _, err := w.First(ctx, model.TotalsAreStale, []any{events}, &stale); err != nil || !stale {
 		return err
 	}
 	w.o.Log.Info("computing daily totals from the run history, which is only needed after an upgrade", "file", w.o.Path)
-	err = w.Transaction(ctx, func(ctx context.Context) error {
-		if err := w.recount(ctx); err != nil {
-			return err
-		}
-		return w.noteCounted(ctx, events)
-	})
-	if err != nil {
-		return fmt.Errorf("computing the daily totals: %w", err)
+	if err := w.recount(ctx); err != nil {
+		return err
 	}
-	return nil
+	return w.noteCounted(ctx, events)
 }
 
 // recount replaces the totals from the day before the last one that has any. Runs of that day may have been unfinished.

@@ -16,7 +16,7 @@ import (
 // there on. It removes the dead letters and the ranges of skips that came from those, which the schedulers
 // write again. Later events correct the runs.
 func (w *Writer) Rewind(ctx context.Context, name string, partition int32, offset int64) error {
-	if err := w.recountIfStale(ctx); err != nil {
+	if err := w.upgrade(ctx); err != nil {
 		return err
 	}
 

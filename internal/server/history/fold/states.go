@@ -63,7 +63,7 @@ func (b *batch) jobState(r *model.Record, name string) error {
 func (b *batch) writeStates(ctx context.Context) error {
 	for i := range b.states {
 		if err := b.writeState(ctx, &b.states[i].value, b.states[i].at); err != nil {
-			return err
+			return fmt.Errorf("storing the state of %s: %w", b.states[i].at.Key, err)
 		}
 	}
 	for partition, s := range b.shards {
@@ -94,12 +94,6 @@ func (b *batch) writeState(ctx context.Context, s *stateRecord, at *model.Record
 	if err := b.w.decided(ctx, id, s.through, s.rewound); err != nil {
 		return err
 	}
-	// A checkpoint after a burst has the states of all its jobs, and each would take eight statements that find no row.
-	hasNoDetails := s.details.isZero()
-	if hasNoDetails && b.w.withoutDetails[id] {
-		return nil
-	}
-	b.w.withoutDetails[id] = hasNoDetails
 	return b.storeDetails(ctx, id, &s.details, at)
 }
 

@@ -29,8 +29,8 @@ type Writer struct {
 	fields job.FieldTable
 
 	limited bool // whether fitDisk has limited the size of the file
-	// totalsChecked says that recountIfStale has found the daily totals up to date.
-	totalsChecked bool
+	// upgraded says that upgrade has succeeded.
+	upgraded bool
 	// emptyLogAt is from when the WAL must be emptied because it has deleted output, or zero.
 	emptyLogAt time.Time
 
@@ -41,8 +41,8 @@ type Writer struct {
 	changed   map[int64]*model.Summary // changed in the current transaction
 	plans     map[int64]*planned       // by job
 	aside     map[int32]string         // by shard: the list that was written last
-	// withoutDetails says by job that the state which was stored last had no stateDetails.
-	withoutDetails map[int64]bool
+	// withDetails has the jobs that may have stored stateDetails. It is nil until it is needed.
+	withDetails map[string]bool
 }
 
 // A full map of the cache is cleared between transactions. A summary takes up to 4 kB and is read again with
@@ -80,7 +80,7 @@ func Open(ctx context.Context, o model.Options, members *model.Members) (*Writer
 // Forget empties the cache.
 func (w *Writer) Forget() {
 	w.jobs, w.summaries, w.plans, w.aside = map[string]int64{}, map[int64]*model.Summary{}, map[int64]*planned{}, map[int32]string{}
-	w.changed, w.withoutDetails = map[int64]*model.Summary{}, map[int64]bool{}
+	w.changed, w.withDetails = map[int64]*model.Summary{}, nil
 }
 
 // tidy enforces the limits of the cache.
@@ -135,7 +135,7 @@ func (w *Writer) jobID(ctx context.Context, name string) (int64, error) {
 	var id int64
 	known, err := w.First(ctx, "SELECT id FROM jobs WHERE name = ?", []any{name}, &id)
 	if err == nil && !known {
-		_, err = w.First(ctx, "INSERT INTO jobs (name) VALUES (?) RETURNING id", []any{name}, &id)
+		id, _, err = w.Insert(ctx, "INSERT INTO jobs (name) VALUES (?)", name)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("looking for job %s: %w", name, err)

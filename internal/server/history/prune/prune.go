@@ -29,7 +29,7 @@ type Pruner struct {
 	stage   int
 	old     fold.RunRef // the last row checked by its age
 	tail    int64       // the last row checked
-	job     int64       // the next job whose counts are checked
+	job     int64       // the last job whose counts were checked
 	next    time.Time
 	members *model.Members
 }
@@ -226,22 +226,25 @@ func (p *Pruner) pruneTails(ctx context.Context, now time.Time) (bool, error) {
 	return len(all) == StepRows, nil
 }
 
-// pruneCounts removes the old counts of the next jobs.
+// pruneCounts removes the old counts of the next jobs. The counts of all jobs (0) come last, so that
+// no job has old ones unless they do.
 func (p *Pruner) pruneCounts(ctx context.Context, now time.Time) (bool, error) {
 	before := model.Floor(model.Micros(now.Add(-p.o.KeepFor)), model.Quarter)
+	hasOld, err := p.w.First(ctx, "SELECT 1 FROM quarters WHERE job = 0 AND quarter < ? LIMIT 1", []any{before}, new(int))
+	if err != nil || !hasOld {
+		return false, err
+	}
 	for range StepRows {
+		var job int64
+		if _, err := p.w.First(ctx, "SELECT job FROM quarters WHERE job > ? ORDER BY job LIMIT 1", []any{p.job}, &job); err != nil {
+			return false, err
+		}
 		changed, err := p.w.Change(ctx, `DELETE FROM quarters WHERE (job, quarter, cluster) IN
-			(SELECT job, quarter, cluster FROM quarters WHERE job = ? AND quarter < ? LIMIT ?)`, p.job, before, StepRows)
-		if err != nil {
-			return false, err
+			(SELECT job, quarter, cluster FROM quarters WHERE job = ? AND quarter < ? LIMIT ?)`, job, before, StepRows)
+		if err != nil || changed == StepRows || job == 0 {
+			return changed == StepRows, err
 		}
-		if changed == StepRows {
-			return true, nil
-		}
-		more, err := p.w.First(ctx, "SELECT id FROM jobs WHERE id > ? ORDER BY id LIMIT 1", []any{p.job}, &p.job)
-		if err != nil || !more {
-			return false, err
-		}
+		p.job = job
 	}
 	return true, nil
 }
@@ -325,7 +328,7 @@ func (p *Pruner) pruneJobs(ctx context.Context, now time.Time) (bool, error) {
 		for _, query := range []string{
 			"DELETE FROM stands WHERE job = ?", "DELETE FROM definitions WHERE job = ?", "DELETE FROM labels WHERE job = ?",
 			"DELETE FROM backfills WHERE job = ?", "DELETE FROM quarters WHERE job = ?", "DELETE FROM pruned WHERE job = ?",
-			"DELETE FROM jobs WHERE id = ?",
+			"DELETE FROM traits WHERE name = (SELECT name FROM jobs WHERE id = ?)", "DELETE FROM jobs WHERE id = ?",
 		} {
 			if err := p.w.Exec(ctx, query, id); err != nil {
 				return false, err

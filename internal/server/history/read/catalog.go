@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
 )
 
-// CatalogJobs is how many jobs the status and the pages take into their Catalog.
+// CatalogJobs is how many jobs the pages take into their Catalog.
 const CatalogJobs = 20_000
 
 // Catalog has the definitions of the current jobs that a principal sees, by name. It never changes.
@@ -18,7 +19,6 @@ type Catalog struct {
 	Jobs []CatalogJob
 	Cut  bool // there are more jobs
 
-	most    int
 	folded  int64  // see snapshot.foldedJobs
 	stopped string // the IDs of the jobs that are paused or set aside, and all holds
 }
@@ -36,7 +36,7 @@ type CatalogJob struct {
 // is returned itself if no job has changed. Otherwise only new definitions are decoded, which is
 // what takes most of the time.
 func (d *Reader) Catalog(ctx context.Context, known *Catalog, most int) (*Catalog, error) {
-	c := &Catalog{most: most}
+	c := &Catalog{}
 	err := d.view(ctx, func(q *snapshot) (err error) {
 		if c.folded, err = q.foldedJobs(); err != nil {
 			return err
@@ -46,17 +46,11 @@ func (d *Reader) Catalog(ctx context.Context, known *Catalog, most int) (*Catalo
 		if _, err := q.first(stopped, nil, &c.stopped); err != nil {
 			return err
 		}
-		if last := q.file.catalog.Load(); q.visibility == nil && last != nil && last.most == most {
-			known = last // the status and the pages share it
-		}
 		if known != nil && known.folded == c.folded && known.stopped == c.stopped {
 			c = known
 			return nil
 		}
-		if err = c.read(q, known, most); err == nil && q.visibility == nil {
-			q.file.catalog.Store(c)
-		}
-		return err
+		return c.read(q, known, most)
 	})
 	return c, err
 }
@@ -109,24 +103,24 @@ type JobBrief struct {
 }
 
 // JobBriefs returns the first most matching jobs by name. It ignores f.After and f.Limit.
-func (d *Reader) JobBriefs(ctx context.Context, f JobSearch, now time.Time, most int) ([]JobBrief, error) {
-	var all []JobBrief
-	where, late := f.where(now), model.Micros(now.Add(-LateAfter))
-	err := d.view(ctx, func(q *snapshot) error {
-		stands, err := q.summariesOf("")
+func (d *Reader) JobBriefs(ctx context.Context, f JobSearch, now time.Time, most int) (all []JobBrief, err error) {
+	err = d.view(ctx, func(q *snapshot) error {
+		stands, where, err := q.matching(&f, now)
 		if err != nil {
 			return err
 		}
-		// Most of the time goes into reading columns, so seven share one.
-		return q.each(`SELECT j.name, s.failures * 64 + `+isStalled+` * 32 + `+isNotInTime+` * 16 + `+isBlocked+` * 8 + `+isLate+` * 4 + (j.paused <> 0) * 2 + (j.aside <> ''), coalesce(s.last_success, 0)
-			FROM jobs j JOIN `+stands.table+` s ON s.job = j.id WHERE `+where.String()+" ORDER BY j.name LIMIT ?",
-			slices.Concat([]any{late, late, late, late}, stands.args, where.args, []any{most}), func(scan func(...any) error) error {
+		troubled := map[string]health.Summary{}
+		if err := q.eachTroubled(stands, *where, now, func(name string, h health.Summary) { troubled[name] = h }); err != nil {
+			return err
+		}
+		return q.each("SELECT j.name, s.failures, coalesce(s.last_success, 0) FROM jobs j JOIN "+stands.table+" s ON s.job = j.id WHERE "+where.String()+" ORDER BY j.name LIMIT ?",
+			slices.Concat(stands.args, where.args, []any{most}), func(scan func(...any) error) error {
 				var b JobBrief
-				var health, success int64
-				err := scan(&b.Name, &health, &success)
-				b.FailuresInRow, b.Late, b.Paused, b.Aside = int(health/64), health&4 != 0, health&2 != 0, health&1 != 0
-				b.NotInTime, b.Blocked, b.LastSuccess = health&16 != 0, health&8 != 0, instantOr0(success)
-				b.Stalled = health&32 != 0
+				var success int64
+				err := scan(&b.Name, &b.FailuresInRow, &success)
+				h := troubled[b.Name]
+				b.Blocked, b.Late, b.NotInTime, b.Stalled, b.Paused, b.Aside = h.Blocked, h.Late, h.NotInTime, h.Stalled, h.Paused, h.Suspended
+				b.LastSuccess = instantOr0(success)
 				all = append(all, b)
 				return err
 			})

@@ -11,9 +11,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/server/history/schema"
 )
 
-// isBlocked is the condition that a job j is blocked.
-const isBlocked = "(j.name IN (SELECT name FROM blocked))"
-
 // readBlocked sets the Blocked of a row from its column. It names no hidden run.
 func (q *snapshot) readBlocked(r *JobRow, body []byte) error {
 	if body == nil {
@@ -44,19 +41,6 @@ func decodeHolds(body []byte) (holds jobstate.Holds, err error) {
 	}
 	return holds, err
 }
-
-// isNotInTime is the condition that a job j is not in time. Only a requested pause excuses that.
-const isNotInTime = `(EXISTS (SELECT 1 FROM not_in_time n WHERE n.name = j.name)
-	AND (j.paused = 0 OR EXISTS (SELECT 1 FROM holds h WHERE h.name = j.name AND instr(h.body, '"paused_after_failures"') > 0)))`
-
-// hasStall is the condition that the state of a job j has a stall.
-const hasStall = "(j.name IN (SELECT name FROM verdicts WHERE since IS NOT NULL))"
-
-// hasNoOtherCondition is the condition under which health.Summary shows a stall. It has the arguments of isLate.
-const hasNoOtherCondition = "(s.failures = 0 AND j.paused = 0 AND j.aside = '' AND NOT " + isNotInTime + " AND NOT " + isBlocked + " AND NOT " + isLate + ")"
-
-// isStalled has the arguments of isLate.
-const isStalled = "(CASE WHEN " + hasStall + " THEN " + hasNoOtherCondition + " ELSE 0 END)"
 
 // readVerdict sets Stall and Deadline of a row that has its other conditions. They name nothing hidden.
 func (q *snapshot) readVerdict(r *JobRow, body []byte) error {

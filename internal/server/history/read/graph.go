@@ -40,7 +40,7 @@ func (d *Reader) Links(ctx context.Context) (l Links, err error) {
 	return l, err
 }
 
-// linkCache keeps the graph until a job changes, because reading it searches all definitions.
+// linkCache keeps the graph until a job changes, because reading it decodes the linked definitions.
 type linkCache struct {
 	mu     sync.Mutex
 	folded int64 // see snapshot.foldedJobs
@@ -71,7 +71,7 @@ func (c *linkCache) get(q *snapshot) (*job.Graph, error) {
 		return err
 	}
 	const bodies = "SELECT body FROM jobs JOIN contents USING (digest) WHERE "
-	if err := q.each(bodies+"instr(body, ?) > 0", []any{[]byte(`"needs"`)}, read); err != nil {
+	if err := q.each(bodies+"name IN (SELECT name FROM traits WHERE has_needs)", nil, read); err != nil {
 		return nil, err
 	}
 	maps.DeleteFunc(needed, func(name string, _ bool) bool { return jobs[name] != nil })

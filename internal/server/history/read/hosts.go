@@ -34,8 +34,12 @@ func decodeLostCommands(body []byte) (admin.LostCommands, error) {
 // jobsWithLostCommands returns the names of the jobs, also hidden ones, that have a lost command which is running.
 func (d *Reader) jobsWithLostCommands(ctx context.Context) (names []string, err error) {
 	err = d.view(ctx, func(q *snapshot) error {
-		rows, err := bodiesByName[model.Roster](q, `SELECT name, body FROM rosters WHERE instr(body, '"running":true') > 0`)
-		names = slices.Collect(maps.Keys(rows))
+		rows, err := bodiesByName[model.Roster](q, "SELECT name, body FROM rosters")
+		for name, roster := range rows {
+			if slices.ContainsFunc(roster.Lost, func(c admin.LostCommand) bool { return c.Running }) {
+				names = append(names, name)
+			}
+		}
 		return err
 	})
 	return names, err
@@ -120,14 +124,14 @@ type HostJob struct {
 // JobsOfHost returns the jobs that are bound to a host, in the order of their names.
 func (d *Reader) JobsOfHost(ctx context.Context, name string, now time.Time) (all []HostJob, err error) {
 	err = d.view(ctx, func(q *snapshot) error {
-		const mentioning = " FROM rosters WHERE instr(body, ?) > 0"
-		rosters, errRosters := bodiesByName[jobstate.Roster](q, "SELECT name, body"+mentioning, model.JSONText(name))
+		rosters, errRosters := bodiesByName[jobstate.Roster](q, "SELECT name, body FROM rosters")
+		maps.DeleteFunc(rosters, func(_ string, r jobstate.Roster) bool { return r.Find(name) == nil })
 		stands, errStands := q.summariesOf("")
 		if err := cmp.Or(errRosters, errStands); err != nil {
 			return err
 		}
 		candidates := &conditions{}
-		candidates.and("(instr(j.search, ?) > 0 OR j.name IN (SELECT name"+mentioning+"))", folded(host.Label+"="+name), model.JSONText(name))
+		candidates.and("(instr(j.search, ?) > 0 OR j.name IN (SELECT key FROM json_each(?)))", folded(host.Label+"="+name), model.JSONText(rosters))
 		rows, err := q.jobs(stands, candidates, math.MaxInt, now)
 		for _, row := range rows {
 			roster, fails := rosters[row.Job.Job.Name], row.FailuresInRow > 0

@@ -149,7 +149,7 @@ func (d *Reader) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus
 		if !f.WithLinked {
 			search.Names = f.Names
 		}
-		rows, err := q.jobs(stands, search.where(now), math.MaxInt, now)
+		rows, err := q.jobs(stands, search.where(), math.MaxInt, now)
 		for _, r := range rows {
 			all = append(all, r.state().JobStatus)
 		}
@@ -166,7 +166,6 @@ const fewMatches = 1000
 // causes a CursorError.
 func (d *Reader) SearchJobs(ctx context.Context, f JobSearch, now time.Time) (JobPage, error) {
 	page := JobPage{Jobs: []JobRow{}}
-	where := f.where(now)
 	after := ""
 	if f.After != "" {
 		if err := model.ParseCursor(f.After, &after); err != nil {
@@ -174,7 +173,7 @@ func (d *Reader) SearchJobs(ctx context.Context, f JobSearch, now time.Time) (Jo
 		}
 	}
 	err := d.view(ctx, func(q *snapshot) error {
-		stands, err := q.summariesOf("")
+		stands, where, err := q.matching(&f, now)
 		if err != nil {
 			return err
 		}
@@ -224,8 +223,8 @@ func (d *Reader) JobRow(ctx context.Context, name string, now time.Time) (JobRow
 	return row, err
 }
 
-// where returns the filter as conditions on jobs j and stands s.
-func (f *JobSearch) where(now time.Time) *conditions {
+// where returns the filter, except for Health, as conditions on jobs j.
+func (f *JobSearch) where() *conditions {
 	where := &conditions{}
 	where.and("j.digest IS NOT NULL")
 	if f.Text != "" {
@@ -241,69 +240,71 @@ func (f *JobSearch) where(now time.Time) *conditions {
 	for name, value := range f.Labels {
 		where.and("j.id IN (SELECT job FROM labels WHERE name = ? AND value = ?)", name, value)
 	}
-	late := model.Micros(now.Add(-LateAfter))
-	switch f.Health {
-	case HealthFailing:
-		where.and("s.failures > 0")
-	case HealthBlocked:
-		where.and(isBlocked)
-	case HealthLate:
-		where.and(isLate, late, late)
-	case HealthNotInTime:
-		where.and(isNotInTime)
-	case HealthStalled:
-		where.and(isStalled, late, late)
-	case HealthRunning:
-		where.and(isRunning, model.StateColumn(run.StateStarted))
-	case HealthPaused:
-		where.and("j.paused <> 0")
-	case HealthAside:
-		where.and("j.aside <> ''")
-	case HealthOK:
-		where.and(hasNoOtherCondition+" AND NOT "+hasStall, late, late)
-	}
 	return where
+}
+
+// matching returns the summaries of the visible jobs, and the conditions under which one matches f.
+func (q *snapshot) matching(f *JobSearch, now time.Time) (summaries, *conditions, error) {
+	where := f.where()
+	stands, err := q.summariesOf("")
+	if err != nil || f.Health == "" {
+		return stands, where, err
+	}
+	if f.Health == HealthRunning {
+		where.and(isRunning, model.StateColumn(run.StateStarted))
+		return stands, where, nil
+	}
+	names, operator := []string{}, "IN"
+	if f.Health == HealthOK {
+		operator = "NOT IN"
+	}
+	err = q.eachTroubled(stands, *where, now, func(name string, h health.Summary) {
+		if f.Health == HealthOK || f.Health.describes(h) {
+			names = append(names, name)
+		}
+	})
+	where.and("j.name "+operator+" (SELECT value FROM json_each(?))", model.JSONText(names))
+	return stands, where, err
 }
 
 // isRunning is the condition that a job has a run in progress. Its argument is the state started.
 // With each, a parent has started even while all its hosts wait, so a run must have a worker. As in addWaits,
 // that only applies to such jobs: a run of another lacks a worker if a start was reported for an earlier attempt.
 const isRunning = `s.running > 0 AND (j.id IN (SELECT job FROM runs WHERE state = ? AND state <> 5 AND worker <> '')
-	OR (SELECT CAST(body AS TEXT) ->> '$.job.each' FROM contents WHERE digest = j.digest) IS NULL)`
-
-// isLate is the condition that a job is late, for jobs j and stands s. Both
-// arguments are LateAfter before now.
-const isLate = `(coalesce(s.oldest < ?, 0) OR j.paused = 0 AND j.aside = '' AND
-	coalesce(coalesce((SELECT min(next, coalesce(s.overdue, next)) FROM timers WHERE timers.job = j.name), s.overdue) < ?, 0))`
+	OR NOT EXISTS (SELECT 1 FROM traits WHERE name = j.name AND has_each))`
 
 // jobs reads the jobs that match the conditions, in the order of their names.
 func (q *snapshot) jobs(stands summaries, where *conditions, limit int, now time.Time) ([]JobRow, error) {
-	late := model.Micros(now.Add(-LateAfter))
-	args := slices.Concat([]any{late, late}, stands.args, where.args)
 	var rows []JobRow
-	err := q.each(`SELECT j.digest, j.paused, j.aside, j.applied, coalesce((SELECT by FROM definitions WHERE job = j.id ORDER BY offset DESC LIMIT 1), ''),
-		c.body, s.strip, s.failures, s.running, s.queued, coalesce(s.last_success, 0), coalesce(s.last_end, 0), `+isLate+`, `+isNotInTime+`,
-		(SELECT body FROM blocked WHERE name = j.name), (SELECT body FROM holds WHERE name = j.name), (SELECT body FROM rosters WHERE name = j.name),
+	var fields job.FieldTable
+	err := q.each(`SELECT `+healthColumns+`, j.digest, j.aside, j.applied, coalesce((SELECT by FROM definitions WHERE job = j.id ORDER BY offset DESC LIMIT 1), ''),
+		c.body, s.strip, s.running, s.queued, coalesce(s.last_success, 0), coalesce(s.last_end, 0),
+		(SELECT body FROM blocked WHERE name = j.name), (SELECT body FROM rosters WHERE name = j.name),
 		(SELECT body FROM verdicts WHERE name = j.name), coalesce((SELECT pending FROM timers WHERE timers.job = j.name), 0)
 		FROM jobs j JOIN `+stands.table+` s ON s.job = j.id JOIN contents c ON c.digest = j.digest
-		WHERE `+where.String()+" ORDER BY j.name LIMIT ?", append(args, limit),
+		WHERE `+where.String()+" ORDER BY j.name LIMIT ?", slices.Concat(stands.args, where.args, []any{limit}),
 		func(scan func(...any) error) error {
 			var r JobRow
+			var facts healthFacts
 			var applied, lastSuccess, lastEnd int64
-			var paused int
-			var body, strip, blocked, holds, roster, verdict []byte
-			if err := scan(&r.Version, &paused, &r.Aside, &applied, &r.Job.AppliedBy, &body, &strip, &r.FailuresInRow,
-				&r.Running, &r.Queued, &lastSuccess, &lastEnd, &r.Late, &r.NotInTime, &blocked, &holds, &roster, &verdict, &r.PendingTimers); err != nil {
+			var body, strip, blocked, roster, verdict []byte
+			if err := scan(facts.columns(&r.Version, &r.Aside, &applied, &r.Job.AppliedBy, &body, &strip,
+				&r.Running, &r.Queued, &lastSuccess, &lastEnd, &blocked, &roster, &verdict, &r.PendingTimers)...); err != nil {
 				return err
 			}
-			def, err := topic.DecodeJob(body)
+			h, err := facts.summary(now)
+			if err != nil {
+				return err
+			}
+			r.FailuresInRow, r.Late, r.NotInTime = facts.failures, h.Late, h.NotInTime
+			def, err := topic.DecodeJobWith(&fields, body)
 			if err != nil {
 				return err
 			}
 			if r.Strip, err = model.UnpackStrip(strip); err != nil {
 				return err
 			}
-			if r.Holds, err = decodeHolds(holds); err != nil {
+			if r.Holds, err = decodeHolds(facts.encodedHolds); err != nil {
 				return err
 			}
 			if r.LostCommands, err = decodeLostCommands(roster); err != nil {
@@ -311,7 +312,7 @@ func (q *snapshot) jobs(stands summaries, where *conditions, limit int, now time
 			}
 			slices.Reverse(r.Strip)
 			def.AppliedAt, def.AppliedBy = model.Instant(applied), r.Job.AppliedBy
-			r.Job, r.Paused = *def, paused != 0
+			r.Job, r.Paused = *def, facts.paused
 			r.LastSuccess, r.LastEnd = instantOr0(lastSuccess), instantOr0(lastEnd)
 			err = cmp.Or(q.readBlocked(&r, blocked), q.readVerdict(&r, verdict))
 			rows = append(rows, r)

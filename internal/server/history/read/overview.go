@@ -4,9 +4,11 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -36,6 +38,8 @@ type Overview struct {
 	Fires []Fires `json:"fires"`
 	// Slots contains the clusters with workers or with jobs that are not paused.
 	Slots []Slots `json:"slots"`
+
+	first map[Health][]string // the first jobs with each condition, by name
 }
 
 // Fires is the number of runs due in a minute, and how many of them failed and succeeded.
@@ -59,40 +63,27 @@ type Slots struct {
 
 // Overview returns the state at now.
 func (d *Reader) Overview(ctx context.Context, now time.Time) (Overview, error) {
-	o := Overview{Slots: []Slots{}}
+	o := Overview{Slots: []Slots{}, first: map[Health][]string{}}
 	slots := slotsOf(d.members.All(), now)
 	minute := now.Truncate(time.Minute).Add(-59 * time.Minute)
 	for i := range 60 {
 		o.Fires = append(o.Fires, Fires{At: minute.Add(time.Duration(i) * time.Minute).UTC()})
 	}
-	late := model.Micros(now.Add(-LateAfter))
 	err := d.view(ctx, func(q *snapshot) error {
 		stands, err := q.summariesOf("")
 		if err != nil {
 			return err
 		}
-		jobs := "FROM jobs j JOIN " + stands.table + " s ON s.job = j.id WHERE j.digest IS NOT NULL"
-		if _, err := q.first(`SELECT count(*), coalesce(sum(s.running), 0), coalesce(sum(s.queued), 0), coalesce(sum(s.failures > 0), 0),
-			coalesce(sum(`+isLate+`), 0), coalesce(sum(j.paused <> 0), 0), coalesce(sum(j.aside <> ''), 0), coalesce(sum(`+isBlocked+`), 0), coalesce(sum(`+isNotInTime+`), 0),
-			coalesce(sum(`+isStalled+`), 0) `+jobs,
-			append([]any{late, late, late, late}, stands.args...),
-			&o.Jobs, &o.Running, &o.Queued, &o.Failing, &o.Late, &o.Paused, &o.Aside, &o.Blocked, &o.NotInTime, &o.Stalled); err != nil {
+		if err := o.countJobs(q, stands, slots); err != nil {
+			return err
+		}
+		if err := q.eachTroubled(stands, *new(JobSearch).where(), now, o.countTroubled); err != nil {
 			return err
 		}
 		if o.RunningDeleted, err = q.countRunningDeleted(); err != nil {
 			return err
 		}
 		o.Running += o.RunningDeleted
-		if err := q.each("SELECT DISTINCT j.cluster "+jobs+" AND j.paused = 0", stands.args, func(scan func(...any) error) error {
-			var cluster string
-			err := scan(&cluster)
-			if slots[cluster] == nil {
-				slots[cluster] = &Slots{Cluster: cluster}
-			}
-			return err
-		}); err != nil {
-			return err
-		}
 		if o.Dead, err = q.countDead(&admin.DeadFilter{Since: now.Add(-24 * time.Hour), Waiting: true}); err != nil {
 			return err
 		}
@@ -113,6 +104,41 @@ func (d *Reader) Overview(ctx context.Context, now time.Time) (Overview, error) 
 		o.Slots = append(o.Slots, *slots[cluster])
 	}
 	return o, err
+}
+
+// countJobs counts the jobs and their unfinished runs. It adds the clusters of those that are not paused to slots.
+func (o *Overview) countJobs(q *snapshot, stands summaries, slots map[string]*Slots) error {
+	var clusters string
+	_, err := q.first(`SELECT count(*), coalesce(sum(s.running), 0), coalesce(sum(s.queued), 0), coalesce(group_concat(DISTINCT iif(j.paused, NULL, j.cluster)), '')
+		FROM jobs j JOIN `+stands.table+" s ON s.job = j.id WHERE j.digest IS NOT NULL", stands.args, &o.Jobs, &o.Running, &o.Queued, &clusters)
+	for cluster := range strings.SplitSeq(clusters, ",") {
+		if cluster != "" && slots[cluster] == nil {
+			slots[cluster] = &Slots{Cluster: cluster}
+		}
+	}
+	return err
+}
+
+// countTroubled counts a job under each of its conditions, and keeps the first names for a status.
+func (o *Overview) countTroubled(name string, h health.Summary) {
+	count := func(n *int, word Health, has bool, most int) {
+		if !has {
+			return
+		}
+		*n++
+		first := o.first[word]
+		if i, _ := slices.BinarySearch(first, name); i < most {
+			first = slices.Insert(first, i, name)
+			o.first[word] = first[:min(len(first), most)]
+		}
+	}
+	count(&o.Failing, HealthFailing, h.Failing, admin.MaxTroubled)
+	count(&o.Blocked, HealthBlocked, h.Blocked, admin.MaxTroubled)
+	count(&o.NotInTime, HealthNotInTime, h.NotInTime, admin.MaxTroubled)
+	count(&o.Stalled, HealthStalled, h.Stalled, admin.MaxStalled)
+	count(&o.Aside, HealthAside, h.Suspended, diagnosedJobs)
+	count(&o.Late, HealthLate, h.Late, diagnosedJobs)
+	count(&o.Paused, HealthPaused, h.Paused, 0)
 }
 
 // countRunningDeleted counts the started runs of deleted jobs, whose commands run to their end.

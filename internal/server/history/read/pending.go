@@ -58,8 +58,8 @@ func (w *PendingWork) readTimers(q *snapshot, only string) error {
 }
 
 func (w *PendingWork) readBackfills(q *snapshot, only string) error {
-	const query = "SELECT j.name, b.body FROM backfills b JOIN jobs j ON j.id = b.job WHERE instr(b.body, ?) > 0 AND ? IN ('', j.name) ORDER BY b.at"
-	return q.each(query, []any{[]byte(run.PhaseRunning), only}, func(scan func(...any) error) error {
+	const query = "SELECT j.name, b.body FROM backfills b JOIN jobs j ON j.id = b.job WHERE ? IN ('', j.name) ORDER BY b.at"
+	return q.each(query, []any{only}, func(scan func(...any) error) error {
 		var name string
 		var body []byte
 		if err := scan(&name, &body); err != nil {

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"sync/atomic"
 
+	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
 	"github.com/belfry-cron/belfry/internal/server/history/schema"
 )
@@ -27,7 +28,7 @@ type File struct {
 	pool         *sql.DB
 	visibilities visibilityCache
 	links        linkCache
-	catalog      atomic.Pointer[Catalog] // the latest one without a scope
+	demands      atomic.Pointer[map[int64]diagnosis.Job] // the facts of each demand in the table traits
 }
 
 // OpenFile opens the file at path.

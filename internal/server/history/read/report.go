@@ -122,27 +122,24 @@ func (r *reporter) readLabels() error {
 	if r.label == "" && len(r.request.Jobs.Labels) == 0 {
 		return nil
 	}
-	decoded := map[string]map[string]string{} // most jobs have the same labels as others
-	const query = `SELECT j.name, d.applied, coalesce(CAST(c.body AS TEXT) -> '$.job.labels', '{}')
-		FROM definitions d JOIN jobs j ON j.id = d.job JOIN contents c ON c.digest = d.digest ORDER BY d.job, d.offset`
+	const query = `SELECT j.name, d.applied, c.body FROM definitions d JOIN jobs j ON j.id = d.job JOIN contents c ON c.digest = d.digest ORDER BY d.job, d.offset`
 	return r.each(query, nil, func(scan func(...any) error) error {
-		var name, text string
+		var name string
 		var applied int64
-		if err := scan(&name, &applied, &text); err != nil {
+		var body sql.RawBytes
+		if err := scan(&name, &applied, &body); err != nil || !r.visibility.At(name, model.Instant(applied)) {
 			return err
 		}
-		if !r.visibility.At(name, model.Instant(applied)) {
-			return nil
+		var record struct { // the whole definition would take five times as long
+			Job struct {
+				Labels map[string]string `json:"labels"`
+			} `json:"job"`
 		}
-		labels, known := decoded[text]
-		if !known {
-			if err := json.Unmarshal([]byte(text), &labels); err != nil {
-				return err
-			}
-			decoded[text] = labels
+		if err := json.Unmarshal(body, &record); err != nil {
+			return err
 		}
 		j := r.job([]byte(name))
-		j.labels = append(j.labels, labelsAt{model.Floor(applied, model.OneDay), labels})
+		j.labels = append(j.labels, labelsAt{model.Floor(applied, model.OneDay), record.Job.Labels})
 		return nil
 	})
 }

@@ -12,10 +12,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/access"
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
-	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
@@ -59,7 +57,7 @@ func (d *Reader) StatusOf(ctx context.Context, o *Overview, now time.Time) (admi
 	links, linksErr := d.Links(ctx)
 	members, membersErr := d.Members(ctx, admin.MemberFilter{})
 	v.Facts.Graph, v.Facts.Members = links.Graph, members
-	if err := cmp.Or(linksErr, membersErr, d.surveyTroubled(ctx, &v), d.surveyDemanding(ctx, &v), d.surveyHostsAndLocks(ctx, &v)); err != nil {
+	if err := cmp.Or(linksErr, membersErr, d.surveyTroubled(ctx, o, &v), d.surveyDemanding(ctx, &v), d.surveyHostsAndLocks(ctx, &v)); err != nil {
 		return admin.Status{}, fmt.Errorf("reading the status: %w", err)
 	}
 	return status.Of(ctx, d, &v)
@@ -73,9 +71,8 @@ func (d *Reader) Delivery(ctx context.Context) *diagnosis.Delivery {
 	return d.o.Delivery(ctx)
 }
 
-// surveyTroubled adds the jobs that may need attention. Reading all would be too slow, so the counts
-// say where to look.
-func (d *Reader) surveyTroubled(ctx context.Context, v *status.Survey) error {
+// surveyTroubled adds the jobs that may need attention. Reading all would be too slow, so o says where to look.
+func (d *Reader) surveyTroubled(ctx context.Context, o *Overview, v *status.Survey) error {
 	var searches []JobSearch
 	lost, err := d.jobsWithLostCommands(ctx)
 	if err != nil {
@@ -84,19 +81,13 @@ func (d *Reader) surveyTroubled(ctx context.Context, v *status.Survey) error {
 	if len(lost) > 0 {
 		searches = append(searches, JobSearch{Names: lost, Limit: admin.MaxTroubled})
 	}
-	look := func(count int, h Health, limit int) {
-		if count > 0 {
-			searches = append(searches, JobSearch{Health: h, Limit: limit})
-		}
+	for _, names := range o.first {
+		searches = append(searches, JobSearch{Names: names, Limit: len(names)})
 	}
 	c := &v.Counts
-	look(c.Failing, HealthFailing, admin.MaxTroubled)
-	look(c.Blocked, HealthBlocked, admin.MaxTroubled)
-	look(c.Unmet, HealthNotInTime, admin.MaxTroubled)
-	look(c.Stalled, HealthStalled, admin.MaxStalled)
-	look(c.Aside, HealthAside, diagnosedJobs)
-	look(c.Late, HealthLate, diagnosedJobs)
-	look(c.Late, HealthRunning, diagnosedJobs) // they may have the slots
+	if c.Late > 0 { // they may have the slots
+		searches = append(searches, JobSearch{Health: HealthRunning, Limit: diagnosedJobs})
+	}
 	for _, cluster := range c.Unserved {
 		searches = append(searches, JobSearch{Cluster: cluster, Limit: diagnosedJobs})
 	}
@@ -152,18 +143,47 @@ func (q *snapshot) addAttempts(jobs []admin.JobState) error {
 	return nil
 }
 
-// surveyDemanding adds the jobs that not every worker can run, that every worker must, or that need targets.
+// surveyDemanding adds the first jobs of each demand in the table traits.
 func (d *Reader) surveyDemanding(ctx context.Context, v *status.Survey) error {
-	visible, err := d.Visibility(ctx)
-	if err != nil {
-		return err
-	}
-	all, err := d.Catalog(access.With(ctx, access.Principal{}), nil, CatalogJobs) // only the one without a scope is kept
-	for _, j := range all.Jobs {
-		demanding := member.NeedOfJob(j.Job) != member.Need{Kind: job.KindExec} || j.Job.Each != "" || len(j.Job.Notify) > 0
-		if demanding && visible.Job(j.Job.Name) {
-			v.Facts.Jobs = append(v.Facts.Jobs, diagnosis.JobOf(j.Job, j.Stopped))
+	return d.view(ctx, func(q *snapshot) error {
+		known, current := *cmp.Or(q.file.demands.Load(), new(map[int64]diagnosis.Job)), map[int64]diagnosis.Job{}
+		for demand := int64(-1); ; {
+			var example string
+			const next = `SELECT t.demand, t.name FROM traits t CROSS JOIN jobs j ON j.name = t.name AND j.digest = t.digest
+				WHERE t.demand > ? ORDER BY t.demand LIMIT 1`
+			found, err := q.first(next, []any{demand}, &demand, &example)
+			if err != nil || !found {
+				q.file.demands.Store(&current)
+				return err
+			}
+			facts, decoded := known[demand]
+			if !decoded {
+				j, err := q.currentDefinition(example)
+				if err != nil || j == nil {
+					return err
+				}
+				facts = diagnosis.JobOf(j, false)
+			}
+			current[demand] = facts
+			if err := q.addFirstJobs(&v.Facts, demand, facts); err != nil {
+				return err
+			}
 		}
-	}
-	return err
+	})
+}
+
+// addFirstJobs adds the first visible jobs with a demand, which all have the facts of j. Stopped jobs do not take the places of others.
+func (q *snapshot) addFirstJobs(to *diagnosis.Facts, demand int64, j diagnosis.Job) error {
+	const query = "SELECT t.name, j.paused <> 0 OR j.aside <> '' FROM traits t CROSS JOIN jobs j ON j.name = t.name WHERE t.demand = ? ORDER BY t.name"
+	added := map[bool]int{} // by whether they are stopped
+	return q.each(query, []any{demand}, func(scan func(...any) error) error {
+		if err := scan(&j.Name, &j.Paused); err != nil {
+			return err
+		}
+		if q.visibility.Job(j.Name) && added[j.Paused] < diagnosis.GroupSize {
+			to.Jobs = append(to.Jobs, j)
+			added[j.Paused]++
+		}
+		return enough(added[false], diagnosis.GroupSize)
+	})
 }

@@ -141,11 +141,20 @@ func (q *snapshot) toldNotice(e *admin.Entry) (run.Notice, error) {
 	if t := q.visibility.jobs[e.Job]; t == nil || n.Type == run.NoticeTold || n.ID == "" || model.Micros(e.At) >= t.clear {
 		return n, nil
 	}
-	var body []byte
-	_, err := q.first("SELECT body FROM entries INDEXED BY entries_job WHERE kind = ? AND job = ? AND at > ? AND instr(body, ?) > 0 ORDER BY at LIMIT 1",
-		[]any{string(model.KindNotice), e.Job, model.Micros(e.At.Add(-aftermath)), []byte(`"id":` + model.JSONText(n.ID))}, &body)
-	n, _ = topic.DecodeNotice(body)
-	return n, err
+	var told run.Notice
+	const query = "SELECT body FROM entries INDEXED BY entries_job WHERE kind = ? AND job = ? AND at > ? ORDER BY at"
+	err := q.each(query, []any{string(model.KindNotice), e.Job, model.Micros(e.At.Add(-aftermath))}, func(scan func(...any) error) error {
+		var body sql.RawBytes
+		if err := scan(&body); err != nil || !topic.MayContain(body, n.ID) {
+			return err
+		}
+		if other, _ := topic.DecodeNotice(body); other.ID == n.ID {
+			told = other
+			return errEnough
+		}
+		return nil
+	})
+	return told, err
 }
 
 // VisibleChange returns a change as the principal in the context sees it, or nil.

@@ -89,9 +89,8 @@ func (q *snapshot) addWaits(rows []JobRow, now time.Time) (failed error) {
 
 // lastPause is admin.JobSources.LastPause. It returns zero if that record is hidden.
 func (q *snapshot) lastPause(name string) (last audit.Record, err error) {
-	const query = `SELECT body FROM entries INDEXED BY entries_job WHERE kind = ? AND job = ? AND (instr(body, ?) > 0 OR instr(body, ?) > 0)
-		ORDER BY at DESC, id DESC`
-	err = q.each(query, []any{string(model.KindAudit), name, []byte(audit.JobPause), []byte(audit.JobResume)}, func(scan func(...any) error) error {
+	const query = "SELECT body FROM entries INDEXED BY entries_job WHERE kind = ? AND job = ? ORDER BY at DESC, id DESC"
+	err = q.each(query, []any{string(model.KindAudit), name}, func(scan func(...any) error) error {
 		var body []byte
 		if err := scan(&body); err != nil {
 			return err

@@ -50,3 +50,12 @@ CREATE TABLE IF NOT EXISTS gaps (
   job TEXT NOT NULL, first INTEGER NOT NULL, last INTEGER NOT NULL, reason TEXT NOT NULL,
   PRIMARY KEY (job, first, last, reason)
 ) WITHOUT ROWID;
+
+-- What queries select current definitions by (fold/traits.go). digest is that of the definition, by which a start
+-- finds the rows that an earlier release has not updated. Jobs with equal demand ask the same of workers and
+-- notice targets. It is NULL if they ask for nothing special.
+CREATE TABLE IF NOT EXISTS traits (
+  name TEXT PRIMARY KEY, digest TEXT NOT NULL, has_needs INTEGER NOT NULL, has_each INTEGER NOT NULL, demand INTEGER
+) WITHOUT ROWID;
+CREATE INDEX IF NOT EXISTS traits_needs ON traits (name) WHERE has_needs;
+CREATE INDEX IF NOT EXISTS traits_demand ON traits (demand) WHERE demand IS NOT NULL;

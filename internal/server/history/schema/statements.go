@@ -46,15 +46,23 @@ func (s *Statements) Exec(ctx context.Context, query string, args ...any) error 
 
 // Change executes a statement and returns how many rows it has changed.
 func (s *Statements) Change(ctx context.Context, query string, args ...any) (int64, error) {
+	_, changed, err := s.Insert(ctx, query, args...)
+	return changed, err
+}
+
+// Insert is like Change, and also returns the ID of the new row if there is one.
+func (s *Statements) Insert(ctx context.Context, query string, args ...any) (id, changed int64, err error) {
 	stmt, err := s.stmt(ctx, query)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	result, err := stmt.ExecContext(ctx, args...)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	return result.RowsAffected()
+	id, _ = result.LastInsertId() // the driver returns no errors here
+	changed, _ = result.RowsAffected()
+	return id, changed, nil
 }
 
 // First scans the first row, and reports whether there is one.

@@ -1,11 +1,16 @@
 package fold
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
 )
 
@@ -38,4 +43,22 @@ func (b *batch) writeEntries(ctx context.Context) error {
 		b.publish(model.Change{Kind: kind, Job: e.value.Job, Entry: &e.value}, e.at)
 	}
 	return nil
+}
+
+// noteDeadline stores the deadline of a record of the notices topic, if it has one. States have all
+// deadlines, but Kafka keeps only the latest state, and those of releases up to 0.8 have none.
+func (w *Writer) noteDeadline(ctx context.Context, record []byte) error {
+	if !bytes.Contains(record, []byte(`"until"`)) {
+		return nil
+	}
+	n, _ := topic.DecodeNotice(record) // an unreadable one has no occasion
+	aboutDeadline := n.When == job.WhenNotDone || n.When == job.WhenNoSuccess
+	if n.Type != run.NoticeTold || !aboutDeadline {
+		return nil
+	}
+	return w.storeDeadline(ctx, n.Job, &jobstate.Deadline{Due: n.Due, Until: n.Until, Cluster: n.Cluster})
+}
+
+func (w *Writer) storeDeadline(ctx context.Context, name string, d *jobstate.Deadline) error {
+	return w.Exec(ctx, "INSERT OR IGNORE INTO deadlines (job, due, until, cluster) VALUES (?, ?, ?, ?)", name, model.Micros(d.Due), model.Micros(d.Until), d.Cluster)
 }

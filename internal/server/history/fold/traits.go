@@ -1,0 +1,50 @@
+package fold
+
+import (
+	"context"
+	"fmt"
+	"hash/fnv"
+
+	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+func (w *Writer) storeTraits(ctx context.Context, row *definitionRow) error {
+	j := row.job
+	if j.Name == "" {
+		return w.Exec(ctx, "DELETE FROM traits WHERE name = ?", row.name)
+	}
+	return w.Exec(ctx, "REPLACE INTO traits VALUES (?, ?, ?, ?, ?)", row.name, row.digest, len(j.Needs) > 0, j.Each != "", demandOf(j))
+}
+
+// demandOf returns a hash of the diagnosis.Group of a job that not every worker can run, that every
+// worker must run, or that needs targets. It returns nil for other jobs.
+func demandOf(j *job.Job) any {
+	facts := diagnosis.JobOf(j, false)
+	plain := facts.Need == member.Need{Kind: job.KindExec} && !facts.Each && len(j.Notify) == 0
+	if plain {
+		return nil
+	}
+	h := fnv.New64a()
+	_, _ = fmt.Fprintf(h, "%#v", facts.Group())
+	return int64(h.Sum64() >> 1)
+}
+
+// updateTraits corrects the traits of the jobs that an earlier release has changed.
+func (w *Writer) updateTraits(ctx context.Context) error {
+	const outdated = `SELECT j.name, j.digest, c.body FROM jobs j LEFT JOIN contents c ON c.digest = j.digest
+		WHERE j.id IN (SELECT id FROM jobs LEFT JOIN traits t USING (name) WHERE t.digest IS NOT jobs.digest)`
+	return w.Each(ctx, outdated, nil, func(scan func(...any) error) error {
+		row := &definitionRow{job: &job.Job{}}
+		var body []byte
+		if err := scan(&row.name, &row.digest, &body); err != nil {
+			return err
+		}
+		if stored, err := topic.DecodeJobWith(&w.fields, body); err == nil {
+			row.job = &stored.Job
+		}
+		return w.storeTraits(ctx, row)
+	})
+}
