@@ -192,7 +192,7 @@ func (t *Ingester) read(ctx context.Context, cl *kgo.Client) error {
 			if err := t.fold(ctx, records); err != nil {
 				return err
 			}
-			next.folded(began, !isFull(records) && t.Progress().Ready)
+			next.folded(time.Since(began))
 		}
 		more, err := t.prune(ctx)
 		if err != nil {
@@ -220,8 +220,8 @@ func (t *Ingester) prune(ctx context.Context) (more bool, err error) {
 	return more, nil
 }
 
-// gather returns the records that come until the throttle allows the next fold, and then
-// waits at most wait for the first one. While somebody follows output, it keeps polling meanwhile.
+// gather waits at most wait for a first record, and returns those that come until the throttle allows
+// the next fold. While somebody follows output, it keeps polling meanwhile.
 func (t *Ingester) gather(ctx context.Context, cl *kgo.Client, wait time.Duration, next *throttle) ([]history.Record, error) {
 	var records []history.Record
 	for {
@@ -235,9 +235,7 @@ func (t *Ingester) gather(ctx context.Context, cl *kgo.Client, wait time.Duratio
 			return nil, err
 		}
 		t.forwardOutput(fresh)
-		if len(records) == 0 && len(fresh) > 0 {
-			next.beginBatch()
-		}
+		next.add(len(fresh))
 		records = append(records, fresh...)
 		if isFull(records) {
 			return records, next.await(ctx)

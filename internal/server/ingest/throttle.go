@@ -6,11 +6,14 @@ import (
 )
 
 const (
-	// The pause after a fold is throttleFactor times as long as the fold, and at most maxThrottle.
-	throttleFactor, maxThrottle = 4, 250 * time.Millisecond
-	// A burst extends the pause up to minBurstPause, or up to throttleFactor times the fold if that is
-	// longer, but not beyond maxBurstPause. So the history is late during a long burst, but does not stop.
-	minBurstPause, maxBurstPause = time.Second, 3 * time.Second
+	// A batch waits pausePerRecord for each of its records, and at most maxThrottle. So a single change
+	// shows at once, and the starts of many runs wait for their ends.
+	pausePerRecord, maxThrottle = 4 * time.Millisecond, 250 * time.Millisecond
+	// backlogRecords is the size from which a batch gains nothing by waiting for more.
+	backlogRecords = batchRecords / 10
+	// A burst extends the pause to burstFactor times the last fold, within these bounds. So the history is
+	// late during a long burst, but does not stop.
+	burstFactor, minBurstPause, maxBurstPause = 4, time.Second, 3 * time.Second
 	// lastPolls is how long before a fold polling resumes. The first poll returns only what the client fetched before the pause.
 	lastPolls = 10 * time.Millisecond
 )
@@ -21,31 +24,37 @@ const (
 type throttle struct {
 	burst func() time.Duration // Options.Burst; may be nil
 
-	lastFold time.Duration
-	// until is the end of the pause, and latest how far a burst can extend it.
-	until, latest time.Time
+	lastFold time.Duration // how long it took
+	records  int           // in the next batch
+	began    time.Time     // when the first of them arrived
 }
 
-// folded is called after a fold that began at the given time. A reader that has not caught up only waits for bursts.
-func (t *throttle) folded(began time.Time, caughtUp bool) {
-	t.lastFold, t.latest = time.Since(began), time.Time{}
-	if caughtUp {
-		t.until = time.Now().Add(min(throttleFactor*t.lastFold, maxThrottle))
+// folded is called after a fold.
+func (t *throttle) folded(took time.Duration) { t.lastFold, t.records = took, 0 }
+
+// add is called when records have arrived.
+func (t *throttle) add(records int) {
+	if t.records == 0 {
+		t.began = time.Now()
 	}
-}
-
-// beginBatch is called when the first records of the next fold have arrived.
-func (t *throttle) beginBatch() {
-	t.latest = time.Now().Add(min(max(throttleFactor*t.lastFold, minBurstPause), maxBurstPause))
+	t.records += records
 }
 
 // remaining returns how long the next fold has to wait. After that time, a burst may have gone on.
 func (t *throttle) remaining() time.Duration {
-	wait := max(time.Until(t.until), 0)
-	if t.burst == nil {
-		return wait
+	if t.records == 0 {
+		return 0
 	}
-	return max(wait, min(t.burst(), time.Until(t.latest)))
+	waited := time.Since(t.began)
+	var wait time.Duration
+	if t.records < backlogRecords {
+		wait = min(time.Duration(t.records)*pausePerRecord, maxThrottle) - waited
+	}
+	if t.burst != nil {
+		limit := min(max(burstFactor*t.lastFold, minBurstPause), maxBurstPause)
+		wait = max(wait, min(t.burst(), limit-waited))
+	}
+	return max(wait, 0)
 }
 
 // await waits until the next fold may begin.
