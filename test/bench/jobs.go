@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -29,4 +30,10 @@ func nightly(i int) job.Job {
 	j.Labels = map[string]string{"team": fmt.Sprintf("team-%d", i%97)}
 	j.Source = "jobs/reports.yaml"
 	return j.WithDefaults()
+}
+
+// customer returns the i-th of many HTTP jobs whose call is never made.
+func customer(i int) job.Job {
+	call := job.Action{HTTP: &job.HTTP{URL: "https://shop.invalid/reports", Body: strconv.Itoa(i)}}
+	return job.Job{Name: fmt.Sprint("customer-", i), Cluster: "cluster-a", Schedule: "H 6 29 2 *", Action: call}.WithDefaults()
 }

@@ -37,6 +37,8 @@ type bench struct {
 	// runs, past and pasts are for the parts on reads: the sizes, the only kind of past, and where to keep them.
 	runs        []int
 	past, pasts string
+	// manyJobs is the only size of many-jobs, or 0.
+	manyJobs int
 	// midnight names the only bursts to measure, such as "calls-1,commands-3".
 	midnight string
 	// current and baseline are the paths of the binaries. baseline may be empty.
@@ -81,6 +83,8 @@ func parts() []part {
 		{"timers-pending", "take-over of a shard with -pending timers, on Kafka", (*bench).pendingTimers},
 		{"bulk", "pausing, resuming and running 300 of 5,000 jobs, in `belfry up`", (*bench).bulk},
 		{"one-change", "creating, changing, reading, pausing and deleting one of 50,000 jobs by the API, in `belfry up`", (*bench).oneChange},
+		{"many-jobs", "applying and reading 5,000, 50,000 and 500,000 HTTP jobs, in `belfry up`", (*bench).manyJobsInUp},
+		{"many-jobs-kafka", "the same on Kafka, with one scheduler, worker and server", (*bench).manyJobsOnKafka},
 		{"requeues", "a requeue of 250 timers of a plain job, of one with each and of one with needs, in `belfry up`", (*bench).requeues},
 		{"reads", "every command, route and page that reads, after a busy day and a quiet month, in `belfry up`", (*bench).readsInUp},
 		{"reads-kafka", "the same on Kafka, with one scheduler, worker and server", (*bench).readsOnKafka},
@@ -121,6 +125,7 @@ func parse(args []string) (*bench, error) {
 	f.IntVar(&b.jobs, "jobs", goalJobs, "jobs of startup")
 	f.IntVar(&b.burst, "burst", goalBurst, "jobs of burst")
 	f.StringVar(&b.midnight, "midnight", "", "only these actions and numbers of workers of midnight, such as `calls-1,commands-3`")
+	f.IntVar(&b.manyJobs, "many-jobs", 0, "only this `number` of jobs in many-jobs and many-jobs-kafka")
 	f.IntVar(&b.workers, "workers", goalWorkers, "workers of each and each-kafka")
 	f.IntVar(&b.pending, "pending", goalTimers, "timers of timers-pending")
 	f.Func("edges", "a `number` of edges a second for the parts on needs, instead of those with goals; may be repeated", func(text string) error {

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -70,10 +69,7 @@ func (b *bench) fillCustomers(ctx context.Context, in *installation, address str
 		return jobAPI{}, err
 	}
 	api := jobAPI{url: "http://" + address, token: strings.Fields(token)[0]}
-	err = in.apply(ctx, jobs, func(i int) job.Job {
-		call := job.Action{HTTP: &job.HTTP{URL: "https://shop.invalid/reports", Body: fmt.Sprint(i)}}
-		return job.Job{Name: fmt.Sprint("customer-", i), Cluster: "cluster-a", Schedule: "H 6 29 2 *", Action: call}.WithDefaults()
-	})
+	err = in.apply(ctx, jobs, customer)
 	for began := time.Now(); err == nil; {
 		errRead := api.send(ctx, fmt.Sprint("customer-", jobs-1), jobChange{method: http.MethodGet})
 		if errRead == nil || time.Since(began) > readyLimit {

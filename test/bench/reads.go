@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"os/exec"
@@ -46,7 +47,7 @@ func (b *bench) reads(ctx context.Context, start func(context.Context, *past) (*
 			if err != nil {
 				return err
 			}
-			err = errors.Join(b.bareRead(ctx, s), b.eachRead(ctx, s), b.readsAtOnce(ctx, s))
+			err = errors.Join(b.bareRead(ctx, s, s.names.Events()), b.eachRead(ctx, s), b.readsAtOnce(ctx, s))
 			s.close()
 			if err != nil {
 				return err
@@ -209,23 +210,36 @@ func (b *bench) readsAtOnce(ctx context.Context, s *served) error {
 	return err
 }
 
-// bareRead prints how long a plain consumer takes for all events.
-func (b *bench) bareRead(ctx context.Context, s *served) error {
-	ends, err := fetch.EndOffsets(ctx, s.client, s.names.Events())
-	if err != nil {
-		return err
+// bareRead prints what a plain consumer takes to read topics to their ends.
+func (b *bench) bareRead(ctx context.Context, s *served, topics ...string) error {
+	for _, name := range topics {
+		began := time.Now()
+		before, _ := ownCPU()
+		records, err := s.consume(ctx, name)
+		if err != nil {
+			return err
+		}
+		after, _ := ownCPU()
+		b.printf("a bare consumer reads the %d records of %s in %.2f s, with %.2f s of CPU\n", records, name, time.Since(began).Seconds(), (after - before).Seconds())
 	}
-	began, records := time.Now(), 0
-	before, _ := ownCPU()
-	cl, err := s.kafka.Client(kgo.ConsumeTopics(s.names.Events()), kgo.KeepControlRecords())
+	return nil
+}
+
+func (in *installation) consume(ctx context.Context, name string) (records int, err error) {
+	ends, err := fetch.EndOffsets(ctx, in.client, name)
 	if err != nil {
-		return err
+		return 0, err
+	}
+	maps.DeleteFunc(ends, func(_ int32, end int64) bool { return end == 0 })
+	cl, err := in.kafka.Client(kgo.ConsumeTopics(name), kgo.KeepControlRecords())
+	if err != nil {
+		return 0, err
 	}
 	defer cl.Close()
 	for len(ends) > 0 {
 		fetches := cl.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
-			return err
+			return 0, err
 		}
 		for r := range fetches.RecordsAll() {
 			records++
@@ -234,7 +248,5 @@ func (b *bench) bareRead(ctx context.Context, s *served) error {
 			}
 		}
 	}
-	after, _ := ownCPU()
-	b.printf("a bare consumer reads the %d events in %.2f s, with %.2f s of CPU\n", records, time.Since(began).Seconds(), (after - before).Seconds())
-	return nil
+	return records, nil
 }
