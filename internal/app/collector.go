@@ -16,7 +16,7 @@ const (
 	defaultGrowth   = 100
 )
 
-// TuneCollector sets the policy of Go's garbage collector, which is the same for all roles, until the process ends.
+// TuneCollector sets the policy of Go's garbage collector, which is the same for all roles and commands, until the process ends.
 // gogc is the value of the variable GOGC, which overrides how much the heap may grow.
 func TuneCollector(gogc string) {
 	if gogc == "" {

@@ -25,7 +25,8 @@ import (
 // The changes are sorted by name.
 func Changes(have map[string]topic.Job, want []job.Job, prune func(job.Job) bool) []admin.Change {
 	var changes []admin.Change
-	wanted := map[string]bool{}
+	changes = slices.Grow(changes, max(len(want)-len(have), 0))
+	wanted := make(map[string]bool, len(want))
 	for _, j := range want {
 		wanted[j.Name] = true
 		before, ok := have[j.Name]
@@ -170,6 +171,9 @@ func (s *Mutator) Write(ctx context.Context, who access.Principal, changes []adm
 	records := make([]*kgo.Record, 0, 2*len(changes))
 	at := s.instant()
 	for i := range changes {
+		if s.onProgress != nil && len(changes) > 1 {
+			s.onProgress(i, len(changes))
+		}
 		both, err := s.checkedRecords(who, at, &changes[i])
 		if err != nil {
 			return err
@@ -248,6 +252,9 @@ func withSignature(before *job.Job, j job.Job) job.Job {
 
 // same reports whether two jobs have the same record.
 func same(a, b job.Job) bool {
+	if reflect.DeepEqual(&a, &b) { // much faster, and most jobs of a plan are unchanged
+		return true
+	}
 	left, errLeft := topic.Marshal(a)
 	right, errRight := topic.Marshal(b)
 	return errLeft == nil && errRight == nil && bytes.Equal(left, right)

@@ -41,6 +41,7 @@ type Mutator struct {
 	maxPlanned int
 	targets    func() []string
 	onStall    func(cause string)
+	onProgress func(done, all int)
 	onPassive  func(warning string)
 	moved      func(context.Context) bool
 	onWritten  func(context.Context, []*kgo.Record)
@@ -88,6 +89,8 @@ type Options struct {
 	Targets func() []string
 	// OnStall is called when a change waits for Kafka. It may be nil.
 	OnStall func(cause string)
+	// OnProgress reports the progress of a change to several jobs. It may be nil.
+	OnProgress func(done, all int)
 	// OnPassive is called after the first change if the Kafka is passive. If it is nil, the results of
 	// requests, PutJob and Apply have the warning.
 	OnPassive func(warning string)
@@ -104,7 +107,7 @@ func New(o Options) *Mutator {
 	s := &Mutator{
 		topics: o.Topics, writer: cmp.Or(o.Topics.Writer, o.Topics.Kafka.Writer(o.Topics.Client)),
 		ensure: o.Ensure, job: o.Job, readState: o.State, history: o.History, now: o.Now, maxPlanned: cmp.Or(o.MaxPlanned, math.MaxInt),
-		hiddenSkip: o.HiddenSkip, targets: o.Targets, onStall: o.OnStall, onPassive: o.OnPassive, onWritten: o.OnWritten,
+		hiddenSkip: o.HiddenSkip, targets: o.Targets, onStall: o.OnStall, onProgress: o.OnProgress, onPassive: o.OnPassive, onWritten: o.OnWritten,
 		moved: o.Moved, letters: o.Letters, recent: newRecent(),
 		shared: &shared{editing: map[int32]chan struct{}{}, answers: timerAnswers{topics: o.Topics}},
 	}

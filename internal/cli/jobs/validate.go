@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"path"
-	"runtime/debug"
 	"slices"
 	"time"
 
@@ -36,14 +35,8 @@ func (ValidateCmd) Help() string {
 		"    belfry validate jobs.d/ --external 'etl/*'\n    belfry validate jobs.yaml -o sarif > belfry.sarif"
 }
 
-// heapGrowth is how much the heap may grow before the next garbage collection,
-// in percent. Go's default of 100 is meant for programs that run for long.
-// validate reads some large files and should need little memory.
-const heapGrowth = 30
-
 // Run validates job files.
 func (c *ValidateCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	defer debug.SetGCPercent(debug.SetGCPercent(heapGrowth))
 	found, err := readFiles(ctx, s, c.Depth(), c.Files)
 	files := found.Read
 	if err != nil {

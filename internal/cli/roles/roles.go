@@ -38,7 +38,6 @@ type pprofFlag struct {
 // the host has.
 func (r *role) node(s *cmdutil.Session, c *cmdutil.Connection, process string) (app.Node, error) {
 	crashed := watchCrashes(s, process)
-	app.TuneCollector(os.Getenv("GOGC"))
 	o, err := c.Options(s)
 	if err != nil {
 		return app.Node{}, err
