@@ -39,7 +39,8 @@ type Overview struct {
 	// Slots contains the clusters with workers or with jobs that are not paused.
 	Slots []Slots `json:"slots"`
 
-	first map[Health][]string // the first jobs with each condition, by name
+	// First has the first jobs with each condition, by name.
+	First map[Health][]string `json:"-"`
 }
 
 // Fires is the number of runs due in a minute, and how many of them failed and succeeded.
@@ -63,7 +64,7 @@ type Slots struct {
 
 // Overview returns the state at now.
 func (d *Reader) Overview(ctx context.Context, now time.Time) (Overview, error) {
-	o := Overview{Slots: []Slots{}, first: map[Health][]string{}}
+	o := Overview{Slots: []Slots{}, First: map[Health][]string{}}
 	slots := slotsOf(d.members.All(), now)
 	minute := now.Truncate(time.Minute).Add(-59 * time.Minute)
 	for i := range 60 {
@@ -126,10 +127,10 @@ func (o *Overview) countTroubled(name string, h health.Summary) {
 			return
 		}
 		*n++
-		first := o.first[word]
+		first := o.First[word]
 		if i, _ := slices.BinarySearch(first, name); i < most {
 			first = slices.Insert(first, i, name)
-			o.first[word] = first[:min(len(first), most)]
+			o.First[word] = first[:min(len(first), most)]
 		}
 	}
 	count(&o.Failing, HealthFailing, h.Failing, admin.MaxTroubled)

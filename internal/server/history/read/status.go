@@ -81,7 +81,7 @@ func (d *Reader) surveyTroubled(ctx context.Context, o *Overview, v *status.Surv
 	if len(lost) > 0 {
 		searches = append(searches, JobSearch{Names: lost, Limit: admin.MaxTroubled})
 	}
-	for _, names := range o.first {
+	for _, names := range o.First {
 		searches = append(searches, JobSearch{Names: names, Limit: len(names)})
 	}
 	c := &v.Counts
