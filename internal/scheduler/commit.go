@@ -45,7 +45,7 @@ func (t *term) commit(ctx context.Context, effects shard.Effects) error {
 	}
 	t.intake.Committed(&effects, t.clock())
 	if writesRecord {
-		t.written = *record
+		t.written, t.recordChanged = *record, false
 	}
 	t.metrics.committed.SetToCurrentTime()
 	t.metrics.transactions.Observe(time.Since(began).Seconds())
@@ -160,21 +160,22 @@ func (t *term) encodeRuns(x *transaction, runs []shard.Enqueue) (err error) {
 	return nil
 }
 
-// record returns the current record of the shard. news is true if it lists
+// record returns the current record of the shard. news is true if it must be written, as when it lists
 // other jobs as set aside than the record in the log. The list is in this
 // record because the state of such a job may not be writable.
 func (t *term) record() (record *topic.ShardRecord, news bool) {
 	read := t.intake.Read
 	record = &topic.ShardRecord{
 		Shard: t.shard, Owner: t.o.Name, Incarnation: t.incarnation, At: time.Now().UTC(),
-		Jobs: read.Jobs, Commands: read.Commands, Events: read.Events, Replay: t.core.ReplayFrom(), Gaps: t.written.Gaps,
+		Jobs: read.Jobs, Commands: read.Commands, Events: read.Events, Replay: t.core.ReplayFrom(), ReplayMoves: true,
+		Gaps: t.written.Gaps, Loss: t.written.Loss,
 	}
 	jobs, more := t.core.Aside(topic.MaxListed)
 	for _, a := range jobs {
 		record.Aside = append(record.Aside, topic.Aside{Job: a.Job, Reason: a.Reason})
 	}
 	record.AsideMore = more
-	return record, more != t.written.AsideMore || !slices.Equal(record.Aside, t.written.Aside)
+	return record, t.recordChanged || more != t.written.AsideMore || !slices.Equal(record.Aside, t.written.Aside)
 }
 
 // deadLetterTarget returns the topic, partition and key for a dead letter. It uses the

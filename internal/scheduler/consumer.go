@@ -119,6 +119,12 @@ func (t *term) convert(fetches kgo.Fetches, expected positions) (b, asked batch)
 			b.err = fmt.Errorf("following %s/%d: %w", name, p, err)
 		}
 	})
+	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+		// The client skips deleted records in silence. Only a new load finds out what that means.
+		if b.err == nil && p.Topic == t.o.Names.Events() && p.LogStartOffset > expected[p.Topic] {
+			b.err = fmt.Errorf("following %s/%d: Kafka has deleted records that were not read", p.Topic, p.Partition)
+		}
+	})
 	if b.err == nil {
 		b.err = expected.advance(fetches)
 	}
@@ -143,6 +149,9 @@ func (t *term) convert(fetches kgo.Fetches, expected positions) (b, asked batch)
 		case events:
 			b.read.Events = next
 			ownDecision := r.ProducerID == t.producerID.Load() && len(r.Headers) == 0 // see signalHeader
+			if control && r.ProducerID == t.producerID.Load() && r.Offset >= t.ended.Events {
+				t.noteBrokerTime(r.Timestamp)
+			}
 			if !control && !ownDecision {
 				b.inputs = t.appendEvent(b.inputs, r)
 			}

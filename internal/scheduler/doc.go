@@ -30,7 +30,7 @@
 //	         beyond them, and reads the definitions
 //	owned    gathers inputs, steps the core and commits, again and again
 //	waiting  pauses for 0.1 s, later for up to 2 s, after any error
-//	stopped  another scheduler owns the shard, or the process ends
+//	stopped  another scheduler owns the shard, or the process ends and has saved it (stop.go)
 //
 // # What holds at all times
 //

@@ -86,6 +86,7 @@ func (t *term) takeBatch(b batch) error {
 	}
 	t.intake.Take(b.inputs, b.read)
 	t.taken.Jobs, t.taken.Commands = max(t.taken.Jobs, b.read.Jobs), max(t.taken.Commands, b.read.Commands)
+	t.taken.Events = max(t.taken.Events, b.read.Events)
 	if b.timers != nil {
 		t.timers.unapplied, t.timersOrigin = true, *b.timers
 	}

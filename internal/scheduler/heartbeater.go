@@ -18,7 +18,10 @@ func (s *scheduler) newHeartbeater(lanes int) (*heartbeat.Sender, error) {
 		Next: func() (member.Heartbeat, bool) {
 			seq++
 			s.sent.note(seq, time.Since(s.born))
-			return s.self(seq), s.status.clockOff.Load() == 0
+			b := s.self(seq)
+			b.Outvoted = s.status.clockOff.Load() != 0
+			b.Leaving = b.Outvoted
+			return b, true
 		},
 		Idle:       s.slowedDown,
 		Acked:      func(ack heartbeat.Ack) { s.status.lastHeartbeat.Set(ack.Sent) },

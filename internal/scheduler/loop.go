@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/core/wallclock"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 	"github.com/belfry-cron/belfry/internal/kafka/txn"
@@ -32,7 +33,7 @@ type loop struct {
 	*scheduler
 	shard     int32
 	snapshots chan snapshotted
-	cancel    context.CancelFunc
+	cancel    context.CancelCauseFunc
 	done      chan struct{}
 	loaded    atomic.Bool
 	// idle says that the shard was idle at its last snapshot, and has had no run since.
@@ -53,7 +54,7 @@ type snapshotted struct {
 }
 
 func (w *watcher) start(ctx context.Context, p int32) *loop {
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancelCause(ctx)
 	l := &loop{
 		scheduler: w.scheduler, shard: p, cancel: cancel,
 		snapshots: make(chan snapshotted, 1), done: make(chan struct{}),
@@ -75,7 +76,9 @@ func (l *loop) run(ctx context.Context) {
 		l.idle.Store(false)
 		l.unheard.Store(nil)
 		l.status.unloaded.SetIfZero(time.Now())
+		l.status.troubles.Store(nil)
 		if ctx.Err() != nil {
+			l.o.Log.Debug("shard stopped", "shard", l.shard, "error", err)
 			return
 		}
 		class := kafka.Classify(err)
@@ -147,6 +150,10 @@ type term struct {
 	// the definitions before the offset replayed.
 	written  topic.ShardRecord
 	replayed int64
+	// recordChanged says that the next transaction must write that record.
+	recordChanged bool
+	// clockSeen is what the core knows of the clock.
+	clockSeen wallclock.Evidence
 	// origin is that of the shard's record, and timersOrigin that of the cursor of its timers.
 	origin, timersOrigin metadata.Origin
 	lostJobs             lostJobs
@@ -168,7 +175,7 @@ type term struct {
 	gauges       struct{ jobs, unfinished int }
 	// lastStep is when the core was last called, and changesRead when readChanges last returned, by the monotonic clock.
 	lastStep, changesRead time.Duration
-	// taken is how far the intake has got jobs and commands from the consumer.
+	// taken is how far the intake has got the topics from the consumer.
 	taken shard.Offsets
 }
 
@@ -177,14 +184,16 @@ func (t *term) clock() time.Duration { return time.Since(t.born) }
 
 // steps runs the core until ctx ends. An open commit may still end after that.
 func (t *term) steps(ctx context.Context) error {
-	feeding, stop := context.WithCancel(ctx)
+	feeding, stop := context.WithCancel(context.WithoutCancel(ctx)) // save still reads
+	feedingTimers, stopTimers := context.WithCancel(ctx)
 	batches, read := make(chan batch), t.intake.Read
 	var consumer sync.WaitGroup
 	consumer.Go(func() { t.consume(feeding, read, batches) })
 	t.timers = t.newTimerFeed(batches)
-	consumer.Go(func() { t.timers.feed(feeding) })
+	consumer.Go(func() { t.timers.feed(feedingTimers) })
 	defer consumer.Wait() // it reads what the loop changes after this term
 	defer stop()
+	defer stopTimers()
 	defer t.resetGauges()
 	defer t.turns.leave(t)
 	retryLocks := time.After(tryClosedAgain)
@@ -197,8 +206,11 @@ func (t *term) steps(ctx context.Context) error {
 		default:
 		}
 		inputs, err := t.gather(ctx, batches)
-		if err != nil || ctx.Err() != nil {
+		if err != nil || errors.Is(context.Cause(ctx), errHandedOver) {
 			return err
+		}
+		if ctx.Err() != nil {
+			return t.save(feeding, inputs, batches)
 		}
 		if err := t.step(ctx, append(inputs, t.reopened(time.Now())...)); err != nil {
 			return err
@@ -220,7 +232,7 @@ func (t *term) step(ctx context.Context, inputs []shard.Input) error {
 			return errFellBehind
 		}
 		t.lastStep = t.clock()
-		effects := t.core.Step(inputs, now)
+		effects := t.core.Step(t.withClockNews(inputs), now)
 		if t.core.Unfinished() > 0 {
 			t.idle.Store(false)
 		}
@@ -236,6 +248,7 @@ func (t *term) step(ctx context.Context, inputs []shard.Input) error {
 		t.updateGauges()
 		t.unheard.Store(new(t.core.Unheard()))
 		t.status.drains.Store(new(t.core.Drains()))
+		t.status.troubles.Store(&troubles{clockWait: t.core.ClockWait(), loss: t.written.Loss})
 		inputs = t.refusals(effects)
 		wake, ok := t.core.Wake()
 		decidedAll := !ok || wake.After(now) || effects.Empty()

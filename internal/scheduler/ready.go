@@ -30,6 +30,7 @@ type loopStatus struct {
 	lateStarts               atomic.Int64
 	hasTimers, noTimerTopics atomic.Bool
 	drains                   atomic.Pointer[[]member.Drain]
+	troubles                 atomic.Pointer[troubles]
 	timersFailing            readiness.AtomicTime
 	waiting                  atomic.Pointer[map[string]int] // by the label of the reason
 	closed                   atomic.Pointer[[]string]       // clusters

@@ -77,7 +77,8 @@ type Options struct {
 type scheduler struct {
 	late lateStarts
 	// jump is the latest large jump of the clock, or nil.
-	jump atomic.Pointer[member.ClockJump]
+	jump     atomic.Pointer[member.ClockJump]
+	readings clockReadings
 
 	o           Options
 	born        time.Time
@@ -174,7 +175,8 @@ func (s *scheduler) run(ctx context.Context) error {
 		return fmt.Errorf("scheduler %s: %w", s.o.Name, err)
 	}
 	s.incarnation = w.view.Incarnation(s.o.Name, s.born)
-	w.clocks = member.NewClocks(s.o.Host, w.view.Members(), time.Now(), time.Since(s.born))
+	w.clocks = member.NewClocks(s.o.Name, s.o.Host, w.view.Members(), time.Now(), time.Since(s.born))
+	w.readClock()
 	w.checkClockQuorum()
 	w.checkClockSinceLastStart(time.Now())
 	heartbeats := make(chan struct{})
@@ -207,13 +209,31 @@ func (s *scheduler) self(seq int64) member.Heartbeat {
 	if s.o.JobFiles != nil {
 		files = s.o.JobFiles()
 	}
-	return member.Heartbeat{
+	b := member.Heartbeat{
 		ID: s.o.Name, Role: member.RoleScheduler, Incarnation: s.incarnation, Seq: seq,
 		At: time.Now().UTC(), Host: s.o.Host, Version: s.o.Version, Zones: s.o.Zones, Reads: job.NewestVersion,
 		StartedAt: s.born.UTC().Round(0), Lanes: s.heartbeater.Lanes(), Shards: *s.owned.Load(),
 		Closed: closed, ClosedMore: more, JobFiles: files, Drains: s.drains(), LateStarts: s.late.listed(time.Now()),
 		NoTimerTopics: s.anyShard(func(l *loop) bool { return l.status.noTimerTopics.Load() }),
-		ClockJump:     s.recentJump(),
 		TimersWait:    s.anyShard((*loop).timersWait),
+	}
+	s.describeClock(&b)
+	s.describeTroubles(&b)
+	return b
+}
+
+// troubles are what `belfry status` must say about a shard.
+type troubles struct {
+	clockWait member.ClockWait
+	loss      member.Loss
+}
+
+func (s *scheduler) describeTroubles(b *member.Heartbeat) {
+	for _, l := range *cmp.Or(s.status.loops.Load(), new([]*loop)) {
+		t := cmp.Or(l.status.troubles.Load(), &troubles{})
+		b.ClockWait.Add(t.clockWait)
+		if b.At.Sub(t.loss.At) < member.LossShownFor {
+			b.Loss.Add(t.loss)
+		}
 	}
 }

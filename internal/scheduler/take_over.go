@@ -70,7 +70,7 @@ func (t *term) load(ctx context.Context) error {
 		t.written.Gaps = t.written.Gaps.With(MovingGap(t.drainingSince))
 	}
 	t.core.SetGaps(t.written.Gaps)
-	t.replayed = t.written.Jobs
+	t.replayed, t.recordChanged = t.written.Jobs, t.written.Stopped
 	t.intake.Resume(shard.Offsets{Jobs: t.written.Jobs, Commands: t.written.Commands, Events: t.written.Events})
 	if err := t.replay(ctx); err != nil {
 		return err
@@ -79,6 +79,12 @@ func (t *term) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	starts, err := t.starts(ctx) // after the reading, during which Kafka may have deleted records
+	if err != nil {
+		return err
+	}
+	t.checkExpired(starts)
+	t.early.Commands, t.early.Events = max(t.early.Commands, starts.Commands), max(t.early.Events, starts.Events)
 	return t.loadJobs(ctx, append(t.refusedBefore(), unreadable...), asked)
 }
 

@@ -51,6 +51,8 @@ type timerFeed struct {
 	want            sync.Once
 	due             atomic.Pointer[time.Time]
 	jobsRead        atomic.Int64
+	// handled is how far all requests of the shard are applied, or nil. The core only hears of that every timerIdleEvery.
+	handled atomic.Pointer[map[int32]int64]
 	// unapplied belongs to the loop.
 	unapplied bool
 
@@ -88,6 +90,7 @@ func (f *timerFeed) feed(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+		f.handled.Store(nil)
 		f.status.timersFailing.SetIfZero(time.Now())
 		f.metrics.errors.WithLabelValues(whatTimers, string(kafka.Classify(err))).Inc()
 		if time.Since(logged) > time.Minute {
@@ -142,6 +145,7 @@ func (f *timerFeed) follow(ctx context.Context) (err error) {
 			}
 		}
 		f.next = poller.Next()
+		f.handled.Store(new(maps.Clone(f.next)))
 		if int(f.queues.existing(ctx, f.o.Names.Timers())) > len(f.next) {
 			return errTimersChanged
 		}

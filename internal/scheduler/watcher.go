@@ -103,6 +103,7 @@ func (w *watcher) observe(r *kgo.Record) bool {
 	}
 	w.view.ObserveAt(r.Partition, b, time.Since(w.born))
 	w.clocks.Observe(&b, time.Since(w.born))
+	w.noteWrongClock(&b)
 	w.skew.observe(&b, time.Now())
 	w.notifyReplaced(b)
 	if w.isOutside(b.ID) { // another scheduler takes over after a pause of member.IdleEvery
@@ -258,7 +259,7 @@ func (w *watcher) rebalance(ctx context.Context) {
 			w.o.Log.Info("handing a group of jobs (shard) over to another scheduler", "shard", p, "to", owners[p])
 			delete(w.loops, p)
 			// Do not wait, because the next owner fences this one anyway.
-			l.cancel()
+			l.cancel(errHandedOver)
 		}
 	}
 	for p, owner := range owners {
@@ -314,7 +315,7 @@ func (w *watcher) warnOtherZones() {
 
 func (w *watcher) stopLoops() {
 	for _, l := range w.loops {
-		l.cancel()
+		l.cancel(nil)
 	}
 	for _, l := range w.loops {
 		<-l.done

@@ -39,6 +39,11 @@
 // In the worlds of WithPauses, a worker's clocks stop with its machine or run at another rate, Kafka deletes
 // heartbeats that announced starts, and workers are replaced while they are cut off (pauses.go).
 //
+// # Wrong times
+//
+// In the worlds of WithWrongTimes, clocks are wrong by minutes, hours or years, machines are suspended, and topics
+// expire during long stops (wrong_times.go). check.JudgeTime judges them by the true time.
+//
 // # Graphs
 //
 // In the worlds of WithGraph, jobs need each other, and users repair runs and request chains

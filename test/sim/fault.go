@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/claim"
@@ -252,9 +253,13 @@ func (w *world) jump(n *node) {
 	n.skew = max(-w.cfg.Clocks, min(w.cfg.Clocks, n.skew+by))
 	w.trace("fault", "", "", "the clock of %s is off by %s", n.name, n.skew)
 	w.recordFault("clock", 0)
-	// Real members read the clock at least once a second.
+	w.rereadClocks(n)
+}
+
+// rereadClocks lets the schedulers among the nodes notice a jump. Real ones read the clock at least once a second.
+func (w *world) rereadClocks(nodes ...*node) {
 	for _, s := range w.schedulers {
-		if s.node == n {
+		if slices.Contains(nodes, s.node) {
 			s.after(w.upTo(time.Second), func() {
 				for _, p := range s.owned() {
 					if t := s.loops[p].term; t != nil {

@@ -13,8 +13,8 @@ type record struct {
 	value  any // nil for a tombstone
 	txn    *transaction
 	marker bool
-	// at is the timestamp of a heartbeat.
-	at time.Time
+	// at is the timestamp of a heartbeat, and written the true time at which the record was appended.
+	at, written time.Time
 }
 
 // partition is the log of a partition.
@@ -25,9 +25,12 @@ type partition struct {
 	// replicas contains the brokers that hold it.
 	replicas []int
 	recs     []record
-	end      int64 // the next offset
-	high     int64 // the high watermark; only records below it are replicated and can be read
-	shown    time.Duration
+	// expired has the records before the offset start, which only the judge can still read.
+	expired []record
+	start   int64
+	end     int64 // the next offset
+	high    int64 // the high watermark; only records below it are replicated and can be read
+	shown   time.Duration
 	// open contains the transactions with records but no marker in this
 	// partition, with their first offset.
 	open    []openAt
@@ -48,7 +51,7 @@ func (p *partition) append(txn *transaction, marker bool, done func(), recs ...r
 		p.open = append(p.open, openAt{txn, p.end})
 	}
 	for _, r := range recs {
-		r.offset, r.txn, r.marker = p.end, txn, marker
+		r.offset, r.txn, r.marker, r.written = p.end, txn, marker, p.w.real(p.w.now)
 		p.end++
 		p.recs = append(p.recs, r)
 	}
@@ -127,6 +130,17 @@ func (p *partition) compact() {
 	}
 	clear(p.recs[len(kept):])
 	p.recs = kept
+}
+
+// expire deletes all records, as the retention does during a long stop.
+func (p *partition) expire() {
+	p.expired, p.recs, p.start = append(p.expired, p.recs...), nil, p.end
+}
+
+// ever calls each for all committed records, including the expired ones.
+func (p *partition) ever(each func(*record)) {
+	all := partition{recs: slices.Concat(p.expired, p.recs)}
+	all.between(0, p.high, true, each)
 }
 
 // drop deletes all records except the last ones.

@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
+	"github.com/belfry-cron/belfry/internal/core/wallclock"
 )
 
 // The intervals of a real scheduler (package scheduler).
@@ -24,6 +25,8 @@ type scheduler struct {
 	*node
 	incarnation  int64
 	born         time.Duration
+	suspended    time.Duration // how long its machine was suspended, as far as that knows
+	clock        wallclock.Watch
 	view         member.View
 	loops        map[int32]*loop
 	members      []*reader
@@ -44,7 +47,8 @@ func (s *scheduler) start() {
 	s.bootID++
 	s.alive, s.frozen = true, 0
 	s.incarnation = s.w.real(s.w.now).UnixNano()
-	s.view, s.loops = member.View{}, map[int32]*loop{}
+	s.view, s.loops, s.clock = member.View{}, map[int32]*loop{}, wallclock.Watch{}
+	s.readClock()
 	s.inFlight, s.own, s.sent = make([]bool, s.w.cfg.Lanes), make([]time.Duration, s.w.cfg.Lanes), map[int64]time.Duration{}
 	s.snapshotting, s.stopping, s.seq, s.search = false, false, 0, nil
 	s.w.trace(s.name, "", "", "starts, boot %d", s.bootID)
@@ -97,6 +101,12 @@ func (s *scheduler) observe(lane *partition, r *record, heard bool) {
 // mono returns the time since the scheduler began to read.
 func (s *scheduler) mono() time.Duration { return s.w.now - s.born }
 
+// readClock returns what the scheduler has seen of its clock.
+func (s *scheduler) readClock() wallclock.Evidence {
+	s.clock.Observe(s.wall(), s.w.now+s.suspended)
+	return s.clock.Evidence
+}
+
 func (s *scheduler) reader() member.Reader {
 	return s.w.mutant.reader(member.Reader{Now: s.mono(), LastEcho: s.own})
 }
@@ -127,16 +137,24 @@ func (s *scheduler) close() {
 	}
 }
 
-// leave gives up the shards and sends a last heartbeat.
+// leave saves the shards, gives them up and sends a last heartbeat.
 func (s *scheduler) leave() {
+	const saveTakes = 300 * time.Millisecond
 	s.stopping = true
 	for _, p := range s.owned() {
-		s.loops[p].stop()
-		delete(s.loops, p)
+		if t := s.loops[p].term; t != nil {
+			t.save()
+		}
 	}
-	b := s.self()
-	b.Seq, b.Leaving = math.MaxInt64, true
-	s.send(b)
+	s.after(saveTakes, func() {
+		for _, p := range s.owned() {
+			s.loops[p].stop()
+			delete(s.loops, p)
+		}
+		b := s.self()
+		b.Seq, b.Leaving = math.MaxInt64, true
+		s.send(b)
+	})
 	s.after(time.Second, s.crash)
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/core/wallclock"
 )
 
 // loop owns a shard while it belongs to the scheduler. It takes the shard over,
@@ -86,10 +87,13 @@ type term struct {
 	epoch int
 	core  *shard.Shard
 
-	intake   *shard.Intake
-	written  shardRecord
-	replayed int64
-	readers  []*reader
+	intake  *shard.Intake
+	written topic.ShardRecord
+	// recordChanged says that the next transaction must write that record.
+	recordChanged bool
+	clockSeen     wallclock.Evidence
+	replayed      int64
+	readers       []*reader
 	// unhandled contains the reports that the last owner had not handled.
 	unhandled []shard.Input
 	// afterCommit, if set, passes on the snapshot that came while the shard was busy.
@@ -104,13 +108,6 @@ type term struct {
 	askedAt time.Duration
 	fences  map[run.ID]int64 // the latest fence of each run; only mutants use it
 	begun   time.Duration    // when the latest transaction began; only mutants use it
-}
-
-// shardRecord contains how far the topics were read, and from where a new owner
-// must replay the events.
-type shardRecord struct {
-	read   shard.Offsets
-	replay int64
 }
 
 func (t *term) close() {
@@ -155,7 +152,7 @@ func (t *term) load(recs []record, _ int64) {
 		case r.key == topic.BarrierKey:
 			ours = r.value == t.s.incarnation
 		case r.key == topic.ShardKey:
-			t.written = r.value.(shardRecord)
+			t.written = r.value.(topic.ShardRecord)
 		case r.value == nil:
 			delete(states, r.key)
 		default:
@@ -175,9 +172,11 @@ func (t *term) load(recs []record, _ int64) {
 	}
 	slices.SortFunc(all, func(a, b jobstate.JobState) int { return strings.Compare(a.Job, b.Job) })
 	t.core = shard.New(shard.Config{Shard: t.shard, By: t.s.name, Lead: t.w.cfg.Lead, BatchWindow: shard.BatchWindowFor(t.w.cfg.Lead)}, all)
-	t.replayed = t.written.read.Jobs
-	t.intake.Resume(t.written.read)
+	t.core.SetGaps(t.written.Gaps)
+	t.replayed, t.recordChanged = t.written.Jobs, t.written.Stopped
+	t.intake.Resume(shard.Offsets{Jobs: t.written.Jobs, Commands: t.written.Commands, Events: t.written.Events})
 	t.replay()
+	t.checkExpired()
 	t.read("jobs", 0, func(recs []record, next int64) {
 		var inputs []shard.Input
 		for i := range recs {
@@ -195,18 +194,55 @@ func (t *term) load(recs []record, _ int64) {
 func (t *term) replay() {
 	p := t.w.partition("events", t.shard)
 	if t.w.mutant.NoReplay {
-		t.written.replay = p.high
+		t.written.Replay = p.high
 	}
-	p.between(t.written.replay, p.high, true, func(r *record) {
+	p.between(t.written.Replay, p.high, true, func(r *record) {
 		t.core.Replay(run.Logged{Event: r.value.(run.Event), Offset: r.offset})
 	})
-	handled := t.w.mutant.replayed(t, t.core.EndReplay(t.written.read.Events, t.written.replay))
+	handled := t.w.mutant.replayed(t, t.core.EndReplay(t.written.Events, t.written.Replay))
 	p.between(handled, p.stable(), true, func(r *record) {
 		if in := t.input(r); in != nil && !(t.w.mutant.LoseSignals && r.value.(run.Event).Signal != nil) {
 			t.unhandled = append(t.unhandled, in)
 		}
 	})
 	t.intake.Read.Events = max(handled, p.stable())
+}
+
+// checkExpired tells the core of events that it should have replayed, and that are deleted.
+func (t *term) checkExpired() {
+	start, now := t.w.partition("events", t.shard).start, t.s.wall()
+	if t.written.At.IsZero() || !t.written.LacksEvents(start, now) {
+		return
+	}
+	loss := t.core.LoseEvents(shard.LostEvents{Start: start, OnlyReports: t.written.Stopped, SavedAt: t.written.At}, now)
+	t.recordChanged = true
+	t.w.times.noteLoss(t.shard, loss)
+}
+
+// record returns the current record of the shard.
+func (t *term) record() topic.ShardRecord {
+	read := t.intake.Read
+	return topic.ShardRecord{
+		Jobs: read.Jobs, Commands: read.Commands, Events: read.Events, Replay: t.core.ReplayFrom(), ReplayMoves: true,
+		Gaps: t.core.Gaps(), At: t.s.wall(),
+	}
+}
+
+// save writes all states, and then stops the loop. It waits for a step that is under way.
+func (t *term) save() {
+	if t.busy && !t.closed {
+		t.s.after(10*time.Millisecond, t.save)
+		return
+	}
+	if t.closed {
+		return
+	}
+	t.step(append(t.intake.Next(t.w.now), shard.Stopping{}), func() {
+		t.stop()
+		stopped := t.record()
+		stopped.Stopped = t.core.Saved()
+		t.transact([]batchOf{{t.w.partition("state", t.shard), []record{{key: topic.ShardKey, value: stopped}}}}, func(error) {})
+	})
 }
 
 // feed follows the topics of the shard from the positions in its record.
@@ -330,6 +366,9 @@ func (t *term) scheduleStep() {
 // step decides and commits until there is nothing left to decide.
 func (t *term) step(inputs []shard.Input, then func()) {
 	now := t.s.wall()
+	if seen := t.s.readClock(); seen != t.clockSeen {
+		inputs, t.clockSeen = append([]shard.Input{shard.ClockSeen{Evidence: seen}}, inputs...), seen
+	}
 	effects := t.core.Step(t.w.mutant.inputs(t, inputs), now)
 	t.w.mutant.effects(t, &effects)
 	decided := !effects.Empty()
@@ -349,7 +388,7 @@ func (t *term) step(inputs []shard.Input, then func()) {
 		t.scheduleStep()
 	}
 	t.busy = true
-	if !t.intake.Commits(&effects, false, t.w.now) {
+	if !t.intake.Commits(&effects, t.recordChanged, t.w.now) {
 		finish()
 		return
 	}
@@ -405,7 +444,10 @@ func (t *term) batches(f shard.Effects) []batchOf {
 	events, state := t.w.partition("events", t.shard), t.w.partition("state", t.shard)
 	for _, ev := range f.Events {
 		add(events, record{key: ev.Job, value: ev})
-		if ev.Type != run.EventEnqueued {
+		switch {
+		case ev.Run == "" && !ev.Due.IsZero():
+			t.w.trace(t.s.name, ev.Job, "", "decides %s from %s through %s %s", ev.Type, date(ev.Due), date(ev.Through), ev.Reason)
+		case ev.Type != run.EventEnqueued:
 			t.w.trace(t.s.name, ev.Job, ev.Run, "decides %s attempt %d fence %d %s %s", ev.Type, ev.Attempt, ev.Fence, ev.State, ev.Reason)
 		}
 	}
@@ -426,8 +468,9 @@ func (t *term) batches(f shard.Effects) []batchOf {
 	for _, name := range f.Forget {
 		add(state, record{key: name})
 	}
-	if t.intake.Positions(&f) {
-		add(state, record{key: topic.ShardKey, value: shardRecord{t.intake.Read, t.core.ReplayFrom()}})
+	if t.recordChanged || t.intake.Positions(&f) {
+		add(state, record{key: topic.ShardKey, value: t.record()})
+		t.recordChanged = false
 	}
 	return all
 }

@@ -12,6 +12,7 @@ import (
 // traceLine is a line of the trace: an actor, a run, and an event.
 type traceLine struct {
 	at   time.Duration
+	time time.Time
 	who  string
 	job  string
 	run  run.ID
@@ -20,11 +21,13 @@ type traceLine struct {
 
 func (w *world) trace(who, job string, id run.ID, format string, args ...any) {
 	if w.cfg.Trace {
-		w.entries = append(w.entries, traceLine{w.now, who, job, id, fmt.Sprintf(format, args...)})
+		w.entries = append(w.entries, traceLine{w.now, w.real(w.now), who, job, id, fmt.Sprintf(format, args...)})
 	}
 }
 
 func clock(t time.Time) string { return t.UTC().Format("15:04:05.000") }
+
+func date(t time.Time) string { return t.UTC().Format(time.DateTime) }
 
 // storyMost is the maximum number of violations with a complete story.
 const storyMost = 3
@@ -80,5 +83,5 @@ func (w *world) printLine(b *strings.Builder, e traceLine) {
 	if e.run != "" {
 		what += " " + string(e.run[:8])
 	}
-	fmt.Fprintf(b, "  %s %-6s %-18s %s\n", clock(w.real(e.at)), e.who, what, e.text)
+	fmt.Fprintf(b, "  %s %-6s %-18s %s\n", clock(e.time), e.who, what, e.text)
 }

@@ -36,6 +36,8 @@ type users struct {
 	lengths map[string]time.Duration
 	asked   int
 	widest  time.Duration // maximum difference between clocks
+	skew    time.Duration // of their own clock
+	absent  time.Duration // until then, everything is stopped
 }
 
 func newUsers(w *world) *users {
@@ -149,6 +151,9 @@ func (p *users) randomSchedule(j *job.Job) {
 	j.Seconds = fields == 6
 }
 
+// wall returns the time by the users' clock.
+func (p *users) wall() time.Time { return p.w.real(p.w.now).Add(p.skew) }
+
 // shard returns the shard of a job.
 func (p *users) shard(name string) int32 { return topic.Partition(name, p.w.cfg.Shards) }
 
@@ -160,8 +165,7 @@ func (p *users) apply(name string) {
 	}
 	j := p.jobs[name]
 	p.there[name] = true
-	now := p.w.real(p.w.now)
-	p.write(name, &j, record{key: name, value: definition{job: j, at: now}})
+	p.write(name, &j, record{key: name, value: definition{job: j, at: p.wall()}})
 	p.w.trace("users", name, "", "apply %q overlap %s retries %d on_lost %s paused %v needs %v each %q lock %q",
 		j.Schedule, j.Overlap, j.Retries, j.OnLost, j.Paused, j.Needs, j.Each, j.Lock)
 }
@@ -251,7 +255,7 @@ func (p *users) request(r run.Request) string {
 		return ""
 	}
 	p.asked++
-	r.ID, r.At = fmt.Sprintf("r%d", p.asked), p.w.real(p.w.now)
+	r.ID, r.At = fmt.Sprintf("r%d", p.asked), p.wall()
 	shard := p.shard(r.Job)
 	for range 1 + p.w.rng.IntN(2) {
 		c := &check.Request{Request: r}

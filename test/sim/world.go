@@ -58,6 +58,8 @@ type Config struct {
 	SlowCommits bool
 	// Pauses adds paused machines, clocks with other rates, expiring heartbeats and replaced workers.
 	Pauses bool
+	// WrongTimes replaces random jobs and faults by wrong clocks, suspended machines and long stops.
+	WrongTimes bool
 	// Overload, if set, replaces random jobs and faults by its own.
 	Overload *Overload
 	Mutant   Mutant
@@ -93,6 +95,9 @@ type world struct {
 	recallStall       time.Duration // how long each transaction with a recall stalls
 	pauseSender       time.Duration // how long the next worker that sends a message is paused
 	freezeNext        time.Duration // how long the next node that starts a run is frozen
+
+	// times is nil unless the world has WrongTimes.
+	times *timeFaults
 
 	users     *users
 	lines     []check.Line
@@ -138,7 +143,7 @@ func Run(cfg Config) (Result, error) {
 	}
 	w.now = w.end()
 	evidence := w.evidence()
-	report, err := check.Judge(evidence)
+	report, err := w.judge(evidence)
 	if err = errors.Join(err, w.err); err != nil {
 		return Result{}, fmt.Errorf("seed %d: %w", cfg.Seed, err)
 	}
@@ -155,6 +160,13 @@ func Run(cfg Config) (Result, error) {
 		r.Trace = w.explain(report)
 	}
 	return r, nil
+}
+
+func (w *world) judge(e check.Evidence) (check.Report, error) {
+	if w.times != nil {
+		return check.JudgeTime(w.times.evidence(e)), nil
+	}
+	return check.Judge(e)
 }
 
 func repeatedClaims(events []run.Event) (n int) {
@@ -236,6 +248,9 @@ func (w *world) begin() {
 	if o := w.cfg.Overload; o != nil {
 		w.beginOverload(o)
 		return
+	}
+	if w.cfg.WrongTimes {
+		w.beginWrongTimes()
 	}
 	w.recordFault("start", 0)
 	if w.cfg.SlowCommits {
@@ -409,7 +424,7 @@ func (w *world) evidence() check.Evidence {
 	}
 	for _, p := range w.order {
 		var log []run.Logged
-		p.between(0, p.high, true, func(r *record) {
+		p.ever(func(r *record) {
 			switch v := r.value.(type) {
 			case run.Event:
 				if v.Type != run.EventSignal {

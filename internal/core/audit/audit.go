@@ -42,6 +42,7 @@ const (
 	JobUnmute     Action = "job.unmute"
 	WorkerDrain   Action = "worker.drain"
 	WorkerUndrain Action = "worker.undrain"
+	ClockAccept   Action = "clock.accept"
 
 	// RunDeleteOutput is more than a note: readers hide the output because of this record.
 	RunDeleteOutput Action = "run.delete_output"

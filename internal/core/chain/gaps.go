@@ -10,7 +10,7 @@ import (
 
 // endsUnknown reports whether work that was cancelled for a reason may have gone on without a record.
 func endsUnknown(reason string) bool {
-	return reason == run.ReasonRestored || reason == run.ReasonSalvaged || reason == run.ReasonMoved
+	return run.Reason(reason).Is(run.ReasonRestored, run.ReasonSalvaged, run.ReasonEventsLost, run.ReasonMoved)
 }
 
 // mayHaveRun returns why it is not known whether a due time has run, or "".

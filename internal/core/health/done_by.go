@@ -40,12 +40,42 @@ func (c *check) checkDoneBy() {
 	next := c.nextNotDone()
 	isNew := c.reached(next.certainAt)
 	if isNew {
-		c.missDoneBy(next)
+		c.missDoneBy(c.lastNotDone(next))
 	}
 	if last := w.FindOverdue(job.WhenNotDone); last != nil {
 		found := c.notDone(doneBy{due: last.Due, by: last.Until}, c.now)
 		found.New = isNew
 		c.add(found)
+	}
+}
+
+// lastNotDone returns the latest deadline that is missed, given the first. After an outage or a jump of the clock,
+// one notice stands for all of them. It searches back from now, because there may be thousands.
+func (c *check) lastNotDone(first doneBy) doneBy {
+	last := first
+	for back := 24 * time.Hour; last == first && back < c.now.Sub(first.by); back *= 2 {
+		last = c.laterNotDone(first, c.now.Add(-back))
+	}
+	return c.laterNotDone(last, last.by)
+}
+
+// laterNotDone returns the latest missed deadline of the due times from an instant on, or else known.
+func (c *check) laterNotDone(known doneBy, from time.Time) doneBy {
+	for {
+		d, found := c.doneByAfter(instant.Latest(from.Add(-time.Nanosecond), c.doneThrough()))
+		if !found || !c.reached(c.certainAt(d)) {
+			return known
+		}
+		known, from = d, d.by
+	}
+}
+
+// NoteDecidedEarly is called when the job passes over a due time that a clock has decided while it was ahead.
+// The job owes no further run for it, unless its early run has failed.
+func (j Job) NoteDecidedEarly(due time.Time) {
+	failed := slices.ContainsFunc(j.State.Recent, func(r jobstate.Summary) bool { return r.Due.Equal(due) && r.Failed() })
+	if !failed {
+		j.excuse(run.Range{From: due.UTC(), To: j.State.Through})
 	}
 }
 
@@ -74,9 +104,12 @@ func (j Job) doneThrough() time.Time {
 }
 
 // nextDoneBy returns the deadline that follows the first owed due time, however far away that is.
-func (j Job) nextDoneBy() (d doneBy, found bool) {
+func (j Job) nextDoneBy() (d doneBy, found bool) { return j.doneByAfter(j.doneThrough()) }
+
+// doneByAfter returns the deadline that follows the first owed due time after an instant.
+func (j Job) doneByAfter(after time.Time) (d doneBy, found bool) {
 	clock, err := time.Parse(job.DoneByForm, j.Def.DoneBy)
-	first := j.nextOwed(j.doneThrough())
+	first := j.nextOwed(after)
 	if err != nil || first.IsZero() {
 		return d, false
 	}

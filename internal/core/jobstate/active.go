@@ -168,8 +168,11 @@ func ReadyAt(trigger run.Trigger, now time.Time) time.Time {
 
 // Took returns the duration of an attempt in whole milliseconds, as in records.
 // It is at least one if the attempt ran.
-func Took(o *run.Outcome) time.Duration {
+func Took(o *run.Outcome, recordedAt time.Time) time.Duration {
 	if o == nil || o.StartedAt.IsZero() || o.EndedAt.Before(o.StartedAt) {
+		return 0
+	}
+	if o.EndedAt.Sub(recordedAt) > ClockTolerance { // the clock may have jumped while the command ran
 		return 0
 	}
 	return min(max(o.EndedAt.Sub(o.StartedAt).Truncate(time.Millisecond), time.Millisecond), job.MaxDuration)

@@ -56,6 +56,6 @@ func (st *JobState) ApplyHold(r *run.Request) {
 		}
 		st.Holds.MutedUntil = r.Until.UTC()
 	case run.RequestRun, run.RequestCancel, run.RequestRequeue, run.RequestReplay, run.RequestDiscard, run.RequestMarkSucceeded, run.RequestBackfill,
-		run.RequestBackfillPause, run.RequestBackfillResume, run.RequestBackfillCancel, run.RequestRemoveHost, run.RequestTimer, run.RequestDrain:
+		run.RequestBackfillPause, run.RequestBackfillResume, run.RequestBackfillCancel, run.RequestRemoveHost, run.RequestTimer, run.RequestDrain, run.RequestAcceptClock:
 	}
 }

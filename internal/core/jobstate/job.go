@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // JobState contains everything about a job that must survive its scheduler. It
@@ -242,6 +243,33 @@ func (st *JobState) Remembers(id run.ID) bool {
 	return st.Find(id) != nil || slices.ContainsFunc(st.Recent, func(r Summary) bool { return r.ID == id })
 }
 
+// HasRunIn reports whether a due time in a period has a run, apart from one. That happens if it was staged before an edit.
+func (st *JobState) HasRunIn(period run.Range, except run.ID) bool {
+	for id, due := range st.KnownRuns {
+		if period.Contains(due) && id != except && id == run.NewID(st.Job, due, "") {
+			return true
+		}
+	}
+	return false
+}
+
+// KnownRuns yields the ID and the due time of each run for which Knows is true.
+func (st *JobState) KnownRuns(yield func(run.ID, time.Time) bool) {
+	more := true
+	for i := 0; more && i < len(st.Active); i++ {
+		more = yield(st.Active[i].ID, st.Active[i].Due)
+	}
+	for i := 0; more && i < len(st.Recent); i++ {
+		more = yield(st.Recent[i].ID, st.Recent[i].Due)
+	}
+	for i := 0; more && i < len(st.Deferred); i++ {
+		more = yield(st.Deferred[i].ID, st.Deferred[i].Due)
+	}
+	for i := 0; more && st.Links != nil && i < len(st.Links.Waiting); i++ {
+		more = yield(st.Links.Waiting[i].ID, st.Links.Waiting[i].Due)
+	}
+}
+
 // Remember adds the result of a run to Recent, before the run is removed from
 // Active. It leaves out due times that an edit has removed. A later edit may
 // bring them back, and then they must run.
@@ -265,12 +293,11 @@ func (st *JobState) Remember(sum Summary, reason string) {
 	if sum.State == run.StateSkipped && reason == run.ReasonEdited {
 		return
 	}
-	st.forgetEarlyResults(sum)
 	st.Recent = append(st.Recent, sum)
 	over := len(st.Recent) - MaxRecent
 	newest, last := st.decisive()
 	st.Recent = slices.DeleteFunc(st.Recent, func(r Summary) bool {
-		if over <= 0 || r.ID == newest || r.ID == last || over <= maxReopened && r.Due.After(st.Through) {
+		if over <= 0 || r.ID == newest || r.ID == last || over <= maxReopened && r.Due.After(instant.Latest(st.Through, st.Clock.Reached)) {
 			return false
 		}
 		over--
@@ -282,7 +309,7 @@ func (st *JobState) Remember(sum Summary, reason string) {
 // Succeed ends a according to the worker's report of its success.
 func (st *JobState) Succeed(a *Active, ev *run.Event) {
 	st.Remember(Summary{
-		ID: a.ID, Due: a.Due, State: run.StateSucceeded, Attempts: a.Attempt, EndedAt: ev.At.UTC(), Took: Took(ev.Outcome), OtherParams: ev.OtherParams,
+		ID: a.ID, Due: a.Due, State: run.StateSucceeded, Attempts: a.Attempt, EndedAt: ev.At.UTC(), Took: Took(ev.Outcome, ev.At), OtherParams: ev.OtherParams,
 		Repeat: a.Trigger.Repeats(),
 	}, "")
 	st.Remove(a.ID)

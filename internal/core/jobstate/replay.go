@@ -47,7 +47,7 @@ func (st *JobState) Replay(ev *run.Event) {
 			st.Watch.NoteSkipped(ev)
 		}
 		st.Remember(Summary{
-			ID: ev.Run, Due: ev.Due, State: ev.State, Attempts: ev.Attempt, EndedAt: ev.At, Took: Took(ev.Outcome), OtherParams: ev.OtherParams,
+			ID: ev.Run, Due: ev.Due, State: ev.State, Attempts: ev.Attempt, EndedAt: ev.At, Took: Took(ev.Outcome, ev.At), OtherParams: ev.OtherParams,
 			Repeat: ev.Trigger.Repeats(),
 		}, ev.Reason)
 		st.Remove(ev.Run)

@@ -17,6 +17,27 @@ func (r *Summary) Failed() bool {
 	return r.State == run.StateDead || r.State == run.StateFailed || r.State == run.StateTimedOut || r.State == run.StateLost
 }
 
+// Early reports whether r has ended long before its due time, because a clock was ahead.
+func (r *Summary) Early() bool { return r.Due.Sub(r.EndedAt) > ClockTolerance && !r.EndedAt.IsZero() }
+
+// order returns the time that orders r among the results. That of an early run would put it after those to come.
+func (r *Summary) order() time.Time {
+	if r.Early() {
+		return r.EndedAt
+	}
+	return r.Due
+}
+
+// NewestSuccess returns the newest due time that has succeeded, and not early. It is zero if there is none.
+func NewestSuccess(results []Summary) (due time.Time) {
+	for i := range results {
+		if r := &results[i]; r.Succeeded() && !r.Early() {
+			due = instant.Latest(due, r.Due)
+		}
+	}
+	return due
+}
+
 // ShowsPresentState reports whether r says how the job is doing now. A successful backfill of last week does not.
 func (r *Summary) ShowsPresentState() bool {
 	ownSuccess := r.Succeeded() && !r.Repeat
@@ -33,7 +54,7 @@ func FailuresInRow(results []Summary) (failures []Summary) {
 	for i := range results {
 		r := &results[i]
 		if r.Succeeded() {
-			newestSuccess = instant.Latest(newestSuccess, r.Due)
+			newestSuccess = instant.Latest(newestSuccess, r.order())
 		}
 		if r.ShowsPresentState() {
 			lastSucceeded = r.Succeeded()
@@ -43,7 +64,7 @@ func FailuresInRow(results []Summary) (failures []Summary) {
 		return nil
 	}
 	for _, r := range results {
-		notEnded := newestSuccess.IsZero() || r.Due.After(newestSuccess)
+		notEnded := newestSuccess.IsZero() || r.order().After(newestSuccess)
 		if r.Failed() && notEnded {
 			failures = append(failures, r)
 		}
@@ -54,7 +75,7 @@ func FailuresInRow(results []Summary) (failures []Summary) {
 // HasProblemAfter reports whether a later due time makes the job failing, stalled or overdue.
 func (st *JobState) HasProblemAfter(due time.Time) bool {
 	failures := FailuresInRow(st.Recent)
-	failed := slices.ContainsFunc(failures, func(r Summary) bool { return r.Due.After(due) })
+	failed := slices.ContainsFunc(failures, func(r Summary) bool { return r.order().After(due) })
 	// With depends_on_past, the later due times only wait for the repair of the failure.
 	stalled := len(failures) == 0 && st.Stall != nil && instant.Latest(st.Stall.Since, st.Owed.newest()).After(due)
 	notDone := st.Watch.FindOverdue(job.WhenNotDone)
@@ -63,22 +84,22 @@ func (st *JobState) HasProblemAfter(due time.Time) bool {
 }
 
 // SettledThrough returns the time up to which the job's due times have been followed by a result.
-func (st *JobState) SettledThrough() (through time.Time) {
+func (st *JobState) SettledThrough() time.Time {
+	through := NewestSuccess(st.Recent)
 	for i := range st.Recent {
-		r := &st.Recent[i]
-		if r.Succeeded() {
-			through = instant.Latest(through, r.Due)
-		}
-		if r.ShowsPresentState() && !r.Repeat {
+		if r := &st.Recent[i]; r.settlesEarlier() {
 			through = instant.Latest(through, r.EndedAt)
 		}
 	}
 	return through
 }
 
+// settlesEarlier reports whether the due times before the end of r are no longer owed.
+func (r *Summary) settlesEarlier() bool { return r.ShowsPresentState() && !r.Repeat && !r.Early() }
+
 // HasResultSince reports whether a run that is no repetition has succeeded or failed since an instant.
 func (st *JobState) HasResultSince(at time.Time) bool {
-	return slices.ContainsFunc(st.Recent, func(r Summary) bool { return r.ShowsPresentState() && !r.Repeat && !r.EndedAt.Before(at) })
+	return slices.ContainsFunc(st.Recent, func(r Summary) bool { return r.settlesEarlier() && !r.EndedAt.Before(at) })
 }
 
 // decisive returns the runs of Recent that FailuresInRow needs: the result with the newest due time,
@@ -93,9 +114,9 @@ func (st *JobState) decisive() (newest, last run.ID) {
 		if r.ShowsPresentState() {
 			last = r.ID
 		}
-		repairsNewest := r.Due.Equal(due) && r.Succeeded()
-		if r.Due.After(due) || repairsNewest {
-			newest, due = r.ID, r.Due
+		repairsNewest := r.order().Equal(due) && r.Succeeded()
+		if r.order().After(due) || repairsNewest {
+			newest, due = r.ID, r.order()
 		}
 	}
 	return newest, last

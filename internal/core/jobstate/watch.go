@@ -156,7 +156,7 @@ func (st *JobState) Watches(a *Active) bool {
 func (w *Watch) ended(sum Summary) {
 	switch sum.State {
 	case run.StateSucceeded:
-		w.NoteSuccess(sum.Due, sum.EndedAt)
+		w.NoteSuccess(NewestSuccess([]Summary{sum}), sum.EndedAt)
 	case run.StateDead:
 		if w.Failures == 0 || sum.EndedAt.Before(w.FailingSince) {
 			w.FailingSince = sum.EndedAt

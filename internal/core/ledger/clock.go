@@ -4,13 +4,18 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // setBack applies a clock_set_back event.
 func (l *Ledger) setBack(e *run.Event) {
 	h := l.history(e.Job)
-	h.skips = slices.DeleteFunc(h.skips, func(s Skip) bool { return s.ReopenedBy(e) })
+	var kept []Skip
+	for _, s := range h.skips {
+		kept = append(kept, s.Without(e)...)
+	}
+	h.skips = kept
 	for _, r := range h.runs {
 		if r.ReopenedBy(e) {
 			delete(l.runs, r.ID)
@@ -25,9 +30,53 @@ func (l *Ledger) setBack(e *run.Event) {
 	h.runs = slices.DeleteFunc(h.runs, func(r *Run) bool { return r.ReopenedBy(e) })
 }
 
-// ReopenedBy reports whether a clock_set_back event takes s back.
+// ReopenedBy reports whether a clock_set_back event takes back some of the due times of s.
 func (s *Skip) ReopenedBy(e *run.Event) bool {
-	return e.Reason == run.ClockReopened && !s.Due.Before(e.Due) && !s.Through.After(e.Through)
+	return e.Reason == run.ClockReopened && !s.Due.After(e.Through) && !s.Through.Before(e.Due)
+}
+
+// Without returns the parts of s that a clock_set_back event leaves skipped.
+func (s *Skip) Without(e *run.Event) (parts []Skip) {
+	if !s.ReopenedBy(e) {
+		return []Skip{*s}
+	}
+	if s.Due.Before(e.Due) {
+		parts = append(parts, s.part(s.Due, e.Due.Add(-time.Millisecond), e.Timing))
+	}
+	if s.Through.After(e.Through) {
+		parts = append(parts, s.part(e.Through.Add(time.Millisecond), s.Through, e.Timing))
+	}
+	return parts
+}
+
+// part returns the due times of s from one instant through another. It has no count unless the timing is that of s.
+func (s *Skip) part(from, through time.Time, timing *job.Timing) Skip {
+	part := *s
+	part.Due, part.Through, part.Count = from, through, 0
+	dues := slices.DeleteFunc(s.dueTimes(timing), func(due time.Time) bool { return due.Before(from) || due.After(through) })
+	if len(dues) > 0 {
+		part.Due, part.Through, part.Count = dues[0].UTC(), dues[len(dues)-1].UTC(), len(dues)
+	}
+	return part
+}
+
+// dueTimes returns the due times of s, or nil if the timing does not give them.
+func (s *Skip) dueTimes(timing *job.Timing) (dues []time.Time) {
+	const mostInRow = 10_000
+	if timing == nil || s.Count > mostInRow {
+		return nil
+	}
+	times, _, err := job.NewCompiler().Inherit(&job.Job{}, *timing, nil)
+	if err != nil || times == nil {
+		return nil
+	}
+	for due, ok := times.Next(s.Due.Add(-time.Millisecond)); ok && !due.After(s.Through) && len(dues) <= s.Count; due, ok = times.Next(due) {
+		dues = append(dues, due)
+	}
+	if len(dues) != s.Count {
+		return nil
+	}
+	return dues
 }
 
 // ReopenedBy reports whether r is a skipped due time that a clock_set_back event takes back.

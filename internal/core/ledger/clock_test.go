@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -46,4 +47,20 @@ func TestClockThatWasBehind(t *testing.T) {
 			require.Equal(t, c.early, l.Entries("a", due, due)[0].Run.RanEarly())
 		})
 	}
+}
+
+func TestReopeningDividesASeriesOfSkips(t *testing.T) {
+	hour := func(n int) time.Time { return time.Date(2027, 1, 3, n, 0, 0, 0, time.UTC) }
+	series := ledger.Skip{Job: "a", Due: hour(1), Through: hour(8), Count: 8, Reason: run.ReasonMissed}
+	part := func(from, through time.Time, count int) ledger.Skip {
+		return ledger.Skip{Job: "a", Due: from, Through: through, Count: count, Reason: run.ReasonMissed}
+	}
+	reopened := run.Event{Type: run.EventClockSetBack, Reason: run.ClockReopened, Due: hour(2).Add(time.Minute), Through: hour(5)}
+
+	reopened.Timing = &job.Timing{Schedule: "0 * * * *", Timezone: "UTC"}
+	require.Equal(t, []ledger.Skip{part(hour(1), hour(2), 2), part(hour(6), hour(8), 3)}, series.Without(&reopened))
+
+	reopened.Timing.Schedule = "30 * * * *" // the job was edited, so the counts are unknown
+	before, after := reopened.Due.Add(-time.Millisecond), hour(5).Add(time.Millisecond)
+	require.Equal(t, []ledger.Skip{part(hour(1), before, 0), part(after, hour(8), 0)}, series.Without(&reopened))
 }

@@ -201,6 +201,11 @@ func (r *Run) lost(e *run.Event) {
 }
 
 func (r *Run) ended(e *run.Event) {
+	// A server may have read the result before Kafka deleted it.
+	if e.Reason == run.ReasonEventsLost && r.State.Final() {
+		r.note(e)
+		return
+	}
 	r.State, r.Reason, r.EndedAt, r.HostResults = e.State, e.Reason, e.At, e.HostResults
 	if e.HostResults != nil && e.State == run.StateSkipped {
 		r.Attempts = nil // no host has started

@@ -1,9 +1,26 @@
 package member
 
-import "time"
+import (
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
+)
 
 // ClockJump says that the clock of a scheduler was set from one time to another.
 type ClockJump struct {
 	From time.Time `json:"from"`
 	To   time.Time `json:"to"`
+}
+
+// ClockWait says that jobs wait because a scheduler's clock is behind their last decision.
+type ClockWait struct {
+	Jobs int `json:"jobs"`
+	// Until is when the last of them continues, unless an operator accepts the time.
+	Until time.Time `json:"until"`
+}
+
+// Add adds the jobs of another shard.
+func (w *ClockWait) Add(other ClockWait) {
+	w.Jobs += other.Jobs
+	w.Until = instant.Latest(w.Until, other.Until)
 }

@@ -36,12 +36,12 @@ func (w *town) pass(seconds int, off time.Duration, names ...string) (aside time
 		for _, name := range names {
 			w.Observe(new(w.heartbeat(name, 0)), w.now)
 		}
-		aside = w.Aside(w.wall(off), w.now)
+		aside = w.Aside(w.wall(off), time.Time{}, w.now)
 	}
 	return aside
 }
 
-func newTown() *town { return &town{Clocks: member.NewClocks("here", nil, time.Time{}, 0)} }
+func newTown() *town { return &town{Clocks: member.NewClocks("self", "here", nil, time.Time{}, 0)} }
 
 func TestWhoOutvotesAClock(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -62,7 +62,7 @@ func TestWhoOutvotesAClock(t *testing.T) {
 func TestAClockThatJumpsIsOutvotedAtOnceAndUntilItIsRight(t *testing.T) {
 	w := newTown()
 	require.Zero(t, w.pass(3, 0, "s1", "w2"))
-	require.Equal(t, time.Hour, w.Aside(w.wall(time.Hour), w.now))
+	require.Equal(t, time.Hour, w.Aside(w.wall(time.Hour), time.Time{}, w.now))
 	require.Equal(t, time.Hour, w.pass(300, time.Hour), "Kafka stands still")
 	require.Equal(t, time.Hour, w.pass(1, time.Hour, "s1", "w2"), "one heartbeat tells nothing")
 	require.Zero(t, w.pass(2, 0, "s1", "w2"))
@@ -79,14 +79,14 @@ func TestHeartbeatsThatWereHeldUpOutvoteNobody(t *testing.T) {
 		w.now += 50 * time.Millisecond
 		w.Observe(new(w.heartbeat("s1", age)), w.now)
 		w.Observe(new(w.heartbeat("w2", age)), w.now)
-		require.Zero(t, w.Aside(w.wall(0), w.now))
+		require.Zero(t, w.Aside(w.wall(0), time.Time{}, w.now))
 	}
 }
 
 func TestASchedulerThatStartsDoubtsItsClockOnlyIfTheLogDoes(t *testing.T) {
 	start := func(age, off time.Duration) *town {
 		w := &town{}
-		w.Clocks = member.NewClocks("here", []member.Member{
+		w.Clocks = member.NewClocks("self", "here", []member.Member{
 			{Heartbeat: w.heartbeat("s1", age), Status: member.StatusLive}, {Heartbeat: w.heartbeat("w2", age), Status: member.StatusLive},
 		}, w.wall(off), 0)
 		return w
@@ -97,4 +97,48 @@ func TestASchedulerThatStartsDoubtsItsClockOnlyIfTheLogDoes(t *testing.T) {
 	for range 5 {
 		require.NotZero(t, wrong.pass(1, time.Hour, "s1", "w2"))
 	}
+}
+
+func TestBrokersDecideBetweenTwoSchedulers(t *testing.T) {
+	for name, c := range map[string]struct {
+		own, brokers, aside time.Duration
+	}{
+		"this clock is ahead":      {time.Hour, 0, time.Hour},
+		"this clock is behind":     {-time.Hour, 0, -time.Hour},
+		"the other clock is wrong": {time.Hour, time.Hour, 0},
+		"only the brokers' is":     {0, time.Hour, 0},
+		"all three differ":         {time.Hour, -time.Hour, 0},
+	} {
+		w, aside := newTown(), time.Duration(0)
+		for range 20 {
+			w.now += time.Second
+			w.Observe(new(w.heartbeat("s1", 0)), w.now)
+			aside = w.Aside(w.wall(c.own), w.wall(c.brokers), w.now)
+		}
+		require.Equal(t, c.aside, aside, name)
+	}
+}
+
+func TestReadersJudgeByArrival(t *testing.T) {
+	w := newTown()
+	var view member.View
+	behind, ahead, dead := w.heartbeat("wbehind", 5*time.Minute), w.heartbeat("wahead", -time.Hour), w.heartbeat("wdead", -time.Hour)
+	for _, b := range []member.Heartbeat{behind, ahead, dead} {
+		b.Seq = 1
+		view.Observe(0, b)
+	}
+	now := w.wall(0)
+	require.True(t, view.InDoubt(now))
+
+	view.NoteArrival(&behind, now)
+	view.NoteArrival(&ahead, now)
+	view.NoteSilence(now)
+	roster := view.Roster(0, false, now)
+	require.Equal(t, member.StatusLive, roster.Worker("wbehind").Status)
+	require.Equal(t, -5*time.Minute, roster.Worker("wbehind").ClockAhead())
+	require.Equal(t, now, roster.Worker("wahead").HeardAt())
+	require.Equal(t, member.StatusSilent, roster.Worker("wdead").Status)
+
+	roster = view.Roster(0, false, now.Add(2*member.QuietAfter))
+	require.Equal(t, member.StatusSilent, roster.Worker("wahead").Status)
 }

@@ -75,8 +75,8 @@
 //
 // # Clocks
 //
-// No status depends on a clock. But a scheduler whose clock most hosts contradict stops its
-// heartbeats, and so is gone until they agree (Clocks).
+// No status depends on a clock. But a scheduler whose clock most hosts contradict, or the brokers and
+// another scheduler, says in its heartbeats that it has left, until they agree (Clocks).
 //
 // # What holds at all times
 //
@@ -96,7 +96,7 @@
 //	lanes                  16
 //
 // The package is pure. It must never import a clock, a context, the network, a lock, a
-// random source or any package of Belfry but job and run.
+// random source or any package of Belfry but job, run and instant.
 //
 // # What you might not expect
 //
@@ -110,8 +110,6 @@
 //     more recently than that (Confirmed).
 //   - A dead worker may still say goodbye. Its keeper kills its commands and then sends a last
 //     heartbeat (SendLastHeartbeat), upon which the worker is gone at once.
-//   - A scheduler with a wrong clock stops its heartbeats if most hosts outvote it (Clocks), so that
-//     others take its shards.
 //   - Schedulers tell a worker when another process has taken its name, and the worker then stops.
 //     Workers do not read heartbeats themselves, because each would have to read those of all others. A
 //     restarted worker gets a higher incarnation number even if its clock was set back.

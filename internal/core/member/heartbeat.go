@@ -87,6 +87,13 @@ type Heartbeat struct {
 	LateStarts []LateStart `json:"late_starts,omitempty"`
 	// ClockJump is the latest jump of this scheduler's clock within a day, or nil.
 	ClockJump *ClockJump `json:"clock_jump,omitzero" required:"false"`
+	// BrokerTime is what the clock of Kafka's brokers showed at At, or zero if this scheduler does not know.
+	BrokerTime time.Time `json:"broker_time,omitzero" required:"false"`
+	// Outvoted says that this scheduler owns no shards because its clock is wrong. Leaving is set too, for earlier releases.
+	Outvoted bool `json:"outvoted,omitzero" required:"false"`
+	// ClockWait and Loss are those of all shards of this scheduler.
+	ClockWait ClockWait `json:"clock_wait,omitzero" required:"false"`
+	Loss      Loss      `json:"loss,omitzero" required:"false"`
 	// JobFiles is nil unless this scheduler watches job files that it does not apply.
 	JobFiles *JobFiles `json:"job_files,omitempty"`
 	// NoTimerTopics says that this scheduler finds no topics for timers, and may not create them.
@@ -166,6 +173,14 @@ type Slots struct {
 	// Zero means that it is not known.
 	LastStart int64 `json:"last_start_ms,omitzero"`
 	Turnover  int64 `json:"turnover_ms,omitzero"`
+}
+
+// AheadOfBrokers returns how far the sender's clock is ahead of the brokers', or zero if it does not know.
+func (b *Heartbeat) AheadOfBrokers() time.Duration {
+	if b.BrokerTime.IsZero() {
+		return 0
+	}
+	return b.At.Sub(b.BrokerTime)
 }
 
 // CanRead reports whether the member reads jobs and runs of a version.

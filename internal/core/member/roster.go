@@ -31,6 +31,8 @@ type Roster struct {
 type Listed struct {
 	Heartbeat
 	Status Status `json:"status"`
+	// ClockAheadMS is ClockAhead in milliseconds.
+	ClockAheadMS int64 `json:"clock_ahead_ms,omitzero" required:"false"`
 }
 
 // ClosedBy is a cluster whose runs wait, according to a scheduler.
@@ -53,9 +55,10 @@ func (v *View) Roster(shards int32, all bool, now time.Time) Roster {
 	members, owned := v.Members(), map[int32]bool{}
 	for i := range members {
 		m := &members[i]
-		if m.Status == StatusLive && now.Sub(m.At) > QuietAfter {
+		if m.Status == StatusLive && m.Quiet(now) {
 			m.Status = StatusSilent
 		}
+		m.Outvoted = m.Outvoted && !m.Quiet(now)
 		if m.Status == StatusLive {
 			r.takeIn(&m.Heartbeat, owned)
 		}
@@ -74,15 +77,15 @@ func (v *View) Roster(shards int32, all bool, now time.Time) Roster {
 	return r
 }
 
-// add lists a member if it lives or is drained, or if all are wanted.
+// add lists a member if it lives, is drained or is outvoted, or if all are wanted.
 func (r *Roster) add(m *Member, all bool) {
-	listed := Listed{m.Heartbeat, m.Status}
+	listed := Listed{Heartbeat: m.Heartbeat, Status: m.Status, ClockAheadMS: m.ahead.Milliseconds()}
 	listed.Drains, listed.LateStarts = nil, nil
 	if m.Role == RoleWorker && m.Status != StatusLive { // it may have been drained or undrained since its last heartbeat
 		listed.Drained, listed.Stopping = FindDrain(r.Drained, m.ID) != nil, false
 	}
 	alive := m.Status == StatusLive || m.Status == StatusSilent
-	if alive || all || listed.Drained {
+	if alive || all || listed.Drained || listed.Outvoted {
 		r.Members, r.LateStarts = append(r.Members, listed), append(r.LateStarts, m.LateStarts...)
 	}
 	if m.Joined() && !slices.Contains(r.HostClusters, m.Cluster) {

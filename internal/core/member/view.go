@@ -51,6 +51,10 @@ type known struct {
 	departed int64
 	// announced holds the starts that earlier incarnations announced.
 	announced []Announcement
+	// arrived says that a reader has seen a heartbeat arrive, and ahead how far the sender's clock was ahead then.
+	// silent says that it has listened in vain.
+	arrived, silent bool
+	ahead           time.Duration
 }
 
 // Member is a member with its status.
@@ -77,6 +81,8 @@ type Member struct {
 	previousHeard      []time.Duration
 	previousWithoutGap bool
 	announced          []Announcement
+	silent             bool
+	ahead              time.Duration
 }
 
 // seen is the state of a member in one lane.
@@ -133,6 +139,7 @@ func (v *View) begin(k *known, b *Heartbeat, now time.Duration) {
 		l.living = append(l.living, mark{b.ID, l.at})
 	}
 	k.heartbeat, k.heard, k.positions = *b, now, places
+	k.arrived, k.ahead = false, 0
 }
 
 // take folds in a heartbeat that its lane has not held before.
@@ -222,7 +229,7 @@ func (v *View) Find(id string) (Member, bool) {
 }
 
 func (v *View) member(k *known) Member {
-	m := Member{Heartbeat: k.heartbeat, Departed: k.departed, lanes: make([]seen, len(k.positions)), announced: k.announced}
+	m := Member{Heartbeat: k.heartbeat, Departed: k.departed, lanes: make([]seen, len(k.positions)), announced: k.announced, silent: k.silent, ahead: k.ahead}
 	for i := range k.positions {
 		m.lanes[i] = v.seenIn(k, i)
 	}

@@ -157,7 +157,11 @@ func (j Job) toldOfCause(c *health.Condition) []string {
 func (s *sender) write(c health.Condition) {
 	n := c.Notice
 	n.Type, n.Job, n.Cluster, n.At = run.NoticeTold, s.State.Job, s.Def.Cluster, s.now.UTC()
-	n.ID = run.NoticeID(n.Job, string(n.When), c.Key)
+	key := c.Key
+	if reached := s.State.Clock.Reached; !reached.IsZero() { // a clock that was ahead may have sent the same notice in error
+		key += " " + health.KeyOf(reached)
+	}
+	n.ID = run.NoticeID(n.Job, string(n.When), key)
 	s.Notices = append(s.Notices, n)
 	s.StateChanged = true
 }

@@ -2,6 +2,8 @@ package run
 
 import (
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
 )
 
 // EventType says what an event reports.
@@ -155,6 +157,9 @@ type Event struct {
 	Count     int       `json:"count,omitzero"`
 	State     State     `json:"state,omitempty"`
 	Outcome   *Outcome  `json:"outcome,omitempty"`
+
+	// Timing, on a clock_set_back that reopens due times, is their schedule. It lets readers divide a series of skips.
+	Timing *job.Timing `json:"timing,omitzero"`
 
 	// Version, on enqueued, is the version of the job's definition that the
 	// attempt uses. EnvNames are the variables that the request set.

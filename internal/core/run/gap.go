@@ -16,7 +16,7 @@ type Gap struct {
 	// From is zero if the gap has no known beginning.
 	From time.Time `json:"from,omitzero"`
 	To   time.Time `json:"to"`
-	// Reason is ReasonRestored, ReasonSalvaged, ReasonMoved, GapMoving or GapExpired.
+	// Reason is ReasonRestored, ReasonSalvaged, ReasonEventsLost, ReasonMoved, GapMoving or GapExpired.
 	Reason string `json:"reason"`
 	// NothingRan says that no event is lost: the due times were passed over without one.
 	NothingRan bool `json:"nothing_ran,omitzero"`
@@ -29,6 +29,8 @@ func (g *Gap) Words() string {
 		return "an earlier backup was restored"
 	case ReasonSalvaged:
 		return "the damaged data folder was salvaged"
+	case ReasonEventsLost:
+		return "Kafka deleted the events while no scheduler was running"
 	case ReasonMoved:
 		return "the jobs had moved to another Kafka"
 	case GapMoving:

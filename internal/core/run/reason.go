@@ -101,6 +101,7 @@ const (
 
 	ReasonMayHaveFired    = "may_have_fired"
 	ReasonRestored        = "restored"
+	ReasonEventsLost      = "events_lost"
 	ReasonSalvaged        = "salvaged"
 	ReasonMoved           = "moved"
 	ReasonUnreadableState = "unreadable_state"

@@ -481,7 +481,7 @@ func ReasonTable() []ReasonGroup {
 		{"The stored data", []ReasonInfo{
 			{
 				Word:     ReasonMayHaveFired,
-				Sentence: "the result is unknown, because Belfry's data was restored after this timer was due. If its work was not done, use \"belfry dead requeue\"",
+				Sentence: "the result is unknown, because Belfry's data was restored or had expired after this timer was due. If its work was not done, use \"belfry dead requeue\"",
 				Remedy:   "Check whether the work was done, and requeue the run if it was not.",
 			},
 			{
@@ -492,6 +492,11 @@ func ReasonTable() []ReasonGroup {
 			{
 				Word:     ReasonSalvaged,
 				Sentence: "the run was unfinished when the damaged data folder was salvaged",
+				Remedy:   "Check whether the work was done, and backfill the due time if it was not.",
+			},
+			{
+				Word:     ReasonEventsLost,
+				Sentence: "the result is unknown, because Kafka deleted the run's events while no scheduler was running",
 				Remedy:   "Check whether the work was done, and backfill the due time if it was not.",
 			},
 			{

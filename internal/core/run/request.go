@@ -37,6 +37,8 @@ const (
 	RequestMute RequestType = "mute"
 	// RequestDrain drains the worker whose WorkerKey is Job, or ends that with Undo.
 	RequestDrain RequestType = "drain"
+	// RequestAcceptClock tells a shard that its clock, which shows Due, is right. Job is only a key of that shard.
+	RequestAcceptClock RequestType = "accept_clock"
 )
 
 // Limits for requests. A job's state contains its backfills and the
@@ -153,9 +155,17 @@ func (r *Request) NewRun() (ID, time.Time, Trigger) {
 		return NewID(r.Job, r.Due, r.ID), r.Due.UTC(), TriggerReplay
 	case RequestPause, RequestResume, RequestCancel, RequestDiscard, RequestMarkSucceeded,
 		RequestBackfill, RequestBackfillPause, RequestBackfillResume, RequestBackfillCancel, RequestRemoveHost, RequestTimer,
-		RequestSkip, RequestMute, RequestDrain:
+		RequestSkip, RequestMute, RequestDrain, RequestAcceptClock:
 	}
 	return "", time.Time{}, ""
+}
+
+// Repeats returns the due times whose work r does again, or declares as done.
+func (r *Request) Repeats() (dues Range, repeats bool) {
+	if r.Type == RequestBackfill {
+		return Range{From: r.From, To: r.To}, true
+	}
+	return Range{From: r.Due, To: r.Due}, r.Type == RequestRequeue || r.Type == RequestReplay || r.Type == RequestMarkSucceeded
 }
 
 // IsHold reports whether JobState.ApplyHold stores r.

@@ -64,7 +64,7 @@ type fateKey struct {
 
 type fate struct {
 	deferred, enqueued, skipped, ended int
-	unstarted                          bool
+	unstarted, cancelled               bool
 }
 
 type startKey struct {
@@ -178,6 +178,7 @@ func (a *auditor) event(ev run.Event) {
 	default:
 		return
 	}
+	f.cancelled = ev.Reason == run.ReasonCancelled
 	if ev.Run == run.NewID(ev.Job, ev.Due, "") {
 		a.name(ev.Job, ev.Due)
 	}
@@ -186,6 +187,7 @@ func (a *auditor) event(ev run.Event) {
 // reopen forgets the skips that ev takes back. Everything else stays decided.
 func (a *auditor) reopen(ev run.Event) {
 	require.True(a.t, a.setBack, "the clock was never set back")
+	require.True(a.t, ev.Reason != run.ClockReopened || ev.Due.After(ev.At), "%s of %s is reopened after it has passed", ev.Due, ev.Job)
 	for due := range a.named[ev.Job] {
 		if ev.Reason != run.ClockReopened || due.Before(ev.Due) || due.After(ev.Through) {
 			continue
@@ -195,6 +197,7 @@ func (a *auditor) reopen(ev run.Event) {
 		decided := skipped
 		for life := range a.life[ev.Job] + 1 { // a run can outlive a deletion
 			if f := a.fates[fateKey{life, id}]; f != nil && *f != (fate{}) {
+				require.False(a.t, f.cancelled, "%s of %s is reopened, but was cancelled", due, ev.Job)
 				skipped, decided = skipped || f.skipped > 0 || f.unstarted, true
 				*f = fate{}
 			}

@@ -37,8 +37,8 @@ func TestClockComesBack(t *testing.T) {
 			}
 		}
 		setClock := func(by time.Duration) {
-			w.now = w.now.Add(by)
-			if rapid.Bool().Draw(t, "while down") {
+			w.setClock(by)
+			if rapid.Bool().Draw(t, "reloads") {
 				w.requireReplay()
 				w.rebuild()
 			}

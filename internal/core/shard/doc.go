@@ -81,8 +81,8 @@
 //
 //   - A job's state does not include its definition. A new owner reads the definitions from jobs. An
 //     offset in the shard's record says which of them were already applied.
-//   - The state of a deleted job is kept for five minutes. Otherwise a host whose clock is behind could
-//     create the job again and decide the same due times twice.
+//   - The state of a deleted job is kept for five minutes, and its progress for a day. Otherwise a clock that is
+//     behind could decide the same due times again for a new job of that name.
 //   - Signals between shards are records in events, in the receiver's partition. So needs takes no new
 //     topic or right, and the shard's position in events makes each signal count once. Other readers
 //     ignore them.
@@ -94,7 +94,7 @@
 //     policies queue and replace).
 //   - skipped (edited) is the only final state that can change. If an edit removes a due time and a
 //     later edit brings it back before it has passed, the shard decides it again under its old ID.
-//     Apart from that, a clock that comes back from the future takes its skips back (due_clock.go).
+//     Apart from that, a clock that comes back from the future takes its skips back (package wallclock).
 //   - Jitter can move a run beyond the lead. The run then waits in the shard's state and is staged one
 //     lead before its own start.
 //   - A lost run of an on_lost: retry job gets at least three attempts, even with retries: 0. That is

@@ -17,6 +17,10 @@ type dueTimes struct {
 	store     *store.Store
 	runs      *runs.Runs
 	backfills *backfills.Backfills
+
+	// awaitClock has the jobs that wait because the clock is behind their last decision, at most until awaitUntil.
+	awaitClock store.Index
+	awaitUntil time.Time
 }
 
 // maxWalk is the maximum number of due times of a job that a Step looks at.

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
@@ -28,12 +29,13 @@ func (dt *dueTimes) decideMissed(j *store.Job, until time.Time, burst int, now t
 		return false
 	}
 	dt.store.Outage.ResumedAt = now
-	dt.store.NoteCatchUp(j, missed[0], now)
+	dt.store.Write(j)
+	dt.store.Clock(j).NoteCatchUp(missed[0], now)
 	if end, reason := dt.uncountedUntil(j, missed, until, now); reason != "" {
 		dt.skipUncounted(j, missed[0], end, reason, now)
 		return true
 	}
-	first := dt.caughtUp(j, missed, newer, now)
+	first := max(dt.caughtUp(j, missed, newer, now), overtaken(j, missed, now))
 	runs := 0
 	for i, due := range missed {
 		if _, single := whyMissed(j, due, i >= first || dt.excused(j, due, now)); single {
@@ -46,6 +48,32 @@ func (dt *dueTimes) decideMissed(j *store.Job, until time.Time, burst int, now t
 	}
 	dt.settleMissed(j, missed, first, now)
 	return more
+}
+
+// overtaken returns how many of the missed due times come before one that was decided by a clock that seemed ahead.
+// If that clock was right after all, catching up on them would run old work after new.
+func overtaken(j *store.Job, missed []time.Time, now time.Time) int {
+	for i, due := range slices.Backward(missed) {
+		if decidedAfter(j, due, now) {
+			return i + 1
+		}
+	}
+	return 0
+}
+
+// decidedAfter reports whether the due time after due has passed, and was decided before the clock was set back.
+func decidedAfter(j *store.Job, due, now time.Time) bool {
+	if !due.Before(j.State.Clock.Reached) {
+		return false
+	}
+	next, ok := j.Schedule.Next(due)
+	_, decided := j.State.Clock.DecidedUntil(next)
+	return ok && decided && !next.After(now)
+}
+
+// interrupts reports whether a due time that ran early is between a row of skips and due.
+func interrupts(j *store.Job, row span, due time.Time) bool {
+	return row.count > 0 && decidedAfter(j, row.last, due)
 }
 
 // Counting the missed due times of ten years would stop a job that is due every second for minutes, and its whole shard with it.
@@ -72,7 +100,7 @@ func (dt *dueTimes) uncountedUntil(j *store.Job, missed []time.Time, until, now 
 	end = now.Add(-counted).Truncate(day).Add(-jobstate.Tick)
 	end = j.State.Clock.UndecidedUntil(first, instant.Earliest(end, until))
 	switch {
-	case !last.Before(end), dt.excused(j, first, now), j.HasRunIn(jobstate.Period{From: first, To: end}, ""):
+	case !last.Before(end), dt.excused(j, first, now), j.State.HasRunIn(run.Range{From: first, To: end}, ""):
 		return time.Time{}, ""
 	case j.PausedAt(first) != j.PausedAt(end):
 		return time.Time{}, ""
@@ -113,7 +141,7 @@ func (dt *dueTimes) settleMissed(j *store.Job, missed []time.Time, first int, no
 	var row span
 	why := ""
 	// Hashing the ID of each due time would take most of the time.
-	anyKnown := j.HasRunIn(jobstate.Period{From: missed[0], To: missed[len(missed)-1]}, "")
+	anyKnown := j.State.HasRunIn(run.Range{From: missed[0], To: missed[len(missed)-1]}, "")
 	for i, due := range missed {
 		reason, single := whyMissed(j, due, i >= first || dt.excused(j, due, now))
 		known := anyKnown && j.State.Knows(run.NewID(j.State.Job, due, ""))

@@ -30,7 +30,7 @@ func (dt *dueTimes) appliesFrom(applied, now time.Time) time.Time {
 
 // PastAtWindow is how long ago the time of a new @at may be and still count. Within it, the shard
 // knows whether a deleted job of the same name has had that due time.
-const PastAtWindow = store.ForgetAfter - time.Minute
+const PastAtWindow = store.ClearAfter - time.Minute
 
 // includeAt moves since before the time of an @at that has just passed, if nothing of j is decided or
 // due from that time on.
@@ -103,7 +103,7 @@ func (dt *dueTimes) skipRest(j *store.Job, until time.Time, reason string, now t
 		return
 	}
 	if until.Sub(j.State.Through) > jobstate.ClockTolerance {
-		j.State.Clock.CaughtUp = now.UTC()
+		dt.store.Clock(j).NoteCatchUp(j.State.Through, now)
 	}
 	var rest []time.Time
 	due, ok := j.Next()
@@ -145,7 +145,7 @@ func (dt *dueTimes) skipAll(j *store.Job, dues []time.Time, reason string, now t
 func (dt *dueTimes) reopen(j *store.Job, since, now time.Time) {
 	through := dt.stillDecided(j, since, now)
 	if through.After(j.State.Through) {
-		j.NoteNotDue(through, now)
+		dt.store.Clock(j).NoteNotDue(through, now)
 	}
 	if through.Before(j.State.Through) {
 		j.State.ForgetUnstarted(func(p jobstate.Period) bool { return p.To.After(through) })

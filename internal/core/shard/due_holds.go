@@ -10,10 +10,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
-// wrongClock is how far ahead due times are decided only by a scheduler with a wrong
-// clock. If that was a release up to 0.8, the job would not run for as long. Resuming it corrects that.
-const wrongClock = 24 * time.Hour
-
 // requestHold carries out a request to pause, resume, skip or mute.
 func (dt *dueTimes) requestHold(j *store.Job, r *run.Request, now time.Time) {
 	// The request may have waited for a scheduler. An earlier pause may have ended before it was sent.
@@ -22,6 +18,7 @@ func (dt *dueTimes) requestHold(j *store.Job, r *run.Request, now time.Time) {
 	switch {
 	case r.Type == run.RequestResume:
 		dt.resume(j, r.At, now)
+		dt.store.Clock(j).NoteResume()
 	case r.Type == run.RequestPause:
 		was := dt.store.Health(j).Pause()
 		j.State.ApplyHold(r)
@@ -48,10 +45,6 @@ func (dt *dueTimes) resume(j *store.Job, lastPaused, now time.Time) {
 		dt.decidePast(j, lastPaused, now)
 	}
 	j.State.SetPaused(false)
-	knowsEarlyRuns := !j.State.Clock.Reached.IsZero() || rewindsAt(j, now).Equal(now)
-	if j.State.Through.Sub(now) > wrongClock && !knowsEarlyRuns {
-		j.State.Through, j.State.Floor, j.State.Clock = now.UTC(), time.Time{}, jobstate.Clock{}
-	}
 	dt.store.Health(j).Changed(j.Def, was, now)
 }
 

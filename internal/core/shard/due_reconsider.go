@@ -22,7 +22,7 @@ func (dt *dueTimes) reconsiderStaged(j *store.Job, now time.Time) {
 // if the job's schedule still contains its due time and the catch-up policy
 // still covers it. Otherwise it ends.
 func (dt *dueTimes) reconsider(j *store.Job, a *jobstate.Active, reason string, now time.Time) {
-	if withdrawable(j, a, now) {
+	if dt.withdrawable(j, a, now) {
 		dt.withdrawEarly(j, a, now)
 		return
 	}

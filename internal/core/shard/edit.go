@@ -112,7 +112,7 @@ func (s *Shard) removeJob(in JobChanged, now time.Time) {
 }
 
 // deleteJob recalls the staged runs of a deleted job. Its state is deleted
-// ForgetAfter after the last decision, when no run is unfinished.
+// later (Store.ForgetAt), when no run is unfinished.
 func (s *Shard) deleteJob(j *store.Job, now time.Time) {
 	s.store.Write(j)
 	if j.State.Version != "" {
@@ -120,7 +120,7 @@ func (s *Shard) deleteJob(j *store.Job, now time.Time) {
 	}
 	s.runs.SkipInactive(j, now)
 	s.due.skipCarried(j, now)
-	s.backfills.CancelAll(j, now)
+	s.backfills.CancelAll(j, run.ReasonDeleted, now)
 	if j.State.Through.After(now) {
 		// If the job is created again, its new schedule may have earlier due times.
 		s.due.reopen(j, now, now)

@@ -39,8 +39,7 @@ func TestOfJobsThatComeAndGoNothingStays(t *testing.T) {
 		step(now, shard.JobChanged{Name: j.Name, Job: &j, AppliedAt: now})
 		step(now, shard.JobChanged{Name: j.Name})
 	}
-	// The staged runs are withdrawn, and everything is forgotten some minutes
-	// later.
+	// The staged runs are withdrawn, and the jobs are gone some minutes later. Their progress is kept for a day.
 	for range 600 {
 		now = now.Add(time.Second)
 		since := now.Sub(midnight())
@@ -48,6 +47,11 @@ func TestOfJobsThatComeAndGoNothingStays(t *testing.T) {
 	}
 	require.Zero(t, core.Jobs())
 	require.Zero(t, core.Unfinished())
+	require.Len(t, states, jobs)
+	now = now.Add(25 * time.Hour)
+	for wake, ok := core.Wake(); ok && !wake.After(now); wake, ok = core.Wake() {
+		step(now)
+	}
 	require.Empty(t, states)
 	require.Zero(t, core.Remembered())
 }

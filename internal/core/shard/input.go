@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/timer"
+	"github.com/belfry-cron/belfry/internal/core/wallclock"
 )
 
 // TimersLoaded gives a shard what its partition of timer-state has.
@@ -93,6 +94,12 @@ type Heartbeats struct {
 	Asked, LanesRead, Committed time.Duration
 }
 
+// ClockSeen is what the owner has seen of its clock. It comes with the first Step after each change.
+type ClockSeen struct{ Evidence wallclock.Evidence }
+
+// Stopping means that the owner is about to stop. The shard saves its states and the position of its timers.
+type Stopping struct{}
+
 // Unreadable is a record that could not be decoded. If it is from the jobs
 // topic, Job is the name of its job.
 type Unreadable struct {
@@ -120,6 +127,10 @@ func (WasAside) input() {}
 func (ClusterClosed) input() {}
 
 func (Heartbeats) input() {}
+
+func (ClockSeen) input() {}
+
+func (Stopping) input() {}
 
 func (Unreadable) input() {}
 

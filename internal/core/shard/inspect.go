@@ -31,6 +31,17 @@ func (s *Shard) Waiting() map[string]int { return s.runs.CountWaiting() }
 // Drains returns the drained workers that this shard remembers, in no particular order.
 func (s *Shard) Drains() []member.Drain { return s.drains.list() }
 
+// Saved reports whether a new owner would have nothing to replay, once the effects so far are committed.
+func (s *Shard) Saved() bool { return s.store.Saved() }
+
+// ClockWait returns how many jobs wait because the clock is behind their last decision, and until when.
+func (s *Shard) ClockWait() member.ClockWait {
+	if len(s.due.awaitClock) == 0 {
+		return member.ClockWait{}
+	}
+	return member.ClockWait{Jobs: len(s.due.awaitClock), Until: s.due.awaitUntil}
+}
+
 // Timers counts the timers of the shard. It can do so before they are loaded.
 func (s *Shard) Timers(now time.Time) timers.Counts { return s.timers.Count(now) }
 

@@ -37,6 +37,9 @@ func (s *Shard) Discard(name string) {
 // SetGaps tells a new shard of the gaps in its ledger. A new @at in one of them does not run.
 func (s *Shard) SetGaps(gaps run.Gaps) { s.store.Gaps = gaps }
 
+// Gaps returns the gaps in the ledger of the shard.
+func (s *Shard) Gaps() run.Gaps { return s.store.Gaps }
+
 // ReplayFrom returns the offset in events from which a new owner must replay.
 func (s *Shard) ReplayFrom() int64 { return s.store.ReplayFrom() }
 
@@ -81,6 +84,7 @@ func (s *Shard) replayJob(in JobChanged, d store.Definition, now time.Time) {
 // has removed its tombstone.
 func (s *Shard) finishLoading(now time.Time) {
 	s.store.Loaded, s.store.LoadedAt, s.store.Outage.ResumedAt = true, now, now
+	s.store.Outage.SteadySince = now
 	for name, j := range s.store.All() {
 		if j.Def == nil {
 			s.unsettled[name] = ""

@@ -153,11 +153,11 @@ func (ls *locks) publishGrants(l *store.Job, now time.Time) (changed bool) {
 	return true
 }
 
-// grantsFrom returns when the holders have ended of which a restore or a salvage has left no record.
+// grantsFrom returns when the holders have ended of which a restore, a salvage or a long stop has left no record.
 // Their workers were cut off, and kill them as in any other outage.
 func (ls *locks) grantsFrom() (from time.Time) {
 	for _, g := range ls.store.Gaps {
-		if g.Reason == run.ReasonRestored || g.Reason == run.ReasonSalvaged {
+		if run.Reason(g.Reason).Is(run.ReasonRestored, run.ReasonSalvaged, run.ReasonEventsLost) {
 			from = instant.Latest(from, g.To.Add(member.WorkerGone*member.SchedulerEvery))
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/core/wallclock"
 )
 
 // TestPromises drives a shard with random actions of people and workers, clock
@@ -53,6 +54,8 @@ type world struct {
 	t          *rapid.T
 	cfg        shard.Config
 	now        time.Time
+	watch      wallclock.Watch
+	jumped     time.Duration
 	core, twin *shard.Shard
 	overlap    map[string]job.Overlap
 
@@ -213,11 +216,19 @@ func (w *world) jump(t *rapid.T) {
 	by := rapid.SampledFrom([]time.Duration{
 		time.Minute, 10 * time.Minute, time.Hour, -2 * time.Second, -time.Minute, -time.Hour,
 	}).Draw(t, "by")
-	w.now = w.now.Add(by)
+	w.setClock(by)
 	if by < 0 {
 		w.ledger.setBack = true
 	}
 	w.settle()
+}
+
+// setClock sets the clock while the scheduler runs.
+func (w *world) setClock(by time.Duration) {
+	w.watch.Observe(w.now, w.now.Sub(midnight())-w.jumped)
+	w.now, w.jumped = w.now.Add(by), w.jumped+by
+	w.watch.Observe(w.now, w.now.Sub(midnight())-w.jumped)
+	w.inbox = append(w.inbox, shard.ClockSeen{Evidence: w.watch.Evidence})
 }
 
 // advance lets time pass like the shell.
@@ -303,9 +314,6 @@ func (w *world) commit(changes []shard.JobChanged, effects shard.Effects) {
 	}
 	for _, ev := range effects.Events {
 		w.ledger.event(ev)
-		if ev.Type == run.EventClockSetBack {
-			clear(w.told) // a reopened due time can be missed again
-		}
 	}
 	for _, ev := range effects.Succeeded {
 		w.ledger.success(ev)
@@ -425,7 +433,7 @@ func (w *world) rebuild() {
 	unread := w.core.EndReplay(w.read, w.from)
 	require.Equal(w.t, unread, w.twin.EndReplay(w.read, w.from))
 	w.unread(unread)
-	var inputs []shard.Input
+	inputs := []shard.Input{shard.ClockSeen{Evidence: w.watch.Evidence}}
 	for i, in := range w.jobs {
 		in.Replayed = i < w.followed
 		inputs = append(inputs, in)

@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard/runs"
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
+	"github.com/belfry-cron/belfry/internal/core/wallclock"
 )
 
 // reports is the layer that follows a run after its dispatch, by the events and heartbeats of workers.
@@ -67,6 +68,7 @@ func (rp *reports) take(in Reported, now time.Time) {
 		rp.notePolled(j, a, &ev, now)
 	}
 	rp.store.Touch(j)
+	rp.correctTime(j, a, &ev, now)
 	if ev.Type == run.EventStarting {
 		rp.followStart(j, a, &ev, now)
 	}
@@ -89,6 +91,16 @@ func (rp *reports) take(in Reported, now time.Time) {
 		rp.dropped(j, a, ev.Reason, now)
 	case run.EventEnqueued, run.EventSkipped, run.EventRecalling, run.EventRetrying,
 		run.EventLost, run.EventEnded, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventClockSetBack, run.EventSignal, run.EventBackfill, run.EventDeferred:
+	}
+}
+
+// correctTime gives a report the shard's time if its own cannot be right. A result from the future would hide the
+// job's problems until then. A new owner would replay the report as it is, so the state is written.
+func (rp *reports) correctTime(j *store.Job, a *jobstate.Active, ev *run.Event, now time.Time) {
+	beforeDispatch := a.Staged.After(wallclock.Horizon(ev.At)) && !a.Staged.After(now)
+	if ev.At.After(wallclock.Horizon(now)) || beforeDispatch {
+		ev.At = now.UTC()
+		rp.store.Write(j)
 	}
 }
 

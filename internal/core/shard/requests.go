@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/shard/runs"
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
 	"github.com/belfry-cron/belfry/internal/core/shard/timers"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // requests is the layer that carries out the records of the commands topic.
@@ -30,6 +31,9 @@ func (rq *requests) take(r run.Request, now time.Time) {
 		rq.drains.request(&r, now)
 		return
 	}
+	if r.Type == run.RequestAcceptClock { // Shard.checkClock has taken it
+		return
+	}
 	j := rq.store.Job(r.Job)
 	switch {
 	case j != nil && j.State.HasSeen(r.ID):
@@ -45,6 +49,10 @@ func (rq *requests) take(r run.Request, now time.Time) {
 	}
 	j.State.MarkSeen(r.ID, now)
 	rq.store.Write(j)
+	if dues, repeats := r.Repeats(); repeats {
+		dues.To = instant.Earliest(dues.To, now)
+		rq.store.Clock(j).NoteRepeat(dues)
+	}
 	switch r.Type {
 	case run.RequestRun:
 		rq.requestRun(j, r, now)
@@ -64,7 +72,7 @@ func (rq *requests) take(r run.Request, now time.Time) {
 		rq.timers.Request(j, r, now)
 	case run.RequestRemoveHost:
 		rq.runs.RemoveHosts(j, r.Hosts, now)
-	case run.RequestDiscard, run.RequestDrain: // handled above
+	case run.RequestDiscard, run.RequestDrain, run.RequestAcceptClock: // handled above
 	}
 }
 

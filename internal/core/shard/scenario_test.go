@@ -20,6 +20,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/core/wallclock"
 )
 
 // TestScenarios plays testdata/*.txt against one shard, and prints what it
@@ -58,6 +59,9 @@ import (
 //	timings old|new                      old ones have no calendars, as those of release 0.7
 //	close|open CLUSTER                   nothing can be written to its queues
 //	asleep TIME | once TIME              nobody decides until then; one step
+//	boot TIME                            a takeover by a new process, which has seen no jump
+//	accept_clock TIME | clock_wait       an operator accepts that time; which jobs wait for the clock
+//	stop | expire                        the owner saves the shard; Kafka deletes all events
 //	takeover [compacted] [aside=JOB]     built again from what was committed
 //	state JOB | timers JOB | wake        asked for, printed; also late_starts
 func TestScenarios(t *testing.T) {
@@ -123,6 +127,12 @@ type player struct {
 	trace     strings.Builder
 	// monoAhead is how far the monotonic clock has moved while the wall clock has not.
 	monoAhead time.Duration
+	// watch is what the scheduler has seen of its clock, which was set by jumped in all.
+	watch  wallclock.Watch
+	jumped time.Duration
+	// stopped says that the last owner has saved all states. The events before the offset expired are deleted.
+	stopped bool
+	expired int64
 	// tearing means that the next transaction with a run is committed in part, and torn that one was.
 	tearing, torn bool
 	// archived has the workers whose heartbeats are too old for a snapshot.
@@ -162,8 +172,23 @@ func (p *player) play() {
 		p.now = p.clock(p.subject())
 		p.step()
 	case "jump":
-		p.now = p.clock(p.subject())
+		p.jump(p.clock(p.subject()))
+	case "boot":
+		p.now, p.watch = p.clock(p.subject()), wallclock.Watch{}
+		p.takeOver()
+	case "accept_clock":
+		p.step(shard.Requested{Request: run.Request{Type: run.RequestAcceptClock, Due: p.clock(p.subject())}})
 		p.settle()
+	case "clock_wait":
+		if wait := p.core.ClockWait(); wait.Jobs > 0 {
+			p.say("%d waiting until %s", wait.Jobs, p.stamp(wait.Until))
+		}
+	case "stop":
+		p.step(shard.Stopping{})
+		p.settle()
+		p.stopped = p.core.Saved()
+	case "expire":
+		p.expired = int64(len(p.log))
 	case "job":
 		p.define()
 	case "delete":
@@ -219,6 +244,16 @@ func (p *player) play() {
 	default:
 		p.d.Fatalf(p.t, "unknown command %s", p.d.Cmd)
 	}
+}
+
+// jump sets the clock of a running scheduler.
+func (p *player) jump(to time.Time) {
+	p.watch.Observe(p.now, p.now.Sub(midnight())-p.jumped)
+	p.jumped += to.Sub(p.now)
+	p.now = to
+	p.watch.Observe(p.now, p.now.Sub(midnight())-p.jumped)
+	p.step(shard.ClockSeen{Evidence: p.watch.Evidence})
+	p.settle()
 }
 
 // advance lets time pass as the shell does.
@@ -461,16 +496,20 @@ func (p *player) takeOver() {
 		require.Empty(p.t, cmp.Diff(p.states[name], st, cmpopts.EquateEmpty()), "the state of %s does not survive its codec", name)
 		states = append(states, st)
 	}
-	if !p.torn {
+	if !p.torn && p.expired <= p.from {
 		p.requireReplay(states)
 	}
 	p.torn = false
 	p.core = shard.New(p.cfg, states)
-	for _, r := range p.log[p.from:] {
+	for _, r := range p.log[max(p.from, p.expired):] {
 		p.core.Replay(r)
 	}
-	unread := p.core.EndReplay(p.read, p.from)
-	var inputs []shard.Input
+	unread := max(p.core.EndReplay(p.read, p.from), p.expired)
+	if p.expired > p.from {
+		p.core.LoseEvents(shard.LostEvents{Start: p.expired, OnlyReports: p.stopped}, p.now)
+	}
+	p.stopped, p.batched = false, nil
+	inputs := []shard.Input{shard.ClockSeen{Evidence: p.watch.Evidence}}
 	if name := p.arg("aside", ""); name != "" {
 		inputs = append(inputs, shard.SetAside{Job: name, Reason: run.ReasonOversized})
 	}

@@ -75,7 +75,7 @@ func New(cfg Config, states []jobstate.JobState) *Shard {
 	s.backfills = backfills.New(s.store, s.runs)
 	s.locks = &locks{store: s.store}
 	s.drains = &drains{store: s.store, workers: store.Index{}}
-	s.due = &dueTimes{store: s.store, runs: s.runs, backfills: s.backfills}
+	s.due = &dueTimes{store: s.store, runs: s.runs, backfills: s.backfills, awaitClock: store.Index{}}
 	s.reports = &reports{
 		store: s.store, runs: s.runs, due: s.due, tracker: s.tracker, placer: s.placer,
 		late: map[run.Key]*store.Job{}, recalled: store.Index{}, withLostCommands: store.Index{},
@@ -93,7 +93,7 @@ func New(cfg Config, states []jobstate.JobState) *Shard {
 func (s *Shard) Step(inputs []Input, now time.Time) Effects {
 	s.store.BeginStep()
 	s.runs.BeginStep()
-	s.checkClock(now)
+	s.checkClock(inputs, now)
 
 	// Inputs come first. A pause must hold for the due times of this Step, and a run that has ended frees its place for them.
 	for _, in := range inputs {
@@ -193,18 +193,32 @@ func (s *Shard) indexTouched(now time.Time) {
 	for _, j := range s.store.Touched() {
 		switch {
 		case s.store.IsAside(j.Name):
-		case j.Forgettable() && !now.Before(j.ForgetAt()):
-			s.unindex(j)
-			s.store.Forget(j)
+		case !s.store.Loaded: // the definition may still come
+			s.index(j)
+		case j.Forgettable() && !now.Before(s.store.ForgetAt(j)):
+			s.forget(j, now)
 		default:
 			s.index(j)
 		}
 	}
 }
 
+// forget clears the state of a deleted job, or deletes it if it is clear already.
+func (s *Shard) forget(j *store.Job, now time.Time) {
+	cleared := s.store.Clear(j)
+	if cleared {
+		s.index(j)
+		s.scheduleWake(j, now)
+		return
+	}
+	s.unindex(j)
+	s.store.Forget(j)
+}
+
 // index lets each layer see whether the state of j concerns it.
 func (s *Shard) index(j *store.Job) {
 	s.store.NoteActive(j)
+	s.store.NoteDeleted(j)
 	s.runs.Index(j)
 	s.timers.Index(j)
 	s.backfills.Index(j)

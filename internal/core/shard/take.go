@@ -36,6 +36,9 @@ func (s *Shard) take(in Input, now time.Time) {
 		s.timers.Load(in.Store, in.Parked, in.Cursor, now)
 	case TimersRead:
 		s.timers.Read(in.Records, in.Next, in.AsOf, now)
+	case Stopping:
+		s.store.SaveAll(0)
+		s.timers.SaveCursor()
 	case Unreadable:
 		s.unreadable(in)
 	}

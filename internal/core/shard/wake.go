@@ -4,8 +4,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
+	"github.com/belfry-cron/belfry/internal/core/wallclock"
 )
 
 // Wake returns the time of the next decision that needs no input.
@@ -25,10 +27,10 @@ func (s *Shard) scheduleWake(j *store.Job, now time.Time) {
 	}
 	earlier := func(t time.Time) { wake = instant.Sooner(wake, t) }
 	if j.Forgettable() {
-		earlier(j.ForgetAt())
+		earlier(s.store.ForgetAt(j))
 	}
 	earlier(s.due.nextDecision(j))
-	earlier(followsClockAt(j, now))
+	earlier(s.due.watchClock(j, now))
 	earlier(s.due.nextLinkDecision(j))
 	if j.State.Lock != nil {
 		earlier(j.State.Lock.RepeatAt)
@@ -95,15 +97,29 @@ func (s *Shard) advance(j *store.Job, now time.Time) (more bool) {
 	return more
 }
 
-// checkClock looks at all jobs if the clock is behind that of the last decision, also if an earlier owner has made that.
-func (s *Shard) checkClock(now time.Time) {
+// checkClock takes the news about the clock, before any other input. It looks at all jobs if the clock is behind that
+// of the last decision, also if an earlier owner has made that, or if an operator has accepted it.
+func (s *Shard) checkClock(inputs []Input, now time.Time) {
+	known, accepted := s.store.ClockSeen.BackFrom, false
+	for _, in := range inputs {
+		switch in := in.(type) {
+		case ClockSeen:
+			s.store.ClockSeen, s.store.Outage.SteadySince = in.Evidence, now
+		case Requested:
+			accepted = accepted || acceptsClock(&in.Request, now)
+		}
+	}
+	if accepted {
+		s.store.ClockAcceptedAt = now
+	}
 	if !s.store.Loaded {
 		s.steppedAt = instant.Latest(s.steppedAt, s.store.Outage.AliveAt)
 		return
 	}
 	last := s.steppedAt
 	s.steppedAt = now.Round(0) // the monotonic clock does not jump
-	if !last.After(horizon(now)) {
+	setBack := last.After(wallclock.Horizon(now)) || s.store.ClockSeen.BackFrom.After(known)
+	if !setBack && !accepted {
 		return
 	}
 	s.runs.ResetRates()
@@ -115,4 +131,10 @@ func (s *Shard) checkClock(now time.Time) {
 			s.store.CloseOpened()
 		}
 	}
+}
+
+// acceptsClock reports whether r accepts the present time. A request that has waited for a scheduler may be about another clock.
+func acceptsClock(r *run.Request, now time.Time) bool {
+	const takes = 5 * time.Minute
+	return r.Type == run.RequestAcceptClock && now.Sub(r.Due).Abs() < takes
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -38,13 +39,19 @@ type ShardRecord struct {
 	// Replay is the offset from which a new owner replays events onto the job
 	// states.
 	Replay int64 `json:"replay_offset"`
+	// ReplayMoves says that Replay also moves on while no state changes. Releases up to 0.9 leave it behind then.
+	ReplayMoves bool `json:"replay_moves,omitzero" required:"false"`
+	// Stopped says that the owner has saved all states and stopped. No decision follows this record.
+	Stopped bool `json:"stopped,omitzero" required:"false"`
+	// Loss is the latest loss of records that the shard had not read.
+	Loss member.Loss `json:"loss,omitzero" required:"false"`
 
 	// Aside lists jobs that are set aside because Kafka refuses their records:
 	// the first MaxListed by name. AsideMore counts the others.
 	Aside     []Aside `json:"aside,omitempty"`
 	AsideMore int     `json:"aside_more,omitzero"`
 
-	// Gaps are the periods of which a restore, a salvage or a move has left no events.
+	// Gaps are the periods of which a restore, a salvage, a move or a long stop has left no events.
 	Gaps run.Gaps `json:"gaps,omitempty"`
 
 	Owner       string    `json:"owner"`
@@ -52,6 +59,13 @@ type ShardRecord struct {
 	At          time.Time `json:"at"`
 
 	Unknown map[string]any `json:",embed"`
+}
+
+// LacksEvents reports whether a new owner needs events from before start, the first offset that Kafka still has.
+func (r *ShardRecord) LacksEvents(start int64, now time.Time) bool {
+	// An idle shard renews its record each hour. Events that have expired before that were saved long ago.
+	wasIdle := !r.ReplayMoves && start <= r.Events && now.Sub(r.At) < day
+	return start > r.Replay && !wasIdle
 }
 
 // Aside is a job for which the shard decides nothing, with the reason.

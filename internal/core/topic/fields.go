@@ -148,6 +148,9 @@ func (b *bounds) event(e *run.Event) {
 	b.text("reason", e.Reason, maxReason)
 	b.instant("through", e.Through)
 	b.count("count", int64(e.Count))
+	if t := e.Timing; t != nil {
+		b.inherited(&run.Inherited{Timing: *t})
+	}
 	b.word("state", string(e.State))
 	b.outcome(e.Outcome)
 	b.word("version", e.Version)
@@ -394,6 +397,10 @@ func (b *bounds) heartbeat(m *member.Heartbeat) {
 		b.instant("drains.since", d.Since)
 		b.count("drains.running", int64(d.Running))
 	}
+	b.instant("broker_time", m.BrokerTime)
+	b.count("clock_wait.jobs", int64(m.ClockWait.Jobs))
+	b.instant("clock_wait.until", m.ClockWait.Until)
+	b.loss(m.Loss)
 	if j := m.ClockJump; j != nil {
 		b.instant("clock_jump.from", j.From)
 		b.instant("clock_jump.to", j.To)

@@ -3,6 +3,7 @@ package topic
 import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -26,10 +27,18 @@ func (b *bounds) shardRecord(r *ShardRecord) {
 		b.instant("gaps.to", g.To)
 		b.word("gaps.reason", g.Reason)
 	}
+	b.loss(r.Loss)
 	b.text("owner", r.Owner, maxWho)
 	b.count("incarnation", r.Incarnation)
 	b.instant("at", r.At)
 	b.unknown(r.Unknown)
+}
+
+func (b *bounds) loss(l member.Loss) {
+	b.instant("loss.at", l.At)
+	b.instant("loss.due_from", l.DueFrom)
+	b.count("loss.runs", int64(l.Runs))
+	b.count("loss.requests", l.Requests)
 }
 
 // state allows only half of the fences that runs and events may have, because a
@@ -40,6 +49,8 @@ func (b *bounds) state(st *jobstate.JobState) {
 	b.instant("through", st.Through)
 	b.instant("floor", st.Floor)
 	b.instant("clock.caught_up", st.Clock.CaughtUp)
+	b.instant("clock.jump.from", st.Clock.Jump.From)
+	b.instant("clock.jump.to", st.Clock.Jump.To)
 	b.instant("clock.reached", st.Clock.Reached)
 	b.periods("clock.unstarted", st.Clock.Unstarted, jobstate.MaxUnstartedPeriods)
 	b.periods("clock.reopened", st.Clock.Reopened, jobstate.MaxReopenedPeriods)
@@ -283,5 +294,6 @@ func (b *bounds) periods(field string, all []jobstate.Period, most int) {
 		b.instant(field, p.From)
 		b.instant(field, p.To)
 		b.instant(field, p.At)
+		b.word(field, string(p.Cause))
 	}
 }

@@ -1,12 +1,24 @@
 package topic
 
-import "cmp"
+import (
+	"cmp"
+	"strconv"
+)
 
 // Partition returns the partition of key among n. It agrees with Kafka's
 // default partitioner (murmur2), so clients in other languages find the same
 // shard.
 func Partition(key string, n int32) int32 {
 	return int32(murmur2([]byte(key))&0x7fffffff) % n
+}
+
+// KeyOfShard returns a key for a request to a whole shard, among n. No job can have it as its name.
+func KeyOfShard(shard, n int32) string {
+	for i := 0; ; i++ {
+		if key := "~shard/" + strconv.Itoa(i); Partition(key, n) == shard {
+			return key
+		}
+	}
 }
 
 // ControlPartition returns the partition of control, among n, that the workers

@@ -75,7 +75,7 @@ func recordsOf(t *testing.T, j job.Job, now time.Time) string {
 			require.Equal(t, []time.Time{now, now}, []time.Time{w.ExpectFrom, w.DoneByFrom})
 			w.ExpectFrom, w.DoneByFrom = time.Time{}, time.Time{}
 		}
-		require.Equal(t, []jobstate.Period{{To: now, At: now}}, effects.States[0].Clock.Unstarted)
+		require.Equal(t, []jobstate.Period{{To: now, At: now, Cause: jobstate.CauseMissed}}, effects.States[0].Clock.Unstarted)
 		effects.States[0].Clock.Unstarted = nil
 		value, err = topic.EncodeState(effects.States[0])
 		add("state", value, err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -34,6 +35,24 @@ func TestReopenedDueTimesCountOnce(t *testing.T) {
 	require.EqualValues(t, 11, total.Due)
 	require.EqualValues(t, 1, total.Succeeded)
 	require.Equal(t, 1, count(t, d, "stands WHERE failures = 10"), "the early success hides no failure")
+}
+
+func TestASeriesOfSkipsKeepsThePartsThatAreNotReopened(t *testing.T) {
+	now := daysLater(1)
+	d := opened(t, Options{Path: filepath.Join(t.TempDir(), "h.db"), Now: func() time.Time { return now }})
+	minute := func(n int) time.Time { return day().Add(time.Duration(n) * time.Minute) }
+	everyMinute := &job.Timing{Schedule: "* * * * *"}
+	for _, e := range []run.Event{
+		{Type: run.EventSkipped, At: minute(10), Due: minute(0), Through: minute(8), Count: 9, Reason: run.ReasonMissed},
+		{Type: run.EventClockSetBack, At: minute(2), Due: minute(3), Through: minute(6), Reason: run.ClockReopened, Timing: everyMinute},
+	} {
+		e.Job, e.Cluster = "a", "c1"
+		foldEvent(t, d, e)
+	}
+	require.EqualValues(t, 5, january(t, d, "", now).Total.Due)
+	require.Equal(t, 1, count(t, d, "runs WHERE count = 3"))
+	require.Equal(t, 1, count(t, d, "runs WHERE count = 2"))
+	require.Zero(t, count(t, d, "gaps"))
 }
 
 func TestRunsCountAgainAfterAClockWasBehind(t *testing.T) {

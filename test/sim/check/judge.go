@@ -106,8 +106,6 @@ type history struct {
 	deferred bool
 	final    *run.Event
 	wait     *wait // until it has ended, if its job has needs
-	// reopenedByClock says that a clock_set_back has followed final.
-	reopenedByClock bool
 
 	// parent and host are set for a child. hostFailed says that a child of this run is dead.
 	parent     *history
@@ -132,7 +130,6 @@ func (h *history) begin(fence int64) {
 // reopen undoes an end that an edit caused. The run has not started, so its
 // first attempt is dispatched again with a later fence.
 func (h *history) reopen() {
-	h.reopenedByClock = false
 	h.final, h.attempt, h.freed, h.retrying, h.deferred = nil, 0, false, false, false
 }
 

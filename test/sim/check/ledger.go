@@ -104,25 +104,7 @@ func (j *judge) event(b *jobRecord, h *history, ev *run.Event) {
 			})
 			j.counts.Ended++
 		}
-	case run.EventClockSetBack:
-		j.noteReopened(b, ev)
-	case run.EventRecalling, run.EventClaimed, run.EventStarting, run.EventLate, run.EventDiscarded, run.EventSignal, run.EventBackfill:
-	}
-}
-
-// noteReopened marks the ended runs whose due times a shard says it decides again. A new owner does
-// that to a staged run if the clock of the old one was far enough ahead of its own.
-func (j *judge) noteReopened(b *jobRecord, ev *run.Event) {
-	clocksAgree := j.e.Limits.Skew < time.Second
-	if ev.Reason != run.ClockReopened || clocksAgree {
-		return
-	}
-	for _, id := range b.named {
-		h := j.history(id, ev.Job, time.Time{})
-		covered := run.Range{From: ev.Due, To: ev.Through}.Contains(h.due)
-		if covered && h.final != nil {
-			h.reopenedByClock = true
-		}
+	case run.EventRecalling, run.EventClaimed, run.EventStarting, run.EventLate, run.EventDiscarded, run.EventClockSetBack, run.EventSignal, run.EventBackfill:
 	}
 }
 
@@ -211,7 +193,7 @@ func (j *judge) enqueued(b *jobRecord, h *history, ev *run.Event) {
 }
 
 // reverted reports whether a shard may decide a due time again that an edit had
-// removed, because a later definition contains it, or that was withdrawn because a clock was ahead.
+// removed, because a later definition contains it.
 func (j *judge) reverted(b *jobRecord, h *history, ev *run.Event) bool {
 	switch ev.Type {
 	case run.EventEnqueued, run.EventDeferred, run.EventSkipped, run.EventEnded:
@@ -221,9 +203,6 @@ func (j *judge) reverted(b *jobRecord, h *history, ev *run.Event) bool {
 	}
 	if h.final == nil || h.final.State != run.StateSkipped || h.final.Reason != run.ReasonEdited {
 		return false
-	}
-	if h.reopenedByClock {
-		return true
 	}
 	skew := j.e.Limits.Skew
 	return slices.ContainsFunc(b.defs, func(t *definitionSpan) bool {

@@ -70,6 +70,9 @@ const (
 	RuleLockIdle    Rule = "leaked permit"          // nobody held it, and a run waited
 	RuleHeld        Rule = "started though held"    // it was skipped on request, or due in a timed pause
 	RuleDrained     Rule = "started though drained" // on a worker that must know of its drain
+	RuleRevived     Rule = "revived"                // it was paused, skipped, cancelled or backfilled, and started later
+	RuleBackwards   Rule = "caught up backwards"    // an old due time started after a newer one
+	RuleStopped     Rule = "stopped by a clock"     // it did not run after the clock was corrected
 	RuleTimerLost   Rule = "timer lost"             // it stood, and did not run
 	RuleTimerTwice  Rule = "timer fired twice"      // for one request, or a repeated one
 	RuleTimerGone   Rule = "timer fired in vain"    // it was aborted, or cancelled or replaced in time

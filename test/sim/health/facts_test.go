@@ -28,6 +28,8 @@ type facts struct {
 
 	pauses, mutes periods
 	skipped       []time.Time
+	// passedEarly has the times that a clock has shown while it was ahead. Their due times have had their turn.
+	passedEarly []run.Range
 	// asked is when people last skipped or cancelled a run, or resumed the job. edited is when they changed its rules.
 	asked, edited time.Time
 
@@ -54,6 +56,9 @@ type command struct {
 func (c *command) succeeded() bool { return c.state == run.StateSucceeded }
 
 func (c *command) failed() bool { return c.state == run.StateFailed && c.last }
+
+// doesWorkUntil returns the latest due time whose work a success of c has done. A clock that was ahead does not change that.
+func (c *command) doesWorkUntil() time.Time { return instant.Earliest(c.Due, c.started) }
 
 // own reports whether c is no backfill and no requeue.
 func (c *command) own() bool {
@@ -102,8 +107,16 @@ func (f *facts) passUntil(now time.Time) {
 		last = f.dues[len(f.dues)-1]
 	}
 	for due := f.nextDue(last); !due.After(now); due = f.nextDue(due) {
-		f.dues = append(f.dues, due)
+		if !f.hadItsTurn(due) {
+			f.dues = append(f.dues, due)
+		}
 	}
+}
+
+// hadItsTurn reports whether a clock that was ahead has come to a due time already.
+func (f *facts) hadItsTurn(due time.Time) bool {
+	ranEarly := f.any(func(c *command) bool { return c.Due.Equal(due) && c.started.Before(due) })
+	return ranEarly || slices.ContainsFunc(f.passedEarly, func(r run.Range) bool { return r.Contains(due) })
 }
 
 func (f *facts) duesAfter(at time.Time) []time.Time {

@@ -80,6 +80,9 @@ func (w *world) play() {
 	if w.sometimes(2) {
 		actions = append(actions, w.outage, w.drain)
 	}
+	if w.sometimes(3) {
+		actions = append(actions, w.jumpAhead, w.startBehind, w.suspend)
+	}
 	for w.now.Before(begin().Add(time.Duration(w.periods) * w.period)) {
 		// People often act soon after a due time, but never at the same instant as something else.
 		from := pick(w, w.now, w.jobs[0].nextDue(w.now))

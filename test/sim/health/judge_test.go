@@ -54,7 +54,7 @@ func (w *world) failing(f *facts) verdict {
 		if !c.failed() {
 			continue
 		}
-		repaired := f.any(func(s *command) bool { return s.succeeded() && !s.Due.Before(c.Due) })
+		repaired := f.any(func(s *command) bool { return s.succeeded() && !s.doesWorkUntil().Before(c.doesWorkUntil()) })
 		scheduled := !c.Trigger.Manual()
 		possible = possible || !repaired
 		certain = certain || !repaired && scheduled && c.ended.After(success)
@@ -150,7 +150,7 @@ func (w *world) notDone(f *facts) verdict {
 	var done time.Time
 	for _, c := range f.commands {
 		if c.ownSuccess() && f.def.Each == "" {
-			done = latest(done, c.Due)
+			done = latest(done, c.doesWorkUntil())
 		}
 	}
 	paused := f.pauses.at(w.now)

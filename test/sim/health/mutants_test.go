@@ -1,11 +1,7 @@
 package health
 
 import (
-	"encoding/json"
-	"os"
 	"os/exec"
-	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -29,25 +25,17 @@ func mutants() []mutant {
 		{"a new target waits for a failure", "health/failing.go", "case Failing(c.State):", "case false:", "not told of failing"},
 		{"a backlog of timers is not late", "health/late.go", "if after > firedLate {", "if false {", "not told of late"},
 		{"not_done at every due time", "health/done_by.go", "d.certainAt = j.certainAt(d)", "d.certainAt = d.due", "(not_done|overdue) is false"},
+		{"not_done for each day of an outage", "health/done_by.go", "c.lastNotDone(next)", "next", "several not_done"},
 		{"failing at every failure", "health/failing.go", "failures, failures-1", "failures, 0", "knows of this failing already"},
 	}
 }
 
-// TestMutantsAreFound compiles the judge with each bug. The source tree stays as it is.
+// TestMutantsAreFound compiles the judge with each bug.
 func TestMutantsAreFound(t *testing.T) {
 	repo.Slow(t, "it compiles the shard for each bug")
 	for _, m := range mutants() {
 		t.Run(m.name, func(t *testing.T) {
-			path, dir := repo.Path(t, "internal/core/"+m.file), t.TempDir()
-			source, err := os.ReadFile(path)
-			require.NoError(t, err)
-			require.Equal(t, 1, strings.Count(string(source), m.right), "the code has changed, so plant the bug again")
-			changed, overlay := filepath.Join(dir, "changed.go"), filepath.Join(dir, "overlay.json")
-			replace, err := json.Marshal(map[string]any{"Replace": map[string]string{path: changed}})
-			require.NoError(t, err)
-			require.NoError(t, os.WriteFile(changed, []byte(strings.Replace(string(source), m.right, m.wrong, 1)), 0o600))
-			require.NoError(t, os.WriteFile(overlay, replace, 0o600))
-
+			overlay := repo.PlantBug(t, "internal/core/"+m.file, m.right, m.wrong)
 			judge := exec.CommandContext(t.Context(), "go", "test", "-trimpath", "-vet=off", "-overlay", overlay, "-failfast", "-run", "JudgeAgrees", ".", "-seeds", "500")
 			out, err := judge.CombinedOutput()
 			require.Error(t, err, "the judge has not noticed")

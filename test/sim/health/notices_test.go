@@ -30,7 +30,8 @@ func wants(rule *job.Notify, when job.When) bool { return slices.Contains(rule.W
 func (w *world) judgeNotice(f *facts, n *run.Notice) {
 	w.must(!w.ids[n.ID], f, "the ID of this %s was used before", n.When)
 	w.ids[n.ID] = true
-	w.must(w.mayBeTrue(f, n), f, "%s is false", n.When)
+	n.At = w.now
+	w.must(w.skew > 0 || w.mayBeTrue(f, n), f, "%s is false", n.When)
 	if n.When == job.WhenRecovered {
 		w.resolve(f, n)
 		return
@@ -48,8 +49,10 @@ func (w *world) judgeNotice(f *facts, n *run.Notice) {
 		tooSoon := f.got(target, func(old sentNotice) bool {
 			return old.When == n.When && old.At.After(change) && w.now.Sub(old.At) < rule.Every
 		})
+		floods := n.When == job.WhenNotDone && f.got(target, func(old sentNotice) bool { return old.When == n.When && old.At.Equal(w.now) })
+		w.must(!floods, f, "%s gets several not_done at once", target)
 		w.must(!knows || w.mayRepeat(f, rule, n), f, "%s knows of this %s already", target, n.When)
-		w.must(!tooSoon || n.When == run.WhenPaused, f, "%s gets %s too soon", target, n.When)
+		w.must(!tooSoon || n.When == run.WhenPaused || w.skew > 0, f, "%s gets %s too soon", target, n.When)
 		f.sent = append(f.sent, sentNotice{Notice: n, target: target, resolved: n.Incident == ""})
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/core/wallclock"
 )
 
 func hosts() []string { return []string{"w1", "w2"} }
@@ -30,8 +31,11 @@ const lead = 5 * time.Second
 type world struct {
 	*rand.Rand
 	pace
-	t     *testing.T
-	now   time.Time
+	t   *testing.T
+	now time.Time
+	// skew is how far the clock of the shard and its workers is ahead of now.
+	skew  time.Duration
+	clock wallclock.Watch
 	trace []string
 
 	core     *shard.Shard
@@ -141,7 +145,7 @@ func (w *world) step() {
 	for _, r := range reports {
 		inputs = append(inputs, shard.Reported(r))
 	}
-	f := w.core.Step(append(inputs, shard.EventsRead{Next: int64(w.read)}, shard.TimersRead{AsOf: w.now}), w.now)
+	f := w.core.Step(append(inputs, shard.EventsRead{Next: int64(w.read)}, shard.TimersRead{AsOf: w.wall()}), w.wall())
 	topic.EncodeTimers(&f, func(key string, value []byte, _ error) { w.timers[key] = value })
 	for _, st := range f.States {
 		w.states[st.Job] = st
@@ -176,7 +180,7 @@ func (w *world) report(a *attempt, what run.EventType, reason string, outcome *r
 	r := &a.run
 	w.append(run.Event{
 		Type: what, Job: r.Job, Run: r.ID, Cluster: r.Cluster, Due: r.Due, Attempt: r.Attempt, Fence: r.Fence,
-		At: w.now, By: a.host, Incarnation: 1, Reason: reason, Outcome: outcome,
+		At: w.wall(), By: a.host, Incarnation: 1, Reason: reason, Outcome: outcome,
 	})
 	if what != run.EventClaimed {
 		w.say("  %s: %s %s %.4s %s %v", a.host, what, r.Job, r.ID, reason, outcome != nil && outcome.State == run.StateSucceeded)
@@ -204,13 +208,18 @@ func (w *world) passUntil(until time.Time) {
 		w.must(steps < 50_000, w.jobs[0], "the shard does not come to rest")
 		w.work()
 		wake, wakes := w.core.Wake()
+		if wakes {
+			wake = wake.Add(-w.skew)
+		}
 		hasInput := w.read < len(w.log) || len(w.inbox) > 0
 		wakesNow := wakes && !wake.After(w.now)
 		if hasInput || wakesNow {
 			w.step()
 			continue
 		}
-		w.core.States(w.judge)
+		if w.skew == 0 {
+			w.core.States(w.judge)
+		}
 		w.rested = w.now
 		if !w.now.Before(until) {
 			return
@@ -250,7 +259,7 @@ func (w *world) nextWork(until time.Time) time.Time {
 }
 
 func (w *world) claim(q shard.Enqueue) {
-	a := &attempt{run: q.Run, host: cmp.Or(q.Run.Host, hosts()[0]), next: latest(q.Run.NotBefore, w.now).Add(3 * time.Millisecond)}
+	a := &attempt{run: q.Run, host: cmp.Or(q.Run.Host, hosts()[0]), next: latest(q.Run.NotBefore.Add(-w.skew), w.now).Add(3 * time.Millisecond)}
 	w.attempts = append(w.attempts, a)
 	w.report(a, run.EventClaimed, "", nil)
 }
@@ -290,7 +299,7 @@ func (w *world) start(a *attempt) {
 }
 
 func (w *world) finish(a *attempt, o run.Outcome) {
-	o.StartedAt, o.EndedAt = a.command.started, w.now
+	o.StartedAt, o.EndedAt = a.command.started.Add(w.skew), w.wall()
 	a.command.ended, a.command.state = w.now, o.State
 	w.report(a, run.EventFinished, "", &o)
 }

@@ -39,6 +39,7 @@ func run() int {
 		holds   = flag.Bool("holds", false, "with drains, timed pauses, skips and mutes")
 		slow    = flag.Bool("slow-commits", false, "with transactions that stall for seconds")
 		pauses  = flag.Bool("pauses", false, "with paused machines, expiring heartbeats and replaced workers")
+		clocks  = flag.Bool("clocks", false, "with wrong clocks, suspended machines and long stops")
 		load    = flag.Bool("overload", false, "with too few slots, slow commits and an outage")
 	)
 	flag.Parse()
@@ -52,6 +53,8 @@ func run() int {
 		switch {
 		case *load:
 			c = sim.WithOverload(s)
+		case *clocks:
+			c = sim.WithWrongTimes(s)
 		case *timers:
 			c = sim.WithTimers(s)
 		case *mixed:
@@ -98,7 +101,7 @@ func run() int {
 // worldFlags returns the given flags that choose the kind of world.
 func worldFlags() (s string) {
 	flag.Visit(func(f *flag.Flag) {
-		if slices.Contains([]string{"day", "messages", "repeats", "graph", "hosts", "timers", "admission", "holds", "slow-commits", "pauses", "overload", "mutant"}, f.Name) {
+		if slices.Contains([]string{"day", "messages", "repeats", "graph", "hosts", "timers", "admission", "holds", "slow-commits", "pauses", "clocks", "overload", "mutant"}, f.Name) {
 			s += fmt.Sprintf(" -%s=%s", f.Name, f.Value)
 		}
 	})

@@ -81,7 +81,7 @@ func (bs *Backfills) Control(j *store.Job, r run.Request, now time.Time) {
 		phase = run.PhaseCancelled
 	case run.RequestBackfillResume, run.RequestRun, run.RequestPause, run.RequestResume, run.RequestCancel,
 		run.RequestRequeue, run.RequestReplay, run.RequestDiscard, run.RequestMarkSucceeded, run.RequestBackfill, run.RequestRemoveHost, run.RequestTimer,
-		run.RequestSkip, run.RequestMute, run.RequestDrain:
+		run.RequestSkip, run.RequestMute, run.RequestDrain, run.RequestAcceptClock:
 	}
 	if b.Progress.Phase == phase {
 		return
@@ -117,10 +117,11 @@ func (bs *Backfills) cancel(j *store.Job, b *jobstate.Backfill, by, reason strin
 	bs.report(j, b, by, reason, now)
 }
 
-// CancelAll ends all backfills of j, whose job was deleted.
-func (bs *Backfills) CancelAll(j *store.Job, now time.Time) {
+// CancelAll ends all backfills of j.
+func (bs *Backfills) CancelAll(j *store.Job, reason string, now time.Time) {
 	for i := range j.State.Backfills {
-		bs.cancel(j, &j.State.Backfills[i], "", run.ReasonDeleted, now)
+		bs.store.Write(j)
+		bs.cancel(j, &j.State.Backfills[i], "", reason, now)
 	}
 	j.State.Backfills = nil
 }

@@ -127,7 +127,7 @@ func (rs *Runs) End(j *store.Job, a *jobstate.Active, fin run.Event, now time.Ti
 		rs.recoverByBackfill(j, a, now)
 	}
 	j.State.Remember(jobstate.Summary{
-		ID: a.ID, Due: a.Due, State: fin.State, Attempts: a.Attempt, EndedAt: now.UTC(), Took: jobstate.Took(fin.Outcome), OtherParams: ev.OtherParams,
+		ID: a.ID, Due: a.Due, State: fin.State, Attempts: a.Attempt, EndedAt: now.UTC(), Took: jobstate.Took(fin.Outcome, now), OtherParams: ev.OtherParams,
 		Repeat: a.Trigger.Repeats(),
 	}, ev.Reason)
 	standsForJob := j.State.Watches(a) && !a.IsChild()

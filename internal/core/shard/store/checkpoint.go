@@ -45,7 +45,22 @@ type checkpoint struct {
 	// since then.
 	began   time.Time
 	changes int
+	// changedAt is when a job has last changed, or the shard has read events, up to the offset read.
+	changedAt time.Time
+	read      int64
+	// urgent says that all states must be written at once. Events before the offset lost cannot be replayed.
+	urgent bool
+	lost   int64
 }
+
+// SaveAll has the next Steps write all states that are older than their events, until Saved is true. A new owner
+// then replays nothing before the offset lost.
+func (s *Store) SaveAll(lost int64) { s.point.urgent, s.point.lost = true, max(s.point.lost, lost) }
+
+// Saved reports whether the written states contain all events that the shard has read.
+func (s *Store) Saved() bool { return s.point.clean() && !s.replayPinned() }
+
+func (c *checkpoint) clean() bool { return !c.running && len(c.dirty) == 0 }
 
 // MarkDirty marks the written state of j as older than its events.
 func (s *Store) MarkDirty(j *Job) {
@@ -80,9 +95,9 @@ func (s *Store) replayPinned() bool {
 // write.
 func (c *checkpoint) dueAt() time.Time {
 	switch {
-	case !c.running && len(c.dirty) == 0:
+	case c.clean():
 		return time.Time{}
-	case c.changes >= checkpointEvents:
+	case c.urgent, c.changes >= checkpointEvents:
 		return c.began
 	case c.running:
 		written := c.size - len(c.round)
@@ -97,10 +112,25 @@ func (s *Store) writeCheckpoint(now time.Time) {
 	if now.Before(c.began) || c.began.IsZero() {
 		c.began = now // the clock was set back, or this is a new owner
 	}
-	due := c.dueAt()
-	if due.IsZero() || now.Before(due) {
+	if due := c.dueAt(); !due.IsZero() && !now.Before(due) {
+		s.continueRound(now)
+	}
+	if !c.clean() {
 		return
 	}
+	// Kafka deletes the events of an idle shard. A new owner must not think that it needs them.
+	idle := s.Loaded && now.Sub(c.changedAt).Abs() >= checkpointEvery
+	moves := idle || c.urgent
+	if moves && !s.replayPinned() {
+		c.from = s.read
+	}
+	s.Out.Checkpoint = s.Out.Checkpoint || c.urgent
+	c.from, c.urgent = max(c.from, c.lost), false
+}
+
+// continueRound writes the next states of a round, and begins one if none is running.
+func (s *Store) continueRound(now time.Time) {
+	c := &s.point
 	if !c.running {
 		c.round, c.size, c.dirty = c.dirty, len(c.dirty), nil
 		c.running, c.next, c.began, c.changes = true, s.read, now, 0

@@ -79,8 +79,7 @@ func (s *Store) Event(e run.Event, now time.Time) {
 	e.At = now.UTC()
 	e.By = s.Config.By
 	e.Step, e.Read = s.step, s.read
-	s.noteEnd(&e)
-	s.noteSkip(&e, now)
+	s.noteEnd(&e, now)
 	s.Out.Events = append(s.Out.Events, e)
 	s.Record(&e, now)
 }

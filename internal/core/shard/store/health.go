@@ -7,6 +7,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/notice"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/wallclock"
 )
 
 // Health returns j as package health needs it.
@@ -17,14 +18,24 @@ func (s *Store) Health(j *Job) health.Job {
 	}
 }
 
-// noteEnd tells the health of a job of due times that ev skips or cancels.
-func (s *Store) noteEnd(ev *run.Event) {
+// Clock returns j as package wallclock needs it.
+func (s *Store) Clock(j *Job) wallclock.Job {
+	c := wallclock.Job{State: j.State, Schedule: j.Schedule, Seen: &s.ClockSeen, AcceptedAt: s.ClockAcceptedAt}
+	if j.Def != nil {
+		c.Paused, c.PausedUntil = j.Paused(), j.PausedUntil()
+	}
+	return c
+}
+
+// noteEnd tells the health and the clock of a job of due times that ev skips or cancels.
+func (s *Store) noteEnd(ev *run.Event, now time.Time) {
 	if !jobstate.EndsWithoutResult(ev) {
 		return
 	}
 	if j := s.Job(ev.Job); j != nil {
 		s.Touch(j)
 		s.WriteIf(j, s.Health(j).NoteEnd(ev))
+		s.WriteIf(j, s.Clock(j).NoteSkip(ev, now))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
@@ -83,18 +84,57 @@ func (j *Job) PausedUntil() time.Time {
 	return j.State.Holds.PausedUntil
 }
 
-// ForgetAfter is how long the state of a deleted job is kept after its last
-// decided due time. It must be longer than the difference between clocks.
-// Otherwise a host whose clock is behind could create the job again, and due
-// times would run twice.
-const ForgetAfter = 5 * time.Minute
+const (
+	// ClearAfter is how long after its last decided due time a deleted job keeps its results. A job that is
+	// created again later starts without them.
+	ClearAfter = 5 * time.Minute
+	// forgetAfter is how long it keeps its progress. Without that, a job of the same name would run
+	// the same due times again if a clock were behind or set back.
+	forgetAfter = 24 * time.Hour
+)
 
 // Forgettable reports whether j is deleted and has no unfinished run and no dependant.
 func (j *Job) Forgettable() bool {
 	return j.Def == nil && !j.Unreadable && len(j.State.Active) == 0 && j.State.Links == nil && j.State.Lock == nil && j.State.Timers == nil && j.State.Drain == nil
 }
 
-// ForgetAt returns the time at which the state of such a job is deleted.
-func (j *Job) ForgetAt() time.Time {
-	return instant.Latest(j.State.Through, j.State.Clock.Reached).Add(ForgetAfter)
+// ClearAt returns when a deleted job loses its results.
+func (j *Job) ClearAt() time.Time {
+	return instant.Latest(j.State.Through, j.State.Clock.Reached).Add(ClearAfter)
 }
+
+// ForgetAt returns when the state of a forgettable job is next cleared or deleted.
+func (s *Store) ForgetAt(j *Job) time.Time {
+	if !j.onlyProgress() {
+		return j.ClearAt()
+	}
+	// A day that has passed in a jump of the clock may come again.
+	return instant.Latest(j.ClearAt().Add(forgetAfter), s.Outage.SteadySince.Add(jobstate.ClockSettles))
+}
+
+// onlyProgress reports whether the state of j is what Clear leaves.
+func (j *Job) onlyProgress() bool {
+	st := j.State
+	return st.Version == "" && j.Forgettable() && j.hasProgress() && len(st.Recent)+len(st.Seen)+len(st.Requests)+len(st.LostCommands) == 0 && st.Rescheduled.IsZero()
+}
+
+// hasProgress reports whether due times of j are decided. The state of a lock or a drained worker only uses Through for its age.
+func (j *Job) hasProgress() bool {
+	_, isLock := run.LockOf(j.Name)
+	_, isWorker := run.WorkerOf(j.Name)
+	return !j.State.Through.IsZero() && !isLock && !isWorker
+}
+
+// Clear leaves only the progress of a forgettable job in its state. It reports false if there is nothing else, or no progress.
+func (s *Store) Clear(j *Job) (cleared bool) {
+	st := j.State
+	if j.onlyProgress() || !j.hasProgress() {
+		return false
+	}
+	j.State = &jobstate.JobState{Job: j.Name, Through: st.Through, Floor: st.Floor, Clock: st.Clock, Fence: st.Fence}
+	s.Write(j)
+	return true
+}
+
+// NoteDeleted follows a change of the state of j, so that Len leaves out a job of which only the progress is kept.
+func (s *Store) NoteDeleted(j *Job) { s.deleted.Set(j, j.onlyProgress()) }

@@ -15,6 +15,8 @@ type Outage struct {
 	AliveAt time.Time
 	// ResumedAt is when the shard was loaded, or last had due times to catch up on.
 	ResumedAt time.Time
+	// SteadySince is when the shard was loaded, or its clock has last jumped.
+	SteadySince time.Time
 	// reported says when each job last sent a notice about due times that it missed.
 	reported map[string]time.Time
 }

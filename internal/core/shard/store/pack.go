@@ -236,14 +236,24 @@ func (u *unpacker) state() run.State {
 }
 
 func (p *packer) clock(c *jobstate.Clock) {
+	p.bool(c.IsZero())
+	if c.IsZero() {
+		return
+	}
 	p.time(c.CaughtUp)
+	p.time(c.Jump.From)
+	p.time(c.Jump.To)
 	p.periods(c.Unstarted)
 	p.time(c.Reached)
 	p.periods(c.Reopened)
 }
 
 func (u *unpacker) clock() jobstate.Clock {
-	return jobstate.Clock{CaughtUp: u.time(), Unstarted: u.periods(), Reached: u.time(), Reopened: u.periods()}
+	isZero := u.bool()
+	if isZero {
+		return jobstate.Clock{}
+	}
+	return jobstate.Clock{CaughtUp: u.time(), Jump: jobstate.Jump{From: u.time(), To: u.time()}, Unstarted: u.periods(), Reached: u.time(), Reopened: u.periods()}
 }
 
 func (p *packer) periods(all []jobstate.Period) {
@@ -253,12 +263,13 @@ func (p *packer) periods(all []jobstate.Period) {
 		p.time(period.To)
 		p.time(period.At)
 		p.bool(period.Skipped)
+		p.text(string(period.Cause))
 	}
 }
 
 func (u *unpacker) periods() (all []jobstate.Period) {
 	for range u.int() {
-		all = append(all, jobstate.Period{From: u.time(), To: u.time(), At: u.time(), Skipped: u.bool()})
+		all = append(all, jobstate.Period{From: u.time(), To: u.time(), At: u.time(), Skipped: u.bool(), Cause: jobstate.Cause(u.text())})
 	}
 	return all
 }

@@ -13,9 +13,16 @@ const MaxEffects = dispatch.MaxUnrecorded
 
 // BeginStep begins a Step without effects.
 func (s *Store) BeginStep() {
+	if s.keepsEffects {
+		s.keepsEffects = false
+		return
+	}
 	s.Out = Effects{}
 	s.step++
 }
+
+// KeepEffects makes the changes since BeginStep part of the next Step.
+func (s *Store) KeepEffects() { s.keepsEffects = true }
 
 // StepNumber returns the number of this Step.
 func (s *Store) StepNumber() int64 { return s.step }
@@ -68,6 +75,9 @@ func (s *Store) Forget(j *Job) {
 
 // EndStep saves and packs the jobs that have changed, and returns the effects of the Step.
 func (s *Store) EndStep(now time.Time) Effects {
+	if len(s.touched) > 0 || s.read != s.point.read {
+		s.point.changedAt, s.point.read = now, s.read
+	}
 	for _, j := range s.touched {
 		j.touched = false
 		forgotten := s.jobs[j.Name] != j

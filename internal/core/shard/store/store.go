@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/wallclock"
 )
 
 // Config contains the settings of a shard.
@@ -44,13 +45,20 @@ type Store struct {
 	Outage      Outage
 	// Gaps are the periods in which jobs may have run that the shard does not know.
 	Gaps run.Gaps
+	// ClockSeen is what the owner has seen of its clock. ClockAcceptedAt is when an operator has last accepted its time.
+	ClockSeen       wallclock.Evidence
+	ClockAcceptedAt time.Time
 
 	Wakes  WakeHeap
 	Active ActiveJobs
 	// Out has the effects of this Step so far.
 	Out Effects
+	// keepsEffects says that the next Step continues them.
+	keepsEffects bool
 
 	jobs map[string]*Job
+	// deleted has the jobs of which only the progress is kept.
+	deleted Index
 	// aside has the reason for each job that is set aside, by name.
 	aside map[string]string
 
@@ -76,6 +84,7 @@ func New(cfg Config) *Store {
 		Compiler: job.NewCompiler(),
 		Active:   ActiveJobs{index: map[*Job]int{}},
 		jobs:     map[string]*Job{},
+		deleted:  Index{},
 		aside:    map[string]string{},
 		rules:    map[string]*job.Job{},
 		sweeps:   sweeps{revisit: map[*Job]bool{}},
@@ -120,11 +129,12 @@ func (s *Store) All() iter.Seq2[string, *Job] { return maps.All(s.jobs) }
 func (s *Store) Names() []string { return slices.Sorted(maps.Keys(s.jobs)) }
 
 // Len returns the number of jobs.
-func (s *Store) Len() int { return len(s.jobs) }
+func (s *Store) Len() int { return len(s.jobs) - len(s.deleted) }
 
 // Remove forgets j, without any effect.
 func (s *Store) Remove(j *Job) {
 	delete(s.jobs, j.Name)
+	delete(s.deleted, j.Name)
 	s.Wakes.Remove(j)
 }
 

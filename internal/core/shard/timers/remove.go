@@ -42,7 +42,7 @@ func (ts *Timers) removeOld(j *store.Job, now time.Time) {
 func (ts *Timers) forgetResults(j *store.Job, now time.Time) {
 	deleted := j.Def == nil && !j.Unreadable
 	unused := len(j.State.Active) == 0 && j.State.Links == nil
-	if deleted && unused && len(j.State.Recent) > 0 && !now.Before(j.ForgetAt()) {
+	if deleted && unused && len(j.State.Recent) > 0 && !now.Before(j.ClearAt()) {
 		j.State.Recent = nil
 		ts.store.Write(j)
 	}

@@ -34,6 +34,9 @@ func (ts *Timers) Read(records []*timer.Record, positions map[int32]int64, asOf,
 	ts.asOf = asOf
 }
 
+// SaveCursor has this Step write the cursor if it has moved.
+func (ts *Timers) SaveCursor() { ts.cursorAt = time.Time{} }
+
 func (ts *Timers) applyInbox(now time.Time) {
 	handled := 0
 	for ; !ts.inbox.Empty() && handled < maxTimerWrites && !ts.store.Full(); handled++ {

@@ -25,12 +25,20 @@ func (f *jobFold) setBack(ctx context.Context, e *logged[run.Event]) error {
 	if e.value.Reason == run.ClockRanEarly || e.value.Reason == run.ClockWasBehind {
 		return f.updateEarly(ctx, rows, e)
 	}
-	for i := range rows {
-		if err := f.retractIfReopened(ctx, &rows[i], &e.value); err != nil {
+	begunBefore, err := f.w.FindRuns(ctx, "INDEXED BY runs_job WHERE job = ? AND due < ? AND count IS NOT NULL ORDER BY due DESC LIMIT 1", f.job, from)
+	if err != nil {
+		return err
+	}
+	for _, row := range append(begunBefore, rows...) {
+		reopen := f.reopenRun
+		if row.Skip {
+			reopen = f.reopenSkip
+		}
+		if err := reopen(ctx, &row, e); err != nil {
 			return err
 		}
 	}
-	return f.w.Exec(ctx, "DELETE FROM gaps WHERE job = ? AND reason = ? AND first >= ? AND last <= ?", f.name, model.GapUnknownSkip, from, to)
+	return nil
 }
 
 // updateEarly changes which of the runs count as early.
@@ -49,16 +57,32 @@ func (f *jobFold) updateEarly(ctx context.Context, rows []RunRef, e *logged[run.
 	return nil
 }
 
-func (f *jobFold) retractIfReopened(ctx context.Context, row *RunRef, e *run.Event) error {
-	if row.Skip {
-		var s ledger.Skip
-		if err := f.w.packer.UnpackSkip(row.body, &s); err != nil || !s.ReopenedBy(e) {
+// reopenSkip replaces a series of skips by the parts of it that stay skipped.
+func (f *jobFold) reopenSkip(ctx context.Context, row *RunRef, e *logged[run.Event]) error {
+	var s ledger.Skip
+	if err := f.w.packer.UnpackSkip(row.body, &s); err != nil || !s.ReopenedBy(&e.value) {
+		return err
+	}
+	s.Job = f.name
+	if err := f.retractSkip(ctx, row); err != nil {
+		return err
+	}
+	err := f.w.Exec(ctx, "DELETE FROM gaps WHERE job = ? AND reason = ? AND first = ? AND last = ?", f.name, model.GapUnknownSkip, model.Micros(s.Due), model.Micros(s.Through))
+	if err != nil {
+		return err
+	}
+	for _, part := range s.Without(&e.value) {
+		k := model.Key{Text: fmt.Sprintf("~%d/%d/%d", e.at.Partition, e.at.Offset, model.Micros(part.Due))}
+		if err := f.storeSkip(ctx, k, part, row.cluster, e.at); err != nil {
 			return err
 		}
-		return f.retractSkip(ctx, row)
 	}
+	return nil
+}
+
+func (f *jobFold) reopenRun(ctx context.Context, row *RunRef, e *logged[run.Event]) error {
 	r, err := f.w.RunOf(row)
-	if err != nil || !r.ReopenedBy(e) {
+	if err != nil || !r.ReopenedBy(&e.value) {
 		return err
 	}
 	r.Job = f.name

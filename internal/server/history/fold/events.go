@@ -224,24 +224,26 @@ func (f *jobFold) backfill(ctx context.Context, e *logged[run.Event]) error {
 func (f *jobFold) skip(ctx context.Context, e *logged[run.Event]) error {
 	alone := ledger.New(ledger.Options{})
 	alone.Fold(e.value)
-	s := alone.Skips()[0]
-	k := model.Key{Text: fmt.Sprintf("~%d/%d", e.at.Partition, e.at.Offset)}
+	return f.storeSkip(ctx, model.Key{Text: fmt.Sprintf("~%d/%d", e.at.Partition, e.at.Offset)}, alone.Skips()[0], e.value.Cluster, e.at)
+}
+
+func (f *jobFold) storeSkip(ctx context.Context, k model.Key, s ledger.Skip, cluster string, cause *model.Record) error {
 	if err := f.w.Exec(ctx, `INSERT INTO runs (run, job, due, state, begun, count, cluster, worker, trigger, body)
 		VALUES (?, ?, ?, ?, 0, ?, ?, '', '', ?)`,
-		k.Column(), f.job, model.Micros(s.Due), model.StateColumn(run.StateSkipped), s.Count, e.value.Cluster, f.w.packer.PackSkip(&s)); err != nil {
+		k.Column(), f.job, model.Micros(s.Due), model.StateColumn(run.StateSkipped), s.Count, cluster, f.w.packer.PackSkip(&s)); err != nil {
 		return fmt.Errorf("storing skipped due times: %w", err)
 	}
 	f.summary.Skips++
 	f.summary.Newest = max(f.summary.Newest, model.Micros(s.Through))
-	f.counts.skip(f.job, e.value.Cluster, model.Micros(s.Due), int64(max(s.Count, 1)))
-	f.counts.days.AddSkip(&s, e.value.Cluster, 1)
+	f.counts.skip(f.job, cluster, model.Micros(s.Due), int64(max(s.Count, 1)))
+	f.counts.days.AddSkip(&s, cluster, 1)
 	if s.Count == 0 {
 		if err := f.w.noteGap(ctx, f.name, s.Due, s.Through, model.GapUnknownSkip); err != nil {
 			return err
 		}
 	}
 	row := model.SkipRow(&s)
-	f.publish(model.Change{Kind: model.KindRun, Job: f.name, Cluster: e.value.Cluster, Row: &row}, e.at)
+	f.publish(model.Change{Kind: model.KindRun, Job: f.name, Cluster: cluster, Row: &row}, cause)
 	return nil
 }
 

@@ -1,0 +1,55 @@
+package wallclock
+
+import (
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
+)
+
+// Horizon returns the latest time that a right clock can have decided about by now.
+func Horizon(now time.Time) time.Time { return now.Add(jobstate.ClockTolerance) }
+
+// Evidence is what a scheduler has seen of its clock since it started.
+type Evidence struct {
+	// Ahead is the latest jump ahead, unless a step back has followed it.
+	Ahead jobstate.Jump
+	// BackFrom is the latest time from which the clock has stepped back, or that a wrong clock of another scheduler has shown.
+	BackFrom time.Time
+	// Undone says that Ahead has undone the last step back, so that step was the wrong one.
+	Undone bool
+}
+
+// Watch collects Evidence. The zero value is ready.
+type Watch struct {
+	Evidence
+	// origin is when the monotonic clock began, according to the wall clock at the last reading.
+	origin time.Time
+	backBy time.Duration
+}
+
+// Observe takes a reading of the wall clock, and of a monotonic clock that goes on while the machine is suspended.
+func (w *Watch) Observe(wall time.Time, elapsed time.Duration) {
+	last := w.origin
+	w.origin = wall.Add(-elapsed)
+	by := w.origin.Sub(last)
+	switch {
+	case last.IsZero(), by.Abs() < jobstate.ClockTolerance:
+	case by < 0:
+		w.Evidence = Evidence{BackFrom: instant.Latest(w.BackFrom, wall.Add(-by).UTC())}
+		w.backBy = -by
+	default:
+		w.Ahead = jobstate.Jump{From: wall.Add(-by).UTC(), To: wall.UTC()}
+		w.Undone = w.backBy > 0 && !w.BackFrom.After(Horizon(wall)) && by < w.backBy+jobstate.ClockSettles
+		w.backBy = 0
+	}
+}
+
+// ObserveAhead takes the time in a heartbeat of a scheduler whose clock is ahead of Kafka's, or is outvoted. That may be an
+// earlier process of this scheduler. Its later heartbeats are no news, because it has stopped deciding.
+func (w *Watch) ObserveAhead(shown, wall time.Time) {
+	known := w.BackFrom.After(wall) && shown.Sub(w.BackFrom) < jobstate.ClockSettles
+	if shown.After(Horizon(wall)) && !known {
+		w.BackFrom = shown.UTC()
+	}
+}

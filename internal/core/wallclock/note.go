@@ -1,0 +1,169 @@
+package wallclock
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/admission"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/schedule"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
+)
+
+// Job is a job as its shard knows it. Its methods change the state, which the shard must then write.
+type Job struct {
+	State *jobstate.JobState
+	// Schedule is nil if the job has no due times, or is deleted.
+	Schedule *schedule.Schedule
+	// Paused says that a request or the definition pauses the job, and PausedUntil when that ends by itself.
+	Paused      bool
+	PausedUntil time.Time
+
+	Seen *Evidence
+	// AcceptedAt is when an operator has last accepted the shard's time, or zero.
+	AcceptedAt time.Time
+}
+
+// NoteCatchUp is called before the due times from first on are decided as missed.
+func (j Job) NoteCatchUp(first, now time.Time) {
+	continues := now.Sub(j.State.Clock.CaughtUp).Abs() < admission.Grace // a long catch-up takes several steps
+	j.State.Clock.CaughtUp = now.UTC()
+	if !continues {
+		j.NoteNotDue(first.Add(-jobstate.Tick), now)
+	}
+}
+
+// NoteNotDue notes that the job had no due time between Through and until. An edit may give it some.
+func (j Job) NoteNotDue(until, now time.Time) {
+	st, ahead := j.State, j.Seen.Ahead
+	// If the job was waiting for the clock, the jump has corrected one that was behind.
+	if now.Sub(ahead.To).Abs() < jobstate.ClockSettles && !st.Through.After(Horizon(ahead.From)) {
+		st.Clock.Jump = ahead
+	}
+	j.notePassed(until, now, jobstate.CauseMissed)
+}
+
+// NoteUnknown notes that the due times after Through are passed over because the events are lost. Only an operator can reopen them.
+func (j Job) NoteUnknown(until time.Time) { j.notePassed(until, until, jobstate.CauseOther) }
+
+// notePassed notes the undecided time up to until.
+func (j Job) notePassed(until, now time.Time, cause jobstate.Cause) {
+	st := j.State
+	rest := jobstate.Period{To: until}
+	if decided := instant.Latest(st.Through, st.Clock.Reached); !decided.IsZero() {
+		rest.From = decided.Add(jobstate.Tick)
+	}
+	for _, open := range append(undecided(st), rest) {
+		p := jobstate.Period{From: open.From.UTC(), To: instant.Earliest(open.To, until).UTC(), At: now.UTC(), Cause: cause}
+		for id, due := range st.KnownRuns { // they were staged before an edit
+			if p.Contains(due) && id == run.NewID(st.Job, due, "") {
+				p.From = due.Add(jobstate.Tick).UTC()
+			}
+		}
+		if !p.To.Before(p.From) {
+			j.note(p)
+		}
+	}
+}
+
+// NoteSkip notes the due times that ev skips if a jump or an outage has passed over them. It reports whether it has.
+func (j Job) NoteSkip(ev *run.Event, now time.Time) (noted bool) {
+	st := j.State
+	p := jobstate.Period{From: ev.Due.UTC(), To: instant.Latest(ev.Due, ev.Through).UTC(), At: now.UTC(), Skipped: true}
+	inCatchUp := !p.From.After(st.Clock.CaughtUp) && now.Sub(st.Clock.CaughtUp).Abs() < jobstate.ClockSettles
+	stagedInVain := run.Reason(ev.Reason).Is(run.ReasonMissed, run.ReasonStartDeadline) && now.Sub(p.To) > jobstate.ClockTolerance
+	passedOver := inCatchUp || stagedInVain
+	chosen := ev.State == run.StateCancelled || ev.Reason == run.ReasonSkipRequested || ev.Reason == run.ReasonCancelled
+	if !passedOver || chosen || j.mayHaveRun(ev, p) {
+		return false
+	}
+	switch {
+	case ev.Due.Before(j.PausedUntil):
+		p.Cause = jobstate.CauseTimedPause
+	case !j.Paused && ev.Reason != run.ReasonPaused:
+		p.Cause = jobstate.CauseMissed
+	}
+	j.note(p)
+	return true
+}
+
+// NoteResume is called when somebody resumes the job. If a clock that was ahead has ended its timed pause, the skips
+// of that pause are no longer wanted.
+func (j Job) NoteResume() {
+	all := slices.Clone(j.State.Clock.Unstarted)
+	for i := range all {
+		if all[i].Cause == jobstate.CauseTimedPause {
+			all[i].Cause = jobstate.CauseOther
+		}
+	}
+	j.State.Clock.Unstarted = all
+}
+
+func (j Job) mayHaveRun(ev *run.Event, p jobstate.Period) bool {
+	st := j.State
+	coversEarlyRuns := st.Rewound() && ev.Run == "" && ev.Count == 0 && st.Clock.UndecidedUntil(p.From, p.To).Before(p.To)
+	decidedAgain := ev.Type == run.EventEnded && ev.Reason == run.ReasonEdited
+	inBackfill := slices.ContainsFunc(st.Backfills, func(b jobstate.Backfill) bool {
+		return !b.Progress.From.After(p.To) && !b.Progress.To.Before(p.From)
+	})
+	return coversEarlyRuns || decidedAgain || inBackfill || ev.HostResults != nil || st.HasRunIn(p.Range(), ev.Run)
+}
+
+// NoteRepeat keeps due times from being reopened, because a backfill or a requeue runs them.
+func (j Job) NoteRepeat(dues run.Range) {
+	if dues.To.Before(dues.From) {
+		return
+	}
+	var kept []jobstate.Period
+	for _, p := range j.State.Clock.Unstarted {
+		before, after := p, p
+		before.To = instant.Earliest(p.To, dues.From.Add(-jobstate.Tick).UTC())
+		after.From = instant.Latest(p.From, dues.To.Add(jobstate.Tick).UTC())
+		kept = append(kept, before, after)
+	}
+	j.State.Clock.Unstarted = bounded(without(kept, func(p jobstate.Period) bool { return p.To.Before(p.From) }))
+}
+
+func (j Job) note(p jobstate.Period) {
+	j.State.Clock.Unstarted = bounded(j.joined(j.State.Clock.Unstarted, p))
+}
+
+// bounded drops the shortest period if there is one too many.
+func bounded(all []jobstate.Period) []jobstate.Period {
+	if len(all) <= jobstate.MaxUnstartedPeriods {
+		return all
+	}
+	shortest := slices.MinFunc(all[:len(all)-1], func(a, b jobstate.Period) int { return cmp.Compare(a.Length(), b.Length()) })
+	return without(all, func(p jobstate.Period) bool { return p == shortest })
+}
+
+// joined returns a copy of all that ends with p, joined with its neighbours.
+func (j Job) joined(all []jobstate.Period, p jobstate.Period) (joined []jobstate.Period) {
+	for _, old := range all {
+		switch {
+		case j.adjacent(old, p):
+			p.From = old.From
+		case j.adjacent(p, old):
+			p.To = old.To
+		default:
+			joined = append(joined, old)
+		}
+	}
+	return append(joined, p)
+}
+
+// adjacent reports whether two periods are alike, and no due time is between them. An earlier schedule may have had some.
+func (j Job) adjacent(earlier, later jobstate.Period) bool {
+	alike := earlier.Skipped && later.Skipped && earlier.Cause == later.Cause && later.At.Sub(earlier.At).Abs() < jobstate.ClockSettles
+	if !alike || j.Schedule == nil || !j.State.Rescheduled.Before(earlier.To) {
+		return false
+	}
+	next, ok := j.Schedule.Next(earlier.To)
+	return ok && next.Equal(later.From)
+}
+
+func without(all []jobstate.Period, unwanted func(jobstate.Period) bool) []jobstate.Period {
+	return slices.DeleteFunc(slices.Clone(all), unwanted)
+}

@@ -1,0 +1,72 @@
+package health
+
+import (
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard"
+	"github.com/belfry-cron/belfry/internal/core/wallclock"
+)
+
+// wall returns the time by the clock of the shard and its workers. The judge only uses the true time, w.now.
+func (w *world) wall() time.Time { return w.now.Add(w.skew) }
+
+func (w *world) someJump() time.Duration {
+	return pick(w, 5*time.Minute, 8*time.Hour, 30*24*time.Hour, 3650*24*time.Hour) + w.upTo(time.Minute)
+}
+
+// holdsEnd reports whether a pause, a mute or a skip would end early if the clock jumped ahead. The simulator has those cases.
+func (w *world) holdsEnd() bool {
+	ends := func(p periods) bool { return p.at(w.now) && !p.at(w.now.AddDate(100, 0, 0)) }
+	return slices.ContainsFunc(w.jobs, func(f *facts) bool { return ends(f.pauses) || ends(f.mutes) || f.asked.After(w.now) })
+}
+
+// jumpAhead lets the clock be ahead for some seconds. What is sent meanwhile may be false, as after an outage.
+func (w *world) jumpAhead(*facts) {
+	if w.holdsEnd() {
+		return
+	}
+	by, until := w.someJump(), w.now.Add(2*time.Second+w.upTo(10*time.Second))
+	w.say("AHEAD by %s", by)
+	w.outages.start(w.now, until)
+	w.setClock(by)
+	passed := run.Range{From: w.wall().Add(-time.Minute)}
+	w.passUntil(until)
+	passed.To = w.wall().Add(lead)
+	for _, f := range w.jobs {
+		f.passedEarly = append(f.passedEarly, passed)
+	}
+	w.say("BACK")
+	w.setClock(0)
+}
+
+// startBehind restarts the scheduler with a clock that is behind for a moment. Nothing may change by that.
+func (w *world) startBehind(*facts) {
+	w.say("BEHIND")
+	w.skew, w.clock = -w.someJump(), wallclock.Watch{}
+	w.failOver(nil)
+	w.passUntil(w.now)
+	w.say("CORRECTED")
+	w.setClock(0)
+}
+
+// suspend stops the machine for a while, with its commands.
+func (w *world) suspend(*facts) {
+	long := w.upTo(3*w.period + time.Minute)
+	w.say("SUSPEND")
+	w.outages.start(w.now, w.now.Add(long))
+	w.now = w.now.Add(long)
+	for _, a := range w.attempts {
+		if a.command != nil {
+			a.next = a.next.Add(long)
+		}
+	}
+}
+
+func (w *world) setClock(skew time.Duration) {
+	w.clock.Observe(w.wall(), w.now.Sub(begin()))
+	w.skew = skew
+	w.clock.Observe(w.wall(), w.now.Sub(begin()))
+	w.inbox = append(w.inbox, shard.ClockSeen{Evidence: w.clock.Evidence}, w.heartbeats())
+}

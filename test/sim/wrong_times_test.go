@@ -1,0 +1,51 @@
+package sim_test
+
+import (
+	"os/exec"
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/test/harness/repo"
+	"github.com/belfry-cron/belfry/test/sim"
+	"github.com/belfry-cron/belfry/test/sim/check"
+)
+
+// TestWrongTimeSeeds runs worlds with wrong clocks, suspended machines and long stops.
+// `go run ./test/sim/run -clocks` runs more.
+func TestWrongTimeSeeds(t *testing.T) {
+	t.Parallel()
+	for _, seed := range []uint64{1, 2, 3, 4, 5, 6, 7, 8, 50, 160, 365, 428} {
+		r, err := sim.Run(sim.WithWrongTimes(seed))
+		require.NoError(t, err)
+		require.Equal(t, check.Pass, r.Report.Verdict, "again with: go run ./test/sim/run -clocks -seed %d\n%s", seed, r.Report)
+	}
+}
+
+// TestWrongTimeBugsAreFound compiles the simulator without each fix, in a file below internal/core.
+func TestWrongTimeBugsAreFound(t *testing.T) {
+	repo.Slow(t, "it compiles the shard for each bug")
+	for _, bug := range []struct {
+		name, file, right, wrong string
+		breaks                   check.Rule
+		firstSeed                int
+	}{
+		{"any step back is proof", "wallclock/correct.go", "return steppedBack ||", "return true || steppedBack ||", check.RuleBackwards, 1},
+		{"a requested skip is reopened", "wallclock/note.go", "if !passedOver || chosen ||", "if chosen = false; !passedOver || chosen ||", check.RuleRevived, 1},
+		{"a pause is reopened", "wallclock/note.go", "p.Cause = jobstate.CauseTimedPause", "p.Cause = jobstate.CauseMissed", check.RuleRevived, 1},
+		{"a backfilled due time is reopened", "wallclock/note.go", "if dues.To.Before(dues.From) {", "if true {", check.RuleRevived, 1},
+		{"a deleted job loses its progress", "shard/store/job.go", "if j.onlyProgress() || !j.hasProgress() {", "if true {", check.RuleTwice, 1},
+		{"lost events leave their runs", "shard/lost_events.go", "loss.Runs += s.runs.GiveUpUnknown(j, lost.OnlyReports, now)", "", check.RuleTwice, 1},
+		{"lost events leave their due times", "shard/lost_events.go", "s.passOverUnknown(j, until, now)", "", check.RuleTwice, 1},
+	} {
+		t.Run(bug.name, func(t *testing.T) {
+			overlay := repo.PlantBug(t, "internal/core/"+bug.file, bug.right, bug.wrong)
+			run := exec.CommandContext(t.Context(), "go", "run", "-trimpath", "-overlay", overlay, "./run", "-clocks", "-first", strconv.Itoa(bug.firstSeed), "-seeds", "200")
+			out, err := run.CombinedOutput()
+			require.Error(t, err, "the judge has not noticed")
+			require.Contains(t, string(out), string(bug.breaks))
+			t.Logf("%.200s", out)
+		})
+	}
+}
