@@ -109,6 +109,8 @@ type Requester interface {
 	// Drain has a worker start no more runs, and Undrain ends that. They return a *NoWorkerError.
 	Drain(ctx context.Context, worker string) error
 	Undrain(ctx context.Context, worker string) error
+	// AcceptClock tells the schedulers whose jobs wait for their clocks that their time is right.
+	AcceptClock(ctx context.Context) (AcceptedClock, error)
 	// Trigger runs a job now.
 	Trigger(ctx context.Context, name string, o RunOptions) (Receipt, error)
 	// Cancel ends a run, whether it has started or not. Its job may have been deleted.
@@ -156,6 +158,8 @@ type MemberFilter struct {
 	// Runs asks for the IDs of the runs that workers hold, which takes longer. A server
 	// always lists them.
 	Runs bool
+	// Listen waits for up to member.ListenFor if a member may have stopped or have a wrong clock. A server always listens.
+	Listen bool
 }
 
 // Topic is one of Belfry's topics.

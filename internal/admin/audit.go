@@ -28,6 +28,8 @@ func AuditWords(r *audit.Record) string {
 		return "muted"
 	case audit.JobUnmute:
 		return "unmuted"
+	case audit.ClockAccept:
+		return "accepted the schedulers' time"
 	case audit.WorkerDrain:
 		return "drained worker " + hostIn(r.After)
 	case audit.WorkerUndrain:

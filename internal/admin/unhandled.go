@@ -32,6 +32,6 @@ func UnprocessedNote(ctx context.Context, from Reader, now time.Time) string {
 
 func hasScheduler(roster *member.Roster, now time.Time) bool {
 	return slices.ContainsFunc(roster.Members, func(m member.Listed) bool {
-		return m.Role == member.RoleScheduler && m.Status == member.StatusLive && now.Sub(m.At) < schedulerQuiet
+		return m.Role == member.RoleScheduler && m.Status == member.StatusLive && now.Sub(m.HeardAt()) < schedulerQuiet
 	})
 }

@@ -110,6 +110,7 @@ type operation struct {
 	Dismiss       runs.DismissCmd       `cmd:"" group:"runs" help:"Dismiss runs that were skipped because of a dependency."`
 
 	Members system.MembersCmd `cmd:"" group:"kafka" help:"List schedulers and workers."`
+	Clock   system.ClockCmd   `cmd:"" group:"kafka" help:"Continue the jobs that wait after a wrong clock."`
 	Drain   system.DrainCmd   `cmd:"" group:"kafka" help:"Stop a worker from starting new runs, for example before a reboot."`
 	Undrain system.UndrainCmd `cmd:"" group:"kafka" help:"Let a drained worker start runs again."`
 	Topics  system.TopicsCmd  `cmd:"" group:"kafka" help:"Create, list or resize Belfry's topics."`

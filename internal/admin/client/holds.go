@@ -45,6 +45,12 @@ func (c *Client) Undrain(ctx context.Context, worker string) error {
 	return c.postWorker(ctx, worker, "/undrain")
 }
 
+// AcceptClock implements admin.Writer.
+func (c *Client) AcceptClock(ctx context.Context) (accepted admin.AcceptedClock, err error) {
+	err = c.do(ctx, http.MethodPost, "/clock/accept", nil, nil, &accepted)
+	return accepted, err
+}
+
 func (c *Client) postWorker(ctx context.Context, worker, action string) error {
 	err := c.do(ctx, http.MethodPost, "/workers/"+url.PathEscape(worker)+action, nil, nil, nil)
 	return ifMissing(err, &admin.NoWorkerError{Worker: worker})

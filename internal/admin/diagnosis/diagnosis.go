@@ -123,6 +123,7 @@ func Check(f *Facts) []topicadmin.Finding {
 		{topicadmin.PassiveCheck, f.ExplainsMark(), f.standby()},
 		{"schedulers and workers", members && active, f.living()},
 		{"shards", members && active, f.shards()},
+		{ClockWaitCheck, members && f.clockWaits() != nil, f.clockWaits()},
 		{"job files", members, f.jobFiles()},
 		{"clusters", members, append(f.closed(), f.deniedWorkers()...)},
 		{"timers", members && f.timers() != nil, f.timers()},
@@ -204,8 +205,8 @@ func (f *Facts) living() []problem {
 	switch {
 	case len(schedulers) == 0:
 		return []problem{{"there is no live scheduler", start}}
-	case !slices.ContainsFunc(schedulers, func(m member.Listed) bool { return f.Now.Sub(m.At) < schedulerSilent }):
-		return []problem{{fmt.Sprintf("no scheduler has sent a heartbeat for %s, or their clocks are behind", schedulerSilent), start}}
+	case !slices.ContainsFunc(schedulers, func(m member.Listed) bool { return f.Now.Sub(m.HeardAt()) < schedulerSilent }):
+		return []problem{{fmt.Sprintf("no scheduler has sent a heartbeat for %s", schedulerSilent), start}}
 	case len(f.live(member.RoleWorker))+len(f.Members.Drained) == 0:
 		return []problem{{"there is no live worker", f.startWorker("")}}
 	case len(schedulers) == 1 && f.WantStandby:

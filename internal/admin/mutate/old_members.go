@@ -88,7 +88,7 @@ func (s *Mutator) liveMembersAt(ctx context.Context) (rosterAt, error) {
 		roster, err := s.topics.Members(ctx, admin.MemberFilter{})
 		// Without a scheduler, a dead member stays silent for ever.
 		roster.Members = slices.DeleteFunc(roster.Members, func(m member.Listed) bool {
-			return m.Status != member.StatusLive && at.Sub(m.At) > member.QuietAfter
+			return m.Status != member.StatusLive && at.Sub(m.HeardAt()) > member.QuietAfter
 		})
 		return rosterAt{roster, at}, err
 	})

@@ -247,7 +247,7 @@ func (s *writer) prepare(ctx context.Context, q *draft) (job.Job, error) {
 	return j, s.refuseOldSchedulers(ctx, r)
 }
 
-// writeRequests writes requests, each with an audit record.
+// writeRequests writes requests, and an audit record for each that has an action.
 func (s *writer) writeRequests(ctx context.Context, drafts ...draft) error {
 	var records []*kgo.Record
 	for i := range drafts {
@@ -256,18 +256,14 @@ func (s *writer) writeRequests(ctx context.Context, drafts ...draft) error {
 		if err != nil {
 			return fmt.Errorf("encoding the request: %w", err)
 		}
-		note := audit.Record{Action: q.action, Job: r.Job, Run: receipt(r, "", false).Run}
-		if r.Type == run.RequestDrain {
-			note.Job = ""
+		if q.action != "" {
+			noted, err := s.auditRequest(q)
+			if err != nil {
+				return err
+			}
+			records = append(records, noted)
 		}
-		if note.After, err = auditFields(q.audited(r)); err != nil {
-			return err
-		}
-		noted, err := s.auditRecord(s.who, r.At, note)
-		if err != nil {
-			return err
-		}
-		records = append(records, noted, &kgo.Record{
+		records = append(records, &kgo.Record{
 			Topic: s.topics.Names.Commands(), Key: []byte(r.Job), Value: value, Partition: topic.Partition(r.Job, s.topics.Shards),
 		})
 	}
@@ -280,6 +276,19 @@ func (s *writer) writeRequests(ctx context.Context, drafts ...draft) error {
 		}
 	}
 	return nil
+}
+
+func (s *writer) auditRequest(q *draft) (_ *kgo.Record, err error) {
+	r := &q.request
+	note := audit.Record{Action: q.action, Job: r.Job, Run: receipt(r, "", false).Run}
+	if r.Type == run.RequestDrain || r.Type == run.RequestAcceptClock {
+		note.Job = ""
+	}
+	note.After, err = auditFields(q.audited(r))
+	if err != nil {
+		return nil, err
+	}
+	return s.auditRecord(s.who, r.At, note)
 }
 
 // audited returns what the audit record says about a request. It names no other job, because those

@@ -3,6 +3,7 @@ package query
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -12,17 +13,20 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 // Members implements admin.Reader.
 func (t *Topics) Members(ctx context.Context, f admin.MemberFilter) (member.Roster, error) {
 	var view member.View
-	err := t.readAll(ctx, t.Names.Members(), nil, func(r *kgo.Record) error {
-		if b, err := topic.DecodeHeartbeat(r.Value); r.Value != nil && err == nil {
-			view.Observe(r.Partition, b)
-		}
+	name := t.Names.Members()
+	next, err := fetch.ReadFrom(ctx, t.Kafka, name, nil, fetch.ReadCommitted, t.counted(name, func(r *kgo.Record) error {
+		observe(&view, r)
 		return nil
-	})
+	}))
+	if err == nil && f.Listen && view.InDoubt(t.now()) {
+		err = t.listen(ctx, &view, next)
+	}
 	if err != nil {
 		return member.Roster{}, fmt.Errorf("reading the heartbeats: %w", err)
 	}
@@ -31,6 +35,41 @@ func (t *Topics) Members(ctx context.Context, f admin.MemberFilter) (member.Rost
 		err = roster.ListRuns(func() ([]member.Holding, error) { return t.holdings(ctx) })
 	}
 	return roster, err
+}
+
+// observe adds the heartbeat in r to a view and returns it, or nil if r has none.
+func observe(view *member.View, r *kgo.Record) *member.Heartbeat {
+	b, err := topic.DecodeHeartbeat(r.Value)
+	if r.Value == nil || err != nil {
+		return nil
+	}
+	view.Observe(r.Partition, b)
+	return &b
+}
+
+// listen follows the heartbeats from some offsets on, until the view knows which members live.
+func (t *Topics) listen(ctx context.Context, view *member.View, from map[int32]int64) error {
+	listening, stop := context.WithTimeout(ctx, member.ListenFor)
+	defer stop()
+	checked := time.Now()
+	err := fetch.Follow(listening, t.Kafka, t.Names.Members(), from, fetch.ReadCommitted, func(r *kgo.Record) error {
+		if b := observe(view, r); b != nil {
+			view.NoteArrival(b, t.now())
+		}
+		if time.Since(checked) < member.SchedulerEvery/4 { // a check looks at all members
+			return nil
+		}
+		checked = time.Now()
+		if !view.InDoubt(t.now()) {
+			stop()
+		}
+		return nil
+	})
+	if listening.Err() == nil {
+		return err
+	}
+	view.NoteSilence(t.now())
+	return ctx.Err()
 }
 
 // holdings returns the runs that workers hold. It reads the states of all jobs.

@@ -34,7 +34,7 @@ func (t *Topics) Status(ctx context.Context) (admin.Status, error) {
 	v.Counts.Aside += sample.Unlisted
 	v.Counts.Running += sample.RunningDeleted
 	v.Counts.Dead = letters.Total
-	if v.Facts.Members, err = t.Members(ctx, admin.MemberFilter{}); err != nil {
+	if v.Facts.Members, err = t.Members(ctx, admin.MemberFilter{Listen: true}); err != nil {
 		return admin.Status{}, err
 	}
 	if v.Kafka, err = t.blockers(ctx); err != nil {

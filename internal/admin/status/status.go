@@ -77,7 +77,8 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 	}
 	s.Problems = append(s.Problems, lostCommands(v.jobs)...)
 	addDoubleStarts(ctx, from, v.Facts.Members.LateStarts, &s)
-	addClockJumps(&v.Facts.Members, &s)
+	addClocks(&v.Facts.Members, &s)
+	addLoss(&v.Facts.Members, &s)
 	if ready := v.Facts.StandbyReady(); ready != "" && !stopped {
 		s.Level, s.Sentence = admin.LevelOK, ready
 		s.Jobs, s.Counts = s.Jobs[:0], admin.Counts{} // what a move has left here is out of date

@@ -30,9 +30,6 @@ import (
 )
 
 const (
-	// clockApart is how much a member's clock may differ from this host's.
-	// Heartbeats come every second, so smaller differences cannot be measured.
-	clockApart = 5 * time.Second
 	// certificateSoon is how long before it expires a certificate is reported.
 	certificateSoon = 14 * 24 * time.Hour
 	// waitingMany is how many runs may wait on a queue before doctor reports
@@ -179,12 +176,8 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 	var sample query.JobSample
 	var troubled troubledJobs
 	var membersErr, jobsErr, kafkaErr, deliveryErr error
-	var read time.Time
 	var wg sync.WaitGroup
-	wg.Go(func() {
-		facts.Members, membersErr = k.Members(ctx, admin.MemberFilter{})
-		read = time.Now()
-	})
+	wg.Go(func() { facts.Members, membersErr = k.Members(ctx, admin.MemberFilter{Listen: true}) })
 	var hosts, hooks, offline []topicadmin.Finding
 	wg.Go(func() { offline = k.Admin.CheckQueues(ctx, c.Clusters) })
 	wg.Go(func() { hosts = k.CheckHosts(ctx) })
@@ -214,7 +207,7 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 	if facts.MembersUnknown = membersErr != nil; facts.MembersUnknown {
 		findings = append(findings, topicadmin.Unchecked("schedulers and workers", membersErr))
 	} else {
-		findings = judgeMembers(facts.Members, facts.Now, read)
+		findings = judgeMembers(facts.Members, facts.Now)
 	}
 	if facts.JobsUnknown = jobsErr != nil; facts.JobsUnknown {
 		findings = append(findings, topicadmin.Unchecked("jobs", jobsErr))
@@ -323,31 +316,26 @@ func (c *DoctorCmd) embedded() bool {
 	return app.EmbeddedSASL(cmdutil.SecretFolders(), c.Brokers[0]) != kafka.SASL{}
 }
 
-// judgeMembers checks the clocks and the time zone data of members, whose heartbeats were read
-// at some moment between from and to.
-func judgeMembers(m member.Roster, from, to time.Time) []topicadmin.Finding {
-	clocks := topicadmin.Finding{Check: "clocks"}
+// judgeMembers checks the clocks and the time zone data of members, whose heartbeats were read after an instant.
+func judgeMembers(m member.Roster, from time.Time) []topicadmin.Finding {
+	clocks := diagnosis.WrongClocks(&m)
 	for i := range m.Members {
 		b := &m.Members[i]
-		if apart := max(from.Sub(b.At), 0) + min(to.Sub(b.At), 0); b.Status == member.StatusLive && apart.Abs() > clockApart {
-			clocks.Problem, clocks.Remedy = clockProblem(&b.Heartbeat, apart.Round(time.Second))
+		age := from.Sub(b.HeardAt())
+		stopped := b.Status == member.StatusLive && age > member.ClocksApart
+		if stopped && len(clocks) == 0 {
+			problem := fmt.Sprintf("the last heartbeat of %s on %s is %s old, so it has probably stopped", b.ID, b.Host, age.Round(time.Second))
+			clocks = append(clocks, topicadmin.Finding{Check: diagnosis.ClocksCheck, Problem: problem, Remedy: "check that " + b.ID + " is running"})
 		}
+	}
+	if len(clocks) == 0 {
+		clocks = []topicadmin.Finding{{Check: diagnosis.ClocksCheck}}
 	}
 	zones := topicadmin.Finding{Check: "time zone data"}
 	if len(m.Zones) > 1 {
 		zones.Problem, zones.Remedy = "schedulers and workers use different time zone data: "+strings.Join(m.Zones, " and "), "use the same release or the same --zones everywhere"
 	}
-	return []topicadmin.Finding{clocks, zones}
-}
-
-// clockProblem describes a member whose last heartbeat has that age by this host's clock.
-func clockProblem(b *member.Heartbeat, age time.Duration) (problem, remedy string) {
-	const synchronize = "synchronize both hosts (chronyc tracking)"
-	if age < 0 {
-		return fmt.Sprintf("the clock of %s on %s is %s ahead of this host's", b.ID, b.Host, -age), synchronize
-	}
-	problem = fmt.Sprintf("the last heartbeat of %s on %s is %s old: it has stopped, or its clock is behind this host's", b.ID, b.Host, age)
-	return problem, "check that " + b.ID + " is running. If it is, " + synchronize
+	return append(clocks, zones)
 }
 
 // tryMachine boots a virtual machine, if there are to be any, and adds what it

@@ -27,14 +27,15 @@ func TestJudgeMembers(t *testing.T) {
 	}
 	for says, change := range map[string]func(*member.Roster){
 		"": func(*member.Roster) {},
-		"w-1 on h is 1m0s old: it has stopped, or its clock is behind": func(m *member.Roster) { m.Members[2].At = now.Add(-time.Minute) },
-		"w-1 on h is 1m0s ahead of":                                    func(m *member.Roster) { m.Members[2].At = now.Add(time.Minute) },
-		"time zone data: a and b":                                      func(m *member.Roster) { m.Zones = []string{"a", "b"} },
+		"w-1 on h is 1m0s old, so it has probably stopped": func(m *member.Roster) { m.Members[2].At = now.Add(-time.Minute) },
+		"w-1 on h is 1m0s ahead of":                        func(m *member.Roster) { m.Members[2].At, m.Members[2].ClockAheadMS = now.Add(time.Minute), 60_000 },
+		"w-1 on h is 5m0s behind":                          func(m *member.Roster) { m.Members[2].At, m.Members[2].ClockAheadMS = now.Add(-5*time.Minute), -300_000 },
+		"time zone data: a and b":                          func(m *member.Roster) { m.Zones = []string{"a", "b"} },
 	} {
 		m := well()
 		change(&m)
 		var wrong []topicadmin.Finding
-		for _, f := range judgeMembers(m, now, now) {
+		for _, f := range judgeMembers(m, now) {
 			if f.Problem != "" {
 				wrong = append(wrong, f)
 			}
@@ -52,7 +53,7 @@ func TestJudgeMembers(t *testing.T) {
 func TestJudgeMembersAllowsForASlowRead(t *testing.T) {
 	from := time.Date(2026, 3, 29, 3, 0, 0, 0, time.UTC)
 	m := member.Roster{Members: []member.Listed{{Heartbeat: member.Heartbeat{ID: "w", At: from.Add(12 * time.Second)}, Status: member.StatusLive}}}
-	require.Empty(t, wrongChecks(judgeMembers(m, from, from.Add(13*time.Second))))
+	require.Empty(t, wrongChecks(judgeMembers(m, from)))
 }
 
 func TestJobFactsFindOverdueRuns(t *testing.T) {

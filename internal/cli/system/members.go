@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
@@ -34,7 +35,7 @@ func (c *MembersCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	a, err := k.Members(ctx, admin.MemberFilter{All: c.All, Runs: c.Output == "json"})
+	a, err := k.Members(ctx, admin.MemberFilter{All: c.All, Runs: c.Output == "json", Listen: true})
 	if err != nil {
 		return err
 	}
@@ -49,7 +50,7 @@ func (c *MembersCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	t.Rename("HOLDS", "RUNS")
 	for _, m := range a.Members {
 		t.Add(m.ID, string(m.Role), string(m.Status), render.OrDash(m.Cluster), render.OrDash(numbers(m.Shards)),
-			render.Wording{Piped: slots(m.Role, m.Runs), Shown: render.OrDash(explain.Load(&m.Heartbeat))}, otherSlots(&m, m.Retries), otherSlots(&m, m.Heavy), holds(&m), render.Span(time.Since(m.At))+" ago", render.OrDash(m.Host), render.OrDash(m.Version), render.OrDash(m.Zones),
+			render.Wording{Piped: slots(m.Role, m.Runs), Shown: render.OrDash(explain.Load(&m.Heartbeat))}, otherSlots(&m, m.Retries), otherSlots(&m, m.Heavy), holds(&m), render.Span(time.Since(m.HeardAt()))+" ago", render.OrDash(m.Host), render.OrDash(m.Version), render.OrDash(m.Zones),
 			otherSlots(&m, m.Calls), render.OrDash(m.ExecutorList()), render.OrDash(string(member.NewSelector(m.Labels))))
 	}
 	if err := s.Table(t, "no schedulers or workers are running. Start \"belfry scheduler\" and \"belfry worker\""); err != nil {
@@ -61,6 +62,9 @@ func (c *MembersCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		} else if m.Stopping {
 			s.Note("%s is stopping, and is waiting for %s to finish", m.ID, cmdutil.Counted(m.Running(), "run"))
 		}
+	}
+	for _, f := range diagnosis.WrongClocks(&a) {
+		s.Note("%s", f.Problem)
 	}
 	for _, d := range a.Drained {
 		s.Note("%s. To let it start runs again, use \"%s\"", d.Text(), member.UndrainCommand(d.Worker))

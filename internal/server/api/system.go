@@ -59,6 +59,7 @@ func (s *server) system() {
 		summary: "List schedulers and workers",
 	}, s.members)
 	s.workers()
+	s.clock()
 	route(s, operation{
 		id: "list-shards", method: http.MethodGet, path: "/shards", tag: tag, role: access.Viewer, noHistory: true,
 		summary: "List the groups of jobs (shards), and the scheduler that is responsible for each",

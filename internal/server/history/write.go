@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/clock"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/server/history/schema"
 )
 
@@ -67,6 +68,9 @@ func (d *DB) Prune(ctx context.Context, now time.Time) (more bool, err error) {
 func (d *DB) OpenRetention() *clock.Retention {
 	return clock.OpenRetention(filepath.Join(filepath.Dir(d.o.Path), "retention-clock"), d.members.LastHeartbeat())
 }
+
+// NoteArrival records that a heartbeat that was folded has only just been written.
+func (d *DB) NoteArrival(b *member.Heartbeat) { d.members.NoteArrival(b, d.o.Now()) }
 
 // LastHeartbeat returns the time of the newest heartbeat that was folded, or zero if none is kept.
 func (d *DB) LastHeartbeat() time.Time { return d.members.LastHeartbeat() }

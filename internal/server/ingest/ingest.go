@@ -334,6 +334,9 @@ func (t *Ingester) publish(records []history.Record, folded *history.Folded) {
 		t.noteDecisions(&records[i])
 	}
 	t.output(folded.Changes)
+	if t.ready && !isFull(records) {
+		t.noteArrivals(folded.Changes)
+	}
 	switch {
 	case t.ready:
 		t.broadcast(folded.Changes)
@@ -342,6 +345,15 @@ func (t *Ingester) publish(records []history.Record, folded *history.Folded) {
 	}
 	if folded.DeletesOutput { // a listener that reconnects would get the excerpts from the ring
 		t.forget(t.next)
+	}
+}
+
+// noteArrivals tells the history of heartbeats that were read without a backlog, which shows whose clock is wrong.
+func (t *Ingester) noteArrivals(changes []history.Change) {
+	for i := range changes {
+		if b := changes[i].Heartbeat; b != nil {
+			t.o.History.NoteArrival(b)
+		}
 	}
 }
 

@@ -66,7 +66,7 @@ func (f *hostFacts) problems() (all []run.Notice) {
 		}
 	}
 	for name, w := range f.workers {
-		silence := min(f.now.Sub(w.At), f.now.Sub(f.watchedSince))
+		silence := min(f.now.Sub(w.HeardAt()), f.now.Sub(f.watchedSince))
 		if f.expects(name) && !w.Temporary && !w.Drained && w.Status != member.StatusLive && silence >= hostDownAfter {
 			all = append(all, run.Notice{
 				When: run.WhenHostDown, Host: name, Cluster: w.Cluster, Since: w.At.UTC(),

@@ -27,6 +27,13 @@ func (l *Members) Observe(lane int32, b member.Heartbeat) {
 	l.turns.Follows(lane, &b)
 }
 
+// NoteArrival is member.View.NoteArrival.
+func (l *Members) NoteArrival(b *member.Heartbeat, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.view.NoteArrival(b, now)
+}
+
 // Forget empties the view.
 func (l *Members) Forget() {
 	l.mu.Lock()

@@ -159,7 +159,7 @@ func (q *snapshot) countRunningDeleted() (n int, err error) {
 func slotsOf(members []member.Member, now time.Time) map[string]*Slots {
 	all := map[string]*Slots{}
 	for _, m := range members {
-		if m.Role != member.RoleWorker || m.Status != member.StatusLive || now.Sub(m.At) > member.QuietAfter {
+		if m.Role != member.RoleWorker || m.Status != member.StatusLive || m.Quiet(now) {
 			continue
 		}
 		s := all[m.Cluster]

@@ -59,7 +59,7 @@ func (s Pages) Host(ctx context.Context, r *http.Request, rd site.Reader) (site.
 	}
 	b.MoreJobs = len(bound) - len(b.Jobs)
 	if worker != nil {
-		b.Cluster, b.Mark, b.Heartbeat = worker.Cluster, view.WorkerMark(worker), rd.Clock.Moment(worker.At)
+		b.Cluster, b.Mark, b.Heartbeat = worker.Cluster, view.WorkerMark(worker), rd.Clock.Moment(worker.HeardAt())
 		if err := s.addUnboundJobs(ctx, rd, &b, bound, all.Members); err != nil {
 			return site.Frame{}, err
 		}

@@ -77,7 +77,7 @@ func joinedRowOf(h *host.Host, worker *member.Listed, c view.Clock) joinedRow {
 		Added: c.Moment(h.MadeAt), Expires: c.Moment(h.EndsAt), OfUp: h.Certificate != "",
 	}
 	if worker != nil {
-		row.Seen = c.Moment(worker.At)
+		row.Seen = c.Moment(worker.HeardAt())
 	}
 	if h.Expired(c.Now) {
 		row.Mark = view.Mark{Tone: view.Bad, Word: "expired"}

@@ -62,7 +62,7 @@ func (s Pages) Members(ctx context.Context, _ *http.Request, rd site.Reader) (si
 	for i := range all.Members {
 		m := new(all.Members[i])
 		row := memberRow{
-			ID: m.ID, Host: m.Host, Version: m.Version, Mark: view.MemberMark(m.Status), Heartbeat: rd.Clock.Moment(m.At), Since: rd.Clock.Moment(m.StartedAt), Zones: m.Zones,
+			ID: m.ID, Host: m.Host, Version: m.Version, Mark: view.MemberMark(m.Status), Heartbeat: rd.Clock.Moment(m.HeardAt()), Since: rd.Clock.Moment(m.StartedAt), Zones: m.Zones,
 		}
 		if m.Role == member.RoleScheduler {
 			row.Shards, row.Count = ranges(m.Shards), len(m.Shards)

@@ -5,14 +5,22 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/core/member"
 )
 
 const clockJumpCheck = "clock jump"
 
-// addClockJumps adds a problem for each scheduler whose clock has jumped. They do not change the level,
-// because the jump may have been the correction, or the end of a suspend.
-func addClockJumps(roster *member.Roster, s *admin.Status) {
+// addClocks adds a problem for each clock that is wrong or has jumped. They do not change the level, because the
+// wrong clock may be the reader's, and a jump may have been the correction, or the end of a suspend.
+func addClocks(roster *member.Roster, s *admin.Status) {
+	wrong := diagnosis.WrongClocks(roster)
+	for _, f := range wrong {
+		s.Problems = append(s.Problems, admin.Problem(f))
+	}
+	if len(wrong) > 0 {
+		s.Sentence += " A clock is wrong."
+	}
 	problems := len(s.Problems)
 	for i := range roster.Members {
 		if m := &roster.Members[i]; m.ClockJump != nil {
@@ -27,7 +35,7 @@ func addClockJumps(roster *member.Roster, s *admin.Status) {
 func clockJump(scheduler string, jump *member.ClockJump) admin.Problem {
 	direction, effect := "ahead", "Unless the clock comes back, catch_up applies to the due times in between"
 	if jump.To.Before(jump.From) {
-		direction, effect = "back", "Jobs continue with the due times that have not started yet"
+		direction, effect = "back", "No due time runs twice"
 	}
 	return admin.Problem{
 		Check: clockJumpCheck,

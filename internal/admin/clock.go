@@ -1,0 +1,9 @@
+package admin
+
+import "time"
+
+// AcceptedClock is the result of Writer.AcceptClock.
+type AcceptedClock struct {
+	Jobs int       `json:"jobs" doc:"Number of jobs that were waiting."`
+	Time time.Time `json:"time,omitzero" doc:"The time that their scheduler has shown. Absent if no job was waiting."`
+}
