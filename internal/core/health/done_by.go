@@ -32,7 +32,7 @@ func (c *check) checkDoneBy() {
 		return
 	}
 	w := c.State.Watch
-	missedUnderEarlierRelease := w.FindIncident(job.WhenNotDone) != nil && w.FindOverdue(job.WhenNotDone) == nil
+	missedUnderEarlierRelease := w.FindIncident(job.WhenNotDone) != nil && w.FindOverdue(job.WhenNotDone) == nil && !w.NotDone.IsZero()
 	if missedUnderEarlierRelease {
 		c.missDoneBy(doneBy{due: c.lastDueBefore(w.NotDone), by: w.NotDone})
 		c.StateChanged = true

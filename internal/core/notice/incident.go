@@ -153,11 +153,42 @@ func (s *sender) closeIncidents() {
 	if w == nil || len(w.Open) == 0 || s.Def == nil {
 		return
 	}
+	s.close(w.Open)
+	w.Open = nil
+}
+
+// closeEarlyIncidents resolves the incidents about deadlines that have only passed by a clock that was ahead.
+func (s *sender) closeEarlyIncidents() {
+	w := s.State.Watch
+	var early, others []jobstate.Incident
+	for _, open := range w.Open {
+		openedAhead := s.State.Rewound() && open.Since.Sub(s.now) > jobstate.ClockTolerance
+		if openedAhead && isDeadline(open.When) && w.FindOverdue(open.When) == nil {
+			early = append(early, open)
+		} else {
+			others = append(others, open)
+		}
+	}
+	if len(early) > 0 {
+		s.close(early)
+		w.Open = others
+	}
+}
+
+func isDeadline(when job.When) bool { return when == job.WhenNoSuccess || when == job.WhenNotDone }
+
+// knowsOfDeadline reports whether c is a missed deadline that was announced already. The job finds it again after a wrong clock.
+func (j Job) knowsOfDeadline(c *health.Condition) bool {
+	open := j.incidentOf(c.When)
+	return j.State.Rewound() && isDeadline(c.When) && open != nil && len(sentTo(open, c)) > 0
+}
+
+// close resolves incidents without a success.
+func (s *sender) close(incidents []jobstate.Incident) {
 	n := run.Notice{When: job.WhenRecovered}
-	for i := range w.Open {
-		n.Closes = append(n.Closes, w.Open[i].ID)
-		n.Resolve = jobstate.Union(n.Resolve, w.Open[i].To)
+	for i := range incidents {
+		n.Closes = append(n.Closes, incidents[i].ID)
+		n.Resolve = jobstate.Union(n.Resolve, incidents[i].To)
 	}
 	s.write(health.Condition{Notice: n, Key: "unwatched " + n.Closes[0]})
-	w.Open = nil
 }

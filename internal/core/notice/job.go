@@ -34,9 +34,12 @@ func (j Job) Sync(now time.Time) Result {
 	}
 	s := j.sender(now)
 	s.StateChanged = found.StateChanged
+	s.closeEarlyIncidents()
 	var lasting []*health.Condition
 	for i := range found.Conditions {
-		switch c := &found.Conditions[i]; {
+		c := &found.Conditions[i]
+		c.New = c.New && !j.knowsOfDeadline(c)
+		switch {
 		case !c.New:
 			lasting = append(lasting, c)
 		case c.When == job.WhenFailing:

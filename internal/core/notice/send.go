@@ -158,8 +158,8 @@ func (s *sender) write(c health.Condition) {
 	n := c.Notice
 	n.Type, n.Job, n.Cluster, n.At = run.NoticeTold, s.State.Job, s.Def.Cluster, s.now.UTC()
 	key := c.Key
-	if reached := s.State.Clock.Reached; !reached.IsZero() { // a clock that was ahead may have sent the same notice in error
-		key += " " + health.KeyOf(reached)
+	if clock := &s.State.Clock; !clock.Reached.IsZero() { // a clock that was ahead may have sent the same notice in error
+		key += " " + health.KeyOf(clock.Reached) + " " + health.KeyOf(clock.CaughtUp)
 	}
 	n.ID = run.NoticeID(n.Job, string(n.When), key)
 	s.Notices = append(s.Notices, n)

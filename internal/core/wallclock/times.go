@@ -54,7 +54,12 @@ func forgetWrongTimes(st *jobstate.JobState, now time.Time) {
 	if w == nil {
 		return
 	}
-	limit(&w.Since, &w.Success, &w.ExpectFrom, &w.DoneByFrom, &w.NothingOwed, &w.FailingSince, &w.NotDone, &w.NoSuccess)
+	limit(&w.Since, &w.Success, &w.ExpectFrom, &w.DoneByFrom, &w.NothingOwed, &w.FailingSince)
+	for _, missed := range []*time.Time{&w.NotDone, &w.NoSuccess} {
+		if missed.After(now) {
+			*missed = time.Time{}
+		}
+	}
 	for i := range w.Held {
 		limit(&w.Held[i].At)
 	}

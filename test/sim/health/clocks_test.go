@@ -35,7 +35,7 @@ func (w *world) jumpAhead(*facts) {
 	w.passUntil(until)
 	passed.To = w.wall().Add(lead)
 	for _, f := range w.jobs {
-		f.passedEarly = append(f.passedEarly, passed)
+		f.passedEarly, f.corrected = append(f.passedEarly, passed), w.now
 	}
 	w.say("BACK")
 	w.setClock(0)

@@ -30,6 +30,8 @@ type facts struct {
 	skipped       []time.Time
 	// passedEarly has the times that a clock has shown while it was ahead. Their due times have had their turn.
 	passedEarly []run.Range
+	// corrected is when such a clock last came back. Nobody knows how long the commands of that time have been running.
+	corrected time.Time
 	// asked is when people last skipped or cancelled a run, or resumed the job. edited is when they changed its rules.
 	asked, edited time.Time
 

@@ -14,6 +14,8 @@ type sentNotice struct {
 	*run.Notice
 	target   string
 	resolved bool
+	// takenBack says that it is about due times that a wrong clock has skipped. They can be missed again.
+	takenBack bool
 }
 
 func (f *facts) got(target string, fits func(sentNotice) bool) bool {
@@ -45,7 +47,7 @@ func (w *world) judgeNotice(f *facts, n *run.Notice) {
 		w.must(wants(rule, n.When) || wantsFailures, f, "%s does not want %s", target, n.When)
 
 		change := latest(f.edited, f.mutes.lastEnd(w.now), w.tookOver)
-		knows := f.got(target, func(old sentNotice) bool { return !old.resolved && sameSubject(old.Notice, n) })
+		knows := f.got(target, func(old sentNotice) bool { return !old.resolved && !old.takenBack && sameSubject(old.Notice, n) })
 		tooSoon := f.got(target, func(old sentNotice) bool {
 			return old.When == n.When && old.At.After(change) && w.now.Sub(old.At) < rule.Every
 		})
@@ -53,7 +55,7 @@ func (w *world) judgeNotice(f *facts, n *run.Notice) {
 		w.must(!floods, f, "%s gets several not_done at once", target)
 		w.must(!knows || w.mayRepeat(f, rule, n), f, "%s knows of this %s already", target, n.When)
 		w.must(!tooSoon || n.When == run.WhenPaused || w.skew > 0, f, "%s gets %s too soon", target, n.When)
-		f.sent = append(f.sent, sentNotice{Notice: n, target: target, resolved: n.Incident == ""})
+		f.sent = append(f.sent, sentNotice{Notice: n, target: target, resolved: n.Incident == "", takenBack: w.skew > 0 && n.When == job.WhenMissed})
 	}
 }
 
@@ -153,7 +155,7 @@ func (w *world) judgeConditions(f *facts, rule *job.Notify, v map[job.When]verdi
 func (w *world) judgeRuns(f *facts, rule *job.Notify) {
 	for _, c := range f.commands {
 		justEnded := c.ended.After(w.rested) && c.ended.After(f.mutes.lastEnd(w.now))
-		long := c.ended.IsZero() && f.def.ExpectedDuration > 0 && w.now.Sub(c.started) > f.def.ExpectedDuration
+		long := c.ended.IsZero() && f.def.ExpectedDuration > 0 && w.now.Sub(latest(c.started, f.corrected)) > f.def.ExpectedDuration
 		if c.Trigger == run.TriggerBackfill || !justEnded && !long {
 			continue
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
+	"github.com/belfry-cron/belfry/internal/core/wallclock"
 )
 
 // AdmissionJob returns j, which has a definition, for the questions that need none of its runs.
@@ -136,6 +137,9 @@ func (rs *Runs) candidate(j *store.Job, a *jobstate.Active, facts jobFacts, now 
 	if a.Phase == phase.Running {
 		r.Doubtful = !rs.store.Workers.Lives(a.Holder, a.Incarnation)
 		r.Started = a.Started
+		if a.Due.After(wallclock.Horizon(now)) { // a clock was ahead, and the run must not count as newer than those to come
+			r.Due = a.Started
+		}
 		return r
 	}
 	if !a.Phase.InShard() {
