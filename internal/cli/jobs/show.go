@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -51,6 +52,7 @@ type showAnswer struct {
 
 	health  health.Summary
 	unknown int // among Running
+	last    *jobstate.Summary
 }
 
 // Run describes a job.
@@ -73,7 +75,7 @@ func (c *ShowCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	now := time.Now()
 	a, shown := showAnswer{JobStatus: j.JobStatus, health: j.Health(), Version: j.Job.Job.Version()}, runs[:min(len(runs), max(c.Limit, 0))]
-	a.PendingTimers, a.wait = j.PendingTimers, j.Wait
+	a.PendingTimers, a.wait, a.last = j.PendingTimers, j.Wait, j.Last
 	waits, err := explain.FindWaits(ctx, k, runs, now)
 	if err != nil {
 		return err
@@ -222,6 +224,11 @@ func (a *showAnswer) facts(s *cmdutil.Session) [][2]string {
 		add("Failed", "%s", render.WhyCell(r.Reason, last.Outcome))
 		add("", "run %s, ended %s", render.Short(r.ID), render.When(r.EndedAt))
 		add("", "\"belfry logs %s\" shows its output", render.Short(r.ID))
+	}
+	failureExpired := a.Failure == nil && a.health.Failing && a.last != nil && a.last.Failed()
+	if failureExpired {
+		add("Failed", "the details have expired")
+		add("", "run %s, ended %s", render.Short(a.last.ID), render.When(a.last.EndedAt))
 	}
 	for _, note := range a.LostCommandNotes() {
 		add("Lost run", "%s", note)
