@@ -137,6 +137,8 @@ type JobState struct {
 	UnreadUpstream []string `json:"-"`
 	// EndedBefore says that all runs with an earlier due time have ended. It is zero if that is not known.
 	EndedBefore time.Time `json:"-"`
+	// FailuresInRow are those that the job's state remembers, also after their events have expired. A server leaves them out.
+	FailuresInRow []jobstate.Summary `json:"-"`
 }
 
 // Phase returns the phase of the job's most advanced unfinished run, or "" if it has none. With each, a job is

@@ -42,6 +42,7 @@ func (t *Topics) JobStatus(ctx context.Context, name string) (admin.JobState, er
 	}
 	s := sources.Builder(t.now(), &err).State(j, &st.JobState)
 	s.UnreadUpstream, s.EndedBefore = unread, endedBefore(&st)
+	s.FailuresInRow = jobstate.FailuresInRow(st.Recent)
 	s.Wait = explain.WaitOfTimers(st.Timers.WhyDueWait()) // those of runs take the states of all jobs
 	return s, err
 }

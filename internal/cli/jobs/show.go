@@ -50,9 +50,9 @@ type showAnswer struct {
 	// Workers are the live workers that can run the job.
 	Workers []string `json:"workers"`
 
-	health  health.Summary
-	unknown int // among Running
-	last    *jobstate.Summary
+	health   health.Summary
+	unknown  int // among Running
+	failures []jobstate.Summary
 }
 
 // Run describes a job.
@@ -75,7 +75,7 @@ func (c *ShowCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	now := time.Now()
 	a, shown := showAnswer{JobStatus: j.JobStatus, health: j.Health(), Version: j.Job.Job.Version()}, runs[:min(len(runs), max(c.Limit, 0))]
-	a.PendingTimers, a.wait, a.last = j.PendingTimers, j.Wait, j.Last
+	a.PendingTimers, a.wait, a.failures = j.PendingTimers, j.Wait, j.FailuresInRow
 	waits, err := explain.FindWaits(ctx, k, runs, now)
 	if err != nil {
 		return err
@@ -225,10 +225,10 @@ func (a *showAnswer) facts(s *cmdutil.Session) [][2]string {
 		add("", "run %s, ended %s", render.Short(r.ID), render.When(r.EndedAt))
 		add("", "\"belfry logs %s\" shows its output", render.Short(r.ID))
 	}
-	failureExpired := a.Failure == nil && a.health.Failing && a.last != nil && a.last.Failed()
-	if failureExpired {
+	if a.Failure == nil && len(a.failures) > 0 {
+		last := a.failures[len(a.failures)-1]
 		add("Failed", "the details have expired")
-		add("", "run %s, ended %s", render.Short(a.last.ID), render.When(a.last.EndedAt))
+		add("", "run %s, ended %s", render.Short(last.ID), render.When(last.EndedAt))
 	}
 	for _, note := range a.LostCommandNotes() {
 		add("Lost run", "%s", note)
