@@ -2,20 +2,25 @@ package cli_test
 
 import (
 	"bytes"
+	"errors"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/cli"
+	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
 // plantLists writes a small installation whose lists differ from day to day only in their dates. Its runs
@@ -82,12 +87,11 @@ func plantLists(t *testing.T) (broker string, day time.Time) {
 		}
 		put(names.State(), home, c.name)(topic.EncodeState(st))
 	}
-	heard := now.Add(time.Hour) // so that the workers do not fall silent during a slow test
 	for id, free := range map[string]int{"worker-frankfurt-1": 8, "worker-frankfurt-2": 0} {
-		put(names.Members(), 0, id)(topic.EncodeHeartbeat(member.Heartbeat{
-			ID: id, Role: member.RoleWorker, Incarnation: 1, Seq: 1, At: heard, StartedAt: now, Host: id + ".example.org", Version: "v1.2.3",
+		sendHeartbeats(t, o, names, member.Heartbeat{
+			ID: id, Role: member.RoleWorker, Incarnation: 1, StartedAt: now, Host: id + ".example.org", Version: "v1.2.3",
 			Cluster: "cluster-a", Runs: member.Slots{Total: 8, Free: free}, Labels: map[string]string{"zone": "eu"},
-		}))
+		})
 	}
 	put(names.Access(), 0, "6f708192")(topic.EncodeToken(access.Token{
 		ID: "6f708192", Name: "deploy-pipeline", Hash: strings.Repeat("0", 64), Role: access.Editor, MadeAt: day, MadeBy: "ann@example.org",
@@ -139,4 +143,27 @@ func TestListFilters(t *testing.T) {
 		require.Contains(t, errs.String(), c.says, line)
 		require.Equal(t, c.says == "", regexp.MustCompile(`^(\(times in .*\)\n)?$`).Match(errs.Bytes()), "%s: %s", line, &errs)
 	}
+}
+
+// sendHeartbeats keeps a member alive until the end of the test.
+func sendHeartbeats(t *testing.T, o kafka.Options, names topic.Names, b member.Heartbeat) {
+	t.Helper()
+	cl, err := o.Client()
+	require.NoError(t, err)
+	send := func() error {
+		b.Seq, b.At = b.Seq+1, time.Now().UTC()
+		value, err := topic.EncodeHeartbeat(b)
+		return errors.Join(err, cl.ProduceSync(t.Context(), &kgo.Record{Topic: names.Members(), Key: []byte(b.ID), Value: value}).FirstErr())
+	}
+	require.NoError(t, send())
+	var sender sync.WaitGroup
+	sender.Go(func() {
+		for clock.Sleep(t.Context(), member.WorkerEvery) {
+			_ = send() // the test fails if the member falls silent
+		}
+	})
+	t.Cleanup(func() {
+		sender.Wait()
+		cl.Close()
+	})
 }

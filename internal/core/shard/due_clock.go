@@ -6,6 +6,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard/runs"
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
@@ -31,7 +32,8 @@ func earlyDueTime(j *store.Job) (due, until time.Time) {
 // watchClock notes whether j waits for the clock, and returns when followClock has something to do, or zero.
 func (dt *dueTimes) watchClock(j *store.Job, now time.Time) time.Time {
 	clock := dt.store.Clock(j)
-	if j.Def != nil && clock.NeedsCorrection(now) {
+	needsRecall := slices.ContainsFunc(j.State.Active, func(a jobstate.Active) bool { return dt.queuedAhead(&a, now) })
+	if j.Def != nil && (needsRecall || clock.NeedsCorrection(now)) {
 		return now
 	}
 	wake, _ := earlyDueTime(j)
@@ -56,6 +58,9 @@ func (dt *dueTimes) followClock(j *store.Job, now time.Time) {
 	if clock.NeedsCorrection(now) {
 		dt.correct(j, now)
 	}
+	for _, id := range store.Unfinished(j.State, func(a *jobstate.Active) bool { return dt.queuedAhead(a, now) }) {
+		dt.runs.Recall(j, j.State.Find(id), run.ReasonUnclaimed, now)
+	}
 	undone := clock.Undo()
 	if undone {
 		dt.store.Write(j)
@@ -68,6 +73,11 @@ func (dt *dueTimes) followClock(j *store.Job, now time.Time) {
 		j.State.Through = instant.Earliest(until, now.UTC())
 		dt.store.Health(j).NoteDecidedEarly(due)
 	}
+}
+
+// queuedAhead reports whether a clock that was ahead has left a on its queue, from which a worker would start it at once.
+func (dt *dueTimes) queuedAhead(a *jobstate.Active, now time.Time) bool {
+	return a.Phase == phase.Dispatched && runs.Recallable(a) && dt.runs.DueFarAhead(a, now)
 }
 
 // correct reopens what a clock that was ahead has passed over, and takes back the runs that it has made but not started.

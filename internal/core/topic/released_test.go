@@ -12,7 +12,6 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
-	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/signature"
@@ -75,7 +74,9 @@ func recordsOf(t *testing.T, j job.Job, now time.Time) string {
 			require.Equal(t, []time.Time{now, now}, []time.Time{w.ExpectFrom, w.DoneByFrom})
 			w.ExpectFrom, w.DoneByFrom = time.Time{}, time.Time{}
 		}
-		require.Equal(t, []jobstate.Period{{To: now, At: now, Cause: jobstate.CauseMissed}}, effects.States[0].Clock.Unstarted)
+		beforeCreation := effects.States[0].Clock.Unstarted // a replay divides it
+		require.Zero(t, beforeCreation[0].From)
+		require.Equal(t, now, beforeCreation[len(beforeCreation)-1].To)
 		effects.States[0].Clock.Unstarted = nil
 		value, err = topic.EncodeState(effects.States[0])
 		add("state", value, err)

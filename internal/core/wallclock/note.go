@@ -72,7 +72,8 @@ func (j Job) notePassed(until, now time.Time, cause jobstate.Cause) {
 func (j Job) NoteSkip(ev *run.Event, now time.Time) (noted bool) {
 	st := j.State
 	p := jobstate.Period{From: ev.Due.UTC(), To: instant.Latest(ev.Due, ev.Through).UTC(), At: now.UTC(), Skipped: true}
-	inCatchUp := !p.From.After(st.Clock.CaughtUp) && now.Sub(st.Clock.CaughtUp).Abs() < jobstate.ClockSettles
+	// A dependant may only get its answers after a restart with the right time, which is before CaughtUp.
+	inCatchUp := !p.From.After(st.Clock.CaughtUp) && now.Sub(st.Clock.CaughtUp) < jobstate.ClockSettles
 	stagedInVain := run.Reason(ev.Reason).Is(run.ReasonMissed, run.ReasonStartDeadline) && now.Sub(p.To) > jobstate.ClockTolerance
 	passedOver := inCatchUp || stagedInVain
 	chosen := ev.State == run.StateCancelled || ev.Reason == run.ReasonSkipRequested || ev.Reason == run.ReasonCancelled

@@ -149,6 +149,9 @@ func (rs *Runs) candidate(j *store.Job, a *jobstate.Active, facts jobFacts, now 
 		}
 		return r
 	}
+	if rs.DueFarAhead(a, now) {
+		r.Planned = instant.Latest(r.Planned, a.Due)
+	}
 	r.NoWorker, r.Stop = rs.whyNoWorker(j, a, facts), whyStopped(j, a)
 	r.NoSlot = rs.retrySlotsBusy(j, a)
 	if a.Reason == run.ReasonMissed { // the rules treat all outages as one of workers
@@ -164,6 +167,11 @@ func (rs *Runs) candidate(j *store.Job, a *jobstate.Active, facts jobFacts, now 
 		r.Starved = h.Starved
 	}
 	return r
+}
+
+// DueFarAhead reports whether a is a first attempt that the schedule has made by a clock which was ahead of this one.
+func (rs *Runs) DueFarAhead(a *jobstate.Active, now time.Time) bool {
+	return a.Due.After(wallclock.Horizon(now.Add(rs.store.Config.Lead))) && !a.Trigger.Manual() && !a.IsRetry() && !a.IsChild()
 }
 
 // lostItsWorkers reports whether a is due and lies on a queue that has no worker. The shard takes such a
