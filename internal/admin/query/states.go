@@ -142,7 +142,7 @@ func (t *Topics) replay(ctx context.Context, shards map[int32]*storedShard, from
 	ofWantedJob := func(e topic.EventHead) bool { return wanted(string(e.Job)) }
 	_, err := fetch.ReadFrom(ctx, t.Kafka, t.Names.Events(), from, fetch.ReadResolved, func(r *kgo.Record) error {
 		return decodeWanted(ofWantedJob, func(e run.Event) error {
-			shards[r.Partition].replay(run.Logged{Event: e, Offset: r.Offset})
+			shards[r.Partition].addEvent(run.Logged{Event: e, Offset: r.Offset})
 			return nil
 		})(r)
 	})

@@ -22,6 +22,7 @@ type storedShard struct {
 	core    *shard.Shard
 	records map[string][]byte // of the states that core lacks
 	aside   map[string]string // the reasons in the shard's record, by job
+	events  []run.Logged
 }
 
 func (t *Topics) newStoredShard(partition int32, records map[string][]byte) *storedShard {
@@ -58,12 +59,14 @@ func (s *storedShard) restore(name string) {
 	s.core.Restore(&st)
 }
 
-func (s *storedShard) replay(e run.Logged) {
+// addEvent takes an event that came after the states. each replays it, because a shard must have all
+// its states first: Restore would pack those that a replay has opened, without their changes.
+func (s *storedShard) addEvent(e run.Logged) {
 	s.restore(e.Event.Job)
-	s.core.Replay(e)
+	s.events = append(s.events, e)
 }
 
-// each ends the replay, which began at the offset from, and calls f for all states. It leaves s empty.
+// each replays the events, which begin at the offset from, and calls f for all states. It leaves s empty.
 func (s *storedShard) each(from int64, f func(*jobstate.JobState)) {
 	flush := func() {
 		s.core.EndReplay(math.MaxInt64, from)
@@ -74,6 +77,11 @@ func (s *storedShard) each(from int64, f func(*jobstate.JobState)) {
 		})
 		s.core = shard.New(s.config, nil)
 	}
+	for i := range s.events {
+		s.core.Replay(s.events[i])
+	}
+	s.events = nil
+	flush()
 	for name := range s.records {
 		s.restore(name)
 		if s.core.Jobs() >= restoredAtOnce {
