@@ -177,7 +177,8 @@ func (j *timeJudge) judgeChoices(job *TimedJob) {
 			continue
 		}
 		for _, s := range starts {
-			chosen := ev.Reason != run.ReasonPaused || job.pausedAt(s.Run.Due, s.Dispatched)
+			pauseApplies := job.pausedAt(s.Run.Due, s.Dispatched) && !within(j.Misled, s.Run.Due) // a clock that is behind has not come to it
+			chosen := ev.Reason != run.ReasonPaused || pauseApplies
 			if chosen && endsUnstarted(ev, s.Run.Due) && s.Run.Fence > ev.Fence {
 				j.fail(RuleRevived, job.Name, s.Run.Due, s.At, "it was recorded as %s", ev.Reason)
 			}

@@ -131,7 +131,8 @@ func (s *Store) Clear(j *Job) (cleared bool) {
 	if j.onlyProgress() || !j.hasProgress() {
 		return false
 	}
-	j.State = &jobstate.JobState{Job: j.Name, Through: st.Through, Floor: st.Floor, Clock: st.Clock, Fence: st.Fence}
+	// Without the results, a new job of that name must not move Through back over them.
+	j.State = &jobstate.JobState{Job: j.Name, Through: st.Through, Floor: st.Through, Clock: st.Clock, Fence: st.Fence}
 	s.Write(j)
 	return true
 }
