@@ -85,7 +85,7 @@ func (j Job) Correct(now time.Time) (open []jobstate.Period) {
 	notes := slices.Clone(st.Clock.Unstarted)
 	for i, p := range notes {
 		if reopens(p) { // the part that has passed stays noted, because this clock may still be ahead
-			notes[i].To = now.UTC()
+			notes[i].To, notes[i].At = now.UTC(), now.UTC()
 		}
 	}
 	st.Clock.Unstarted = without(notes, func(p jobstate.Period) bool { return p.To.Before(p.From) })
