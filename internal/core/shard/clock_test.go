@@ -70,3 +70,13 @@ func TestClockComesBack(t *testing.T) {
 		}
 	})
 }
+
+// jump sets the clock of a running scheduler.
+func (p *player) jump(to time.Time) {
+	p.watch.Observe(p.now, p.now.Sub(midnight())-p.jumped)
+	p.jumped += to.Sub(p.now)
+	p.now = to
+	p.watch.Observe(p.now, p.now.Sub(midnight())-p.jumped)
+	p.step(shard.ClockSeen{Evidence: p.watch.Evidence})
+	p.settle()
+}

@@ -246,16 +246,6 @@ func (p *player) play() {
 	}
 }
 
-// jump sets the clock of a running scheduler.
-func (p *player) jump(to time.Time) {
-	p.watch.Observe(p.now, p.now.Sub(midnight())-p.jumped)
-	p.jumped += to.Sub(p.now)
-	p.now = to
-	p.watch.Observe(p.now, p.now.Sub(midnight())-p.jumped)
-	p.step(shard.ClockSeen{Evidence: p.watch.Evidence})
-	p.settle()
-}
-
 // advance lets time pass as the shell does.
 func (p *player) advance(to time.Time) {
 	require.False(p.t, to.Before(p.now), "time passes forward; use jump")

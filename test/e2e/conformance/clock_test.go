@@ -66,9 +66,17 @@ func (w *world) passOver(name string, until time.Time) {
 
 // statusAnswer is the part of "belfry status" that does not depend on dead letters.
 type statusAnswer struct {
-	Counts   struct{ Running, Late int }
-	Problems []struct{ Wrong, Do string }
-	Drained  []struct{ Worker string }
+	Counts struct {
+		Running int `json:"running"`
+		Late    int `json:"late"`
+	} `json:"counts"`
+	Problems []struct {
+		Wrong string `json:"wrong"`
+		Do    string `json:"do"`
+	} `json:"problems"`
+	Drained []struct {
+		Worker string `json:"worker"`
+	} `json:"drained"`
 }
 
 func (w *world) status() (status statusAnswer) {

@@ -261,7 +261,8 @@ func (j *timeJudge) ranOrChosen(job *TimedJob, due time.Time) bool {
 		return true
 	}
 	for _, e := range j.entriesOf(job.Name, due) {
-		reason, decided := run.Reason(""), time.Time{}
+		var reason run.Reason
+		var decided time.Time
 		if e.Run != nil {
 			reason, decided = run.Reason(e.Run.Reason), e.Run.EndedAt
 		} else {
