@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -231,7 +232,9 @@ type troubles struct {
 func (s *scheduler) describeTroubles(b *member.Heartbeat) {
 	for _, l := range *cmp.Or(s.status.loops.Load(), new([]*loop)) {
 		t := cmp.Or(l.status.troubles.Load(), &troubles{})
-		b.ClockWait.Add(t.clockWait)
+		if slices.Contains(b.Shards, l.shard) { // `belfry clock accept` only writes to those
+			b.ClockWait.Add(t.clockWait)
+		}
 		if b.At.Sub(t.loss.At) < member.LossShownFor {
 			b.Loss.Add(t.loss)
 		}
