@@ -170,7 +170,7 @@ func (w *world) nextDays(days int) {
 			}
 		}
 	}
-	w.today += days
+	w.today, w.afterOutage = w.today+days, days > 1
 	if w.now = dayAt(w.today); days > 1 {
 		w.now = w.now.Add(time.Hour)
 		w.resumed = w.now

@@ -127,6 +127,7 @@ func (w *world) judgeDeadlines() {
 		j := w.jobs[name]
 		cancelled := w.cancelled[string(run.NewID(name, dayAt(day), ""))] // somebody chose that, so it is not owed
 		watched := w.flags && day > max(w.rescheduled, j.wasPaused) && w.counts(j, day) && !cancelled
-		w.must(!watched || j.succeeded >= day || slices.Contains(j.notDone, day), nil, "%s has no notice that day %d was not done", name, day)
+		oneForAll := w.afterOutage && slices.Contains(j.notDone, w.today) // an outage sends one notice, about the latest day
+		w.must(!watched || j.succeeded >= day || slices.Contains(j.notDone, day) || oneForAll, nil, "%s has no notice that day %d was not done", name, day)
 	}
 }

@@ -157,6 +157,8 @@ type world struct {
 	trace             []string
 	// ledger is what the planner knows, or nil if an edit has outdated that. It has the logs up to owner.folded.
 	ledger *chain.Facts
+	// afterOutage says that no scheduler was running yesterday.
+	afterOutage bool
 }
 
 // owner is a shard with its topics. log holds the events, of which it has taken those before read.
