@@ -31,13 +31,13 @@ func TestWrongTimeBugsAreFound(t *testing.T) {
 		breaks                   check.Rule
 		firstSeed                int
 	}{
-		{"any step back is proof", "wallclock/correct.go", "return steppedBack ||", "return true || steppedBack ||", check.RuleBackwards, 1},
+		{"any step back is proof", "wallclock/correct.go", "return steppedBack ||", "return true || steppedBack ||", check.RuleBackwards, 100},
 		{"a requested skip is reopened", "wallclock/note.go", "if !passedOver || chosen ||", "if chosen = false; !passedOver || chosen ||", check.RuleRevived, 1},
 		{"a pause is reopened", "wallclock/note.go", "p.Cause = jobstate.CauseTimedPause", "p.Cause = jobstate.CauseMissed", check.RuleRevived, 1},
 		{"a backfilled due time is reopened", "wallclock/note.go", "if dues.To.Before(dues.From) {", "if true {", check.RuleRevived, 1},
 		{"a deleted job loses its progress", "shard/store/job.go", "if j.onlyProgress() || !j.hasProgress() {", "if true {", check.RuleTwice, 1},
 		{"lost events leave their runs", "shard/lost_events.go", "loss.Runs += s.runs.GiveUpUnknown(j, lost.OnlyReports, now)", "", check.RuleTwice, 1},
-		{"lost events leave their due times", "shard/lost_events.go", "s.passOverUnknown(j, until, now)", "", check.RuleTwice, 1},
+		{"lost events leave their due times", "shard/lost_events.go", "s.passOverUnknown(j, until, now)", "", check.RuleDoubled, 1},
 	} {
 		t.Run(bug.name, func(t *testing.T) {
 			overlay := repo.PlantBug(t, "internal/core/"+bug.file, bug.right, bug.wrong)
