@@ -151,7 +151,7 @@ func (f *timeFaults) setClocks(nodes []*node, skew time.Duration, running bool, 
 	}
 }
 
-// pass moves the true time on, while all monotonic clocks stand still.
+// pass advances the true time, but not the monotonic clocks.
 func (f *timeFaults) pass(long time.Duration) {
 	const margin = 15 * time.Minute
 	before := f.now()

@@ -297,7 +297,8 @@ func (st *JobState) Remember(sum Summary, reason string) {
 	over := len(st.Recent) - MaxRecent
 	newest, last := st.decisive()
 	st.Recent = slices.DeleteFunc(st.Recent, func(r Summary) bool {
-		if over <= 0 || r.ID == newest || r.ID == last || over <= maxReopened && r.Due.After(instant.Latest(st.Through, st.Clock.Reached)) {
+		mayComeAgain := over <= maxReopened && r.Due.After(instant.Latest(st.Through, st.Clock.Reached))
+		if over <= 0 || r.ID == newest || r.ID == last || mayComeAgain {
 			return false
 		}
 		over--

@@ -74,7 +74,8 @@ func NewClocks(name, host string, members []Member, wall time.Time, now time.Dur
 func (c *Clocks) counts(b *Heartbeat) bool {
 	_, known := c.witnesses[b.ID]
 	room := len(c.witnesses) < maxWitnesses/2 || b.Role == RoleScheduler && len(c.witnesses) < maxWitnesses
-	other := b.Host != c.host || b.Role == RoleScheduler && b.ID != c.name
+	otherScheduler := b.Role == RoleScheduler && b.ID != c.name
+	other := b.Host != c.host || otherScheduler
 	fits := known || room
 	return b.Host != "" && other && fits && !b.Outvoted
 }

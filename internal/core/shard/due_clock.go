@@ -33,7 +33,8 @@ func earlyDueTime(j *store.Job) (due, until time.Time) {
 func (dt *dueTimes) watchClock(j *store.Job, now time.Time) time.Time {
 	clock := dt.store.Clock(j)
 	needsRecall := slices.ContainsFunc(j.State.Active, func(a jobstate.Active) bool { return dt.queuedAhead(&a, now) })
-	if j.Def != nil && (needsRecall || clock.NeedsCorrection(now)) {
+	hasWork := needsRecall || clock.NeedsCorrection(now)
+	if j.Def != nil && hasWork {
 		return now
 	}
 	wake, _ := earlyDueTime(j)

@@ -90,7 +90,7 @@ func (j Job) NoteSkip(ev *run.Event, now time.Time) (noted bool) {
 	return true
 }
 
-// NoteResume is called when somebody resumes the job. If a clock that was ahead has ended its timed pause, the skips
+// NoteResume is called when the job is resumed. If a clock that was ahead has ended its timed pause, the skips
 // of that pause are no longer wanted.
 func (j Job) NoteResume() {
 	all := slices.Clone(j.State.Clock.Unstarted)
