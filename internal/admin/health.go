@@ -1,9 +1,7 @@
 package admin
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/health"
@@ -54,7 +52,9 @@ func (j *JobState) Judge(c *job.Compiler, st *jobstate.JobState, now time.Time) 
 		j.Hosts = st.Roster.Hosts
 	}
 	j.PendingTimers, j.UnstartedTimers = st.Timers.Count(), st.UnstartedTimers()
-	j.Late = j.isLate(c, st, now.Add(-health.LateAfter))
+	plan := health.PlanOf(c, &j.Job.Job, j.AppliedAt)
+	unstarted := health.Unstarted{Run: health.FirstStartBy(st), DueTime: plan.DecideBy(st.Through), Timer: st.Timers.NextDue()}
+	j.Late = j.Health().WithUnstarted(unstarted, now).Late
 	j.SetStall(health.StallOf(st))
 }
 
@@ -64,20 +64,6 @@ func (j *JobState) SetStall(stall *jobstate.Stall) {
 	if !j.Health().Stalled {
 		j.Stall = nil
 	}
-}
-
-// isLate reports whether a run, a timer or a due time of the job should have started before limit.
-func (j *JobState) isLate(c *job.Compiler, st *jobstate.JobState, limit time.Time) bool {
-	lateRun := health.HasLateRun(st, limit)
-	lateTimer := !j.Paused && j.Aside == "" && cmp.Or(st.Timers.NextDue(), limit).Before(limit)
-	lateDueTime := !j.Next.IsZero() && j.Job.Job.Follows() == "" && j.undecided(c, st, limit)
-	return lateRun || lateTimer || lateDueTime
-}
-
-// undecided reports whether no scheduler has decided a due time before limit.
-func (j *JobState) undecided(c *job.Compiler, st *jobstate.JobState, limit time.Time) bool {
-	next, ok := c.Due(&j.Job.Job, slices.MaxFunc([]time.Time{st.Through, j.AppliedAt}, time.Time.Compare))
-	return ok && next.Add(j.Job.Job.Jitter).Before(limit)
 }
 
 // Running returns the number of runs that have started and not ended.

@@ -2,12 +2,14 @@ package health
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/schedule"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // LateAfter is how late a run must be for its job to count as late.
@@ -37,9 +39,44 @@ func MayBeParked(r *ledger.Run) bool {
 	return r.TimerKey != "" && r.State == run.StateWaiting && r.Reason == ""
 }
 
-// HasLateRun reports whether an unfinished run of a job should have started before limit.
-func HasLateRun(st *jobstate.JobState, limit time.Time) bool {
-	return slices.ContainsFunc(Unfinished(st), func(r ledger.Run) bool {
-		return r.State != run.StateStarted && StartBy(&r).Before(limit)
-	})
+// FirstStartBy returns the earliest StartBy of a job's runs that have not started, or zero.
+func FirstStartBy(st *jobstate.JobState) (first time.Time) {
+	for _, r := range Unfinished(st) {
+		if r.State != run.StateStarted {
+			first = instant.Sooner(first, StartBy(&r))
+		}
+	}
+	return first
+}
+
+// Plan says when the due times of a job should be decided. The zero Plan has no due times.
+type Plan struct {
+	times    *schedule.Schedule
+	excluded *job.Exclusions
+	applied  time.Time
+	jitter   time.Duration
+}
+
+// PlanOf returns the plan of a definition. A job that follows another has none, because only that one is late.
+func PlanOf(c *job.Compiler, def *job.Job, applied time.Time) Plan {
+	if def.Follows() != "" {
+		return Plan{}
+	}
+	times, excluded, err := c.DueTimes(def)
+	if err != nil {
+		return Plan{}
+	}
+	return Plan{times: times, excluded: excluded, applied: applied, jitter: def.Jitter}
+}
+
+// DecideBy returns when the due time after the newest decided one should have been decided, or zero.
+func (p *Plan) DecideBy(decided time.Time) time.Time {
+	if p.times == nil {
+		return time.Time{}
+	}
+	due, _, ok := p.excluded.Next(p.times, instant.Latest(decided, p.applied))
+	if !ok {
+		return time.Time{}
+	}
+	return due.Add(p.jitter)
 }

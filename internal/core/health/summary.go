@@ -3,13 +3,35 @@ package health
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // Summary says which conditions of a job are shown.
 type Summary struct{ Suspended, Failing, Blocked, Late, NotInTime, Stalled, Paused, Running bool }
+
+// Unstarted says when the first work of each kind should start. A time is zero if the job has no such work.
+type Unstarted struct {
+	Run     time.Time // see StartBy
+	DueTime time.Time // see Plan.DecideBy
+	Timer   time.Time
+}
+
+// LateBefore returns the time before which unstarted work is late.
+func LateBefore(now time.Time) time.Time { return now.Add(-LateAfter) }
+
+// WithUnstarted sets Late. The due times and timers of a paused or suspended job are not meant to start.
+func (h Summary) WithUnstarted(u Unstarted, now time.Time) Summary {
+	first := u.Run
+	if !h.Paused && !h.Suspended {
+		first = instant.Sooner(first, instant.Sooner(u.DueTime, u.Timer))
+	}
+	h.Late = !first.IsZero() && first.Before(LateBefore(now))
+	return h
+}
 
 // WithStall adds that the job's state has a stall. That is shown unless another condition describes the job.
 func (h Summary) WithStall(stalled bool) Summary {

@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/schedule"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
 )
@@ -136,28 +135,8 @@ func searched(j *job.Job) string {
 	return cut(admin.SearchText(j), maxSearch)
 }
 
-// planned contains when a job is due.
-type planned struct {
-	times   *schedule.Schedule // nil if the job only runs on request
-	applied int64
-	jitter  time.Duration
-}
-
-// overdue returns when the next due time after the newest decided one should
-// itself have been decided, or 0.
-func (p *planned) overdue(newest int64) int64 {
-	if p.times == nil {
-		return 0
-	}
-	next, ok := p.times.Next(model.Instant(max(newest, p.applied)))
-	if !ok {
-		return 0
-	}
-	return model.Micros(next.Add(p.jitter))
-}
-
 // plan returns when a job is due.
-func (w *Writer) plan(ctx context.Context, id int64) (*planned, error) {
+func (w *Writer) plan(ctx context.Context, id int64) (*health.Plan, error) {
 	if p := w.plans[id]; p != nil {
 		return p, nil
 	}
@@ -178,11 +157,7 @@ func (w *Writer) plan(ctx context.Context, id int64) (*planned, error) {
 	return w.plans[id], nil
 }
 
-// planOf returns when j is due. A removed job has no name.
-func (w *Writer) planOf(j *job.Job, applied int64) *planned {
-	if j.Name == "" {
-		return &planned{}
-	}
-	times, _ := w.times.Schedule(j) // an invalid definition has no due times
-	return &planned{times: times, applied: applied, jitter: j.Jitter}
+// planOf returns when j is due.
+func (w *Writer) planOf(j *job.Job, applied int64) *health.Plan {
+	return new(health.PlanOf(w.times, j, model.Instant(applied)))
 }

@@ -139,7 +139,7 @@ func (w *Writer) refresh(ctx context.Context, jobID int64, s *model.Summary) err
 	if err != nil {
 		return err
 	}
-	s.Overdue = plan.overdue(s.Newest)
+	s.Overdue = max(0, model.Micros(plan.DecideBy(model.Instant(s.Newest))))
 	s.Latest = jobstate.Summary{}
 	return cmp.Or(w.loadMarks(ctx, jobID, s), w.loadLatest(ctx, jobID, s))
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
 	"github.com/belfry-cron/belfry/internal/server/history/schema"
@@ -39,7 +40,7 @@ type Writer struct {
 	jobs      map[string]int64         // IDs by name
 	summaries map[int64]*model.Summary // by job
 	changed   map[int64]*model.Summary // changed in the current transaction
-	plans     map[int64]*planned       // by job
+	plans     map[int64]*health.Plan   // by job
 	aside     map[int32]string         // by shard: the list that was written last
 	// withDetails has the jobs that may have stored stateDetails. It is nil until it is needed.
 	withDetails map[string]bool
@@ -79,7 +80,7 @@ func Open(ctx context.Context, o model.Options, members *model.Members) (*Writer
 
 // Forget empties the cache.
 func (w *Writer) Forget() {
-	w.jobs, w.summaries, w.plans, w.aside = map[string]int64{}, map[int64]*model.Summary{}, map[int64]*planned{}, map[int32]string{}
+	w.jobs, w.summaries, w.plans, w.aside = map[string]int64{}, map[int64]*model.Summary{}, map[int64]*health.Plan{}, map[int32]string{}
 	w.changed, w.withDetails = map[int64]*model.Summary{}, nil
 }
 

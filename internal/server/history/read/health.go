@@ -31,16 +31,10 @@ func (f *healthFacts) columns(more ...any) []any {
 // summary returns the conditions at now, except for Running.
 func (f *healthFacts) summary(now time.Time) (health.Summary, error) {
 	holds, err := decodeHolds(f.encodedHolds)
-	limit := model.Micros(now.Add(-LateAfter))
-	passed := func(at sql.NullInt64) bool { return at.Valid && at.Int64 < limit }
-	active, undecided := !f.paused && !f.aside, passed(f.firstDueTime) || passed(f.firstTimer)
-	decidesLate := active && undecided
 	meantToRun := !f.paused || holds.PausedAfterFailures > 0
-	h := health.Summary{
-		Suspended: f.aside, Failing: f.failures > 0, Blocked: f.blocked, Paused: f.paused,
-		Late: passed(f.firstRun) || decidesLate, NotInTime: f.overdue && meantToRun,
-	}
-	return h.WithStall(f.stalled), err
+	h := health.Summary{Suspended: f.aside, Failing: f.failures > 0, Blocked: f.blocked, Paused: f.paused, NotInTime: f.overdue && meantToRun}
+	unstarted := health.Unstarted{Run: instantOr0(f.firstRun.Int64), DueTime: instantOr0(f.firstDueTime.Int64), Timer: instantOr0(f.firstTimer.Int64)}
+	return h.WithUnstarted(unstarted, now).WithStall(f.stalled), err
 }
 
 // eachTroubled calls each for the matching jobs that are not ok, in no order.
@@ -50,7 +44,7 @@ func (q *snapshot) eachTroubled(stands summaries, where conditions, now time.Tim
 		(SELECT name FROM blocked UNION ALL SELECT name FROM not_in_time UNION ALL SELECT name FROM verdicts UNION ALL SELECT job FROM timers))`
 	var facts healthFacts
 	var name string
-	columns, limit := facts.columns(&name), model.Micros(now.Add(-LateAfter))
+	columns, limit := facts.columns(&name), model.Micros(health.LateBefore(now))
 	query := "SELECT " + healthColumns + ", j.name FROM jobs j JOIN " + stands.table + " s ON s.job = j.id WHERE " + where.String() + hasFacts
 	return q.each(query, slices.Concat(stands.args, where.args, []any{limit, limit}), func(scan func(...any) error) error {
 		if err := scan(columns...); err != nil {

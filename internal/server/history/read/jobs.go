@@ -32,7 +32,7 @@ type Health string
 const (
 	HealthFailing   Health = "failing"     // its last finished run failed
 	HealthBlocked   Health = "blocked"     // needs block a run or have lost it a due time
-	HealthLate      Health = "late"        // a run has not started, or a due time is undecided, LateAfter its time
+	HealthLate      Health = "late"        // see health.Unstarted
 	HealthNotInTime Health = "not_in_time" // it has missed expect_success_within or done_by
 	HealthStalled   Health = "stalled"     // it is not doing its work, and has no other condition
 	HealthRunning   Health = "running"     // a run is in progress
@@ -40,9 +40,6 @@ const (
 	HealthAside     Health = "aside" // it is set aside and does not run
 	HealthOK        Health = "ok"    // none of the others, except running
 )
-
-// LateAfter is how late a run must be for its job to count as late.
-const LateAfter = health.LateAfter
 
 // JobSearch selects jobs by more than an admin.JobFilter can. Zero fields match everything.
 type JobSearch struct {
