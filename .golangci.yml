@@ -496,9 +496,9 @@ linters:
       # These list everything that a backend can do.
       - linters: [interfacebloat]
         path: internal/admin/admin\.go
-      # A query lives as long as the call that runs it.
+      # The context is only used within the call of Do that has set it.
       - linters: [containedctx]
-        path: internal/server/history/read/snapshot\.go
+        path: internal/server/history/schema/statements\.go
       # The answers of /healthz and /readyz are plain text and JSON, not HTML, and
       # html/template has escaped the pages.
       - linters: [gosec]

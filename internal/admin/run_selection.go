@@ -164,14 +164,20 @@ func (s *RunSelection) Wants(r *ledger.Run) bool { return s.Covers(r) && s.match
 
 func (s *RunSelection) matches(r *ledger.Run) bool {
 	f := &s.f
+	onEarlierPage := f.After != nil && ledger.NewestFirst(*r, *f.After) <= 0
+	return s.WantsDue(r.Due) && !onEarlierPage && f.Matches(r)
+}
+
+// Matches applies the filters that are not about a run's job or its time. A new filter only needs a case here:
+// every reader asks Matches, and uses its indexes merely to ask about fewer runs.
+func (f *RunFilter) Matches(r *ledger.Run) bool {
 	last, _ := r.Last()
 	exited := last.Outcome != nil && last.Outcome.Status == ""
 	byAttempt := SelectedByAttempt(f.States, r)
 	hostImplied := f.Host == "" && byAttempt
 	anyHost := f.Host == AllHosts || hostImplied
 	switch {
-	case !s.WantsDue(r.Due), !f.WantsState(r.State) && !byAttempt:
-	case f.After != nil && ledger.NewestFirst(*r, *f.After) <= 0:
+	case !f.WantsState(r.State) && !byAttempt:
 	case !anyHost && r.Host != f.Host:
 	case f.Cluster != "" && r.Cluster != f.Cluster:
 	case f.TimerKey != "" && r.TimerKey != f.TimerKey:

@@ -188,31 +188,31 @@ func multiply(b *testing.B, d *DB, times int, span time.Duration) {
 	}
 	ctx, w := context.Background(), d.file.w
 	var indexes, names []string
-	require.NoError(b, w.Each(ctx, "SELECT name, sql FROM sqlite_master WHERE type = 'index' AND tbl_name = 'runs'", nil, func(scan func(...any) error) error {
+	require.NoError(b, w.Do(ctx, func() {
 		var name, text string
-		err := scan(&name, &text)
-		names, indexes = append(names, name), append(indexes, text)
-		return err
+		for range w.Query("SELECT name, sql FROM sqlite_master WHERE type = 'index' AND tbl_name = 'runs'").Rows(&name, &text) {
+			names, indexes = append(names, name), append(indexes, text)
+		}
 	}))
 	for _, name := range names {
-		require.NoError(b, w.Exec(ctx, "DROP INDEX "+name))
+		require.NoError(b, execSQL(ctx, d, "DROP INDEX "+name))
 	}
 	var last int64
-	_, err := w.First(ctx, "SELECT max(id) FROM runs", nil, &last)
+	err := w.Do(ctx, func() { last = w.Query("SELECT max(id) FROM runs").Int() })
 	require.NoError(b, err)
 	for i := 1; i < times; i++ {
 		behind := span * time.Duration(i)
-		require.NoError(b, w.Exec(ctx, `INSERT INTO runs (run, job, due, state, begun, duration, lateness, ended, cluster, worker, trigger, exit, body)
+		require.NoError(b, execSQL(ctx, d, `INSERT INTO runs (run, job, due, state, begun, duration, lateness, ended, cluster, worker, trigger, exit, body)
 			SELECT randomblob(16), job, due + ?, state, begun, duration, lateness, ended + ?, cluster, worker, trigger, exit, body FROM runs WHERE id <= ? ORDER BY id`,
 			behind.Microseconds(), behind.Microseconds(), last))
-		require.NoError(b, w.Exec(ctx, `INSERT INTO minutes SELECT cluster, minute + ?, succeeded, failed, skipped, other FROM minutes WHERE minute < ?`,
+		require.NoError(b, execSQL(ctx, d, `INSERT INTO minutes SELECT cluster, minute + ?, succeeded, failed, skipped, other FROM minutes WHERE minute < ?`,
 			int64(behind/time.Minute), model.Floor(model.Micros(day().Add(span)), time.Minute)))
-		require.NoError(b, w.Exec(ctx, `INSERT INTO quarters SELECT job, quarter + ?, cluster, succeeded, failed, skipped, other FROM quarters WHERE quarter < ?
+		require.NoError(b, execSQL(ctx, d, `INSERT INTO quarters SELECT job, quarter + ?, cluster, succeeded, failed, skipped, other FROM quarters WHERE quarter < ?
 			ON CONFLICT DO UPDATE SET succeeded = succeeded + excluded.succeeded, failed = failed + excluded.failed`,
 			int64(behind/model.Quarter), model.Floor(model.Micros(day().Add(span)), model.Quarter)))
 	}
 	for _, text := range indexes {
-		require.NoError(b, w.Exec(ctx, text))
+		require.NoError(b, execSQL(ctx, d, text))
 	}
 }
 
@@ -331,7 +331,7 @@ func latestOf(b *testing.B, d *DB) (time.Time, int) {
 	b.Helper()
 	var due int64
 	var jobs int
-	_, err := d.file.w.First(b.Context(), "SELECT max(due), (SELECT count(*) FROM jobs) FROM runs", nil, &due, &jobs)
+	err := d.file.w.Do(b.Context(), func() { d.file.w.Query("SELECT max(due), (SELECT count(*) FROM jobs) FROM runs").First(&due, &jobs) })
 	require.NoError(b, err)
 	return model.Instant(due), jobs
 }

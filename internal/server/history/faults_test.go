@@ -61,7 +61,7 @@ func opened(t *testing.T, o Options) *DB {
 func count(t *testing.T, d *DB, table string) int {
 	t.Helper()
 	var n int
-	_, err := d.file.w.First(t.Context(), "SELECT count(*) FROM "+table, nil, &n)
+	err := d.file.w.Do(t.Context(), func() { d.file.w.Query("SELECT count(*) FROM " + table).First(&n) })
 	require.NoError(t, err)
 	return n
 }
@@ -72,7 +72,7 @@ func TestAFullDiskStopsHistoryOnly(t *testing.T) {
 	repo.Slow(t, "it folds 2,000 runs")
 	d := opened(t, Options{Path: filepath.Join(t.TempDir(), "h.db")})
 	ctx := context.Background()
-	require.NoError(t, d.file.w.Exec(ctx, "PRAGMA max_page_count(60)"))
+	require.NoError(t, execSQL(ctx, d, "PRAGMA max_page_count(60)"))
 	records := runsThat(t, "a", 2000, run.StateSucceeded, 0)
 	var folded int
 	var err error
@@ -91,7 +91,7 @@ func TestAFullDiskStopsHistoryOnly(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEmpty(t, page.Runs)
 
-	require.NoError(t, d.file.w.Exec(ctx, "PRAGMA max_page_count(100000)"))
+	require.NoError(t, execSQL(ctx, d, "PRAGMA max_page_count(100000)"))
 	got, err := d.Fold(ctx, records)
 	require.NoError(t, err)
 	require.Equal(t, len(records)-folded, got.Records)
@@ -148,7 +148,7 @@ func TestDamageMetLaterIsBuiltAnew(t *testing.T) {
 	records := runsThat(t, "a", 10, run.StateSucceeded, 0)
 	_, err := d.Fold(ctx, records)
 	require.NoError(t, err)
-	require.NoError(t, d.file.w.Exec(ctx, "UPDATE runs SET body = x'07'"))
+	require.NoError(t, execSQL(ctx, d, "UPDATE runs SET body = x'07'"))
 	_, err = d.SearchRuns(ctx, RunSearch{})
 	require.ErrorIs(t, err, schema.ErrBadBody)
 	_, err = d.Fold(ctx, records)
@@ -170,7 +170,7 @@ func TestAFileOfALaterReleaseIsSetAside(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "h.db")
 	d, err := Open(ctx, Options{Path: path})
 	require.NoError(t, err)
-	require.NoError(t, d.file.w.Exec(ctx, "PRAGMA user_version = 99"))
+	require.NoError(t, execSQL(ctx, d, "PRAGMA user_version = 99"))
 	require.NoError(t, d.Close())
 	opened(t, Options{Path: path})
 	aside, err := filepath.Glob(path + ".later-*")
@@ -292,9 +292,9 @@ func TestAnEarlierLayoutIsMigrated(t *testing.T) {
 	require.NoError(t, err)
 	value, err := topic.EncodeState(jobstate.JobState{Job: "a"})
 	foldIn(t, d, "belfry.state", "a", value, err)
-	require.NoError(t, d.file.w.Exec(ctx, "UPDATE stands SET failures = 1"))
-	require.NoError(t, d.file.w.Exec(ctx, "DROP TABLE quarters"))
-	require.NoError(t, d.file.w.Exec(ctx, "PRAGMA user_version = 1"))
+	require.NoError(t, execSQL(ctx, d, "UPDATE stands SET failures = 1"))
+	require.NoError(t, execSQL(ctx, d, "DROP TABLE quarters"))
+	require.NoError(t, execSQL(ctx, d, "PRAGMA user_version = 1"))
 	require.NoError(t, d.Close())
 
 	d = opened(t, o)
@@ -377,4 +377,23 @@ func TestStripFillsUpAgain(t *testing.T) {
 	require.Len(t, after, 30)
 	require.Equal(t, 4, after[0])
 	require.NotContains(t, after, 20)
+}
+
+func execSQL(ctx context.Context, d *DB, statement string, args ...any) error {
+	return d.file.w.Do(ctx, func() { d.file.w.Exec(statement, args...) })
+}
+
+// SQLite rolls back by itself after some errors. A later statement would then be committed alone.
+func TestNothingIsWrittenAfterAnError(t *testing.T) {
+	d, err := Open(t.Context(), Options{Path: filepath.Join(t.TempDir(), FileName)})
+	require.NoError(t, err)
+	defer func() { require.NoError(t, d.Close()) }()
+	w := d.file.w
+	err = w.Transaction(t.Context(), func() {
+		w.Exec("INSERT INTO sums VALUES ('before', 1)")
+		w.Exec("INSERT OR ROLLBACK INTO sums VALUES ('before', 1)")
+		w.Exec("INSERT INTO sums VALUES ('after', 1)")
+	})
+	require.ErrorContains(t, err, "UNIQUE")
+	require.Zero(t, count(t, d, "sums"))
 }

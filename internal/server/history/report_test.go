@@ -1,7 +1,6 @@
 package history
 
 import (
-	"context"
 	"fmt"
 	"path/filepath"
 	"testing"
@@ -87,7 +86,7 @@ func TestTotalsAreComputedAfterAnUpgrade(t *testing.T) {
 	o := Options{Path: filepath.Join(t.TempDir(), "h.db"), KeepPerJob: 4000, Now: func() time.Time { return now }}
 	d := opened(t, o)
 	reopenAfter := func(script string) {
-		_, err := d.file.w.Change(t.Context(), script)
+		err := execSQL(t.Context(), d, script)
 		require.NoError(t, err)
 		require.NoError(t, d.Close())
 		d = opened(t, o)
@@ -182,14 +181,13 @@ func BenchmarkReport(b *testing.B) {
 	first := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	now := first.AddDate(0, 1, 0)
 	for day := model.DayOf(first.AddDate(0, -1, 0)); day < model.DayOf(now); day++ {
-		require.NoError(b, d.file.w.Transaction(b.Context(), func(ctx context.Context) error {
+		require.NoError(b, d.file.w.Transaction(b.Context(), func() {
 			for i := range int64(jobs) {
 				var t model.Totals
 				t.Figures[model.DueSucceeded], t.Figures[model.DueFailed] = 24-i%3, i%3
 				t.Durations, t.Latenesses = model.Histogram{70 + i%20: 20, 72 + i%20 + day%3: 4}, model.Histogram{10: 12, 12 + day%5: 8, 20: 4}
-				require.NoError(b, d.file.w.Exec(ctx, "INSERT INTO totals VALUES (?, ?, ?, ?)", day, jobName(int(i)), fmt.Sprint("cluster-", i%5), t.Pack()))
+				d.file.w.Exec("INSERT INTO totals VALUES (?, ?, ?, ?)", day, jobName(int(i)), fmt.Sprint("cluster-", i%5), t.Pack())
 			}
-			return nil
 		}))
 	}
 	for _, by := range []string{"team", "job"} {

@@ -2,15 +2,14 @@ package fold
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
+	"github.com/belfry-cron/belfry/internal/server/history/schema"
 )
 
 // FoldDeletions applies deletions of output ahead of their audit records. The offsets of the history stay as they are.
@@ -21,36 +20,23 @@ func (w *Writer) FoldDeletions(ctx context.Context, deletions admin.Deletions) e
 }
 
 // writeDeletions stores the batch's deletions, and removes their output from the file.
-func (b *batch) writeDeletions(ctx context.Context) error {
+func (b *batch) writeDeletions() {
 	fresh, jobs := admin.Deletions{}, map[string]bool{}
 	for id, d := range b.deletions {
-		inserted, err := b.w.First(ctx, "INSERT OR IGNORE INTO deletions VALUES (?, ?, ?, ?) RETURNING run",
-			[]any{string(id), d.By, model.Micros(d.At), d.IsParent}, new(string))
-		if err != nil {
-			return fmt.Errorf("storing the deletion of the output of run %s: %w", id, err)
-		}
-		if inserted {
+		inserted := b.w.Exec("INSERT OR IGNORE INTO deletions VALUES (?, ?, ?, ?)", string(id), d.By, model.Micros(d.At), d.IsParent)
+		if inserted > 0 {
 			fresh[id], jobs[d.Job] = d, true
+			b.w.emptyLogAt = time.Now()
 		}
 	}
 	b.folded.DeletesOutput = len(b.deletions) > 0
-	if len(fresh) > 0 {
-		b.w.emptyLogAt = time.Now()
-	}
 	for id := range fresh {
-		if err := b.scrubRun(ctx, fresh, id); err != nil {
-			return fmt.Errorf("deleting the output of run %s: %w", id, err)
-		}
+		b.scrubRun(fresh, id)
 	}
 	for name := range jobs {
-		if err := b.scrubLetters(ctx, fresh, name); err != nil {
-			return fmt.Errorf("deleting output from the dead letters of %s: %w", name, err)
-		}
-		if err := b.scrubNotices(ctx, fresh, name); err != nil {
-			return fmt.Errorf("deleting output from the notices of %s: %w", name, err)
-		}
+		b.scrubLetters(fresh, name)
+		b.scrubNotices(fresh, name)
 	}
-	return nil
 }
 
 // emptyLog removes the old pages with deleted output from the file and its WAL. A long read prevents that, and
@@ -67,85 +53,57 @@ func (w *Writer) emptyLog(ctx context.Context) {
 	}
 }
 
-func (b *batch) scrubRun(ctx context.Context, deleted admin.Deletions, id run.ID) error {
-	if err := b.w.RemoveTail(ctx, "run = ?", model.KeyOf(id).Column()); err != nil {
-		return err
+func (b *batch) scrubRun(deleted admin.Deletions, id run.ID) {
+	key := model.KeyOf(id)
+	b.w.RemoveTail(key)
+	for _, row := range slices.Collect(b.w.RunRows("", "r.run = ? AND j.name = ?", key.Column(), deleted[id].Job)) {
+		r := deleted.Run(*b.w.RunOf(row))
+		b.w.Exec("UPDATE runs SET body = ? WHERE id = ?", b.w.Pack(&r), row.ID)
 	}
-	r := ledger.Run{ID: id, Job: deleted[id].Job}
-	var row int64
+}
+
+func (b *batch) scrubLetters(deleted admin.Deletions, job string) {
+	scrubbed := map[string]run.DeadLetter{}
+	var id string
 	var body []byte
-	known, err := b.w.First(ctx, "SELECT r.id, r.cluster, r.body FROM runs r JOIN jobs j ON j.id = r.job WHERE r.run = ? AND j.name = ?",
-		[]any{model.KeyOf(id).Column(), r.Job}, &row, &r.Cluster, &body)
-	if err != nil || !known {
-		return err
-	}
-	if err := b.w.packer.Unpack(body, &r); err != nil {
-		return err
-	}
-	r = deleted.Run(r)
-	return b.w.Exec(ctx, "UPDATE runs SET body = ? WHERE id = ?", b.w.packer.Pack(&r), row)
-}
-
-func (b *batch) scrubLetters(ctx context.Context, deleted admin.Deletions, job string) error {
-	bodies := map[string][]byte{}
-	err := b.w.Each(ctx, "SELECT id, body FROM dead WHERE job = ? OR run IS NULL", []any{job}, func(scan func(...any) error) error {
-		var id string
-		var body []byte
-		if err := scan(&id, &body); err != nil {
-			return err
-		}
+	for range b.w.Query("SELECT id, body FROM dead WHERE job = ? OR run IS NULL", job).Rows(&id, &body) {
 		stored, err := topic.DecodeDeadLetter(body)
+		b.w.Check(err)
 		if l, changed := deleted.Letter(stored); changed {
-			bodies[id], err = topic.EncodeDeadLetter(l)
-		}
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	for id, body := range bodies {
-		if err := b.w.Exec(ctx, "UPDATE dead SET body = ? WHERE id = ?", body, id); err != nil {
-			return err
+			scrubbed[id] = l
 		}
 	}
-	return nil
+	for id, l := range scrubbed {
+		body, err := topic.EncodeDeadLetter(l)
+		b.w.Check(err)
+		b.w.Exec("UPDATE dead SET body = ? WHERE id = ?", body, id)
+	}
 }
 
-func (b *batch) scrubNotices(ctx context.Context, deleted admin.Deletions, job string) error {
+func (b *batch) scrubNotices(deleted admin.Deletions, job string) {
 	var updates [][]any
-	err := b.w.Each(ctx, "SELECT at, id, body FROM entries WHERE kind = 'notice' AND job = ?", []any{job}, func(scan func(...any) error) error {
-		var at int64
-		var id string
-		var stored []byte
-		err := scan(&at, &id, &stored)
+	var at int64
+	var id string
+	var stored []byte
+	for range b.w.Query("SELECT at, id, body FROM entries WHERE kind = 'notice' AND job = ?", job).Rows(&at, &id, &stored) {
 		if body, changed := deleted.Notice(stored); changed {
 			updates = append(updates, []any{body, at, id})
 		}
-		return err
-	})
-	if err != nil {
-		return err
 	}
 	for _, args := range updates {
-		if err := b.w.Exec(ctx, "UPDATE entries SET body = ? WHERE kind = 'notice' AND at = ? AND id = ?", args...); err != nil {
-			return err
-		}
+		b.w.Exec("UPDATE entries SET body = ? WHERE kind = 'notice' AND at = ? AND id = ?", args...)
 	}
-	return nil
 }
 
 // dropDeletedOutput removes deleted output from the batch. Topics are read independently, so in a rebuild
 // a deletion can come before the records that it is about.
-func (b *batch) dropDeletedOutput(ctx context.Context) error {
+func (b *batch) dropDeletedOutput() {
 	deleted := admin.Deletions{}
-	err := b.w.Each(ctx, "SELECT run FROM deletions", nil, func(scan func(...any) error) error {
-		var id string
-		err := scan(&id)
-		deleted[run.ID(id)] = admin.Deletion{}
-		return err
-	})
-	if err != nil || len(deleted) == 0 {
-		return err
+	for _, id := range schema.Column[run.ID](b.w.Query("SELECT run FROM deletions")) {
+		deleted[id] = admin.Deletion{}
+	}
+	if len(deleted) == 0 {
+		return
 	}
 	b.outputs = slices.DeleteFunc(b.outputs, deleted.Has)
 	for _, j := range b.order {
@@ -162,5 +120,4 @@ func (b *batch) dropDeletedOutput(ctx context.Context) error {
 			e.value.Record, _ = deleted.Notice(e.value.Record)
 		}
 	}
-	return nil
 }

@@ -2,7 +2,6 @@ package fold
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
+	"github.com/belfry-cron/belfry/internal/server/history/schema"
 )
 
 // detailTable is a table with a part of the states of jobs.
@@ -112,33 +112,23 @@ func stateDetailsOf(s *jobstate.JobState) stateDetails {
 }
 
 // storeDetails writes the details of the state at, and tells the listeners if they have changed.
-func (b *batch) storeDetails(ctx context.Context, id int64, d *stateDetails, at *model.Record) error {
+func (b *batch) storeDetails(id int64, d *stateDetails, at *model.Record) {
 	w, name := b.w, string(at.Key)
-	if err := w.loadWithDetails(ctx); err != nil {
-		return err
-	}
+	w.loadWithDetails()
 	// A checkpoint has the states of many jobs, and each would take eight statements that find no row.
 	has := len(d.rows) > 0 || d.paused || d.unreadable
 	if !has && !w.withDetails[name] {
-		return nil
+		return
 	}
-	announced, err := w.storePause(ctx, id, d)
-	if err != nil {
-		return err
-	}
+	announced := w.storePause(id, d)
 	for _, table := range detailTables() {
-		changed, err := w.storeRow(ctx, &table, name, d.rows[table.name])
-		if err != nil {
-			return err
-		}
+		changed := w.storeRow(&table, name, d.rows[table.name])
 		if table.announced {
 			announced += changed
 		}
 	}
 	for i := range d.overdue {
-		if err := w.storeDeadline(ctx, name, &d.overdue[i]); err != nil {
-			return err
-		}
+		w.storeDeadline(name, &d.overdue[i])
 	}
 	delete(w.withDetails, name)
 	if has {
@@ -147,28 +137,24 @@ func (b *batch) storeDetails(ctx context.Context, id int64, d *stateDetails, at 
 	if announced > 0 {
 		b.publish(model.Change{Kind: model.KindJob, Job: name}, at)
 	}
-	return nil
 }
 
-func (w *Writer) loadWithDetails(ctx context.Context) error {
+func (w *Writer) loadWithDetails() {
 	if w.withDetails != nil {
-		return nil
+		return
 	}
 	queries := []string{"SELECT name FROM jobs WHERE paused <> 0 OR aside <> ''"}
 	for _, table := range detailTables() {
 		queries = append(queries, "SELECT "+table.key+" FROM "+table.name)
 	}
 	w.withDetails = map[string]bool{}
-	return w.Each(ctx, strings.Join(queries, " UNION ALL "), nil, func(scan func(...any) error) error {
-		var name string
-		err := scan(&name)
+	for _, name := range schema.Column[string](w.Query(strings.Join(queries, " UNION ALL "))) {
 		w.withDetails[name] = true
-		return err
-	})
+	}
 }
 
 // storePause writes whether a job is paused by a request, or has an unreadable state.
-func (w *Writer) storePause(ctx context.Context, id int64, d *stateDetails) (changed int64, err error) {
+func (w *Writer) storePause(id int64, d *stateDetails) (changed int64) {
 	asked, aside := 0, ""
 	if d.paused {
 		asked = 2
@@ -177,23 +163,24 @@ func (w *Writer) storePause(ctx context.Context, id int64, d *stateDetails) (cha
 		aside = run.ReasonUnreadableState
 	}
 	// Shards do not list jobs with an unreadable state, so these have no aside_by.
-	return w.Change(ctx, `UPDATE jobs SET paused = (paused & 1) | ?1, aside = iif(aside_by IS NULL, ?2, aside)
+	return w.Exec(`UPDATE jobs SET paused = (paused & 1) | ?1, aside = iif(aside_by IS NULL, ?2, aside)
 		WHERE id = ?3 AND ((paused & 2) <> ?1 OR aside_by IS NULL AND aside <> ?2)`, asked, aside, id)
 }
 
 // storeRow writes the row of a job unless the table has it already, or removes it if columns is nil.
-func (w *Writer) storeRow(ctx context.Context, table *detailTable, name string, columns []any) (changed int64, err error) {
+func (w *Writer) storeRow(table *detailTable, name string, columns []any) (changed int64) {
 	if columns == nil {
-		return w.Change(ctx, "DELETE FROM "+table.name+" WHERE "+table.key+" = ?", name)
+		return w.Exec("DELETE FROM "+table.name+" WHERE "+table.key+" = ?", name)
 	}
 	query := fmt.Sprintf("REPLACE INTO %[1]s SELECT ?%[3]s EXCEPT SELECT %[2]s%[4]s FROM %[1]s WHERE %[2]s = ?1",
 		table.name, table.key, strings.Repeat(", ?", len(columns)), table.columns)
-	return w.Change(ctx, query, append([]any{name}, columns...)...)
+	return w.Exec(query, append([]any{name}, columns...)...)
 }
 
-func (b *batch) storeLock(ctx context.Context, name string, state *jobstate.LockState) error {
+func (b *batch) storeLock(name string, state *jobstate.LockState) {
 	if state == nil {
-		return b.w.Exec(ctx, "DELETE FROM locks WHERE name = ?", name)
+		b.w.Exec("DELETE FROM locks WHERE name = ?", name)
+		return
 	}
-	return b.w.Exec(ctx, "REPLACE INTO locks VALUES (?, ?)", name, model.JSONText(state.Queue))
+	b.w.Exec("REPLACE INTO locks VALUES (?, ?)", name, model.JSONText(state.Queue))
 }

@@ -168,20 +168,22 @@ func (b *batch) commit(ctx context.Context) error {
 }
 
 // write writes the batch within a transaction.
-func (b *batch) write(ctx context.Context) error {
-	for _, step := range []func(context.Context) error{
-		b.writeDeletions, b.dropDeletedOutput,
-		b.writeDefinitions, b.writeStates, b.writeEvents, b.writeOutput, b.writeLetters, b.writeEntries,
-		b.writeHeartbeats, b.w.WriteSummaries, b.writeCounts, b.writeUnreadable, b.writeOffsets,
-	} {
-		if err := step(ctx); err != nil {
-			return err
-		}
-	}
-	return nil
+func (b *batch) write() {
+	b.writeDeletions()
+	b.dropDeletedOutput()
+	b.writeDefinitions()
+	b.writeStates()
+	b.writeEvents()
+	b.writeOutput()
+	b.writeLetters()
+	b.writeEntries()
+	b.writeHeartbeats()
+	b.writeCounts()
+	b.writeUnreadable()
+	b.writeOffsets()
 }
 
-func (b *batch) writeOffsets(ctx context.Context) error {
+func (b *batch) writeOffsets() {
 	offsets := map[topicPartition]int64{}
 	if b.postponed == nil {
 		maps.Copy(offsets, b.w.unwritten.offsets)
@@ -189,41 +191,33 @@ func (b *batch) writeOffsets(ctx context.Context) error {
 	maps.Copy(offsets, b.offsets)
 	events, readEvents := b.w.o.Names.Events(), false
 	for p, next := range offsets {
-		if err := b.w.Exec(ctx, "REPLACE INTO offsets (topic, partition, next) VALUES (?, ?, ?)", p.topic, p.partition, next); err != nil {
-			return fmt.Errorf("writing the offsets: %w", err)
-		}
+		b.w.Exec("REPLACE INTO offsets (topic, partition, next) VALUES (?, ?, ?)", p.topic, p.partition, next)
 		readEvents = readEvents || p.topic == events
 	}
 	if !readEvents {
-		return nil
+		return
 	}
-	if err := b.w.noteCounted(ctx, events); err != nil {
-		return fmt.Errorf("writing the offsets: %w", err)
-	}
+	b.w.noteCounted()
 	if b.horizon == 0 {
-		return nil
+		return
 	}
-	return b.w.Exec(ctx, "INSERT INTO sums (name, n) VALUES ('horizon', ?) ON CONFLICT DO UPDATE SET n = max(n, excluded.n)", b.horizon)
+	b.w.Exec("INSERT INTO sums (name, n) VALUES ('horizon', ?) ON CONFLICT DO UPDATE SET n = max(n, excluded.n)", b.horizon)
 }
 
 // maxUnreadable is the maximum number of unreadable records kept for display.
 const maxUnreadable = 100
 
-func (b *batch) writeUnreadable(ctx context.Context) error {
+func (b *batch) writeUnreadable() {
 	if len(b.unreadable) == 0 {
-		return nil
+		return
 	}
 	for _, u := range b.unreadable[max(0, len(b.unreadable)-maxUnreadable):] {
-		if err := b.w.Exec(ctx, "REPLACE INTO unreadable (topic, partition, offset, at, why) VALUES (?, ?, ?, ?, ?)",
-			u.at.Topic, u.at.Partition, u.at.Offset, model.Micros(u.at.At), cut(u.value.Error(), 1000)); err != nil {
-			return fmt.Errorf("storing an unreadable record: %w", err)
-		}
+		b.w.Exec("REPLACE INTO unreadable (topic, partition, offset, at, why) VALUES (?, ?, ?, ?, ?)",
+			u.at.Topic, u.at.Partition, u.at.Offset, model.Micros(u.at.At), cut(u.value.Error(), 1000))
 	}
-	if err := b.w.Exec(ctx, `DELETE FROM unreadable WHERE (topic, partition, offset) NOT IN
-		(SELECT topic, partition, offset FROM unreadable ORDER BY at DESC, topic DESC, partition DESC, offset DESC LIMIT ?)`, maxUnreadable); err != nil {
-		return fmt.Errorf("storing an unreadable record: %w", err)
-	}
-	return b.w.Exec(ctx, "INSERT INTO sums (name, n) VALUES ('unreadable', ?) ON CONFLICT DO UPDATE SET n = n + excluded.n", len(b.unreadable))
+	b.w.Exec(`DELETE FROM unreadable WHERE (topic, partition, offset) NOT IN
+		(SELECT topic, partition, offset FROM unreadable ORDER BY at DESC, topic DESC, partition DESC, offset DESC LIMIT ?)`, maxUnreadable)
+	b.w.Exec("INSERT INTO sums (name, n) VALUES ('unreadable', ?) ON CONFLICT DO UPDATE SET n = n + excluded.n", len(b.unreadable))
 }
 
 // cut shortens text without splitting characters.

@@ -2,7 +2,6 @@ package fold
 
 import (
 	"context"
-	"fmt"
 	"maps"
 
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -104,19 +103,16 @@ func (b *batch) postponeHeartbeats() {
 	}
 }
 
-func (b *batch) writeHeartbeats(ctx context.Context) error {
+func (b *batch) writeHeartbeats() {
 	if b.postponed != nil {
-		return nil
+		return
 	}
 	rows := maps.Clone(b.w.unwritten.rows)
 	maps.Copy(rows, b.heartbeatRows)
 	for row, r := range rows {
-		if err := b.w.Exec(ctx, "REPLACE INTO beats (member, lane, slot, offset, body) VALUES (?, ?, ?, ?, ?)",
-			row.member, row.lane, row.slot, r.Offset, r.Value); err != nil {
-			return fmt.Errorf("storing a heartbeat of %s: %w", row.member, err)
-		}
+		b.w.Exec("REPLACE INTO beats (member, lane, slot, offset, body) VALUES (?, ?, ?, ?, ?)",
+			row.member, row.lane, row.slot, r.Offset, r.Value)
 	}
-	return nil
 }
 
 // FlushHeartbeats writes the unwritten heartbeats before the file is closed. A failure loses nothing.
@@ -130,18 +126,15 @@ func (w *Writer) FlushHeartbeats() {
 }
 
 // loadMembers restores the view of the members from the heartbeats in the file, in the order of each partition.
-func (w *Writer) loadMembers(ctx context.Context) error {
+func (w *Writer) loadMembers() {
 	w.members.Forget()
-	return w.Each(ctx, "SELECT lane, body FROM beats ORDER BY lane, offset", nil, func(scan func(...any) error) error {
-		var lane int32
-		var body []byte
-		if err := scan(&lane, &body); err != nil {
-			return err
-		}
+	var lane int32
+	var body []byte
+	for range w.Query("SELECT lane, body FROM beats ORDER BY lane, offset").Rows(&lane, &body) {
 		b, err := topic.DecodeHeartbeat(body)
+		w.Check(err)
 		if err == nil {
 			w.members.Observe(lane, b)
 		}
-		return err
-	})
+	}
 }

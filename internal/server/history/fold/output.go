@@ -2,9 +2,7 @@ package fold
 
 import (
 	"cmp"
-	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -32,18 +30,15 @@ func (b *batch) chunk(r *model.Record) error {
 	return nil
 }
 
-func (b *batch) writeOutput(ctx context.Context) error {
+func (b *batch) writeOutput() {
 	for _, id := range b.outputs {
-		if err := b.append(ctx, id, b.output[id]); err != nil {
-			return fmt.Errorf("keeping the output of run %s: %w", id, err)
-		}
+		b.append(id, b.output[id])
 	}
-	return nil
 }
 
 // append adds to the stored output of a run. Chunks are only removed if
 // TailBytes or more follow them, so the time of removal does not matter.
-func (b *batch) append(ctx context.Context, id run.ID, chunks []logged[run.Output]) error {
+func (b *batch) append(id run.ID, chunks []logged[run.Output]) {
 	var written, at int64
 	for i := range chunks {
 		o := &chunks[i]
@@ -52,26 +47,20 @@ func (b *batch) append(ctx context.Context, id run.ID, chunks []logged[run.Outpu
 		b.publish(model.Change{Kind: model.KindOutput, Run: id, Output: &o.value}, o.at)
 	}
 	var tail, kept int64
-	if _, err := b.w.First(ctx, `INSERT INTO tails (run, bytes, kept, at) VALUES (?, ?, 0, ?)
+	b.w.Query(`INSERT INTO tails (run, bytes, kept, at) VALUES (?, ?, 0, ?)
 		ON CONFLICT DO UPDATE SET bytes = bytes + excluded.bytes, at = max(at, excluded.at) RETURNING id, kept`,
-		[]any{model.KeyOf(id).Column(), written, at}, &tail, &kept); err != nil {
-		return err
-	}
+		model.KeyOf(id).Column(), written, at).First(&tail, &kept)
 	for _, o := range last(chunks) {
-		changed, err := b.w.Change(ctx, `INSERT OR IGNORE INTO chunks (tail, fence, seq, attempt, at, stream, cut, last, data)
+		changed := b.w.Exec(`INSERT OR IGNORE INTO chunks (tail, fence, seq, attempt, at, stream, cut, last, data)
 			VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`, tail, o.Fence, o.Seq, o.Attempt, model.Micros(o.At), o.Stream, o.CutBytes, o.Last, bytesOf(o.Data))
-		if err != nil {
-			return err
-		}
 		if changed > 0 {
 			kept += int64(len(o.Data))
 		}
 	}
-	kept, err := b.trim(ctx, tail, kept)
-	if err != nil {
-		return err
+	if kept > model.TailBytes+spareTail {
+		kept = b.trim(tail)
 	}
-	return b.w.Exec(ctx, "UPDATE tails SET kept = ? WHERE id = ?", kept, tail)
+	b.w.Exec("UPDATE tails SET kept = ? WHERE id = ?", kept, tail)
 }
 
 // last returns the chunks that are followed by less than TailBytes.
@@ -97,32 +86,17 @@ func inOrder(a, b run.Output) int {
 	return cmp.Or(cmp.Compare(a.Fence, b.Fence), cmp.Compare(a.Seq, b.Seq))
 }
 
-// trim removes chunks that are followed by TailBytes or more, if there are
-// enough of them, and returns the number of bytes left.
-func (b *batch) trim(ctx context.Context, tail, kept int64) (int64, error) {
-	if kept <= model.TailBytes+spareTail {
-		return kept, nil
+// trim removes the chunks that are followed by TailBytes or more, and returns the number of bytes left.
+func (b *batch) trim(tail int64) (left int64) {
+	var fence, seq, size int64
+	for range b.w.Query("SELECT fence, seq, length(data) FROM chunks WHERE tail = ? ORDER BY fence DESC, seq DESC", tail).Rows(&fence, &seq, &size) {
+		left += size
+		if left >= model.TailBytes {
+			break
+		}
 	}
-	var left, fence, seq int64
-	found := false
-	err := b.w.Each(ctx, "SELECT fence, seq, length(data) FROM chunks WHERE tail = ? ORDER BY fence DESC, seq DESC", []any{tail},
-		func(scan func(...any) error) error {
-			var f, s, n int64
-			if err := scan(&f, &s, &n); err != nil {
-				return err
-			}
-			if left >= model.TailBytes && !found {
-				fence, seq, found = f, s, true
-			}
-			if !found {
-				left += n
-			}
-			return nil
-		})
-	if err != nil || !found {
-		return kept, err
-	}
-	return left, b.w.Exec(ctx, "DELETE FROM chunks WHERE tail = ? AND (fence, seq) <= (?, ?)", tail, fence, seq)
+	b.w.Exec("DELETE FROM chunks WHERE tail = ? AND (fence, seq) < (?, ?)", tail, fence, seq)
+	return left
 }
 
 // bytesOf returns data as an SQL argument that is never NULL.
@@ -134,11 +108,9 @@ func bytesOf(data []byte) []byte {
 }
 
 // RemoveTail removes the stored output of a run.
-func (w *Writer) RemoveTail(ctx context.Context, which string, arg any) error {
-	if err := w.Exec(ctx, "DELETE FROM chunks WHERE tail = (SELECT id FROM tails WHERE "+which+")", arg); err != nil {
-		return err
-	}
-	return w.Exec(ctx, "DELETE FROM tails WHERE "+which, arg)
+func (w *Writer) RemoveTail(key model.Key) {
+	w.Exec("DELETE FROM chunks WHERE tail = (SELECT id FROM tails WHERE run = ?)", key.Column())
+	w.Exec("DELETE FROM tails WHERE run = ?", key.Column())
 }
 
 var errNoRun = errors.New("the record contains no run")

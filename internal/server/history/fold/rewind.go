@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
 )
@@ -21,18 +20,13 @@ func (w *Writer) Rewind(ctx context.Context, name string, partition int32, offse
 	}
 
 	p, b := topicPartition{name, partition}, w.newBatch()
-	err := w.Transaction(ctx, func(ctx context.Context) error {
-		if err := w.Exec(ctx, "UPDATE offsets SET next = min(next, ?) WHERE topic = ? AND partition = ?", offset, name, partition); err != nil {
-			return err
-		}
+	err := w.Transaction(ctx, func() {
+		w.Exec("UPDATE offsets SET next = min(next, ?) WHERE topic = ? AND partition = ?", offset, name, partition)
 		letters := fmt.Sprintf("%s/%d/", name, partition)
-		if err := w.Exec(ctx, "DELETE FROM dead WHERE "+fromOffset("place"), letters, offset); err != nil {
-			return err
+		w.Exec("DELETE FROM dead WHERE "+fromOffset("place"), letters, offset)
+		if name == w.o.Names.Events() {
+			b.removeLostSkips(partition, offset)
 		}
-		if name != w.o.Names.Events() {
-			return nil
-		}
-		return b.removeLostSkips(ctx, partition, offset)
 	})
 	if err != nil {
 		return fmt.Errorf("moving the history back to offset %d of %s/%d: %w", offset, name, partition, err)
@@ -47,47 +41,24 @@ func fromOffset(column string) string {
 	return fmt.Sprintf("%[1]s > ?1 AND %[1]s < ?1 || ':' AND CAST(substr(%[1]s, length(?1) + 1) AS INTEGER) >= ?2", column)
 }
 
-func (b *batch) removeLostSkips(ctx context.Context, partition int32, offset int64) error {
-	rows, err := b.w.FindRuns(ctx, "WHERE "+fromOffset("run"), fmt.Sprintf("~%d/", partition), offset)
-	if err != nil {
-		return err
+func (b *batch) removeLostSkips(partition int32, offset int64) {
+	for _, row := range slices.Collect(b.w.RunRows("runs_run", fromOffset("run"), fmt.Sprintf("~%d/", partition), offset)) {
+		b.retractSkip(row)
 	}
-	for i := range rows {
-		if err := b.retractSkip(ctx, &rows[i]); err != nil {
-			return err
-		}
-	}
-	if err := b.writeCounts(ctx); err != nil {
-		return err
-	}
-	if err := b.w.WriteSummaries(ctx); err != nil {
-		return err
-	}
-	return b.w.noteCounted(ctx, b.w.o.Names.Events())
+	b.writeCounts()
+	b.w.noteCounted()
 }
 
 // retractSkip removes a range of skipped due times, and subtracts it from all counts.
-func (b *batch) retractSkip(ctx context.Context, r *RunRef) error {
-	var s ledger.Skip
-	if _, err := b.w.First(ctx, "SELECT name FROM jobs WHERE id = ?", []any{r.Job}, &s.Job); err != nil {
-		return err
-	}
-	if err := b.w.packer.UnpackSkip(r.body, &s); err != nil {
-		return err
-	}
-	summary, err := b.w.DirtySummary(ctx, r.Job)
-	if err != nil {
-		return err
-	}
-	summary.Skips--
-	b.counts.skip(r.Job, r.cluster, r.Due, -int64(max(s.Count, 1)))
-	b.counts.days.AddSkip(&s, r.cluster, -1)
-	return b.w.Exec(ctx, "DELETE FROM runs WHERE id = ?", r.Id)
+func (b *batch) retractSkip(row model.Row) {
+	b.w.DirtySummary(row.JobID).Skips--
+	b.counts.skip(row.JobID, b.w.SkipOf(row), row.Cluster, -1)
+	b.w.Exec("DELETE FROM runs WHERE id = ?", row.ID)
 }
 
 // NoteUnreadEvents records that Kafka has deleted events since the file was last written.
 func (w *Writer) NoteUnreadEvents(ctx context.Context) error {
-	return w.noteGap(ctx, "", w.members.LastHeartbeat(), w.o.Now(), model.GapUnread)
+	return w.Do(ctx, func() { w.noteGap("", w.members.LastHeartbeat(), w.o.Now(), model.GapUnread) })
 }
 
 // FoldMissedTombstones folds a tombstone for keys of a topic whose own tombstones Kafka has removed
@@ -110,21 +81,14 @@ func (w *Writer) FoldMissedTombstones(ctx context.Context, name string, keys []s
 // SetTopicIDs stores the IDs of topics. It forgets how far those in restart were read, and the dead
 // letters that were in them, because those are identified by their offsets.
 func (w *Writer) SetTopicIDs(ctx context.Context, ids model.TopicIDs, restart []string) error {
-	err := w.Transaction(ctx, func(ctx context.Context) error {
+	err := w.Transaction(ctx, func() {
 		for name, id := range ids {
-			if err := w.Exec(ctx, "REPLACE INTO sums (name, n) VALUES (?, ?)", model.TopicIDPrefix+name, id); err != nil {
-				return err
-			}
+			w.Exec("REPLACE INTO sums (name, n) VALUES (?, ?)", model.TopicIDPrefix+name, id)
 		}
 		for _, name := range restart {
-			if err := w.Exec(ctx, "DELETE FROM offsets WHERE topic = ?", name); err != nil {
-				return err
-			}
-			if err := w.Exec(ctx, "DELETE FROM dead WHERE instr(place, ?) = 1", name+"/"); err != nil {
-				return err
-			}
+			w.Exec("DELETE FROM offsets WHERE topic = ?", name)
+			w.Exec("DELETE FROM dead WHERE instr(place, ?) = 1", name+"/")
 		}
-		return nil
 	})
 	if err != nil {
 		return fmt.Errorf("storing the IDs of topics: %w", err)

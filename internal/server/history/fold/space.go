@@ -21,26 +21,27 @@ const (
 // WAL, which SQLite reuses only after a checkpoint, and that fails for good if the WAL has
 // new pages for which the disk has no room. So with little space left, fitDisk checkpoints
 // before every transaction and lets the file grow only by what fits both into it and into the WAL.
-func (w *Writer) fitDisk(ctx context.Context) error {
+func (w *Writer) fitDisk(ctx context.Context) {
 	free, known := freeSpace(w.o.Path)
 	low := known && free < lowSpace
 	if !low && !w.limited {
-		return nil
+		return
 	}
 	most := schema.MaxPages
 	if low {
 		// If this fails, the transaction may still fit into the WAL.
 		_, _ = w.conn.ExecContext(ctx, "PRAGMA wal_checkpoint(PASSIVE)")
 		var have, size int
-		if _, err := w.First(ctx, "SELECT page_count, page_size FROM pragma_page_count, pragma_page_size", nil, &have, &size); err != nil {
-			return err
+		w.Query("SELECT page_count, page_size FROM pragma_page_count, pragma_page_size").First(&have, &size)
+		if w.Failed() {
+			return
 		}
 		free, _ = freeSpace(w.o.Path)
 		most = have + int(max(0, free-pruneSpace))/2/size
 	}
 	w.limited = low
 	_, err := w.conn.ExecContext(ctx, fmt.Sprintf("PRAGMA max_page_count(%d)", most))
-	return err
+	w.Check(err)
 }
 
 // freeSpace returns the free bytes of the disk that contains path.

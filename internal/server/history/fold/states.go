@@ -1,7 +1,6 @@
 package fold
 
 import (
-	"context"
 	"fmt"
 	"time"
 
@@ -60,83 +59,60 @@ func (b *batch) jobState(r *model.Record, name string) error {
 	return err
 }
 
-func (b *batch) writeStates(ctx context.Context) error {
+func (b *batch) writeStates() {
 	for i := range b.states {
-		if err := b.writeState(ctx, &b.states[i].value, b.states[i].at); err != nil {
-			return fmt.Errorf("storing the state of %s: %w", b.states[i].at.Key, err)
-		}
+		b.writeState(&b.states[i].value, b.states[i].at)
 	}
 	for partition, s := range b.shards {
-		if err := b.setAside(ctx, partition, &s); err != nil {
-			return fmt.Errorf("storing the jobs set aside: %w", err)
-		}
+		b.setAside(partition, &s)
 		for _, g := range s.value.Gaps {
-			if err := b.w.noteGap(ctx, "", g.From, g.To, g.Reason); err != nil {
-				return fmt.Errorf("storing a gap in the events: %w", err)
-			}
+			b.w.noteGap("", g.From, g.To, g.Reason)
 		}
 	}
-	return nil
 }
 
-func (b *batch) writeState(ctx context.Context, s *stateRecord, at *model.Record) error {
+func (b *batch) writeState(s *stateRecord, at *model.Record) {
 	key := string(at.Key)
 	if name, isLock := run.LockOf(key); isLock {
-		return b.storeLock(ctx, name, s.lock)
+		b.storeLock(name, s.lock)
+		return
 	}
 	if _, isWorker := run.WorkerOf(key); isWorker {
-		return nil
+		return
 	}
-	id, err := b.w.jobID(ctx, key)
-	if err != nil {
-		return err
-	}
-	if err := b.w.decided(ctx, id, s.through, s.rewound); err != nil {
-		return err
-	}
-	return b.storeDetails(ctx, id, &s.details, at)
+	id := b.w.ensureJob(key)
+	b.w.decided(id, s.through, s.rewound)
+	b.storeDetails(id, &s.details, at)
 }
 
 // decided notes the newest decided due time of a job. The event about it may be gone:
 // the log keeps events for a month, and a job can be due once a year.
-func (w *Writer) decided(ctx context.Context, id int64, through time.Time, rewound bool) error {
+func (w *Writer) decided(id int64, through time.Time, rewound bool) {
 	if through.IsZero() {
-		return nil
+		return
 	}
-	s, err := w.LoadSummary(ctx, id)
-	if err != nil {
-		return err
-	}
+	s := w.LoadSummary(id)
 	if model.Micros(through) <= s.Newest && !rewound {
-		return nil
+		return
 	}
 	s.Newest = model.Micros(through)
 	w.changed[id] = s
-	return nil
 }
 
 // setAside writes which jobs of a shard are set aside, if this changed.
-func (b *batch) setAside(ctx context.Context, partition int32, s *logged[topic.ShardRecord]) error {
+func (b *batch) setAside(partition int32, s *logged[topic.ShardRecord]) {
 	list := fmt.Sprint(s.value.Aside)
 	if known, ok := b.w.aside[partition]; ok && known == list {
-		return nil
+		return
 	}
-	if err := b.w.Exec(ctx, "UPDATE jobs SET aside = '', aside_by = NULL WHERE aside_by = ?", partition); err != nil {
-		return err
-	}
+	b.w.Exec("UPDATE jobs SET aside = '', aside_by = NULL WHERE aside_by = ?", partition)
 	for _, a := range s.value.Aside {
 		if _, isLock := run.LockOf(a.Job); isLock {
 			continue
 		}
-		id, err := b.w.jobID(ctx, a.Job)
-		if err != nil {
-			return err
-		}
-		if err := b.w.Exec(ctx, "UPDATE jobs SET aside = ?, aside_by = ? WHERE id = ?", a.Reason, partition, id); err != nil {
-			return err
-		}
+		id := b.w.ensureJob(a.Job)
+		b.w.Exec("UPDATE jobs SET aside = ?, aside_by = ? WHERE id = ?", a.Reason, partition, id)
 		b.publish(model.Change{Kind: model.KindJob, Job: a.Job}, s.at)
 	}
 	b.w.aside[partition] = list
-	return nil
 }

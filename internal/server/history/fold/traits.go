@@ -1,7 +1,6 @@
 package fold
 
 import (
-	"context"
 	"fmt"
 	"hash/fnv"
 
@@ -11,12 +10,13 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-func (w *Writer) storeTraits(ctx context.Context, row *definitionRow) error {
+func (w *Writer) storeTraits(row *definitionRow) {
 	j := row.job
 	if j.Name == "" {
-		return w.Exec(ctx, "DELETE FROM traits WHERE name = ?", row.name)
+		w.Exec("DELETE FROM traits WHERE name = ?", row.name)
+		return
 	}
-	return w.Exec(ctx, "REPLACE INTO traits VALUES (?, ?, ?, ?, ?)", row.name, row.digest, len(j.Needs) > 0, j.Each != "", demandOf(j))
+	w.Exec("REPLACE INTO traits VALUES (?, ?, ?, ?, ?)", row.name, row.digest, len(j.Needs) > 0, j.Each != "", demandOf(j))
 }
 
 // demandOf returns a hash of the diagnosis.Group of a job that not every worker can run, that every
@@ -33,18 +33,16 @@ func demandOf(j *job.Job) any {
 }
 
 // updateTraits corrects the traits of the jobs that an earlier release has changed.
-func (w *Writer) updateTraits(ctx context.Context) error {
+func (w *Writer) updateTraits() {
 	const outdated = `SELECT j.name, j.digest, c.body FROM jobs j LEFT JOIN contents c ON c.digest = j.digest
 		WHERE j.id IN (SELECT id FROM jobs LEFT JOIN traits t USING (name) WHERE t.digest IS NOT jobs.digest)`
-	return w.Each(ctx, outdated, nil, func(scan func(...any) error) error {
-		row := &definitionRow{job: &job.Job{}}
-		var body []byte
-		if err := scan(&row.name, &row.digest, &body); err != nil {
-			return err
-		}
-		if stored, err := topic.DecodeJobWith(&w.fields, body); err == nil {
+	var row definitionRow
+	var body []byte
+	for range w.Query(outdated).Rows(&row.name, &row.digest, &body) {
+		row.job = &job.Job{}
+		if stored, err := topic.DecodeJobWith(&w.Fields, body); err == nil {
 			row.job = &stored.Job
 		}
-		return w.storeTraits(ctx, row)
-	})
+		w.storeTraits(&row)
+	}
 }

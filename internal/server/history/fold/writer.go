@@ -18,16 +18,13 @@ import (
 // content. After a failed transaction it drops the cache except for the
 // offsets and the unwritten heartbeats, which only change when a batch is folded.
 type Writer struct {
-	*schema.Statements
+	model.Store
 	db   *sql.DB
 	conn *sql.Conn
 
 	o       model.Options
-	packer  *model.Packer
 	members *model.Members
 	times   *job.Compiler
-	// fields is for decoding definitions.
-	fields job.FieldTable
 
 	limited bool // whether fitDisk has limited the size of the file
 	// upgraded says that upgrade has succeeded.
@@ -67,12 +64,12 @@ func Open(ctx context.Context, o model.Options, members *model.Members) (*Writer
 		return nil, errors.Join(err, db.Close())
 	}
 	w := &Writer{
-		Statements: schema.NewStatements(conn.PrepareContext), db: db, conn: conn,
-		o: o, packer: model.NewPacker(), members: members, times: job.NewCompiler(), unwritten: newUnwritten(),
+		Store: model.Store{Statements: schema.NewStatements(conn.PrepareContext), Packer: model.NewPacker()}, db: db, conn: conn,
+		o: o, members: members, times: job.NewCompiler(), unwritten: newUnwritten(),
 	}
 	w.Forget()
 	w.offsets, err = readOffsets(ctx, w.Statements)
-	if err := cmp.Or(err, w.loadMembers(ctx)); err != nil {
+	if err := cmp.Or(err, w.Do(ctx, w.loadMembers)); err != nil {
 		return nil, errors.Join(fmt.Errorf("reading the offsets and heartbeats: %w", err), w.Close())
 	}
 	return w, nil
@@ -101,25 +98,22 @@ func (w *Writer) Close() error {
 
 // Transaction runs a function in a transaction. It ignores the caller's context once
 // the transaction has begun.
-func (w *Writer) Transaction(ctx context.Context, do func(context.Context) error) error {
+func (w *Writer) Transaction(ctx context.Context, work func()) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	ctx = context.WithoutCancel(ctx)
 	w.tidy()
-	if err := w.fitDisk(ctx); err != nil {
-		return fmt.Errorf("limiting the size of the file: %w", err)
-	}
-	if err := w.Exec(ctx, "BEGIN IMMEDIATE"); err != nil {
-		return fmt.Errorf("beginning a transaction: %w", err)
-	}
-	err := do(ctx)
+	err := w.Do(ctx, func() {
+		w.fitDisk(ctx)
+		w.Exec("BEGIN IMMEDIATE")
+		work()
+		w.writeSummaries()
+		w.Exec("COMMIT")
+	})
 	if err == nil {
-		if err = w.Exec(ctx, "COMMIT"); err == nil {
-			w.emptyLog(ctx)
-			return nil
-		}
-		err = fmt.Errorf("committing: %w", err)
+		w.emptyLog(ctx)
+		return nil
 	}
 	w.Forget()
 	// After some errors SQLite has already rolled back, and returns an error
@@ -128,21 +122,17 @@ func (w *Writer) Transaction(ctx context.Context, do func(context.Context) error
 	return err
 }
 
-// jobID returns the ID for the name of a job, and creates one for a new name.
-func (w *Writer) jobID(ctx context.Context, name string) (int64, error) {
+// ensureJob returns the ID for the name of a job, and creates one for a new name.
+func (w *Writer) ensureJob(name string) int64 {
 	if id, ok := w.jobs[name]; ok {
-		return id, nil
+		return id
 	}
-	var id int64
-	known, err := w.First(ctx, "SELECT id FROM jobs WHERE name = ?", []any{name}, &id)
-	if err == nil && !known {
-		id, _, err = w.Insert(ctx, "INSERT INTO jobs (name) VALUES (?)", name)
-	}
-	if err != nil {
-		return 0, fmt.Errorf("looking for job %s: %w", name, err)
+	id := w.JobID(name)
+	if id == 0 {
+		id, _ = w.Insert("INSERT INTO jobs (name) VALUES (?)", name)
 	}
 	w.jobs[name] = id
-	return id, nil
+	return id
 }
 
 // OffsetsIn is like Writer.Offsets, for what is written in the file at path, which a server has open.
@@ -158,12 +148,12 @@ func OffsetsIn(ctx context.Context, path string) (map[string]map[int32]int64, er
 
 func readOffsets(ctx context.Context, s *schema.Statements) (map[topicPartition]int64, error) {
 	offsets := map[topicPartition]int64{}
-	return offsets, s.Each(ctx, "SELECT topic, partition, next FROM offsets", nil, func(scan func(...any) error) error {
+	return offsets, s.Do(ctx, func() {
 		var p topicPartition
 		var next int64
-		err := scan(&p.topic, &p.partition, &next)
-		offsets[p] = next
-		return err
+		for range s.Query("SELECT topic, partition, next FROM offsets").Rows(&p.topic, &p.partition, &next) {
+			offsets[p] = next
+		}
 	})
 }
 

@@ -137,3 +137,6 @@ func RowOf(r *ledger.Run) RunRow {
 func SkipRow(s *ledger.Skip) RunRow {
 	return RunRow{Job: s.Job, Due: s.Due, State: run.StateSkipped, Reason: s.Reason, Skip: s}
 }
+
+// NullIfZero is a time column in which NULL stands for none.
+func NullIfZero(micros int64) any { return Nullable(micros, micros != 0) }

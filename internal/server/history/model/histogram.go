@@ -27,31 +27,22 @@ func bucketOf(d time.Duration) int64 {
 }
 
 // Add counts a duration n times. n may be negative.
-func (h Histogram) Add(d time.Duration, n int64) {
-	b := bucketOf(d)
-	if h[b] += n; h[b] == 0 {
-		delete(h, b)
+func (h *Histogram) Add(d time.Duration, n int64) { h.addTo(bucketOf(d), n) }
+
+// addTo adds n to a bucket. The histogram may be nil.
+func (h *Histogram) addTo(bucket, n int64) {
+	if *h == nil {
+		*h = Histogram{}
+	}
+	(*h)[bucket] += n
+	if (*h)[bucket] == 0 {
+		delete(*h, bucket)
 	}
 }
 
-// with returns h, which may be nil, with n more in a bucket.
-func (h Histogram) with(bucket, n int64) Histogram {
-	if h == nil {
-		h = Histogram{}
-	}
-	h[bucket] += n
-	if h[bucket] == 0 {
-		delete(h, bucket)
-	}
-	return h
-}
-
-// Merge adds the counts of other.
-func (h Histogram) Merge(other Histogram) {
-	for b, n := range other {
-		if h[b] += n; h[b] == 0 {
-			delete(h, b)
-		}
+func (h *Histogram) merge(other Histogram) {
+	for bucket, n := range other {
+		h.addTo(bucket, n)
 	}
 }
 
@@ -87,18 +78,18 @@ func PackHistogram(h Histogram) []byte {
 	return w.b
 }
 
-// UnpackHistogram is the inverse of PackHistogram.
-func UnpackHistogram(body []byte) (Histogram, error) {
+// AddPacked adds the counts that PackHistogram has encoded.
+func (h *Histogram) AddPacked(body []byte) error {
 	if len(body) == 0 || body[0] != packVersion {
-		return nil, schema.ErrBadBody
+		return schema.ErrBadBody
 	}
-	r, h := &decoder{b: body[1:]}, Histogram{}
+	r := &decoder{b: body[1:]}
 	for len(r.b) > 0 {
-		b := r.number()
-		h[b] = r.number()
+		bucket := r.number()
+		h.addTo(bucket, r.number())
 	}
 	if r.bad {
-		return nil, schema.ErrBadBody
+		return schema.ErrBadBody
 	}
-	return h, nil
+	return nil
 }

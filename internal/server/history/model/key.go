@@ -3,62 +3,28 @@ package model
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/hex"
 	"strings"
+
+	"github.com/google/uuid"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// uuidText is the length of a UUID as text.
-const uuidText = 36
-
 // Key is a run ID as stored and sorted in the file. UUIDs are stored as 16
 // bytes, and come after all other IDs, which are stored as text.
 type Key struct {
-	Uuid [16]byte
+	Uuid uuid.UUID
 	Text string // empty for a UUID
 }
 
 // KeyOf returns the key of a run.
 func KeyOf(id run.ID) Key {
-	var k Key
-	if len(id) == uuidText && k.parse(string(id)) {
-		return k
+	parsed, err := uuid.Parse(string(id))
+	if err != nil || parsed.String() != string(id) { // Parse also accepts capitals and braces
+		return Key{Text: string(id)}
 	}
-	return Key{Text: string(id)}
-}
-
-// parse parses a UUID in lower case.
-func (k *Key) parse(id string) bool {
-	n := 0
-	for i := 0; i < len(id); {
-		if i == 8 || i == 13 || i == 18 || i == 23 {
-			if id[i] != '-' {
-				return false
-			}
-			i++
-			continue
-		}
-		high, low := nibble(id[i]), nibble(id[i+1])
-		if high < 0 || low < 0 {
-			return false
-		}
-		k.Uuid[n] = byte(high<<4 | low)
-		n++
-		i += 2
-	}
-	return true
-}
-
-func nibble(c byte) int {
-	switch {
-	case c >= '0' && c <= '9':
-		return int(c - '0')
-	case c >= 'a' && c <= 'f':
-		return int(c-'a') + 10
-	}
-	return -1
+	return Key{Uuid: parsed}
 }
 
 // Column returns the key as an SQL argument.
@@ -69,17 +35,16 @@ func (k Key) Column() any {
 	return k.Uuid[:]
 }
 
-// KeyFrom reads a key from a row.
-func KeyFrom(column any) Key {
+// Scan implements sql.Scanner.
+func (k *Key) Scan(column any) error {
+	*k = Key{}
 	switch v := column.(type) {
 	case string:
-		return Key{Text: v}
+		k.Text = v
 	case []byte:
-		var k Key
 		copy(k.Uuid[:], v)
-		return k
 	}
-	return Key{}
+	return nil
 }
 
 // ID is the inverse of KeyOf.
@@ -87,16 +52,7 @@ func (k Key) ID() run.ID {
 	if k.Text != "" {
 		return run.ID(k.Text)
 	}
-	var b [uuidText]byte
-	at := 0
-	for i, c := range k.Uuid {
-		if i == 4 || i == 6 || i == 8 || i == 10 {
-			b[at] = '-'
-			at++
-		}
-		at += hex.Encode(b[at:], []byte{c})
-	}
-	return run.ID(b[:])
+	return run.ID(k.Uuid.String())
 }
 
 // Compare returns the order of keys in the file.
@@ -115,25 +71,9 @@ func (k Key) Compare(other Key) int {
 // UUIDRange returns the smallest and largest UUID with the given text prefix, or
 // false if there are none.
 func UUIDRange(prefix string) (least, most []byte, ok bool) {
-	if len(prefix) > uuidText {
-		return nil, nil, false
-	}
-	fill := func(with string) (Key, bool) {
-		full := prefix + strings.Map(func(r rune) rune {
-			if r == 'x' {
-				return rune(with[0])
-			}
-			return r
-		}, "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx"[len(prefix):])
-		var k Key
-		return k, k.parse(full)
-	}
-	low, ok := fill("0")
-	if !ok {
-		return nil, nil, false
-	}
-	high, _ := fill("f")
-	return low.Uuid[:], high.Uuid[:], true
+	filledFrom := func(rest string) Key { return KeyOf(run.ID(prefix + rest[min(len(prefix), len(rest)):])) }
+	low, high := filledFrom(uuid.Nil.String()), filledFrom(uuid.Max.String())
+	return low.Uuid[:], high.Uuid[:], low.Text == ""
 }
 
 // Cursor encodes the end of a page.

@@ -16,7 +16,7 @@ const (
 	TailRuns = 20
 )
 
-// Summary is the condition of a job, derived from its rows and its definition. It
+// Summary is the condition of a job, derived from its rows. It
 // does not depend on the order in which the rows were added.
 type Summary struct {
 	Strip                []StripRun // newest first
@@ -25,11 +25,10 @@ type Summary struct {
 	LastSuccess, LastEnd int64 // 0 if there is none
 	Newest               int64 // 0 if there is none
 	Oldest               int64 // 0 if there is none
-	Overdue              int64 // 0 means never
 	Stale                Staleness
 	WaitsMayHaveChanged  bool
-	// Marked has the ends of the runs that are marked as succeeded. It is nil until the job seems to fail.
-	Marked map[run.ID]int64
+	// Marked has the runs that are marked as succeeded. It is nil until the job seems to fail.
+	Marked map[run.ID]bool
 	// Latest is the result that ended last, apart from successful repetitions. It is zero if it cannot matter.
 	Latest jobstate.Summary
 }
@@ -42,7 +41,7 @@ type Staleness struct{ Strip, LastSuccess, LastEnd bool }
 func (s *Summary) Failures() int {
 	results := make([]jobstate.Summary, 0, StripRuns+1)
 	for _, r := range s.Strip {
-		if _, marked := s.Marked[r.ID]; marked {
+		if s.Marked[r.ID] {
 			r.State = run.StateSucceeded
 		}
 		// The strip is not in the order of the ends, so each success only counts for its due time.
@@ -57,7 +56,7 @@ func (s *Summary) Failures() int {
 // NoteResult updates latest.
 func (s *Summary) NoteResult(c *Columns) {
 	r := jobstate.Summary{State: c.State, EndedAt: Instant(c.Ended), Repeat: c.Trigger.Repeats()}
-	if _, marked := s.Marked[c.Key.ID()]; marked {
+	if s.Marked[c.Key.ID()] {
 		r.State = run.StateSucceeded
 	}
 	winsTie := r.EndedAt.Equal(s.Latest.EndedAt) && r.Succeeded()
@@ -168,9 +167,12 @@ func latest(known int64, stale bool, before, after int64) (int64, bool) {
 	return max(known, after), stale
 }
 
-// Among reports whether a run is among the last n of its job, or is the child of one on a host.
-func (s *Summary) Among(id run.ID, host string, n int) bool {
-	return slices.ContainsFunc(s.Strip[:min(len(s.Strip), n)], func(r StripRun) bool { return r.ID == id || host != "" && run.ChildID(r.ID, host) == id })
+// KeepsOutput reports whether the output of a successful run is kept, given the strip of its job. host is that of a child.
+func KeepsOutput(strip []StripRun, id run.ID, host string) bool {
+	return slices.ContainsFunc(strip[:min(len(strip), TailRuns)], func(r StripRun) bool {
+		isParent := host != "" && run.ChildID(r.ID, host) == id
+		return r.ID == id || isParent
+	})
 }
 
 // StripRun is a run in the strip of a job. Skipped runs are not shown, unless

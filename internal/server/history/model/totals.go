@@ -2,7 +2,6 @@ package model
 
 import (
 	"cmp"
-	"database/sql"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -148,22 +147,18 @@ func (t *Totals) addRun(r *ledger.Run, c *Columns, by int64) {
 		return
 	}
 	if c.HasDuration {
-		t.Durations = t.Durations.with(bucketOf(wholeMicros(c.Duration)), by)
+		t.Durations.Add(wholeMicros(c.Duration), by)
 	}
 	if c.HasLateness {
-		t.Latenesses = t.Latenesses.with(bucketOf(wholeMicros(c.Lateness)), by)
+		t.Latenesses.Add(wholeMicros(c.Lateness), by)
 	}
 }
 
 // Add adds more to t.
 func (t *Totals) Add(more *Totals) {
 	t.Figures.Add(&more.Figures)
-	for bucket, n := range more.Durations {
-		t.Durations = t.Durations.with(bucket, n)
-	}
-	for bucket, n := range more.Latenesses {
-		t.Latenesses = t.Latenesses.with(bucket, n)
-	}
+	t.Durations.merge(more.Durations)
+	t.Latenesses.merge(more.Latenesses)
 }
 
 // IsZero reports whether t counts nothing.
@@ -208,7 +203,7 @@ func (t *Totals) AddHistograms(packed []byte) error {
 	for _, h := range []*Histogram{&t.Durations, &t.Latenesses} {
 		for n := r.number(); n > 0 && !r.bad; n-- {
 			bucket := r.number()
-			*h = h.with(bucket, r.number())
+			h.addTo(bucket, r.number())
 		}
 	}
 	if r.bad {
@@ -226,18 +221,19 @@ type TotalsKey struct {
 // DailyTotals contains changes to the table totals.
 type DailyTotals map[TotalsKey]*Totals
 
-func (d DailyTotals) of(k TotalsKey) *Totals {
-	t := d[k]
-	if t == nil {
-		t = &Totals{}
-		d[k] = t
+// Entry returns the value of a key, and first adds a zero one if it is missing.
+func Entry[K comparable, V any](m map[K]*V, key K) *V {
+	v := m[key]
+	if v == nil {
+		v = new(V)
+		m[key] = v
 	}
-	return t
+	return v
 }
 
 // AddRun adds a run to the day of its due time, or subtracts it if by is -1.
 func (d DailyTotals) AddRun(r *ledger.Run, c *Columns, by int64) {
-	d.of(TotalsKey{DayOf(r.Due), r.Job, r.Cluster}).addRun(r, c, by)
+	Entry(d, TotalsKey{DayOf(r.Due), r.Job, r.Cluster}).addRun(r, c, by)
 }
 
 // AddSkip adds due times that were skipped together. An outage can last several days, but its event only has the
@@ -246,7 +242,7 @@ func (d DailyTotals) AddRun(r *ledger.Run, c *Columns, by int64) {
 func (d DailyTotals) AddSkip(s *ledger.Skip, cluster string, by int64) {
 	result, left := resultOfSkip(s.Reason, s.MissedBy), int64(max(s.Count, 1))
 	add := func(day, n int64) {
-		t := d.of(TotalsKey{day, s.Job, cluster})
+		t := Entry(d, TotalsKey{day, s.Job, cluster})
 		t.Figures[result] += n * by
 		t.Figures[MissedDeadlines] += n * by * one(health.MissedStartDeadline(s.Reason, s.MissedBy))
 		left -= n
@@ -258,42 +254,6 @@ func (d DailyTotals) AddSkip(s *ledger.Skip, cluster string, by int64) {
 		add(day, max(0, left-earlier))
 	}
 	add(first, left)
-}
-
-// EventsRead is the sum of the offsets of the events topic, which is ?1. The row "counted" of the table sums
-// has its value when the daily totals were last written. They differ if a release without totals has used the file.
-const EventsRead = "(SELECT coalesce(sum(next), 0) FROM offsets WHERE topic = ?1)"
-
-// TotalsAreStale is the query for whether they differ.
-const TotalsAreStale = "SELECT coalesce((SELECT n FROM sums WHERE name = 'counted'), 0) <> " + EventsRead
-
-// CountedRow is the beginning of a query for CountRow.
-const CountedRow = "SELECT j.name, r.run, r.cluster, r.count IS NOT NULL, r.body FROM runs r CROSS JOIN jobs j ON j.id = r.job "
-
-// CountRow adds a row of the table runs to totals, if the function for its kind accepts it.
-func (p *Packer) CountRow(into DailyTotals, skipCounts func(*ledger.Skip) bool, runCounts func(*ledger.Run) bool, scan func(...any) error) error {
-	var r ledger.Run
-	var id any
-	var isSkip bool
-	var body sql.RawBytes
-	if err := scan(&r.Job, &id, &r.Cluster, &isSkip, &body); err != nil {
-		return err
-	}
-	if isSkip {
-		s := ledger.Skip{Job: r.Job}
-		err := p.UnpackSkip(body, &s)
-		if err == nil && skipCounts(&s) {
-			into.AddSkip(&s, r.Cluster, 1)
-		}
-		return err
-	}
-	r.ID = KeyFrom(id).ID()
-	err := p.Unpack(body, &r)
-	if err == nil && runCounts(&r) {
-		c := ColumnsOf(&r)
-		into.AddRun(&r, &c, 1)
-	}
-	return err
 }
 
 // KeepDays removes the days before first and after last.

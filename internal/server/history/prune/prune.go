@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -12,6 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/history/fold"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
+	"github.com/belfry-cron/belfry/internal/server/history/schema"
 )
 
 const (
@@ -27,9 +29,9 @@ type Pruner struct {
 	w *fold.Writer
 
 	stage   int
-	old     fold.RunRef // the last row checked by its age
-	tail    int64       // the last row checked
-	job     int64       // the last job whose counts were checked
+	old     model.Row // the last row checked by its age
+	tail    int64     // the last row checked
+	job     int64     // the last job whose counts were checked
 	next    time.Time
 	members *model.Members
 }
@@ -46,16 +48,10 @@ func (p *Pruner) Step(ctx context.Context, now time.Time) (more bool, err error)
 	if p.stage == 0 && now.Before(p.next) && !clockWentBack {
 		return false, nil
 	}
-	stages := []func(context.Context, time.Time) (more bool, err error){
+	stages := []func(time.Time) (more bool){
 		p.pruneOld, p.pruneMany, p.pruneTails, p.pruneCounts, p.pruneRest, p.pruneMembers, p.pruneJobs,
 	}
-	err = p.w.Transaction(ctx, func(ctx context.Context) error {
-		more, err = stages[p.stage](ctx, now)
-		if err != nil {
-			return err
-		}
-		return p.w.WriteSummaries(ctx)
-	})
+	err = p.w.Transaction(ctx, func() { more = stages[p.stage](now) })
 	if err != nil {
 		err = fmt.Errorf("pruning history: %w", err)
 	} else if more {
@@ -72,187 +68,127 @@ func (p *Pruner) Step(ctx context.Context, now time.Time) (more bool, err error)
 // pruneOld removes the rows of which nothing was heard for the maximum age. A run of
 // a backfill is much younger than its due time, so the due time only selects the
 // rows to check.
-func (p *Pruner) pruneOld(ctx context.Context, now time.Time) (bool, error) {
+func (p *Pruner) pruneOld(now time.Time) (more bool) {
 	before, last := now.Add(-p.o.KeepFor), &p.old
-	if last.Id == 0 {
+	if last.ID == 0 {
 		last.Due = math.MinInt64
 	}
-	rows, err := p.w.FindRuns(ctx, `INDEXED BY runs_due
-		WHERE due < ? AND (due, run, job) > (?, ?, ?) ORDER BY due, run, job LIMIT ?`,
-		model.Micros(before), last.Due, last.Key.Column(), last.Job, StepRows)
-	if err != nil {
-		return false, err
-	}
-	for i := range rows {
-		r := &rows[i]
-		heard, err := p.updatedAt(r)
-		if err == nil && heard.Before(before) {
-			err = p.removeRow(ctx, r)
+	rows := slices.Collect(p.w.RunRows("runs_due", "due < ? AND (due, run, job) > (?, ?, ?) ORDER BY due, run, job LIMIT ?",
+		model.Micros(before), last.Due, last.Key.Column(), last.JobID, StepRows))
+	for _, row := range rows {
+		if p.updatedAt(row).Before(before) {
+			p.removeRow(row)
 		}
-		if err != nil {
-			return false, err
-		}
-		*last = *r
+		*last = row
 	}
-	return len(rows) == StepRows, nil
+	return len(rows) == StepRows
 }
 
 // updatedAt returns when a run ended, or the time of its last event if it has not. For
 // skipped due times it returns the first of them.
-func (p *Pruner) updatedAt(r *fold.RunRef) (time.Time, error) {
-	if r.Skip {
-		return model.Instant(r.Due), nil
+func (p *Pruner) updatedAt(row model.Row) time.Time {
+	if row.IsSkip {
+		return model.Instant(row.Due)
 	}
-	if r.Ended != 0 {
-		return model.Instant(r.Ended), nil
+	r := p.w.RunOf(row)
+	if r.Ended() {
+		return r.EndedAt
 	}
-	l, err := p.w.RunOf(r)
-	return l.UpdatedAt(), err
+	return r.UpdatedAt()
 }
 
 // pruneMany removes the oldest ended runs and skips of a job that has too many.
-func (p *Pruner) pruneMany(ctx context.Context, _ time.Time) (bool, error) {
+func (p *Pruner) pruneMany(time.Time) (more bool) {
 	var job, ended, skips int64
-	many, err := p.w.First(ctx, "SELECT job, ended, skips FROM stands WHERE ended > ? OR skips > ? LIMIT 1",
-		[]any{p.o.KeepPerJob, p.o.KeepPerJob}, &job, &ended, &skips)
-	if err != nil || !many {
-		return false, err
-	}
 	most := int64(p.o.KeepPerJob)
-	const oldest = " ORDER BY due, run LIMIT ?"
-	const rows = "INDEXED BY runs_job WHERE job = ? AND count IS "
+	more = p.w.Query("SELECT job, ended, skips FROM stands WHERE ended > ?1 OR skips > ?1 LIMIT 1", most).First(&job, &ended, &skips)
+	const oldest = " AND job = ? ORDER BY due, run LIMIT ?"
 	if ended > most {
-		if err := p.remove(ctx, rows+"NULL AND ended IS NOT NULL AND "+model.NotChild+oldest, job, min(StepRows, ended-most)); err != nil {
-			return false, err
-		}
+		p.remove("runs_job", "count IS NULL AND ended IS NOT NULL AND "+model.NotChild+oldest, job, min(StepRows, ended-most))
 	}
 	if skips > most {
-		if err := p.remove(ctx, rows+"NOT NULL"+oldest, job, min(StepRows, skips-most)); err != nil {
-			return false, err
-		}
+		p.remove("runs_job", "count IS NOT NULL"+oldest, job, min(StepRows, skips-most))
 	}
-	return true, nil
+	return more
 }
 
 // remove removes the rows that a query returns. The counts of clusters do not
 // change.
-func (p *Pruner) remove(ctx context.Context, query string, args ...any) error {
-	rows, err := p.w.FindRuns(ctx, query, args...)
-	for i := range rows {
-		if err == nil {
-			err = p.removeRow(ctx, &rows[i])
-		}
+func (p *Pruner) remove(index, where string, args ...any) {
+	for _, row := range slices.Collect(p.w.RunRows(index, where, args...)) {
+		p.removeRow(row)
 	}
-	return err
 }
 
-func (p *Pruner) removeRow(ctx context.Context, r *fold.RunRef) error {
-	if err := p.w.Exec(ctx, "DELETE FROM runs WHERE id = ?", r.Id); err != nil {
-		return err
-	}
-	s, err := p.w.DirtySummary(ctx, r.Job)
-	if err != nil {
-		return err
-	}
-	if r.Skip {
+func (p *Pruner) removeRow(row model.Row) {
+	p.w.Exec("DELETE FROM runs WHERE id = ?", row.ID)
+	s := p.w.DirtySummary(row.JobID)
+	if row.IsSkip {
 		s.Skips--
-		return p.notePruned(ctx, r.Job, &ledger.Run{Due: model.Instant(r.Due)})
+		p.notePruned(row.JobID, &ledger.Run{Due: model.Instant(row.Due)})
+		return
 	}
-	l, err := p.w.RunOf(r)
-	if err != nil {
-		return err
+	r := p.w.RunOf(row)
+	for _, host := range r.Hosts {
+		p.remove("runs_run", "run = ? AND job = ?", model.KeyOf(run.ChildID(r.ID, host)).Column(), row.JobID)
 	}
-	for _, host := range l.Hosts {
-		if err := p.remove(ctx, "WHERE run = ? AND job = ?", model.KeyOf(run.ChildID(l.ID, host)).Column(), r.Job); err != nil {
-			return err
-		}
-	}
-	if err := p.notePruned(ctx, r.Job, &l); err != nil {
-		return err
-	}
-	c := model.ColumnsOf(&l)
-	if model.SuccessOf(&c) != 0 {
-		if err := p.forgetMetDeadlines(ctx, r); err != nil {
-			return err
-		}
+	p.notePruned(row.JobID, r)
+	c := model.ColumnsOf(r)
+	if success := model.SuccessOf(&c); success != 0 { // without the run, a report cannot tell that it has met these deadlines
+		p.w.Exec("DELETE FROM deadlines WHERE job = ? AND due = ? AND until >= ?", row.Job, row.Due, success)
 	}
 	s.Count(&c, -1)
 	s.Drop(c.Key)
-	return p.w.RemoveTail(ctx, "run = ?", r.Key.Column())
+	p.w.RemoveTail(row.Key)
 }
 
 // pruneTails removes the output of successful runs that are no longer among the
 // last of their job, and of runs without any news for as long as runs are kept.
-func (p *Pruner) pruneTails(ctx context.Context, now time.Time) (bool, error) {
-	type candidate struct {
-		id, job int64
-		run     run.ID
-		forget  bool
-		host    string // of a child
-	}
-	var all []candidate
-	before := model.Micros(now.Add(-p.o.KeepFor))
-	err := p.w.Each(ctx, `SELECT t.id, t.run, coalesce(r.job, 0), CASE WHEN r.id IS NULL THEN t.at < ? ELSE r.state = 5 END, iif(`+model.IsChild+`, r.worker, '')
-		FROM tails t LEFT JOIN runs r ON r.run = t.run WHERE t.id > ? ORDER BY t.id LIMIT ?`, []any{before, p.tail, StepRows},
-		func(scan func(...any) error) error {
-			var c candidate
-			var k any
-			err := scan(&c.id, &k, &c.job, &c.forget, &c.host)
-			c.run = model.KeyFrom(k).ID()
-			all = append(all, c)
-			return err
-		})
-	if err != nil {
-		return false, err
-	}
-	for _, c := range all {
-		p.tail = c.id
-		if !c.forget {
-			continue
-		}
-		if c.job != 0 {
-			s, err := p.w.LoadSummary(ctx, c.job)
-			if err != nil {
-				return false, err
-			}
-			if s.Among(c.run, c.host, model.TailRuns) {
-				continue
-			}
-		}
-		if err := p.w.RemoveTail(ctx, "id = ?", c.id); err != nil {
-			return false, err
+func (p *Pruner) pruneTails(now time.Time) (more bool) {
+	const query = `SELECT t.id, t.run, t.at, coalesce(r.job, 0), r.state, iif(` + model.IsChild + `, r.worker, '')
+		FROM tails t LEFT JOIN runs r ON r.run = t.run WHERE t.id > ? ORDER BY t.id LIMIT ?`
+	var unwanted []model.Key
+	var key model.Key
+	var at, job, checked int64
+	var state any
+	var host string
+	for range p.w.Query(query, p.tail, StepRows).Rows(&p.tail, &key, &at, &job, &state, &host) {
+		checked++
+		abandoned := job == 0 && at < model.Micros(now.Add(-p.o.KeepFor))
+		oldSuccess := model.StateOf(state) == run.StateSucceeded && !model.KeepsOutput(p.w.LoadSummary(job).Strip, key.ID(), host)
+		if abandoned || oldSuccess {
+			unwanted = append(unwanted, key)
 		}
 	}
-	return len(all) == StepRows, nil
+	for _, key := range unwanted {
+		p.w.RemoveTail(key)
+	}
+	return checked == StepRows
 }
 
 // pruneCounts removes the old counts of the next jobs. The counts of all jobs (0) come last, so that
 // no job has old ones unless they do.
-func (p *Pruner) pruneCounts(ctx context.Context, now time.Time) (bool, error) {
+func (p *Pruner) pruneCounts(now time.Time) (more bool) {
 	before := model.Floor(model.Micros(now.Add(-p.o.KeepFor)), model.Quarter)
-	hasOld, err := p.w.First(ctx, "SELECT 1 FROM quarters WHERE job = 0 AND quarter < ? LIMIT 1", []any{before}, new(int))
-	if err != nil || !hasOld {
-		return false, err
+	hasOld := p.w.Query("SELECT 1 FROM quarters WHERE job = 0 AND quarter < ? LIMIT 1", before).Int() > 0
+	if !hasOld {
+		return false
 	}
 	for range StepRows {
-		var job int64
-		if _, err := p.w.First(ctx, "SELECT job FROM quarters WHERE job > ? ORDER BY job LIMIT 1", []any{p.job}, &job); err != nil {
-			return false, err
-		}
-		changed, err := p.w.Change(ctx, `DELETE FROM quarters WHERE (job, quarter, cluster) IN
+		job := p.w.Query("SELECT job FROM quarters WHERE job > ? ORDER BY job LIMIT 1", p.job).Int()
+		changed := p.w.Exec(`DELETE FROM quarters WHERE (job, quarter, cluster) IN
 			(SELECT job, quarter, cluster FROM quarters WHERE job = ? AND quarter < ? LIMIT ?)`, job, before, StepRows)
-		if err != nil || changed == StepRows || job == 0 {
-			return changed == StepRows, err
+		if changed == StepRows || job == 0 {
+			return changed == StepRows
 		}
 		p.job = job
 	}
-	return true, nil
+	return true
 }
 
 // pruneRest removes old rows from the smaller tables.
-func (p *Pruner) pruneRest(ctx context.Context, now time.Time) (bool, error) {
+func (p *Pruner) pruneRest(now time.Time) (more bool) {
 	before, oldestTotals := now.Add(-p.o.KeepFor), admin.OldestReportDay(now)
-	more := false
 	for _, r := range []struct {
 		query  string
 		before int64
@@ -270,82 +206,48 @@ func (p *Pruner) pruneRest(ctx context.Context, now time.Time) (bool, error) {
 		{"DELETE FROM backfills WHERE (job, id) IN (SELECT job, id FROM backfills WHERE at < ? LIMIT ?)", model.Micros(before)},
 		{"DELETE FROM contents WHERE ? AND digest IN (SELECT digest FROM contents c WHERE NOT EXISTS (SELECT 1 FROM definitions d WHERE d.digest = c.digest) LIMIT ?)", 1},
 	} {
-		changed, err := p.w.Change(ctx, r.query, r.before, StepRows)
-		if err != nil {
-			return false, err
-		}
+		changed := p.w.Exec(r.query, r.before, StepRows)
 		if changed == StepRows {
 			more = true
 		}
 	}
-	return more, nil
+	return more
 }
 
 // pruneMembers removes the heartbeats of members that are no longer in the
 // view.
-func (p *Pruner) pruneMembers(ctx context.Context, _ time.Time) (bool, error) {
+func (p *Pruner) pruneMembers(time.Time) (more bool) {
 	known := map[string]bool{}
 	for _, m := range p.members.All() {
 		known[m.ID] = true
 	}
-	var gone []string
-	err := p.w.Each(ctx, "SELECT DISTINCT member FROM beats", nil, func(scan func(...any) error) error {
-		var id string
-		err := scan(&id)
-		if !known[id] && len(gone) < StepRows {
-			gone = append(gone, id)
-		}
-		return err
-	})
-	if err != nil {
-		return false, err
+	stored := schema.Column[string](p.w.Query("SELECT DISTINCT member FROM beats"))
+	gone := slices.DeleteFunc(stored, func(id string) bool { return known[id] })
+	for _, id := range gone[:min(len(gone), StepRows)] {
+		p.w.Exec("DELETE FROM beats WHERE member = ?", id)
 	}
-	for _, id := range gone {
-		if err := p.w.Exec(ctx, "DELETE FROM beats WHERE member = ?", id); err != nil {
-			return false, err
-		}
-	}
-	return len(gone) == StepRows, nil
+	return len(gone) > StepRows
 }
 
 // pruneJobs removes the names of deleted jobs that have no rows and did not
 // change for as long as runs and totals are kept. Reports need their labels.
-func (p *Pruner) pruneJobs(ctx context.Context, now time.Time) (bool, error) {
-	var gone []int64
+func (p *Pruner) pruneJobs(now time.Time) (more bool) {
 	before := min(model.Micros(now.Add(-p.o.KeepFor)), model.Micros(admin.OldestReportDay(now)))
-	err := p.w.Each(ctx, `SELECT id FROM jobs j WHERE digest IS NULL AND applied < ? AND aside = ''
-		AND NOT EXISTS (SELECT 1 FROM runs WHERE job = j.id) LIMIT ?`, []any{before, StepRows},
-		func(scan func(...any) error) error {
-			var id int64
-			err := scan(&id)
-			gone = append(gone, id)
-			return err
-		})
-	if err != nil || len(gone) == 0 {
-		return false, err
-	}
+	gone := schema.Column[int64](p.w.Query(`SELECT id FROM jobs j WHERE digest IS NULL AND applied < ? AND aside = ''
+		AND NOT EXISTS (SELECT 1 FROM runs WHERE job = j.id) LIMIT ?`, before, StepRows))
 	for _, id := range gone {
-		for _, query := range []string{
-			"DELETE FROM stands WHERE job = ?", "DELETE FROM definitions WHERE job = ?", "DELETE FROM labels WHERE job = ?",
-			"DELETE FROM backfills WHERE job = ?", "DELETE FROM quarters WHERE job = ?", "DELETE FROM pruned WHERE job = ?",
-			"DELETE FROM traits WHERE name = (SELECT name FROM jobs WHERE id = ?)", "DELETE FROM jobs WHERE id = ?",
-		} {
-			if err := p.w.Exec(ctx, query, id); err != nil {
-				return false, err
-			}
+		for _, table := range []string{"stands", "definitions", "labels", "backfills", "quarters", "pruned"} {
+			p.w.Exec("DELETE FROM "+table+" WHERE job = ?", id)
 		}
+		p.w.Exec("DELETE FROM traits WHERE name = (SELECT name FROM jobs WHERE id = ?)", id)
+		p.w.Exec("DELETE FROM jobs WHERE id = ?", id)
+		p.w.Forget()
 	}
-	p.w.Forget()
-	return len(gone) == StepRows, nil
+	return len(gone) == StepRows
 }
 
 // notePruned records that the history lacks a run of a job.
-func (p *Pruner) notePruned(ctx context.Context, job int64, r *ledger.Run) error {
-	return p.w.Exec(ctx, `INSERT INTO pruned VALUES (?1, ?2, ?3), (0, ?2, ?3)
+func (p *Pruner) notePruned(job int64, r *ledger.Run) {
+	p.w.Exec(`INSERT INTO pruned VALUES (?1, ?2, ?3), (0, ?2, ?3)
 		ON CONFLICT DO UPDATE SET due = max(due, excluded.due), updated = max(updated, excluded.updated)`, job, model.Micros(r.Due), model.Micros(r.UpdatedAt()))
-}
-
-// forgetMetDeadlines removes the deadlines that a successful run has met, before it is pruned and wasMet cannot tell.
-func (p *Pruner) forgetMetDeadlines(ctx context.Context, r *fold.RunRef) error {
-	return p.w.Exec(ctx, "DELETE FROM deadlines WHERE job = (SELECT name FROM jobs WHERE id = ?) AND due = ? AND until >= ?", r.Job, r.Due, r.Ended)
 }

@@ -29,13 +29,12 @@ type AttemptSearch struct {
 
 // Attempts returns the matching attempts in no order. cut says that there are more runs than f allows.
 func (d *Reader) Attempts(ctx context.Context, f AttemptSearch) (all []Attempt, cut bool, err error) {
-	where := &conditions{}
 	// No index helps: a backfill or a requeue runs long after its due time.
-	where.and("r.count IS NULL AND +r.due < ? AND (r.ended IS NULL OR r.ended >= ?)", model.Micros(f.To), model.Micros(f.From))
+	where := condition("r.count IS NULL AND +r.due < ? AND (r.ended IS NULL OR r.ended >= ?)", model.Micros(f.To), model.Micros(f.From))
 	where.and("r.begun <> 0") // it has started, or is part of a run on several hosts
 	where.equal("r.cluster", f.Cluster)
-	err = d.view(ctx, func(q *snapshot) error {
-		runs, err := q.runs(where, "r.id DESC", f.Runs+1)
+	err = d.view(ctx, func(q *snapshot) {
+		runs := q.runs(where, "r.id DESC", f.Runs+1)
 		cut = len(runs) > f.Runs
 		for i := range runs[:min(len(runs), f.Runs)] {
 			for _, a := range attemptsOf(&runs[i], d.o.Now()) {
@@ -44,7 +43,6 @@ func (d *Reader) Attempts(ctx context.Context, f AttemptSearch) (all []Attempt, 
 				}
 			}
 		}
-		return err
 	})
 	return all, cut, err
 }

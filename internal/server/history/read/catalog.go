@@ -2,13 +2,12 @@ package read
 
 import (
 	"context"
-	"slices"
+	"maps"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/server/history/model"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 )
 
 // CatalogJobs is how many jobs the pages take into their Catalog.
@@ -19,7 +18,7 @@ type Catalog struct {
 	Jobs []CatalogJob
 	Cut  bool // there are more jobs
 
-	folded  int64  // see snapshot.foldedJobs
+	folded  int64  // the Progress of the jobs topic
 	stopped string // the IDs of the jobs that are paused or set aside, and all holds
 }
 
@@ -36,62 +35,50 @@ type CatalogJob struct {
 // is returned itself if no job has changed. Otherwise only new definitions are decoded, which is
 // what takes most of the time.
 func (d *Reader) Catalog(ctx context.Context, known *Catalog, most int) (*Catalog, error) {
-	c := &Catalog{}
-	err := d.view(ctx, func(q *snapshot) (err error) {
-		if c.folded, err = q.foldedJobs(); err != nil {
-			return err
-		}
-		const stopped = `SELECT coalesce(group_concat(id || aside), '') || (SELECT coalesce(group_concat(name || body), '') FROM holds)
-			FROM jobs WHERE paused <> 0 OR aside <> ''`
-		if _, err := q.first(stopped, nil, &c.stopped); err != nil {
-			return err
-		}
+	const stopped = `SELECT coalesce(group_concat(id || aside), '') || (SELECT coalesce(group_concat(name || body), '') FROM holds)
+		FROM jobs WHERE paused <> 0 OR aside <> ''`
+	return view(ctx, d, func(q *snapshot) *Catalog {
+		c := &Catalog{folded: q.Progress(d.o.Names.Jobs())}
+		q.Query(stopped).First(&c.stopped)
 		if known != nil && known.folded == c.folded && known.stopped == c.stopped {
-			c = known
-			return nil
+			return known
 		}
-		return c.read(q, known, most)
+		c.read(q, known, most)
+		return c
 	})
-	return c, err
 }
 
-func (c *Catalog) read(q *snapshot, known *Catalog, most int) error {
-	decoded := map[string]*job.Job{}
+func (c *Catalog) read(q *snapshot, known *Catalog, most int) {
+	byDigest := map[string]*job.Job{}
 	if known != nil {
 		for _, j := range known.Jobs {
-			decoded[j.digest] = j.Job
+			byDigest[j.digest] = j.Job
 		}
 	}
 	const query = `SELECT name, digest, paused <> 0, aside <> '', (SELECT body FROM holds WHERE holds.name = jobs.name)
 		FROM jobs WHERE digest IS NOT NULL ORDER BY name`
-	return q.each(query, nil, func(scan func(...any) error) error {
-		var name string
-		var j CatalogJob
-		var paused, aside bool
-		var encodedHolds []byte
-		if err := scan(&name, &j.digest, &paused, &aside, &encodedHolds); err != nil || !q.visibility.Job(name) {
-			return err
+	var name, digest string
+	var paused, aside bool
+	var holds []byte
+	for range q.Query(query).Rows(&name, &digest, &paused, &aside, &holds) {
+		if !q.visibility.Job(name) {
+			continue
 		}
-		if c.Cut = len(c.Jobs) == most; c.Cut {
-			return errEnough
+		if len(c.Jobs) == most {
+			c.Cut = true
+			return
 		}
-		if j.Job = decoded[j.digest]; j.Job == nil {
-			var body []byte
-			if _, err := q.first("SELECT body FROM contents WHERE digest = ?", []any{j.digest}, &body); err != nil {
-				return err
-			}
-			def, err := model.DefinitionOf(body)
-			if err != nil {
-				return err
-			}
-			j.Job = &def
+		def := byDigest[digest]
+		if def == nil {
+			def = q.currentDefinition(name)
 		}
-		holds, err := decodeHolds(encodedHolds)
-		j.Stopped, j.Hold = paused || aside, admin.HoldOf(j.Job, paused, holds)
-		j.Hold.Indefinite = j.Hold.Indefinite || aside
-		c.Jobs = append(c.Jobs, j)
-		return err
-	})
+		if def == nil {
+			continue
+		}
+		hold := admin.HoldOf(def, paused, decoded[jobstate.Holds](q, holds))
+		hold.Indefinite = hold.Indefinite || aside
+		c.Jobs = append(c.Jobs, CatalogJob{Job: def, Stopped: paused || aside, Hold: hold, digest: digest})
+	}
 }
 
 // JobBrief is the part of a JobRow by which lists sort and group jobs.
@@ -103,27 +90,18 @@ type JobBrief struct {
 }
 
 // JobBriefs returns the first most matching jobs by name. It ignores f.After and f.Limit.
-func (d *Reader) JobBriefs(ctx context.Context, f JobSearch, now time.Time, most int) (all []JobBrief, err error) {
-	err = d.view(ctx, func(q *snapshot) error {
-		stands, where, err := q.matching(&f, now)
-		if err != nil {
-			return err
+func (d *Reader) JobBriefs(ctx context.Context, f JobSearch, now time.Time, most int) ([]JobBrief, error) {
+	return view(ctx, d, func(q *snapshot) (all []JobBrief) {
+		jobs := q.matching(&f, now)
+		troubled := maps.Collect(jobs.troubled(now))
+		var b JobBrief
+		var success int64
+		for range jobs.query("j.name, s.failures, coalesce(s.last_success, 0)", "ORDER BY j.name LIMIT ?", most).Rows(&b.Name, &b.FailuresInRow, &success) {
+			h := troubled[b.Name]
+			b.Blocked, b.Late, b.NotInTime, b.Stalled, b.Paused, b.Aside = h.Blocked, h.Late, h.NotInTime, h.Stalled, h.Paused, h.Suspended
+			b.LastSuccess = instantOr0(success)
+			all = append(all, b)
 		}
-		troubled := map[string]health.Summary{}
-		if err := q.eachTroubled(stands, *where, now, func(name string, h health.Summary) { troubled[name] = h }); err != nil {
-			return err
-		}
-		return q.each("SELECT j.name, s.failures, coalesce(s.last_success, 0) FROM jobs j JOIN "+stands.table+" s ON s.job = j.id WHERE "+where.String()+" ORDER BY j.name LIMIT ?",
-			slices.Concat(stands.args, where.args, []any{most}), func(scan func(...any) error) error {
-				var b JobBrief
-				var success int64
-				err := scan(&b.Name, &b.FailuresInRow, &success)
-				h := troubled[b.Name]
-				b.Blocked, b.Late, b.NotInTime, b.Stalled, b.Paused, b.Aside = h.Blocked, h.Late, h.NotInTime, h.Stalled, h.Paused, h.Suspended
-				b.LastSuccess = instantOr0(success)
-				all = append(all, b)
-				return err
-			})
+		return all
 	})
-	return all, err
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
+	"github.com/belfry-cron/belfry/internal/server/history/schema"
 )
 
 // DeadLetters implements admin.Reader.
@@ -17,20 +18,15 @@ func (d *Reader) DeadLetters(ctx context.Context, f admin.DeadFilter) (page admi
 	if err != nil {
 		return page, err
 	}
+	where := deadConditions(&f)
+	where.and("(d.at, d.id) < (?, ?)", start.Micros, start.ID)
 	var letters []admin.DeadLetter
-	err = d.view(ctx, func(q *snapshot) error {
-		if page.Total, err = q.countDead(&f); err != nil {
-			return err
-		}
-		where := deadConditions(&f)
-		where.and("(d.at, d.id) < (?, ?)", start.Micros, start.ID)
-		err := q.eachLetter(where, f.TimerKey, f.Rows()+1, func(l admin.DeadLetter) { letters = append(letters, l) })
-		for i := range letters {
-			if err == nil {
-				err = q.mark(&letters[i])
-			}
-		}
-		return err
+	err = d.view(ctx, func(q *snapshot) {
+		page.Total = q.countDead(&f)
+		q.eachLetter(where, f.TimerKey, f.Rows()+1, func(l admin.DeadLetter) {
+			q.mark(&l)
+			letters = append(letters, l)
+		})
 	})
 	if err == nil {
 		page.Letters, page.Next, err = admin.Cut(letters, f.Page)
@@ -39,56 +35,56 @@ func (d *Reader) DeadLetters(ctx context.Context, f admin.DeadFilter) (page admi
 }
 
 // eachLetter calls f for the newest visible letters d that match the conditions, and timerKey unless it is empty.
-func (q *snapshot) eachLetter(where *conditions, timerKey string, most int, f func(admin.DeadLetter)) error {
+func (q *snapshot) eachLetter(where *conditions, timerKey string, most int, f func(admin.DeadLetter)) {
 	q.everVisible(where, "d.job")
-	n, limit := 0, q.sqlLimit(most)
+	limit := q.sqlLimit(most)
 	if timerKey != "" {
 		limit = -1
 	}
-	return q.each("SELECT d.id, d.cluster, d.job, d.body, "+expired+" FROM dead d WHERE "+where.String()+" ORDER BY d.at DESC, d.id DESC LIMIT ?",
-		append(where.args, limit), func(scan func(...any) error) error {
-			var l admin.DeadLetter
-			var body []byte
-			err := scan(&l.ID, &l.Cluster, &l.Job, &body, &l.Expired)
-			if err == nil {
-				l.DeadLetter, err = topic.DecodeDeadLetter(body)
-			}
-			if err != nil {
-				return err
-			}
-			l.Identify()
-			if visible, err := q.letterVisible(&l); !visible || timerKey != "" && l.TimerKey() != timerKey {
-				return err
-			}
-			f(l)
-			n++
-			return enough(n, most)
-		})
+	query := "SELECT d.id, d.cluster, d.job, d.run IS NOT NULL, d.body, " + expired + " FROM dead d WHERE " + where.String() + " ORDER BY d.at DESC, d.id DESC LIMIT ?"
+	var columns admin.DeadLetter
+	var isRun bool
+	var body []byte
+	for range q.Query(query, append(where.args, limit)...).Rows(&columns.ID, &columns.Cluster, &columns.Job, &isRun, &body, &columns.Expired) {
+		if isRun && !topic.MayContain(body, timerKey) { // other letters have the key within an encoded value
+			continue
+		}
+		l := columns
+		var err error
+		l.DeadLetter, err = topic.DecodeDeadLetter(body)
+		q.Check(err)
+		l.Identify()
+		otherTimer := timerKey != "" && l.TimerKey() != timerKey
+		if otherTimer || !q.letterVisible(&l) {
+			continue
+		}
+		f(l)
+		most--
+		if most == 0 {
+			return
+		}
+	}
 }
 
 // countDead counts the matching letters up to admin.MaxTotal.
-func (q *snapshot) countDead(f *admin.DeadFilter) (n int, err error) {
+func (q *snapshot) countDead(f *admin.DeadFilter) (n int) {
 	where := deadConditions(f)
 	if q.visibility != nil || f.TimerKey != "" {
-		err = q.eachLetter(where, f.TimerKey, admin.MaxTotal, func(admin.DeadLetter) { n++ })
-		return n, err
+		q.eachLetter(where, f.TimerKey, admin.MaxTotal, func(admin.DeadLetter) { n++ })
+		return n
 	}
-	_, err = q.first("SELECT count(*) FROM (SELECT 1 FROM dead d WHERE "+where.String()+" LIMIT ?)", append(where.args, admin.MaxTotal), &n)
-	return n, err
+	q.Query("SELECT count(*) FROM (SELECT 1 FROM dead d WHERE "+where.String()+" LIMIT ?)", append(where.args, admin.MaxTotal)...).First(&n)
+	return n
 }
 
 // mark sets the marks of a letter.
-func (q *snapshot) mark(l *admin.DeadLetter) error {
+func (q *snapshot) mark(l *admin.DeadLetter) {
 	var all []ledger.Settlement
-	err := q.each("SELECT how FROM settled WHERE run = ?", []any{model.KeyOf(l.Subject()).Column()}, func(scan func(...any) error) error {
-		var how string
-		err := scan(&how)
+	for _, how := range schema.Column[string](q.Query("SELECT how FROM settled WHERE run = ?", model.KeyOf(l.Subject()).Column())) {
 		decision, repeat, _ := strings.Cut(how, " ")
 		all = append(all, ledger.Settlement{Repeat: run.ID(repeat), Decision: ledger.Decision(decision)})
-		return err
-	})
+	}
 	l.Marks = ledger.MarksOf(l.Run, all)
-	return err
 }
 
 // Conditions on dead letters d. The Subject of a settled one was requeued, discarded or marked. An
@@ -112,9 +108,6 @@ func deadConditions(f *admin.DeadFilter) *conditions {
 	}
 	if f.OnlyRuns {
 		where.and("+d.run IS NOT NULL")
-	}
-	if f.TimerKey != "" { // the key of a request is within its value, so eachLetter checks that
-		where.and("(d.run IS NULL OR CAST(d.body AS TEXT) ->> '$.run_record.timer_key' = ?)", f.TimerKey)
 	}
 	if f.Reason != "" {
 		where.and("instr(lower(d.reason), lower(?)) > 0", f.Reason)

@@ -22,27 +22,24 @@ func (d *Reader) entries(ctx context.Context, kind model.Kind, f *admin.EntryFil
 	if err != nil {
 		return page, err
 	}
-	where := &conditions{}
-	where.and("kind = ? AND at >= ? AND (at, id) < (?, ?)", string(kind), model.Micros(f.Since), start.Micros, start.ID)
+	where := condition("kind = ? AND at >= ? AND (at, id) < (?, ?)", string(kind), model.Micros(f.Since), start.Micros, start.ID)
 	where.equal("job", f.Job)
 	where.equal("by", f.By)
-	var entries []admin.Entry
-	err = d.view(ctx, func(q *snapshot) error {
+	entries, err := view(ctx, d, func(q *snapshot) (entries []admin.Entry) {
 		q.everVisible(where, "job")
-		return q.each("SELECT id, at, job, by, body FROM entries WHERE "+where.String()+" ORDER BY at DESC, id DESC LIMIT ?",
-			append(where.args, q.sqlLimit(f.Rows()+1)), func(scan func(...any) error) error {
-				var e admin.Entry
-				var at int64
-				if err := scan(&e.ID, &at, &e.Job, &e.By, (*[]byte)(&e.Record)); err != nil {
-					return err
-				}
-				e.At = model.Instant(at)
-				if visible, err := q.entryVisible(kind, &e); !visible {
-					return err
-				}
+		query := "SELECT id, at, job, by, body FROM entries WHERE " + where.String() + " ORDER BY at DESC, id DESC"
+		var e admin.Entry
+		var at int64
+		for range q.Query(query, where.args...).Rows(&e.ID, &at, &e.Job, &e.By, (*[]byte)(&e.Record)) {
+			e.At = model.Instant(at)
+			if q.entryVisible(kind, &e) {
 				entries = append(entries, q.visibility.concealedEntry(kind, e))
-				return enough(len(entries), f.Rows()+1)
-			})
+			}
+			if len(entries) > f.Rows() {
+				break
+			}
+		}
+		return entries
 	})
 	if err == nil {
 		page.Entries, page.Next, err = admin.Cut(entries, f.Page)

@@ -54,65 +54,53 @@ func (l *gapList) add(job string, first, last time.Time, reason string) {
 }
 
 // storedGaps adds the gaps in the file that wanted selects by their job, their end and their reason.
-func (q *snapshot) storedGaps(l *gapList, wanted func(job string, last time.Time, reason string) bool) error {
+func (q *snapshot) storedGaps(l *gapList, wanted func(job string, last time.Time, reason string) bool) {
 	const query = "SELECT job, first, last, reason FROM gaps UNION ALL SELECT '', 0, n, ? FROM sums WHERE name = 'horizon'"
-	return q.each(query, []any{model.GapUnread}, func(scan func(...any) error) error {
-		var job, reason string
-		var first, last int64
-		if err := scan(&job, &first, &last, &reason); err != nil {
-			return err
-		}
+	var job, reason string
+	var first, last int64
+	for range q.Query(query, model.GapUnread).Rows(&job, &first, &last, &reason) {
 		visible := job == "" || q.visibility.At(job, model.Instant(last))
 		if visible && wanted(job, model.Instant(last), reason) {
 			l.add(job, model.Instant(first), model.Instant(last), reason)
 		}
-		return nil
-	})
+	}
 }
 
 // prunedGap adds the time from first on in which runs of a job were pruned, but nothing after last.
-func (q *snapshot) prunedGap(l *gapList, job string, first, last time.Time) error {
+func (q *snapshot) prunedGap(l *gapList, job string, first, last time.Time) {
 	var due int64
-	pruned, err := q.first("SELECT due FROM pruned WHERE job = (SELECT id FROM jobs WHERE name = ?) AND due >= ?", []any{job, model.Micros(first)}, &due)
+	pruned := q.Query("SELECT due FROM pruned WHERE job = (SELECT id FROM jobs WHERE name = ?) AND due >= ?", job, model.Micros(first)).First(&due)
 	if pruned {
 		l.add(job, first, model.Instant(min(due, model.Micros(last))), model.GapPruned)
 	}
-	return err
 }
 
 // StatsGaps returns the parts of a time range for which Stats may count too few runs.
 func (d *Reader) StatsGaps(ctx context.Context, job, cluster string, from, to time.Time) ([]admin.DataGap, error) {
-	l := &gapList{from: from, to: to}
-	err := d.view(ctx, func(q *snapshot) error {
+	return view(ctx, d, func(q *snapshot) []admin.DataGap {
+		l := &gapList{from: from, to: to}
 		if job != "" || !q.countsVisible(cluster) {
 			for _, name := range q.jobsNamed(job) {
-				if err := q.prunedGap(l, name, from, to); err != nil {
-					return err
-				}
+				q.prunedGap(l, name, from, to)
 			}
 		}
-		if err := q.agedGap(l); err != nil {
-			return err
-		}
-		return q.storedGaps(l, func(of string, _ time.Time, reason string) bool {
+		q.agedGap(l)
+		q.storedGaps(l, func(of string, _ time.Time, reason string) bool {
 			concerned := of == "" || job == "" || of == job
 			return concerned && reason != model.GapUncounted
 		})
+		return l.all
 	})
-	return l.all, err
 }
 
 // agedGap adds the time before Options.KeepFor, if there were jobs then.
-func (q *snapshot) agedGap(l *gapList) error {
+func (q *snapshot) agedGap(l *gapList) {
 	before := q.d.o.Now().Add(-q.d.o.KeepFor)
 	if !l.from.Before(before) {
-		return nil
+		return
 	}
-	var existed bool
-	_, err := q.first("SELECT EXISTS (SELECT 1 FROM totals WHERE day <= ?1) OR EXISTS (SELECT 1 FROM definitions WHERE applied < ?2)",
-		[]any{model.DayOf(before), model.Micros(before)}, &existed)
-	if existed {
+	const existed = "SELECT EXISTS (SELECT 1 FROM totals WHERE day <= ?) OR EXISTS (SELECT 1 FROM definitions WHERE applied < ?)"
+	if q.Query(existed, model.DayOf(before), model.Micros(before)).Int() > 0 {
 		l.add("", l.from, before, model.GapPruned)
 	}
-	return err
 }

@@ -2,10 +2,11 @@ package read
 
 import (
 	"database/sql"
-	"slices"
+	"iter"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/health"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
 )
 
@@ -29,33 +30,29 @@ func (f *healthFacts) columns(more ...any) []any {
 }
 
 // summary returns the conditions at now, except for Running.
-func (f *healthFacts) summary(now time.Time) (health.Summary, error) {
-	holds, err := decodeHolds(f.encodedHolds)
+func (f *healthFacts) summary(holds jobstate.Holds, now time.Time) health.Summary {
 	meantToRun := !f.paused || holds.PausedAfterFailures > 0
 	h := health.Summary{Suspended: f.aside, Failing: f.failures > 0, Blocked: f.blocked, Paused: f.paused, NotInTime: f.overdue && meantToRun}
 	unstarted := health.Unstarted{Run: instantOr0(f.firstRun.Int64), DueTime: instantOr0(f.firstDueTime.Int64), Timer: instantOr0(f.firstTimer.Int64)}
-	return h.WithUnstarted(unstarted, now).WithStall(f.stalled), err
+	return h.WithUnstarted(unstarted, now).WithStall(f.stalled)
 }
 
-// eachTroubled calls each for the matching jobs that are not ok, in no order.
-func (q *snapshot) eachTroubled(stands summaries, where conditions, now time.Time, each func(name string, h health.Summary)) error {
+// troubled yields the jobs that are not ok, in no order.
+func (s *jobSet) troubled(now time.Time) iter.Seq2[string, health.Summary] {
 	// Reading the facts of all jobs would take five times as long, and most have none.
-	const hasFacts = ` AND (s.failures > 0 OR j.paused <> 0 OR j.aside <> '' OR s.oldest < ? OR s.overdue < ? OR j.name IN
+	const hasFacts = `AND (s.failures > 0 OR j.paused <> 0 OR j.aside <> '' OR s.oldest < ? OR s.overdue < ? OR j.name IN
 		(SELECT name FROM blocked UNION ALL SELECT name FROM not_in_time UNION ALL SELECT name FROM verdicts UNION ALL SELECT job FROM timers))`
-	var facts healthFacts
-	var name string
-	columns, limit := facts.columns(&name), model.Micros(health.LateBefore(now))
-	query := "SELECT " + healthColumns + ", j.name FROM jobs j JOIN " + stands.table + " s ON s.job = j.id WHERE " + where.String() + hasFacts
-	return q.each(query, slices.Concat(stands.args, where.args, []any{limit, limit}), func(scan func(...any) error) error {
-		if err := scan(columns...); err != nil {
-			return err
+	limit := model.Micros(health.LateBefore(now))
+	return func(yield func(string, health.Summary) bool) {
+		var facts healthFacts
+		var name string
+		for range s.query(healthColumns+", j.name", hasFacts, limit, limit).Rows(facts.columns(&name)...) {
+			h := facts.summary(decoded[jobstate.Holds](s.q, facts.encodedHolds), now)
+			if !HealthOK.describes(h) && !yield(name, h) {
+				return
+			}
 		}
-		h, err := facts.summary(now)
-		if !HealthOK.describes(h) {
-			each(name, h)
-		}
-		return err
-	})
+	}
 }
 
 func (word Health) describes(h health.Summary) bool { return h.Is(string(word)) }

@@ -1,24 +1,22 @@
 package read
 
 import (
-	"cmp"
 	"context"
-	"database/sql"
-	"fmt"
+	"iter"
 	"math"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/go-json-experiment/json"
-
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
+	"github.com/belfry-cron/belfry/internal/server/history/schema"
 )
 
 // folded returns text for searches that ignore case.
@@ -136,23 +134,17 @@ func (d *Reader) Job(ctx context.Context, name string) (topic.Job, error) {
 
 // Jobs implements admin.Reader.
 func (d *Reader) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus, error) {
-	all, now := []admin.JobStatus{}, d.o.Now()
-	err := d.view(ctx, func(q *snapshot) error {
-		stands, err := q.summariesOf("")
-		if err != nil {
-			return err
-		}
-		search := JobSearch{Cluster: f.Cluster}
-		if !f.WithLinked {
-			search.Names = f.Names
-		}
-		rows, err := q.jobs(stands, search.where(), math.MaxInt, now)
-		for _, r := range rows {
+	search, now := JobSearch{Cluster: f.Cluster}, d.o.Now()
+	if !f.WithLinked {
+		search.Names = f.Names
+	}
+	return view(ctx, d, func(q *snapshot) []admin.JobStatus {
+		all := []admin.JobStatus{}
+		for r := range q.matching(&search, now).rows(math.MaxInt, now) {
 			all = append(all, r.state().JobStatus)
 		}
-		return err
+		return all
 	})
-	return all, err
 }
 
 // fewMatches is the number of matching jobs up to which sorting them is faster than
@@ -162,75 +154,54 @@ const fewMatches = 1000
 // SearchJobs returns the matching jobs in the order of their names. An invalid cursor
 // causes a CursorError.
 func (d *Reader) SearchJobs(ctx context.Context, f JobSearch, now time.Time) (JobPage, error) {
-	page := JobPage{Jobs: []JobRow{}}
-	after := ""
+	return view(ctx, d, func(q *snapshot) JobPage { return q.searchJobs(&f, now) })
+}
+
+func (q *snapshot) searchJobs(f *JobSearch, now time.Time) (page JobPage) {
+	var after, ids string
 	if f.After != "" {
-		if err := model.ParseCursor(f.After, &after); err != nil {
-			return page, err
-		}
+		q.Check(model.ParseCursor(f.After, &after))
 	}
-	err := d.view(ctx, func(q *snapshot) error {
-		stands, where, err := q.matching(&f, now)
-		if err != nil {
-			return err
-		}
-		var ids string
-		if _, err := q.first("SELECT count(*), json_group_array(j.id) FROM jobs j JOIN "+stands.table+" s ON s.job = j.id WHERE "+where.String(),
-			slices.Concat(stands.args, where.args), &page.Total, &ids); err != nil {
-			return err
-		}
-		if page.Total <= fewMatches {
-			where.and("j.id IN (SELECT value FROM json_each(?))", ids)
-		}
-		where.and("j.name > ?", after)
-		limit := limited(f.Limit)
-		rows, err := q.jobs(stands, where, limit+1, now)
-		if len(rows) > limit {
-			rows = rows[:limit]
-			page.Next = model.Cursor(rows[limit-1].Job.Job.Name)
-		}
-		page.Jobs = append(page.Jobs, rows...)
-		return cmp.Or(err, q.addWaits(page.Jobs, now))
-	})
-	return page, err
+	jobs, limit := q.matching(f, now), limited(f.Limit)
+	jobs.query("count(*), json_group_array(j.id)", "").First(&page.Total, &ids)
+	if page.Total <= fewMatches {
+		jobs.where.and("j.id IN (SELECT value FROM json_each(?))", ids)
+	}
+	jobs.where.and("j.name > ?", after)
+	page.Jobs = slices.AppendSeq([]JobRow{}, jobs.rows(limit+1, now))
+	if len(page.Jobs) > limit {
+		page.Jobs = page.Jobs[:limit]
+		page.Next = model.Cursor(page.Jobs[limit-1].Job.Job.Name)
+	}
+	q.addWaits(page.Jobs, now)
+	return page
 }
 
 // JobRow is like Job, with a summary of the job's runs.
 func (d *Reader) JobRow(ctx context.Context, name string, now time.Time) (JobRow, error) {
-	var row JobRow
-	err := d.view(ctx, func(q *snapshot) error {
-		where := &conditions{}
-		where.and("j.name = ?", name)
-		where.and("j.digest IS NOT NULL")
-		stands, err := q.summariesOf(name)
-		if err != nil {
-			return err
+	return view(ctx, d, func(q *snapshot) JobRow {
+		rows := slices.Collect(q.matching(&JobSearch{Names: []string{name}}, now).rows(1, now))
+		if len(rows) == 0 {
+			q.Check(&admin.NoJobError{Job: name})
+			return JobRow{}
 		}
-		rows, err := q.jobs(stands, where, 1, now)
-		switch {
-		case err != nil:
-			return err
-		case len(rows) == 0:
-			return &admin.NoJobError{Job: name}
-		}
-		err = q.addWaits(rows, now)
-		row = rows[0]
-		return err
+		q.addWaits(rows, now)
+		return rows[0]
 	})
-	return row, err
 }
 
 // where returns the filter, except for Health, as conditions on jobs j.
 func (f *JobSearch) where() *conditions {
-	where := &conditions{}
-	where.and("j.digest IS NOT NULL")
+	where := condition("j.digest IS NOT NULL")
 	if f.Text != "" {
 		where.and("instr(j.search, ?) > 0", folded(f.Text))
 	}
 	if f.Folder != "" {
 		where.and("j.name >= ? AND j.name < ?", f.Folder, strings.TrimSuffix(f.Folder, "/")+"0") // 0 follows the slash
 	}
-	if len(f.Names) > 0 {
+	if len(f.Names) == 1 { // a name from a URL may not be valid in JSON
+		where.and("j.name = ?", f.Names[0])
+	} else if len(f.Names) > 1 {
 		where.and("j.name IN (SELECT value FROM json_each(?))", model.JSONText(f.Names))
 	}
 	where.equal("j.cluster", f.Cluster)
@@ -240,28 +211,40 @@ func (f *JobSearch) where() *conditions {
 	return where
 }
 
-// matching returns the summaries of the visible jobs, and the conditions under which one matches f.
-func (q *snapshot) matching(f *JobSearch, now time.Time) (summaries, *conditions, error) {
-	where := f.where()
-	stands, err := q.summariesOf("")
-	if err != nil || f.Health == "" {
-		return stands, where, err
+// jobSet stands for some visible jobs j with their summaries s.
+type jobSet struct {
+	q      *snapshot
+	stands summaries
+	where  *conditions
+}
+
+// query selects columns of the jobs. rest follows the conditions, and args belong to it.
+func (s *jobSet) query(columns, rest string, args ...any) schema.Query {
+	text := "SELECT " + columns + " FROM jobs j JOIN " + s.stands.table + " s ON s.job = j.id WHERE " + s.where.String() + " " + rest
+	return s.q.Query(text, slices.Concat(s.stands.args, s.where.args, args)...)
+}
+
+// matching returns the visible jobs that match f.
+func (q *snapshot) matching(f *JobSearch, now time.Time) *jobSet {
+	jobs := &jobSet{q, q.summariesOf(f.Names), f.where()}
+	if f.Health == "" {
+		return jobs
 	}
 	if f.Health == HealthRunning {
-		where.and(isRunning, model.StateColumn(run.StateStarted))
-		return stands, where, nil
+		jobs.where.and(isRunning, model.StateColumn(run.StateStarted))
+		return jobs
 	}
 	names, operator := []string{}, "IN"
 	if f.Health == HealthOK {
 		operator = "NOT IN"
 	}
-	err = q.eachTroubled(stands, *where, now, func(name string, h health.Summary) {
+	for name, h := range jobs.troubled(now) {
 		if f.Health == HealthOK || f.Health.describes(h) {
 			names = append(names, name)
 		}
-	})
-	where.and("j.name "+operator+" (SELECT value FROM json_each(?))", model.JSONText(names))
-	return stands, where, err
+	}
+	jobs.where.and("j.name "+operator+" (SELECT value FROM json_each(?))", model.JSONText(names))
+	return jobs
 }
 
 // isRunning is the condition that a job has a run in progress. Its argument is the state started.
@@ -270,75 +253,58 @@ func (q *snapshot) matching(f *JobSearch, now time.Time) (summaries, *conditions
 const isRunning = `s.running > 0 AND (j.id IN (SELECT job FROM runs WHERE state = ? AND state <> 5 AND worker <> '')
 	OR NOT EXISTS (SELECT 1 FROM traits WHERE name = j.name AND has_each))`
 
-// jobs reads the jobs that match the conditions, in the order of their names.
-func (q *snapshot) jobs(stands summaries, where *conditions, limit int, now time.Time) ([]JobRow, error) {
-	var rows []JobRow
-	var fields job.FieldTable
-	err := q.each(`SELECT `+healthColumns+`, j.digest, j.aside, j.applied, coalesce((SELECT by FROM definitions WHERE job = j.id ORDER BY offset DESC LIMIT 1), ''),
-		c.body, s.strip, s.running, s.queued, coalesce(s.last_success, 0), coalesce(s.last_end, 0),
+// rows yields the first jobs in the order of their names, without their Wait.
+func (s *jobSet) rows(limit int, now time.Time) iter.Seq[JobRow] {
+	const columns = healthColumns + `, j.digest, j.aside, j.applied, coalesce((SELECT by FROM definitions WHERE job = j.id ORDER BY offset DESC LIMIT 1), ''),
+		(SELECT body FROM contents WHERE digest = j.digest), s.strip, s.running, s.queued, coalesce(s.last_success, 0), coalesce(s.last_end, 0),
 		(SELECT body FROM blocked WHERE name = j.name), (SELECT body FROM rosters WHERE name = j.name),
-		(SELECT body FROM verdicts WHERE name = j.name), coalesce((SELECT pending FROM timers WHERE timers.job = j.name), 0)
-		FROM jobs j JOIN `+stands.table+` s ON s.job = j.id JOIN contents c ON c.digest = j.digest
-		WHERE `+where.String()+" ORDER BY j.name LIMIT ?", slices.Concat(stands.args, where.args, []any{limit}),
-		func(scan func(...any) error) error {
-			var r JobRow
-			var facts healthFacts
-			var applied, lastSuccess, lastEnd int64
-			var body, strip, blocked, roster, verdict []byte
-			if err := scan(facts.columns(&r.Version, &r.Aside, &applied, &r.Job.AppliedBy, &body, &strip,
-				&r.Running, &r.Queued, &lastSuccess, &lastEnd, &blocked, &roster, &verdict, &r.PendingTimers)...); err != nil {
-				return err
-			}
-			h, err := facts.summary(now)
-			if err != nil {
-				return err
-			}
-			r.FailuresInRow, r.Late, r.NotInTime = facts.failures, h.Late, h.NotInTime
-			def, err := topic.DecodeJobWith(&fields, body)
-			if err != nil {
-				return err
-			}
-			if r.Strip, err = model.UnpackStrip(strip); err != nil {
-				return err
-			}
-			if r.Holds, err = decodeHolds(facts.encodedHolds); err != nil {
-				return err
-			}
-			if r.LostCommands, err = decodeLostCommands(roster); err != nil {
-				return err
-			}
+		(SELECT body FROM verdicts WHERE name = j.name), coalesce((SELECT pending FROM timers WHERE timers.job = j.name), 0)`
+	q, builder := s.q, s.q.jobBuilder(now)
+	return func(yield func(JobRow) bool) {
+		var stored JobRow
+		var facts healthFacts
+		var applied, lastSuccess, lastEnd int64
+		var body, strip, blocked, roster, verdict []byte
+		into := facts.columns(&stored.Version, &stored.Aside, &applied, &stored.Job.AppliedBy, &body, &strip,
+			&stored.Running, &stored.Queued, &lastSuccess, &lastEnd, &blocked, &roster, &verdict, &stored.PendingTimers)
+		for range s.query(columns, "ORDER BY j.name LIMIT ?", limit).Rows(into...) {
+			r := stored
+			r.Job = *q.DefinitionOf(body)
+			r.Job.AppliedAt, r.Job.AppliedBy = model.Instant(applied), stored.Job.AppliedBy
+			r.Strip = q.StripOf(strip)
 			slices.Reverse(r.Strip)
-			def.AppliedAt, def.AppliedBy = model.Instant(applied), r.Job.AppliedBy
-			r.Job, r.Paused = *def, facts.paused
 			r.LastSuccess, r.LastEnd = instantOr0(lastSuccess), instantOr0(lastEnd)
-			err = cmp.Or(q.readBlocked(&r, blocked), q.readVerdict(&r, verdict))
-			rows = append(rows, r)
-			return err
-		})
-	if err != nil {
-		return nil, err
+			r.LostCommands = decoded[model.Roster](q, roster).Lost
+
+			r.Paused, r.Holds = facts.paused, decoded[jobstate.Holds](q, facts.encodedHolds)
+			h := facts.summary(r.Holds, now)
+			r.FailuresInRow, r.Late, r.NotInTime = facts.failures, h.Late, h.NotInTime
+			q.readBlocked(&r, blocked)
+			q.readVerdict(&r, verdict)
+			r.addStatus(builder)
+			if !yield(r) {
+				return
+			}
+		}
 	}
-	return rows, q.addStatuses(rows, now)
 }
 
-// addStatuses completes the rows with their admin.JobStatus.
-func (q *snapshot) addStatuses(rows []JobRow, now time.Time) (failed error) {
-	builder := admin.JobSources{Job: q.currentDefinition, Holds: q.currentHolds, LastPause: q.lastPause}.Builder(now, &failed)
-	for i := range rows {
-		r := &rows[i]
-		s := builder.Status(r.Job, &jobstate.JobState{Paused: r.Paused, Aside: r.Aside, Holds: r.Holds})
-		r.Paused, r.Pause, r.Holds, r.Held = s.Paused, s.Pause, s.Holds, s.Held
-		r.Next, r.Inherited = s.Next, s.Inherited
-	}
-	return failed
+// addStatus completes the row with its admin.JobStatus.
+func (r *JobRow) addStatus(builder *admin.JobBuilder) {
+	s := builder.Status(r.Job, &jobstate.JobState{Paused: r.Paused, Aside: r.Aside, Holds: r.Holds})
+	r.Paused, r.Pause, r.Holds, r.Held = s.Paused, s.Pause, s.Holds, s.Held
+	r.Next, r.Inherited = s.Next, s.Inherited
 }
 
-func (q *snapshot) currentHolds(name string) (jobstate.Holds, error) {
-	var body []byte
-	if _, err := q.first("SELECT body FROM holds WHERE name = ?", []any{name}, &body); err != nil {
-		return jobstate.Holds{}, err
-	}
-	return decodeHolds(body)
+// jobBuilder returns a builder whose errors fail the snapshot.
+func (q *snapshot) jobBuilder(now time.Time) *admin.JobBuilder {
+	return admin.JobSources{
+		Job:       func(name string) (*job.Job, error) { return q.currentDefinition(name), nil },
+		LastPause: func(name string) (audit.Record, error) { return q.lastPause(name), nil },
+		Holds: func(name string) (jobstate.Holds, error) {
+			return bodiesByName[jobstate.Holds](q, "SELECT name, body FROM holds WHERE name = ?", name)[name], nil
+		},
+	}.Builder(now, new(error))
 }
 
 // instantOr0 returns a time, or the zero time for 0.
@@ -361,63 +327,73 @@ type Definition struct {
 // Definitions returns the definitions applied under a name, newest first, at
 // most 200. For an unknown name it returns none, without an error.
 func (d *Reader) Definitions(ctx context.Context, name string) ([]Definition, error) {
-	all := []Definition{}
-	err := d.view(ctx, func(q *snapshot) error {
-		return q.each(`SELECT d.digest, d.applied, d.by, c.body, d.offset FROM definitions d LEFT JOIN contents c ON c.digest = d.digest
-			WHERE d.job = (SELECT id FROM jobs WHERE name = ?) ORDER BY d.offset DESC`, []any{name}, func(scan func(...any) error) error {
-			var offset int64
-			def, err := scanDefinition(func(into ...any) error { return scan(append(into, &offset)...) })
-			visible, removed := q.visibility.revision(name, offset)
-			if removed {
-				def = Definition{AppliedAt: def.AppliedAt, Removed: true}
+	return view(ctx, d, func(q *snapshot) []Definition {
+		all := []Definition{}
+		for _, a := range q.appliedTo(name) {
+			if a.visible {
+				all = append(all, q.definition(a))
 			}
-			if visible {
-				all = append(all, def)
-			}
-			return err
-		})
+		}
+		return all
 	})
-	return all, err
 }
 
-func scanDefinition(scan func(...any) error) (Definition, error) {
-	var def Definition
-	var digest sql.NullString
-	var applied int64
-	var body []byte
-	if err := scan(&digest, &applied, &def.AppliedBy, &body); err != nil {
-		return def, err
+// applied is a definition that was applied. A hidden one looks like a removal.
+type applied struct {
+	at              int64
+	by              string
+	digest, version string // empty for a removal
+	visible         bool
+}
+
+// appliedTo returns the definitions of a job, latest first.
+func (q *snapshot) appliedTo(name string) (all []applied) {
+	const query = "SELECT offset, applied, by, coalesce(digest, ''), coalesce(version, '') FROM definitions WHERE job = ? ORDER BY offset DESC"
+	var a applied
+	var offset int64
+	for range q.Query(query, q.JobID(name)).Rows(&offset, &a.at, &a.by, &a.digest, &a.version) {
+		visible, removed := q.visibility.revision(name, offset)
+		if removed || !visible {
+			a = applied{at: a.at}
+		}
+		a.visible = visible
+		all = append(all, a)
 	}
-	def.Version, def.Removed, def.AppliedAt = digest.String, !digest.Valid, model.Instant(applied)
-	if def.Removed {
-		return def, nil
+	return all
+}
+
+func (q *snapshot) definition(a applied) Definition {
+	def := Definition{Version: a.digest, AppliedAt: model.Instant(a.at), AppliedBy: a.by, Removed: a.digest == ""}
+	if !def.Removed {
+		var body []byte
+		q.Query("SELECT body FROM contents WHERE digest = ?", a.digest).First(&body)
+		def.Job = topic.Job{V: topic.Version, AppliedAt: def.AppliedAt, AppliedBy: a.by, Job: q.DefinitionOf(body).Job}
 	}
-	j, err := model.DefinitionOf(body)
-	def.Job = topic.Job{V: topic.Version, AppliedAt: def.AppliedAt, AppliedBy: def.AppliedBy, Job: j}
-	return def, err
+	return def
 }
 
 // Backfills returns the state of a job's backfills, starting with the latest
 // changed, at most 100. For an unknown name it returns none, without an error.
 func (d *Reader) Backfills(ctx context.Context, name string) ([]run.Progress, error) {
-	all := []run.Progress{}
-	err := d.view(ctx, func(q *snapshot) error {
-		return q.each("SELECT body FROM backfills WHERE job = (SELECT id FROM jobs WHERE name = ?) ORDER BY at DESC, id DESC", []any{name},
-			func(scan func(...any) error) error {
-				var body []byte
-				if err := scan(&body); err != nil {
-					return err
-				}
-				var p run.Progress
-				if err := json.Unmarshal(body, &p); err != nil {
-					return fmt.Errorf("reading a backfill: %w", err)
-				}
-				if q.visibility.At(name, p.At) {
-					q.visibility.ConcealBackfill(&p)
-					all = append(all, p)
-				}
-				return nil
-			})
+	return view(ctx, d, func(q *snapshot) []run.Progress {
+		all := append([]run.Progress{}, q.backfills(name)[name]...)
+		slices.Reverse(all)
+		return all
 	})
-	return all, err
+}
+
+// backfills returns the visible backfills of a job or of all (""), by job, in the order of their last changes.
+func (q *snapshot) backfills(only string) map[string][]run.Progress {
+	all, where := map[string][]run.Progress{}, &conditions{}
+	where.equal("j.name", only)
+	query := "SELECT j.name, b.body FROM backfills b JOIN jobs j ON j.id = b.job WHERE " + where.String() + " ORDER BY b.at, b.id"
+	var name string
+	var body []byte
+	for range q.Query(query, where.args...).Rows(&name, &body) {
+		if p := decoded[run.Progress](q, body); q.visibility.At(name, p.At) {
+			q.visibility.ConcealBackfill(&p)
+			all[name] = append(all[name], p)
+		}
+	}
+	return all
 }

@@ -11,42 +11,30 @@ import (
 
 // Unreadable returns the records that could not be read.
 func (d *Reader) Unreadable(ctx context.Context) (UnreadablePage, error) {
-	page := UnreadablePage{Latest: []Unreadable{}}
-	err := d.view(ctx, func(q *snapshot) error {
-		if _, err := q.first("SELECT n FROM sums WHERE name = 'unreadable'", nil, &page.Count); err != nil {
-			return err
+	const query = "SELECT topic, partition, offset, at, why FROM unreadable ORDER BY at DESC, topic DESC, partition DESC, offset DESC"
+	return view(ctx, d, func(q *snapshot) UnreadablePage {
+		page := UnreadablePage{Count: q.Sum("unreadable"), Latest: []Unreadable{}}
+		var u Unreadable
+		var at int64
+		for range q.Query(query).Rows(&u.Topic, &u.Partition, &u.Offset, &at, &u.Why) {
+			u.At = model.Instant(at)
+			page.Latest = append(page.Latest, u)
 		}
-		return q.each("SELECT topic, partition, offset, at, why FROM unreadable ORDER BY at DESC, topic DESC, partition DESC, offset DESC", nil,
-			func(scan func(...any) error) error {
-				var u Unreadable
-				var at int64
-				if err := scan(&u.Topic, &u.Partition, &u.Offset, &at, &u.Why); err != nil {
-					return err
-				}
-				u.At = model.Instant(at)
-				page.Latest = append(page.Latest, u)
-				return nil
-			})
+		return page
 	})
-	return page, err
 }
 
 // Keys returns the keys of the jobs and locks that exist according to the history, by their topic.
 func (d *Reader) Keys(ctx context.Context) (map[string]map[string]bool, error) {
 	jobs, locks := map[string]bool{}, map[string]bool{}
-	err := d.view(ctx, func(q *snapshot) error {
-		const query = "SELECT name, false FROM jobs WHERE digest IS NOT NULL UNION ALL SELECT name, true FROM locks"
-		return q.each(query, nil, func(scan func(...any) error) error {
-			var name string
-			var isLock bool
-			err := scan(&name, &isLock)
-			if isLock {
-				locks[run.LockKey(name)] = true
-			} else {
-				jobs[name] = true
-			}
-			return err
-		})
+	err := d.view(ctx, func(q *snapshot) {
+		var name string
+		for range q.Query("SELECT name FROM jobs WHERE digest IS NOT NULL").Rows(&name) {
+			jobs[name] = true
+		}
+		for range q.Query("SELECT name FROM locks").Rows(&name) {
+			locks[run.LockKey(name)] = true
+		}
 	})
 	return map[string]map[string]bool{d.o.Names.Jobs(): jobs, d.o.Names.State(): locks}, err
 }
@@ -69,15 +57,13 @@ type UnreadablePage struct {
 
 // TopicIDs returns the IDs of the topics to which Offsets belong, as far as they are known.
 func (d *Reader) TopicIDs(ctx context.Context) (model.TopicIDs, error) {
-	ids := model.TopicIDs{}
-	err := d.view(ctx, func(q *snapshot) error {
-		return q.each("SELECT name, n FROM sums WHERE name LIKE ?", []any{model.TopicIDPrefix + "%"}, func(scan func(...any) error) error {
-			var name string
-			var id int64
-			err := scan(&name, &id)
+	return view(ctx, d, func(q *snapshot) model.TopicIDs {
+		ids := model.TopicIDs{}
+		var name string
+		var id int64
+		for range q.Query("SELECT name, n FROM sums WHERE name LIKE ?", model.TopicIDPrefix+"%").Rows(&name, &id) {
 			ids[strings.TrimPrefix(name, model.TopicIDPrefix)] = id
-			return err
-		})
+		}
+		return ids
 	})
-	return ids, err
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/server/history/model"
 )
 
 // Members implements admin.Reader. Members that are gone are known for an hour. Unowned
@@ -29,36 +28,25 @@ func (d *Reader) Members(ctx context.Context, f admin.MemberFilter) (roster memb
 
 // Holdings returns the runs that workers hold.
 func (d *Reader) Holdings(ctx context.Context) ([]member.Holding, error) {
-	var all []member.Holding
-	err := d.view(ctx, func(q *snapshot) error {
-		// SQLite uses the partial index only if the query repeats its condition.
-		where := &conditions{}
-		where.and("r.state IN (?, ?) AND r.state <> 5", model.StateColumn(run.StateClaimed), model.StateColumn(run.StateStarted))
-		runs, err := q.runs(where, "r.state", math.MaxInt)
-		for _, r := range runs {
+	return view(ctx, d, func(q *snapshot) (all []member.Holding) {
+		for _, r := range append(q.runsIn(run.StateClaimed, math.MaxInt), q.runsIn(run.StateStarted, math.MaxInt)...) {
 			if a, ok := r.Last(); ok && !r.IsParent() {
 				all = append(all, member.Holding{
 					Worker: a.Worker, Job: r.Job, Key: run.Key{ID: r.ID, Fence: a.Fence}, Started: r.State == run.StateStarted,
 				})
 			}
 		}
-		return err
+		return all
 	})
-	return all, err
 }
 
 // ClaimedRuns returns the runs that workers have claimed and not started.
 func (d *Reader) ClaimedRuns(ctx context.Context) ([]admin.ClaimedRun, error) {
-	var all []admin.ClaimedRun
-	err := d.view(ctx, func(q *snapshot) error {
-		where := &conditions{}
-		where.and("r.state = ? AND r.state <> 5", model.StateColumn(run.StateClaimed)) // as in Holdings
-		runs, err := q.runs(where, "r.state", math.MaxInt)
-		for _, r := range runs {
+	return view(ctx, d, func(q *snapshot) (all []admin.ClaimedRun) {
+		for _, r := range q.runsIn(run.StateClaimed, math.MaxInt) {
 			last, _ := r.Last()
 			all = append(all, admin.ClaimedRun{Cluster: r.Cluster, Attempt: last.Number, NotBefore: r.NotBefore})
 		}
-		return err
+		return all
 	})
-	return all, err
 }

@@ -3,13 +3,13 @@ package read
 import (
 	"context"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/health"
-	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
@@ -64,60 +64,52 @@ type Slots struct {
 
 // Overview returns the state at now.
 func (d *Reader) Overview(ctx context.Context, now time.Time) (Overview, error) {
-	o := Overview{Slots: []Slots{}, First: map[Health][]string{}}
-	slots := slotsOf(d.members.All(), now)
-	minute := now.Truncate(time.Minute).Add(-59 * time.Minute)
-	for i := range 60 {
-		o.Fires = append(o.Fires, Fires{At: minute.Add(time.Duration(i) * time.Minute).UTC()})
-	}
-	err := d.view(ctx, func(q *snapshot) error {
-		stands, err := q.summariesOf("")
-		if err != nil {
-			return err
+	return view(ctx, d, func(q *snapshot) Overview {
+		o := Overview{Slots: []Slots{}, First: map[Health][]string{}, Fires: q.fires(now), Unreadable: q.Sum("unreadable")}
+		jobs, slots := q.matching(&JobSearch{}, now), slotsOf(d.members.All(), now)
+		o.countJobs(jobs, slots)
+		for name, h := range jobs.troubled(now) {
+			o.countTroubled(name, h)
 		}
-		if err := o.countJobs(q, stands, slots); err != nil {
-			return err
-		}
-		if err := q.eachTroubled(stands, *new(JobSearch).where(), now, o.countTroubled); err != nil {
-			return err
-		}
-		if o.RunningDeleted, err = q.countRunningDeleted(); err != nil {
-			return err
-		}
+		o.RunningDeleted = q.countRunningDeleted()
 		o.Running += o.RunningDeleted
-		if o.Dead, err = q.countDead(&admin.DeadFilter{Since: now.Add(-24 * time.Hour), Waiting: true}); err != nil {
-			return err
+		o.Dead = q.countDead(&admin.DeadFilter{Since: now.Add(-24 * time.Hour), Waiting: true})
+		for _, cluster := range slices.Sorted(maps.Keys(slots)) {
+			o.Slots = append(o.Slots, *slots[cluster])
 		}
-		if _, err := q.first("SELECT n FROM sums WHERE name = 'unreadable'", nil, &o.Unreadable); err != nil {
-			return err
-		}
-		add := func(i int64, t model.Tally) {
-			o.Fires[i].Runs += int(t[model.ClassSucceeded] + t[model.ClassFailed] + t[model.ClassOther])
-			o.Fires[i].Failed += int(t[model.ClassFailed])
-			o.Fires[i].Succeeded += int(t[model.ClassSucceeded])
-		}
-		if q.visibility != nil {
-			return q.results("", "", minute, minute.Add(time.Hour), func(r *result) { add(int64(r.due.Sub(minute)/time.Minute), r.tally) })
-		}
-		return q.minutes("", minute, minute.Add(time.Hour), time.Minute, add)
+		return o
 	})
-	for _, cluster := range slices.Sorted(maps.Keys(slots)) {
-		o.Slots = append(o.Slots, *slots[cluster])
+}
+
+func (q *snapshot) fires(now time.Time) (all []Fires) {
+	from := now.Truncate(time.Minute).Add(-59 * time.Minute)
+	for i := range 60 {
+		all = append(all, Fires{At: from.Add(time.Duration(i) * time.Minute).UTC()})
 	}
-	return o, err
+	add := func(at time.Time, t model.Tally) {
+		minute := &all[at.Sub(from)/time.Minute]
+		minute.Runs += int(t[model.ClassSucceeded] + t[model.ClassFailed] + t[model.ClassOther])
+		minute.Failed += int(t[model.ClassFailed])
+		minute.Succeeded += int(t[model.ClassSucceeded])
+	}
+	if q.visibility != nil {
+		q.results("", "", from, from.Add(time.Hour), func(r *result) { add(r.due, r.tally) })
+	} else {
+		q.minutes("", from, from.Add(time.Hour), add)
+	}
+	return all
 }
 
 // countJobs counts the jobs and their unfinished runs. It adds the clusters of those that are not paused to slots.
-func (o *Overview) countJobs(q *snapshot, stands summaries, slots map[string]*Slots) error {
+func (o *Overview) countJobs(jobs *jobSet, slots map[string]*Slots) {
+	const columns = "count(*), coalesce(sum(s.running), 0), coalesce(sum(s.queued), 0), coalesce(group_concat(DISTINCT iif(j.paused, NULL, j.cluster)), '')"
 	var clusters string
-	_, err := q.first(`SELECT count(*), coalesce(sum(s.running), 0), coalesce(sum(s.queued), 0), coalesce(group_concat(DISTINCT iif(j.paused, NULL, j.cluster)), '')
-		FROM jobs j JOIN `+stands.table+" s ON s.job = j.id WHERE j.digest IS NOT NULL", stands.args, &o.Jobs, &o.Running, &o.Queued, &clusters)
+	jobs.query(columns, "").First(&o.Jobs, &o.Running, &o.Queued, &clusters)
 	for cluster := range strings.SplitSeq(clusters, ",") {
 		if cluster != "" && slots[cluster] == nil {
 			slots[cluster] = &Slots{Cluster: cluster}
 		}
 	}
-	return err
 }
 
 // countTroubled counts a job under each of its conditions, and keeps the first names for a status.
@@ -143,16 +135,15 @@ func (o *Overview) countTroubled(name string, h health.Summary) {
 }
 
 // countRunningDeleted counts the started runs of deleted jobs, whose commands run to their end.
-func (q *snapshot) countRunningDeleted() (n int, err error) {
-	const where = "r.state = ? AND r.state <> 5 AND j.digest IS NULL" // as in startedRuns
-	err = q.eachRun(where, []any{model.StateColumn(run.StateStarted)}, func(r *ledger.Run) error {
-		c := model.ColumnsOf(r)
-		if c.Running() && !c.Child && q.visibility.Run(r) {
+func (q *snapshot) countRunningDeleted() (n int) {
+	where := inState(run.StateStarted)
+	where.and("j.digest IS NULL")
+	for _, r := range q.runs(where, "r.due", math.MaxInt) {
+		if c := model.ColumnsOf(&r); c.Running() && !c.Child {
 			n++
 		}
-		return nil
-	})
-	return n, err
+	}
+	return n
 }
 
 // slotsOf adds up the slots of the living workers of each cluster.

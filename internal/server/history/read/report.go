@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"iter"
 	"maps"
 	"slices"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -23,9 +22,7 @@ func (d *Reader) Report(ctx context.Context, request admin.ReportRequest, now ti
 	if err != nil {
 		return report, err
 	}
-	err = d.view(ctx, func(q *snapshot) error {
-		return newReporter(q, &request, &report, now).run()
-	})
+	err = d.view(ctx, func(q *snapshot) { newReporter(q, &request, &report, now).run() })
 	return report, err
 }
 
@@ -74,37 +71,24 @@ func newReporter(q *snapshot, request *admin.ReportRequest, report *admin.Report
 	}
 }
 
-func (r *reporter) run() error {
-	if err := r.readLabels(); err != nil {
-		return err
-	}
-	var stale bool
-	if _, err := r.first(model.TotalsAreStale, []any{r.d.o.Names.Events()}, &stale); err != nil {
-		return err
-	}
-	if stale {
+func (r *reporter) run() {
+	r.readLabels()
+	if r.TotalsAreStale(r.d.o.Names) {
 		r.gaps.add("", r.gaps.from, r.now, model.GapRecounting)
 	}
 	oldest := admin.OldestReportDay(r.now)
 	r.gaps.add("", r.gaps.from, oldest.Add(-time.Millisecond), model.GapTooOld)
 	from, to := max(model.DayOf(r.gaps.from), model.DayOf(oldest)), r.firstDay+int64(len(r.days))
 	for day := from; day < to; day++ {
-		if err := r.addDay(day); err != nil {
-			return err
-		}
+		r.addDay(day)
 	}
-	if err := r.subtractStaged(model.StartOfDay(to)); err != nil {
-		return err
-	}
-	if err := r.addDeadlines(model.StartOfDay(from), model.StartOfDay(to)); err != nil {
-		return err
-	}
+	r.subtractStaged(model.StartOfDay(to))
+	r.addDeadlines(model.StartOfDay(from), model.StartOfDay(to))
 	r.finish()
-	err := r.storedGaps(&r.gaps, func(name string, last time.Time, _ string) bool {
+	r.storedGaps(&r.gaps, func(name string, last time.Time, _ string) bool {
 		return name == "" || r.selects(r.job([]byte(name)), model.DayOf(last))
 	})
 	r.report.Incomplete = r.gaps.all
-	return err
 }
 
 func (r *reporter) job(name []byte) *reportedJob {
@@ -118,30 +102,19 @@ func (r *reporter) job(name []byte) *reportedJob {
 }
 
 // readLabels reads the labels of all definitions, if the request needs them.
-func (r *reporter) readLabels() error {
+func (r *reporter) readLabels() {
 	if r.label == "" && len(r.request.Jobs.Labels) == 0 {
-		return nil
+		return
 	}
 	const query = `SELECT j.name, d.applied, c.body FROM definitions d JOIN jobs j ON j.id = d.job JOIN contents c ON c.digest = d.digest ORDER BY d.job, d.offset`
-	return r.each(query, nil, func(scan func(...any) error) error {
-		var name string
-		var applied int64
-		var body sql.RawBytes
-		if err := scan(&name, &applied, &body); err != nil || !r.visibility.At(name, model.Instant(applied)) {
-			return err
+	var applied int64
+	var name, body sql.RawBytes
+	for range r.Query(query).Rows(&name, &applied, &body) {
+		if r.visibility.At(string(name), model.Instant(applied)) {
+			j := r.job(name)
+			j.labels = append(j.labels, labelsAt{model.Floor(applied, model.OneDay), r.scopeFieldsOf(body).Labels})
 		}
-		var record struct { // the whole definition would take five times as long
-			Job struct {
-				Labels map[string]string `json:"labels"`
-			} `json:"job"`
-		}
-		if err := json.Unmarshal(body, &record); err != nil {
-			return err
-		}
-		j := r.job([]byte(name))
-		j.labels = append(j.labels, labelsAt{model.Floor(applied, model.OneDay), record.Job.Labels})
-		return nil
-	})
+	}
 }
 
 // labelsOn returns the labels at the end of a day. Before the first known definition, these are its labels.
@@ -163,148 +136,120 @@ func (r *reporter) selects(j *reportedJob, day int64) bool {
 }
 
 // addDay adds the rows of a day.
-func (r *reporter) addDay(day int64) error {
-	// Two months of 20,000 jobs are over a million rows, so they share their variables.
-	var name, cluster, body sql.RawBytes
-	columns := []any{&name, &cluster, &body}
-	return r.each("SELECT job, cluster, body FROM totals WHERE day = ?", []any{day}, func(scan func(...any) error) error {
-		if err := scan(columns...); err != nil {
-			return err
+func (r *reporter) addDay(day int64) {
+	var name, cluster, body sql.RawBytes // two months of 20,000 jobs are over a million rows
+	for range r.Query("SELECT job, cluster, body FROM totals WHERE day = ?", day).Rows(&name, &cluster, &body) {
+		j := r.job(name)
+		if !r.selects(j, day) {
+			continue
 		}
-		return r.addRow(r.job(name), day, cluster, body)
-	})
-}
-
-func (r *reporter) addRow(j *reportedJob, day int64, cluster, body []byte) error {
-	if !r.selects(j, day) {
-		return nil
+		switch r.visibility.day(j.name, day) {
+		case hiddenDay:
+		case mixedDay, backfilledDay:
+			r.addVisibleRuns(j, day)
+		case visibleDay:
+			if r.visibility.cluster(string(cluster)) {
+				r.addBody(j, day, cluster, body)
+			}
+		}
 	}
-	switch r.visibility.day(j.name, day) {
-	case hiddenDay:
-		return nil
-	case mixedDay, backfilledDay:
-		return r.addVisibleRuns(j, day)
-	case visibleDay:
-	}
-	if !r.clusterVisible(cluster) {
-		return nil
-	}
-	return r.addBody(j, day, cluster, body)
 }
 
 // addVisibleRuns counts a day from the runs of a job, because its totals may include hidden ones.
-func (r *reporter) addVisibleRuns(j *reportedJob, day int64) error {
+func (r *reporter) addVisibleRuns(j *reportedJob, day int64) {
 	if j.recounted == day { // it has a row for each cluster
-		return nil
+		return
 	}
 	j.recounted = day
-	from, to, visible := model.StartOfDay(day), model.StartOfDay(day+1), model.DailyTotals{}
-	err := r.each(model.CountedRow+"WHERE r.job = (SELECT id FROM jobs WHERE name = ?) AND r.due >= ? AND r.due < ?", []any{j.name, model.Micros(from), model.Micros(to)},
-		func(scan func(...any) error) error {
-			return r.d.packer.CountRow(visible, r.visibility.Skip, r.visibility.Run, scan)
-		})
-	if err != nil {
-		return err
+	from, to := model.StartOfDay(day), model.StartOfDay(day+1)
+	rows := r.RunRows("runs_job", "r.job = ? AND r.due >= ? AND r.due < ?", r.JobID(j.name), model.Micros(from), model.Micros(to))
+	for k, t := range r.visibleTotals(rows, day) {
+		r.addBody(j, day, []byte(k.Cluster), t.Pack())
 	}
-	visible.KeepDays(day, day)
-	for k, t := range visible {
-		if !r.visibility.cluster(k.Cluster) {
-			continue
-		}
-		if err := r.addBody(j, day, []byte(k.Cluster), t.Pack()); err != nil {
-			return err
-		}
+	if r.visibility.day(j.name, day) != backfilledDay { // otherwise a gap would reveal the runs of the hidden job
+		r.prunedGap(&r.gaps, j.name, from, to.Add(-time.Millisecond))
 	}
-	if r.visibility.day(j.name, day) == backfilledDay { // a gap would reveal the runs of the hidden job
-		return nil
-	}
-	return r.prunedGap(&r.gaps, j.name, from, to.Add(-time.Millisecond))
 }
 
-func (r *reporter) addBody(j *reportedJob, day int64, cluster, body []byte) error {
-	f, histograms, err := model.UnpackFigures(body)
-	if err != nil {
-		return err
+// visibleTotals returns what the visible ones among rows add to a day.
+func (r *reporter) visibleTotals(rows iter.Seq[model.Row], day int64) model.DailyTotals {
+	totals := model.DailyTotals{}
+	for row := range rows {
+		if r.rowVisible(row) {
+			r.CountRow(totals, row)
+		}
 	}
-	g := r.groupOf(j, day, cluster)
+	totals.KeepDays(day, day)
+	return totals
+}
+
+func (r *reporter) addBody(j *reportedJob, day int64, cluster, body []byte) {
+	f, histograms, err := model.UnpackFigures(body)
+	r.Check(err)
+	g := model.Entry(r.groups, r.groupOf(j, day, cluster))
 	if day < r.firstDay {
 		g.previous.Add(&f)
-		return nil
+		return
 	}
 	g.Figures.Add(&f)
 	j.figures.Add(&f)
 	r.days[day-r.firstDay].Add(&f)
-	return g.AddHistograms(histograms)
+	r.Check(g.AddHistograms(histograms))
 }
 
-func (r *reporter) groupOf(j *reportedJob, day int64, cluster []byte) *reportedGroup {
-	var name string
+func (r *reporter) groupOf(j *reportedJob, day int64, cluster []byte) string {
 	switch r.request.By {
 	case admin.ByJob:
-		name = j.name
+		return j.name
 	case admin.ByCluster:
-		name = string(cluster)
+		return string(cluster)
 	default:
-		name = j.labelsOn(day)[r.label]
+		return j.labelsOn(day)[r.label]
 	}
-	g := r.groups[name]
-	if g == nil {
-		g = &reportedGroup{}
-		r.groups[name] = g
-	}
-	return g
 }
 
 // subtractStaged takes the runs out again that are due between now and to. Schedulers decide a few seconds ahead.
-func (r *reporter) subtractStaged(to time.Time) error {
-	staged := model.DailyTotals{}
-	err := r.each(model.CountedRow+"WHERE r.due > ? AND r.due < ?", []any{model.Micros(r.now), model.Micros(to)},
-		func(scan func(...any) error) error {
-			return r.d.packer.CountRow(staged, r.visibility.Skip, r.visibility.Run, scan)
-		})
-	if err != nil {
-		return err
-	}
+func (r *reporter) subtractStaged(to time.Time) {
 	today := model.DayOf(r.now)
-	staged.KeepDays(today, today)
-	for k, t := range staged {
+	staged := r.RunRows("runs_due", "r.due > ? AND r.due < ?", model.Micros(r.now), model.Micros(to))
+	for k, t := range r.visibleTotals(staged, today) {
 		j := r.job([]byte(k.Job))
-		if !r.selects(j, today) || !r.clusterVisible([]byte(k.Cluster)) {
+		if !r.selects(j, today) {
 			continue
 		}
 		var less model.Totals
 		for i, n := range t.Figures {
 			less.Figures[i] = -n
 		}
-		if err := r.addBody(j, today, []byte(k.Cluster), less.Pack()); err != nil {
-			return err
-		}
+		r.addBody(j, today, []byte(k.Cluster), less.Pack())
 	}
-	return nil
-}
-
-func (r *reporter) clusterVisible(name []byte) bool {
-	return r.visibility == nil || r.visibility.cluster(string(name))
 }
 
 // addDeadlines adds the missed deadlines of a time range, each on the day on which it has passed.
-func (r *reporter) addDeadlines(from, to time.Time) error {
+func (r *reporter) addDeadlines(from, to time.Time) {
 	var missed model.Totals
 	missed.Figures[model.MissedDeadlines] = 1
 	body := missed.Pack()
-	return r.each("SELECT job, cluster, until FROM deadlines d WHERE until >= ? AND until < ? AND NOT "+wasMet,
-		[]any{model.Micros(from), min(model.Micros(to), model.Micros(r.now))}, func(scan func(...any) error) error {
-			var name, cluster []byte
-			var until int64
-			if err := scan(&name, &cluster, &until); err != nil {
-				return err
-			}
-			j, day := r.job(name), model.Floor(until, model.OneDay)
-			if !r.selects(j, day) || !r.visibility.At(j.name, model.Instant(until)) {
-				return nil
-			}
-			return r.addBody(j, day, cluster, body)
-		})
+	const query = "SELECT job, cluster, due, until FROM deadlines WHERE until >= ? AND until < ?"
+	var name, cluster []byte
+	var due, until int64
+	for range r.Query(query, model.Micros(from), min(model.Micros(to), model.Micros(r.now))).Rows(&name, &cluster, &due, &until) {
+		j, day := r.job(name), model.Floor(until, model.OneDay)
+		if r.selects(j, day) && r.visibility.At(j.name, model.Instant(until)) && !r.wasMet(j.name, due, until) {
+			r.addBody(j, day, cluster, body)
+		}
+	}
+}
+
+// wasMet reports whether a run has met a deadline after all. A notice not_done is sent early if a run seems to be too late.
+func (r *reporter) wasMet(name string, due, until int64) bool {
+	for row := range r.RunRows("runs_job", "r.job = ? AND r.due = ? AND r.begun = 1", r.JobID(name), due) {
+		c := model.ColumnsOf(r.RunOf(row))
+		if success := model.SuccessOf(&c); success != 0 && success <= until {
+			return true
+		}
+	}
+	return false
 }
 
 // finish writes the sums into the report.
@@ -391,8 +336,3 @@ func (v *Visibility) day(name string, day int64) dayVisibility {
 	}
 	return visibleDay
 }
-
-// wasMet is the condition that a run has met a deadline d after all. A notice
-// not_done is sent early if a run seems to be too late.
-const wasMet = `EXISTS (SELECT 1 FROM jobs j CROSS JOIN runs r INDEXED BY runs_job ON r.job = j.id
-	WHERE j.name = d.job AND r.due = d.due AND r.state = 5 AND r.begun = 1 AND r.ended <= d.until)`

@@ -3,8 +3,7 @@ package read
 import (
 	"cmp"
 	"context"
-	"database/sql"
-	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -29,18 +28,17 @@ const (
 // SearchRuns returns the matching runs, latest due time first. An invalid cursor
 // causes a CursorError.
 func (d *Reader) SearchRuns(ctx context.Context, f RunSearch) (RunPage, error) {
-	page := RunPage{Runs: []model.RunRow{}}
 	after, err := parseRunCursor(f.After)
 	if err != nil {
-		return page, err
+		return RunPage{}, err
 	}
-	err = d.view(ctx, func(q *snapshot) error {
-		var failed error
-		l := &listing{details: detailsOf(q), f: &f, limit: limited(f.Limit), after: after, waits: q.situation(d.o.Now(), &failed)}
-		err := l.page(&page)
-		return cmp.Or(err, failed)
+	return view(ctx, d, func(q *snapshot) RunPage {
+		l := &listing{
+			snapshot: q, f: &f, filter: f.filter(), limit: limited(f.Limit), after: after,
+			waits: q.situation(d.o.Now()), definitions: map[string][]applied{},
+		}
+		return l.page()
 	})
-	return page, err
 }
 
 // runCursor is the position of a row in lists.
@@ -49,6 +47,8 @@ type runCursor struct {
 	key model.Key
 	any bool // false means before all rows
 }
+
+func cursorAt(row model.Row) runCursor { return runCursor{row.Due, row.Key, true} }
 
 func parseRunCursor(text string) (runCursor, error) {
 	if text == "" {
@@ -65,7 +65,7 @@ func parseRunCursor(text string) (runCursor, error) {
 	return s, nil
 }
 
-func (s *runCursor) cursor() string {
+func (s runCursor) cursor() string {
 	if s.key.Text != "" {
 		return model.Cursor(s.due, s.key.Text, "")
 	}
@@ -74,122 +74,60 @@ func (s *runCursor) cursor() string {
 
 // listing is a page of runs under construction.
 type listing struct {
-	*details
-	f     *RunSearch
-	limit int
-	after runCursor
-	waits *explain.Situation
-}
-
-// found is a row of a list.
-type found struct {
-	runCursor
-	id, job int64
-	name    string
-	cluster string
-	skips   sql.NullInt64
-	body    []byte
-}
-
-// indexScan is one way to find runs: an index, the conditions that bound the search in
-// it, and those that each row found is checked for.
-type indexScan struct {
-	index       string
-	where, rest conditions
-}
-
-// scans returns the index scans for a filter, chosen to read as few rows as possible.
-func (l *listing) scans() ([]indexScan, error) {
-	if l.f.Job != "" {
-		if l.visibility != nil && l.visibility.jobs[l.f.Job] == nil {
-			return nil, nil
-		}
-		var id int64
-		if _, err := l.first("SELECT id FROM jobs WHERE name = ?", []any{l.f.Job}, &id); err != nil {
-			return nil, err
-		}
-		way := indexScan{index: "runs_job"}
-		way.where.and("r.job = ?", id)
-		if len(l.f.States) > 0 {
-			inStates(&way.where, l.f.States)
-		}
-		return []indexScan{way}, nil
-	}
-	if len(l.f.States) == 0 || slices.Contains(l.f.States, run.StateSucceeded) {
-		way := indexScan{index: "runs_due"}
-		if len(l.f.States) > 0 {
-			inStates(&way.rest, l.f.States)
-		}
-		return []indexScan{way}, nil
-	}
-	var ways []indexScan
-	for _, s := range slices.Compact(slices.Sorted(slices.Values(admin.CandidateStates(l.f.States)))) {
-		way := indexScan{index: "runs_state"}
-		way.where.and("r.state = ? AND r.state <> 5", model.StateColumn(s))
-		ways = append(ways, way)
-	}
-	return ways, nil
-}
-
-// inStates requires one of the candidates for the states, of which there must be some.
-func inStates(where *conditions, states []run.State) {
-	var args []any
-	for _, s := range admin.CandidateStates(states) {
-		args = append(args, model.StateColumn(s))
-	}
-	where.and("r.state IN (?"+strings.Repeat(", ?", len(args)-1)+")", args...)
+	*snapshot
+	f           *RunSearch
+	filter      *admin.RunFilter
+	limit       int
+	after       runCursor
+	waits       *explain.Situation
+	definitions map[string][]applied // by job
 }
 
 // page fills a page by merging the scans, as far back as all of them were
 // searched.
-func (l *listing) page(page *RunPage) error {
-	ways, err := l.scans()
-	if err != nil {
-		return err
-	}
-	var rows []found
-	var end runCursor // the newest end of a scan that has more rows
-	for i := range ways {
-		got, until, err := l.scan(&ways[i])
-		if err != nil {
-			return err
+func (l *listing) page() RunPage {
+	page := RunPage{Runs: []model.RunRow{}}
+	var jobs []int64
+	if l.f.Job != "" {
+		if !l.visibility.Past(l.f.Job) {
+			return page
 		}
+		jobs = []int64{l.JobID(l.f.Job)}
+	}
+	var rows []model.Row
+	var end runCursor // the newest end of a scan that has more rows
+	for _, scan := range scansFor(jobs, l.filter) {
+		got, until := l.scan(scan)
 		rows = append(rows, got...)
-		if until.any && (!end.any || until.compare(&end) > 0) {
+		newest := !end.any || until.compare(end) > 0
+		if until.any && newest {
 			end = until
 		}
 	}
-	slices.SortFunc(rows, func(a, b found) int { return b.compare(&a.runCursor) })
+	slices.SortFunc(rows, func(a, b model.Row) int { return cursorAt(b).compare(cursorAt(a)) })
 	var last runCursor
-	for i := range rows {
-		if end.any && rows[i].compare(&end) < 0 {
+	for _, row := range rows {
+		if end.any && cursorAt(row).compare(end) < 0 {
 			break
 		}
-		if has, err := l.outputMatches(&rows[i]); err != nil || !has {
-			if err != nil {
-				return err
-			}
+		if l.f.Text != "" && !new(l.keptTail(l.RunOf(row))).contains(l.f.Text) {
 			continue
 		}
 		if len(page.Runs) == l.limit {
 			page.Next = last.cursor()
-			return nil
+			return page
 		}
-		row, err := l.row(&rows[i])
-		if err != nil {
-			return err
-		}
-		last = rows[i].runCursor
-		page.Runs = append(page.Runs, row)
+		last = cursorAt(row)
+		page.Runs = append(page.Runs, l.shown(row))
 	}
 	if end.any {
 		page.Next, page.Until = end.cursor(), model.Instant(end.due)
 	}
-	return nil
+	return page
 }
 
 // compare is positive if s is newer.
-func (s *runCursor) compare(other *runCursor) int {
+func (s runCursor) compare(other runCursor) int {
 	if s.due != other.due {
 		return cmp.Compare(s.due, other.due)
 	}
@@ -198,8 +136,8 @@ func (s *runCursor) compare(other *runCursor) int {
 
 // scan reads the next rows of an index scan, newest first. If there may be more, it
 // also returns where they end.
-func (l *listing) scan(way *indexScan) ([]found, runCursor, error) {
-	where := conditions{slices.Clone(way.where.parts), slices.Clone(way.where.args)}
+func (l *listing) scan(scan indexScan) (rows []model.Row, end runCursor) {
+	where := scan.where
 	if l.after.any {
 		where.and("(r.due, r.run) < (?, ?)", l.after.due, l.after.key.Column())
 	}
@@ -209,104 +147,70 @@ func (l *listing) scan(way *indexScan) ([]found, runCursor, error) {
 	if !l.f.From.IsZero() {
 		where.and("r.due >= ?", model.Micros(l.f.From))
 	}
-	var end runCursor
-	from := " FROM runs r INDEXED BY " + way.index
 	const order = " ORDER BY r.due DESC, r.run DESC"
-	rest := conditions{slices.Clone(way.rest.parts), slices.Clone(way.rest.args)}
-	l.f.more(&rest)
-	if v := l.visibility; v != nil {
-		jobs := v.ever()
-		if len(l.f.Labels) > 0 { // the filter would tell the labels of a job that has left the scope
-			jobs = v.current()
+	if l.mayPassOver(scan) {
+		lastSearched := "SELECT r.due, r.run FROM runs r INDEXED BY " + scan.index + " WHERE " + where.String() + order + " LIMIT 1 OFFSET ?"
+		end.any = l.Query(lastSearched, append(where.args, maxScanned-1)...).First(&end.due, &end.key)
+	}
+	if end.any {
+		if l.visibility != nil {
+			end.key = model.Key{Text: " "} // before all IDs, so that the cursor names no hidden run
 		}
-		rest.and("+r.job IN (SELECT id FROM jobs WHERE name IN (SELECT key FROM json_each(?)))", jobs)
+		where.and("(r.due, r.run) >= (?, ?)", end.due, end.key.Column())
 	}
-	byAttempt := admin.SelectsByAttempt(l.f.States)
-	if len(rest.parts) > 0 || byAttempt { // otherwise the page is full after as many rows as it has
-		var k any
-		cut, err := l.first("SELECT r.due, r.run"+from+" WHERE "+where.String()+order+" LIMIT 1 OFFSET ?",
-			append(slices.Clone(where.args), maxScanned-1), &end.due, &k)
-		if err != nil {
-			return nil, runCursor{}, err
-		}
-		if cut {
-			if l.visibility != nil {
-				k = " " // before all IDs, so that the cursor names no hidden run
-			}
-			end.key, end.any = model.KeyFrom(k), true
-			where.and("(r.due, r.run) >= (?, ?)", end.due, k)
-		}
-	}
-	if len(rest.parts) > 0 {
-		where.and(rest.String(), rest.args...)
-	}
-	if !l.f.findsChildren() && !byAttempt {
-		where.and(model.NotChild)
-	}
+	l.narrow(where)
 	most := l.limit + 1
 	if l.f.Text != "" {
 		most = maxScannedOutput
 	}
-	limit := l.sqlLimit(most)
-	if byAttempt {
-		limit = maxScanned
+	for row := range l.RunRows(scan.index, where.String()+order, where.args...) {
+		if !l.matches(row) {
+			continue
+		}
+		rows = append(rows, row)
+		if len(rows) == most {
+			return rows, cursorAt(row)
+		}
 	}
-	var rows []found
-	err := l.each("SELECT r.id, r.job, j.name, r.run, r.due, r.cluster, r.count, r.body"+from+" JOIN jobs j ON j.id = r.job WHERE "+
-		where.String()+order+" LIMIT ?", append(where.args, limit), func(scan func(...any) error) error {
-		var r found
-		var k any
-		if err := scan(&r.id, &r.job, &r.name, &k, &r.due, &r.cluster, &r.skips, &r.body); err != nil {
-			return err
-		}
-		if visible, err := l.rowVisible(r.name, r.id, r.due); !visible {
-			return err
-		}
-		if selected, err := l.stateMatches(&r); !selected {
-			return err
-		}
-		r.key, r.any = model.KeyFrom(k), true
-		rows = append(rows, r)
-		return enough(len(rows), most)
-	})
-	if len(rows) == most {
-		end = rows[most-1].runCursor
-	}
-	return rows, end, err
+	return rows, end
 }
 
-func (f *RunSearch) findsChildren() bool { return f.Host+f.Worker+f.Text != "" || f.ExitCode != nil }
-
-// stateMatches checks what the conditions of a scan cannot say about the state of a run.
-func (l *listing) stateMatches(f *found) (bool, error) {
-	if f.skips.Valid || !admin.SelectsByAttempt(l.f.States) {
-		return true, nil
-	}
-	var r ledger.Run
-	if err := l.d.packer.Unpack(f.body, &r); err != nil {
-		return false, fmt.Errorf("a run of %s: %w", f.name, err)
-	}
-	listed := !r.IsChild() || l.f.findsChildren()
-	inState := listed && slices.Contains(l.f.States, r.State)
-	return inState || admin.SelectedByAttempt(l.f.States, &r), nil
+// mayPassOver reports whether a filter can reject rows of the scan. Otherwise the page is full after as many rows as it has.
+func (l *listing) mayPassOver(scan indexScan) bool {
+	f := l.f
+	answeredByIndex := RunSearch{Job: f.Job, From: f.From, To: f.To, After: f.After, Limit: f.Limit, WithSkips: true, States: f.States, Labels: f.Labels}
+	checksStates := len(f.States) > 0 && scan.index == "runs_due"
+	checksJobs := len(f.Labels) > 0 || l.visibility != nil
+	return checksStates || checksJobs || admin.SelectsByAttempt(f.States) || !reflect.DeepEqual(*f, answeredByIndex)
 }
 
-// more adds the conditions that do not bound the search.
-func (f *RunSearch) more(where *conditions) {
+func (l *listing) matches(row model.Row) bool {
+	if !l.visibility.seesAllDueAt(row.Job, row.Due) && !l.rowVisible(row) {
+		return false
+	}
+	if row.IsSkip {
+		return l.filter.Matches(&ledger.Run{State: run.StateSkipped, Cluster: row.Cluster})
+	}
+	return l.filter.Matches(l.RunOf(row))
+}
+
+// filter returns what the search shares with a list. Its Worker differs: it also finds a child that still waits for its host.
+func (f *RunSearch) filter() *admin.RunFilter {
+	filter := &admin.RunFilter{States: f.States, Host: f.Host, Cluster: f.Cluster, TimerKey: f.TimerKey, Trigger: f.Trigger, ExitCode: f.ExitCode}
+	findsChildren := f.Worker != "" || f.Text != "" || f.ExitCode != nil
+	if findsChildren && f.Host == "" {
+		filter.Host = admin.AllHosts
+	}
+	return filter
+}
+
+// narrow adds the conditions that do not bound the search.
+func (l *listing) narrow(where *conditions) {
+	f := l.f
+	where.equal("r.worker", f.Worker)
+	narrow(where, l.filter)
 	if f.JobPart != "" {
 		where.and("+r.job IN (SELECT id FROM jobs WHERE instr(lower(name), lower(?)) > 0)", f.JobPart)
-	}
-	where.equal("r.cluster", f.Cluster)
-	where.equal("r.worker", f.Worker)
-	if f.Host != "" {
-		where.and("r.worker = ? AND "+model.IsChild, f.Host)
-	}
-	if f.TimerKey != "" { // as packNeeds writes it
-		where.and("instr(r.body, ?) > 0", []byte(`"timer":`+model.JSONText(f.TimerKey)))
-	}
-	where.equal("r.trigger", string(f.Trigger))
-	if f.ExitCode != nil {
-		where.and("r.exit = ?", *f.ExitCode)
 	}
 	for name, value := range f.Labels {
 		where.and("r.job IN (SELECT job FROM labels WHERE name = ? AND value = ?)", name, value)
@@ -314,48 +218,33 @@ func (f *RunSearch) more(where *conditions) {
 	if f.Text != "" {
 		where.and("EXISTS (SELECT 1 FROM tails t WHERE t.run = r.run)")
 	}
-	if !f.WithSkips || f.Worker != "" || f.Trigger != "" || f.ExitCode != nil || f.Text != "" {
+	if !f.WithSkips || f.Text != "" {
 		where.and("r.count IS NULL")
 	}
-}
-
-// row returns a row as shown in lists.
-func (l *listing) row(f *found) (model.RunRow, error) {
-	if f.skips.Valid {
-		s := ledger.Skip{Job: f.name}
-		if err := l.d.packer.UnpackSkip(f.body, &s); err != nil {
-			return model.RunRow{}, err
+	if v := l.visibility; v != nil {
+		jobs := v.ever()
+		if len(f.Labels) > 0 { // the filter would tell the labels of a job that has left the scope
+			jobs = v.current()
 		}
-		row := model.SkipRow(&s)
-		row.Cluster = f.cluster
-		return row, nil
+		where.and("+r.job IN (SELECT id FROM jobs WHERE name IN (SELECT key FROM json_each(?)))", jobs)
 	}
-	r := ledger.Run{ID: f.key.ID(), Job: f.name, Cluster: f.cluster}
-	if err := l.d.packer.Unpack(f.body, &r); err != nil {
-		return model.RunRow{}, fmt.Errorf("run %s: %w", r.ID, err)
-	}
-	l.visibility.Conceal(&r)
-	row := model.RowOf(&r)
-	def, err := l.ranBy(f.job, &r)
-	row.Version, row.Wait = def.digest, l.waits.WaitOf(&r)
-	return row, err
 }
 
-// outputMatches reports whether the stored output of a run contains the text of the
-// filter, if any.
-func (l *listing) outputMatches(f *found) (bool, error) {
-	if l.f.Text == "" {
-		return true, nil
+// shown returns a row as shown in lists.
+func (l *listing) shown(stored model.Row) model.RunRow {
+	if stored.IsSkip {
+		row := model.SkipRow(l.SkipOf(stored))
+		row.Cluster = stored.Cluster
+		return row
 	}
-	r := ledger.Run{ID: f.key.ID()}
-	if err := l.d.packer.Unpack(f.body, &r); err != nil {
-		return false, fmt.Errorf("run %s: %w", r.ID, err)
+	r := l.RunOf(stored)
+	l.visibility.Conceal(r)
+	if l.definitions[r.Job] == nil {
+		l.definitions[r.Job] = l.appliedTo(r.Job)
 	}
-	tail, err := l.tail(f.job, &r)
-	if err != nil {
-		return false, err
-	}
-	return tail.contains(l.f.Text), nil
+	row := model.RowOf(r)
+	row.Version, row.Wait = ranBy(l.definitions[r.Job], r).digest, l.waits.WaitOf(r)
+	return row
 }
 
 // contains reports whether a stream of the output contains text, ignoring case and

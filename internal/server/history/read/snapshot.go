@@ -2,68 +2,73 @@ package read
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/server/history/model"
 	"github.com/belfry-cron/belfry/internal/server/history/schema"
 )
 
 // snapshot is a query in progress. Everything it reads is from the same snapshot.
 type snapshot struct {
-	ctx   context.Context
-	stmts *schema.Statements
-	file  *File
-	d     *Reader
+	model.Store
+	file *File
+	d    *Reader
 	// visibility is that of the principal in ctx.
 	visibility *Visibility
 }
 
-// view runs a query on a snapshot of the file, for the principal in the context.
-func (d *Reader) view(ctx context.Context, answer func(*snapshot) error) error {
+// view returns what answer finds in a snapshot of the file, for the principal in the context. If the
+// snapshot has failed, it returns only the error.
+func view[T any](ctx context.Context, d *Reader, answer func(*snapshot) T) (T, error) {
+	var result, none T
+	err := d.view(ctx, func(q *snapshot) { result = answer(q) })
+	if err != nil {
+		return none, err
+	}
+	return result, nil
+}
+
+// view is for answers with several results.
+func (d *Reader) view(ctx context.Context, answer func(*snapshot)) error {
 	return d.use(func(f *File) error {
 		tx, err := f.pool.BeginTx(ctx, nil)
 		if err != nil {
 			return fmt.Errorf("reading history: %w", err)
 		}
 		defer func() { _ = tx.Rollback() }() // nothing was written
-		q := &snapshot{ctx: ctx, stmts: schema.NewStatements(tx.PrepareContext), file: f, d: d}
-		q.visibility, err = f.visibilities.get(q, access.Of(ctx).Scope)
-		if err != nil {
-			return err
-		}
-		return answer(q)
+		q := &snapshot{Store: model.Store{Statements: schema.NewStatements(tx.PrepareContext), Packer: d.packer}, file: f, d: d}
+		return q.Do(ctx, func() {
+			q.visibility = f.visibilities.get(q, access.Of(ctx).Scope)
+			if !q.Failed() {
+				answer(q)
+			}
+		})
 	})
 }
 
-// first scans the first row, and reports whether there is one.
-func (q *snapshot) first(query string, args []any, into ...any) (bool, error) {
-	found, err := q.stmts.First(q.ctx, query, args, into...)
-	if err != nil {
-		return false, fmt.Errorf("reading history: %w", err)
+// decoded returns the value of a JSON column, or zero for NULL.
+func decoded[T any](q *snapshot, body []byte) (value T) {
+	if body == nil {
+		return value
 	}
-	return found, nil
+	if err := topic.Unmarshal(body, &value); err != nil {
+		q.Check(schema.ErrBadBody)
+	}
+	return value
 }
 
-// errEnough ends each early, without an error.
-var errEnough = errors.New("enough rows")
-
-// enough returns errEnough if a query has as many rows as it wants.
-func enough(rows, wanted int) error {
-	if rows >= wanted {
-		return errEnough
+// bodiesByName decodes the rows of a query for a name and JSON.
+func bodiesByName[T any](q *snapshot, query string, args ...any) map[string]T {
+	all := map[string]T{}
+	var name string
+	var body []byte
+	for range q.Query(query, args...).Rows(&name, &body) {
+		all[name] = decoded[T](q, body)
 	}
-	return nil
-}
-
-// each calls f for every row. f must scan it.
-func (q *snapshot) each(query string, args []any, f func(scan func(...any) error) error) error {
-	err := q.stmts.Each(q.ctx, query, args, f)
-	if err != nil && !errors.Is(err, errEnough) {
-		return fmt.Errorf("reading history: %w", err)
-	}
-	return nil
+	return all
 }
 
 // The limits of pages.
@@ -85,6 +90,8 @@ type conditions struct {
 	parts []string
 	args  []any
 }
+
+func condition(part string, args ...any) *conditions { return &conditions{[]string{part}, args} }
 
 func (c *conditions) and(part string, args ...any) {
 	c.parts = append(c.parts, part)

@@ -57,18 +57,17 @@ func (d *Reader) Stats(ctx context.Context, job, cluster string, from, to time.T
 	if job != "" {
 		all[len(all)-1].To = to.UTC()
 	}
-	err := d.view(ctx, func(q *snapshot) error {
-		if job != "" || !q.countsVisible(cluster) {
-			return q.statsOfRows(job, cluster, length, all)
+	err := d.view(ctx, func(q *snapshot) {
+		add := func(at time.Time, t model.Tally) { all[(at.Unix()-from.Unix())/int64(length.Seconds())].add(t) }
+		switch {
+		case job != "" || !q.countsVisible(cluster):
+			q.statsOfRows(job, cluster, length, all)
+		case unit == time.Hour:
+			q.quarters(0, cluster, from, all[len(all)-1].To, add)
+			q.hours(cluster, from, length, all)
+		default:
+			q.minutes(cluster, from, all[len(all)-1].To, add)
 		}
-		add := func(i int64, t model.Tally) { all[i].add(t) }
-		if unit != time.Hour {
-			return q.minutes(cluster, from, all[len(all)-1].To, length, add)
-		}
-		if err := q.quarters(0, cluster, from, all[len(all)-1].To, length, add); err != nil {
-			return err
-		}
-		return q.hours(cluster, from, length, all)
 	})
 	return all, err
 }
@@ -106,43 +105,36 @@ type result struct {
 }
 
 // results passes on the visible rows that are due in a period, of a job or of all jobs of a scope ("").
-func (q *snapshot) results(job, cluster string, from, to time.Time, each func(*result)) error {
+func (q *snapshot) results(job, cluster string, from, to time.Time, each func(*result)) {
+	var id, due int64
+	var state any
+	var duration, lateness, count sql.NullInt64
 	for _, name := range q.jobsNamed(job) {
-		where := &conditions{}
-		where.and("job = (SELECT id FROM jobs WHERE name = ?) AND due >= ? AND due < ?", name, model.Micros(from), model.Micros(to))
+		if !q.visibility.Past(name) {
+			continue
+		}
+		where := condition("job = (SELECT id FROM jobs WHERE name = ?) AND due >= ? AND due < ?", name, model.Micros(from), model.Micros(to))
 		where.equal("cluster", cluster)
 		where.and(model.NotChild)
-		err := q.each("SELECT id, due, state, duration, lateness, count FROM runs INDEXED BY runs_job WHERE "+where.String(), where.args,
-			func(scan func(...any) error) error {
-				var r result
-				var id, due int64
-				var state any
-				var count sql.NullInt64
-				if err := scan(&id, &due, &state, &r.duration, &r.lateness, &count); err != nil {
-					return err
-				}
-				if visible, err := q.rowVisible(name, id, due); !visible {
-					return err
-				}
-				c := model.ClassOf(model.StateOf(state))
-				r.due, r.tally[c] = model.Instant(due), max(count.Int64, 1)
-				if c == model.ClassOther || c == model.ClassSkipped {
-					r.duration.Valid, r.lateness.Valid = false, false
-				}
-				each(&r)
-				return nil
-			})
-		if err != nil {
-			return err
+		query := "SELECT id, due, state, duration, lateness, count FROM runs INDEXED BY runs_job WHERE " + where.String()
+		for range q.Query(query, where.args...).Rows(&id, &due, &state, &duration, &lateness, &count) {
+			if !q.visibility.seesAllDueAt(name, due) && !q.rowWithIDVisible(id) {
+				continue
+			}
+			r, c := result{due: model.Instant(due)}, model.ClassOf(model.StateOf(state))
+			r.tally[c] = max(count.Int64, 1)
+			if c == model.ClassSucceeded || c == model.ClassFailed {
+				r.duration, r.lateness = duration, lateness
+			}
+			each(&r)
 		}
 	}
-	return nil
 }
 
 // statsOfRows computes buckets from results.
-func (q *snapshot) statsOfRows(job, cluster string, length time.Duration, all []Bucket) error {
+func (q *snapshot) statsOfRows(job, cluster string, length time.Duration, all []Bucket) {
 	durations, latenesses := make([][]time.Duration, len(all)), make([][]time.Duration, len(all))
-	err := q.results(job, cluster, all[0].From, all[len(all)-1].To, func(r *result) {
+	q.results(job, cluster, all[0].From, all[len(all)-1].To, func(r *result) {
 		i := r.due.Sub(all[0].From) / length
 		all[i].add(r.tally)
 		if r.duration.Valid {
@@ -156,74 +148,48 @@ func (q *snapshot) statsOfRows(job, cluster string, length time.Duration, all []
 		all[i].DurationP50, all[i].DurationP95 = quantile(durations[i], 0.5), quantile(durations[i], 0.95)
 		all[i].LatenessP50, all[i].LatenessP95 = quantile(latenesses[i], 0.5), quantile(latenesses[i], 0.95)
 	}
-	return err
 }
 
-// minutes passes on the counts of each minute and cluster, and the number of the
-// step, from from on, that the minute is in.
-func (q *snapshot) minutes(cluster string, from, to time.Time, step time.Duration, each func(i int64, t model.Tally)) error {
-	return q.tallies("SELECT minute, succeeded, failed, skipped, other FROM minutes WHERE minute >= ? AND minute < ?", nil,
-		cluster, time.Minute, from, to, step, each)
+// minutes passes on the counts of each minute and cluster.
+func (q *snapshot) minutes(cluster string, from, to time.Time, each func(time.Time, model.Tally)) {
+	where := condition("minute >= ? AND minute < ?", model.Floor(model.Micros(from), time.Minute), model.Floor(model.Micros(to), time.Minute))
+	where.equal("cluster", cluster)
+	q.tallies("minute FROM minutes", where, time.Minute, each)
 }
 
 // quarters does the same for the quarters of an hour of a job, or of all (0).
-func (q *snapshot) quarters(job int64, cluster string, from, to time.Time, step time.Duration, each func(i int64, t model.Tally)) error {
-	return q.tallies("SELECT quarter, succeeded, failed, skipped, other FROM quarters WHERE job = ? AND quarter >= ? AND quarter < ?", []any{job},
-		cluster, model.Quarter, from, to, step, each)
+func (q *snapshot) quarters(job int64, cluster string, from, to time.Time, each func(time.Time, model.Tally)) {
+	where := condition("job = ? AND quarter >= ? AND quarter < ?", job, model.Floor(model.Micros(from), model.Quarter), model.Floor(model.Micros(to), model.Quarter))
+	where.equal("cluster", cluster)
+	q.tallies("quarter FROM quarters", where, model.Quarter, each)
 }
 
-func (q *snapshot) tallies(query string, args []any, cluster string, unit time.Duration, from, to time.Time, step time.Duration, each func(i int64, t model.Tally)) error {
-	first, per := model.Floor(model.Micros(from), unit), int64(step/unit)
-	args = append(args, first, model.Floor(model.Micros(to), unit))
-	if cluster != "" {
-		query, args = query+" AND cluster = ?", append(args, cluster)
+func (q *snapshot) tallies(source string, where *conditions, unit time.Duration, each func(time.Time, model.Tally)) {
+	query := q.Query("SELECT succeeded, failed, skipped, other, "+source+" WHERE "+where.String(), where.args...)
+	var n int64
+	var t model.Tally
+	for range query.Rows(&t[model.ClassSucceeded], &t[model.ClassFailed], &t[model.ClassSkipped], &t[model.ClassOther], &n) {
+		each(model.Instant(n*unit.Microseconds()), t)
 	}
-	return q.each(query, args, func(scan func(...any) error) error {
-		var n int64
-		var t model.Tally
-		err := scan(&n, &t[model.ClassSucceeded], &t[model.ClassFailed], &t[model.ClassSkipped], &t[model.ClassOther])
-		if err == nil {
-			each((n-first)/per, t)
-		}
-		return err
-	})
 }
 
 // hours reads the quantiles of buckets that consist of whole hours.
-func (q *snapshot) hours(cluster string, from time.Time, length time.Duration, all []Bucket) error {
+func (q *snapshot) hours(cluster string, from time.Time, length time.Duration, all []Bucket) {
 	durations, latenesses := make([]model.Histogram, len(all)), make([]model.Histogram, len(all))
-	for i := range all {
-		durations[i], latenesses[i] = model.Histogram{}, model.Histogram{}
-	}
 	first, per := model.Floor(model.Micros(from), time.Hour), int64(length/time.Hour)
-	query, args := "SELECT hour, durations, latenesses FROM hours WHERE hour >= ? AND hour < ?", []any{first, first + per*int64(len(all))}
-	if cluster != "" {
-		query, args = query+" AND cluster = ?", append(args, cluster)
-	}
-	err := q.each(query, args, func(scan func(...any) error) error {
-		var hour int64
-		var d, l []byte
-		if err := scan(&hour, &d, &l); err != nil {
-			return err
-		}
+	where := condition("hour >= ? AND hour < ?", first, first+per*int64(len(all)))
+	where.equal("cluster", cluster)
+	var hour int64
+	var d, l []byte
+	for range q.Query("SELECT hour, durations, latenesses FROM hours WHERE "+where.String(), where.args...).Rows(&hour, &d, &l) {
 		i := (hour - first) / per
-		for _, h := range []struct {
-			body []byte
-			into model.Histogram
-		}{{d, durations[i]}, {l, latenesses[i]}} {
-			more, err := model.UnpackHistogram(h.body)
-			if err != nil {
-				return err
-			}
-			h.into.Merge(more)
-		}
-		return nil
-	})
+		q.Check(durations[i].AddPacked(d))
+		q.Check(latenesses[i].AddPacked(l))
+	}
 	for i := range all {
 		all[i].DurationP50, all[i].DurationP95 = durations[i].Quantile(0.5), durations[i].Quantile(0.95)
 		all[i].LatenessP50, all[i].LatenessP95 = latenesses[i].Quantile(0.5), latenesses[i].Quantile(0.95)
 	}
-	return err
 }
 
 // Hour counts the due times in an hour of a day.
@@ -265,39 +231,32 @@ func (d *Reader) Calendar(ctx context.Context, job, cluster string, from, to tim
 		hours[i].Failed += int(t[model.ClassFailed])
 		hours[i].Skipped += int(t[model.ClassSkipped])
 	}
-	err := d.view(ctx, func(q *snapshot) error {
+	err := d.view(ctx, func(q *snapshot) {
 		begin = begin.Truncate(model.Quarter)
 		if job == "" && q.countsVisible(cluster) {
-			return q.quarters(0, cluster, begin, end, model.Quarter, func(i int64, t model.Tally) { add(begin.Add(time.Duration(i)*model.Quarter), t) })
+			q.quarters(0, cluster, begin, end, add)
+			return
 		}
 		for _, name := range q.jobsNamed(job) {
-			if err := q.calendarOfJob(name, cluster, begin, end, add); err != nil {
-				return err
-			}
+			q.calendarOfJob(name, cluster, begin, end, add)
 		}
-		return nil
 	})
 	return days, err
 }
 
 // calendarOfJob passes on the counts of a job. As far as these may contain hidden runs, it
 // counts the visible rows instead.
-func (q *snapshot) calendarOfJob(name, cluster string, from, to time.Time, add func(time.Time, model.Tally)) error {
-	var id int64
-	if known, err := q.first("SELECT id FROM jobs WHERE name = ?", []any{name}, &id); err != nil || !known {
-		return err
+func (q *snapshot) calendarOfJob(name, cluster string, from, to time.Time, add func(time.Time, model.Tally)) {
+	id := q.JobID(name)
+	if id == 0 || !q.visibility.Past(name) {
+		return
 	}
 	if v := q.visibility; v != nil {
-		if v.jobs[name] == nil {
-			return nil
-		}
 		until := model.Instant(min(max(v.jobs[name].clear, model.Micros(from)), model.Micros(to))).Add(model.Quarter - 1).Truncate(model.Quarter)
-		if err := q.results(name, cluster, from, until, func(r *result) { add(r.due, r.tally) }); err != nil {
-			return err
-		}
+		q.results(name, cluster, from, until, func(r *result) { add(r.due, r.tally) })
 		from = until
 	}
-	return q.quarters(id, cluster, from, to, model.Quarter, func(i int64, t model.Tally) { add(from.Add(time.Duration(i)*model.Quarter), t) })
+	q.quarters(id, cluster, from, to, add)
 }
 
 func dateOf(t time.Time) string { return t.Format(time.DateOnly) }

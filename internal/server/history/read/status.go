@@ -54,10 +54,15 @@ func (d *Reader) StatusOf(ctx context.Context, o *Overview, now time.Time) (admi
 	if d.o.Standby != nil {
 		v.Facts.Standby = d.o.Standby(ctx)
 	}
-	links, linksErr := d.Links(ctx)
 	members, membersErr := d.Members(ctx, admin.MemberFilter{})
-	v.Facts.Graph, v.Facts.Members = links.Graph, members
-	if err := cmp.Or(linksErr, membersErr, d.surveyTroubled(ctx, o, &v), d.surveyDemanding(ctx, &v), d.surveyHostsAndLocks(ctx, &v)); err != nil {
+	surveyErr := d.view(ctx, func(q *snapshot) {
+		v.Facts.Graph, v.Facts.Members = q.links().Graph, members
+		q.surveyTroubled(o, &v)
+		q.surveyDemanding(&v)
+		v.Facts.Jobs = append(v.Facts.Jobs, q.hostFacts()...)
+		v.Locks = q.locks()
+	})
+	if err := cmp.Or(membersErr, surveyErr); err != nil {
 		return admin.Status{}, fmt.Errorf("reading the status: %w", err)
 	}
 	return status.Of(ctx, d, &v)
@@ -72,13 +77,9 @@ func (d *Reader) Delivery(ctx context.Context) *diagnosis.Delivery {
 }
 
 // surveyTroubled adds the jobs that may need attention. Reading all would be too slow, so o says where to look.
-func (d *Reader) surveyTroubled(ctx context.Context, o *Overview, v *status.Survey) error {
+func (q *snapshot) surveyTroubled(o *Overview, v *status.Survey) {
 	var searches []JobSearch
-	lost, err := d.jobsWithLostCommands(ctx)
-	if err != nil {
-		return err
-	}
-	if len(lost) > 0 {
+	if lost := q.jobsWithLostCommands(); len(lost) > 0 {
 		searches = append(searches, JobSearch{Names: lost, Limit: admin.MaxTroubled})
 	}
 	for _, names := range o.First {
@@ -93,10 +94,7 @@ func (d *Reader) surveyTroubled(ctx context.Context, o *Overview, v *status.Surv
 	}
 	rows := map[string]*JobRow{}
 	for _, search := range searches {
-		page, err := d.SearchJobs(ctx, search, v.Facts.Now)
-		if err != nil {
-			return err
-		}
+		page := q.searchJobs(&search, v.Facts.Now)
 		for i := range page.Jobs {
 			rows[page.Jobs[i].Job.Job.Name] = &page.Jobs[i]
 		}
@@ -106,18 +104,13 @@ func (d *Reader) surveyTroubled(ctx context.Context, o *Overview, v *status.Surv
 		jobs = append(jobs, rows[name].state())
 	}
 	if c.Late > 0 {
-		err = d.view(ctx, func(q *snapshot) error { return q.addAttempts(jobs) })
+		q.addAttempts(jobs)
 	}
 	v.SetJobs(jobs)
-	return err
 }
 
 // addAttempts sets Active of the jobs to their started runs, and for late ones the dispatched run that should start first.
-func (q *snapshot) addAttempts(jobs []admin.JobState) error {
-	started, err := q.startedRuns(diagnosedRuns)
-	if err != nil {
-		return err
-	}
+func (q *snapshot) addAttempts(jobs []admin.JobState) {
 	active := map[string][]jobstate.Active{}
 	add := func(runs []ledger.Run, p phase.Phase) {
 		for i := range runs {
@@ -126,64 +119,49 @@ func (q *snapshot) addAttempts(jobs []admin.JobState) error {
 			active[r.Job] = append(active[r.Job], jobstate.Active{Phase: p, Attempt: last.Number, Holder: last.Worker, Host: r.Host})
 		}
 	}
-	add(started, phase.Running)
+	add(q.runsIn(run.StateStarted, diagnosedRuns), phase.Running)
 	for i := range jobs {
 		name := jobs[i].Job.Job.Name
 		if jobs[i].Late {
-			where := &conditions{}
-			where.and("j.name = ? AND r.waits IS NOT NULL AND r.state IN (?, ?)", name, model.StateColumn(run.StateQueued), model.StateColumn(run.StateClaimed))
-			next, err := q.runs(where, "r.waits", 1)
-			if err != nil {
-				return err
-			}
-			add(next, phase.Dispatched)
+			where := condition("j.name = ? AND r.waits IS NOT NULL AND r.state IN (?, ?)", name, model.StateColumn(run.StateQueued), model.StateColumn(run.StateClaimed))
+			add(q.runs(where, "r.waits", 1), phase.Dispatched)
 		}
 		jobs[i].Active = active[name]
 	}
-	return nil
 }
 
 // surveyDemanding adds the first jobs of each demand in the table traits.
-func (d *Reader) surveyDemanding(ctx context.Context, v *status.Survey) error {
-	return d.view(ctx, func(q *snapshot) error {
-		known, current := *cmp.Or(q.file.demands.Load(), new(map[int64]diagnosis.Job)), map[int64]diagnosis.Job{}
-		for demand := int64(-1); ; {
-			var example string
-			const next = `SELECT t.demand, t.name FROM traits t CROSS JOIN jobs j ON j.name = t.name AND j.digest = t.digest
-				WHERE t.demand > ? ORDER BY t.demand LIMIT 1`
-			found, err := q.first(next, []any{demand}, &demand, &example)
-			if err != nil || !found {
-				q.file.demands.Store(&current)
-				return err
+func (q *snapshot) surveyDemanding(v *status.Survey) {
+	const next = `SELECT t.demand, t.name FROM traits t CROSS JOIN jobs j ON j.name = t.name AND j.digest = t.digest
+		WHERE t.demand > ? ORDER BY t.demand LIMIT 1`
+	known, current := *cmp.Or(q.file.demands.Load(), new(map[int64]diagnosis.Job)), map[int64]diagnosis.Job{}
+	var example string
+	for demand := int64(-1); q.Query(next, demand).First(&demand, &example); {
+		facts, cached := known[demand]
+		if !cached {
+			j := q.currentDefinition(example)
+			if j == nil || q.Failed() {
+				return
 			}
-			facts, decoded := known[demand]
-			if !decoded {
-				j, err := q.currentDefinition(example)
-				if err != nil || j == nil {
-					return err
-				}
-				facts = diagnosis.JobOf(j, false)
-			}
-			current[demand] = facts
-			if err := q.addFirstJobs(&v.Facts, demand, facts); err != nil {
-				return err
-			}
+			facts = diagnosis.JobOf(j, false)
 		}
-	})
+		current[demand] = facts
+		q.addFirstJobs(&v.Facts, demand, facts)
+	}
+	q.file.demands.Store(&current)
 }
 
 // addFirstJobs adds the first visible jobs with a demand, which all have the facts of j. Stopped jobs do not take the places of others.
-func (q *snapshot) addFirstJobs(to *diagnosis.Facts, demand int64, j diagnosis.Job) error {
+func (q *snapshot) addFirstJobs(to *diagnosis.Facts, demand int64, j diagnosis.Job) {
 	const query = "SELECT t.name, j.paused <> 0 OR j.aside <> '' FROM traits t CROSS JOIN jobs j ON j.name = t.name WHERE t.demand = ? ORDER BY t.name"
 	added := map[bool]int{} // by whether they are stopped
-	return q.each(query, []any{demand}, func(scan func(...any) error) error {
-		if err := scan(&j.Name, &j.Paused); err != nil {
-			return err
-		}
+	for range q.Query(query, demand).Rows(&j.Name, &j.Paused) {
 		if q.visibility.Job(j.Name) && added[j.Paused] < diagnosis.GroupSize {
 			to.Jobs = append(to.Jobs, j)
 			added[j.Paused]++
 		}
-		return enough(added[false], diagnosis.GroupSize)
-	})
+		if added[false] == diagnosis.GroupSize {
+			return
+		}
+	}
 }

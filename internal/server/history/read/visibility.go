@@ -158,7 +158,29 @@ func (v *Visibility) Skip(s *ledger.Skip) bool { return v.At(s.Job, s.At) }
 
 // cluster reports whether the scope allows a cluster. Runs that were never dispatched have none.
 func (v *Visibility) cluster(name string) bool {
-	return name == "" || v.scope.CoversCluster(name)
+	return v == nil || name == "" || v.scope.CoversCluster(name)
+}
+
+// seesAllDueAt reports whether the due time alone makes a run of a job visible.
+func (v *Visibility) seesAllDueAt(name string, due int64) bool {
+	if v == nil {
+		return true
+	}
+	return v.jobs[name] != nil && due >= v.jobs[name].clear
+}
+
+// scopeFields are the fields of a definition that scopes are about. Decoding all would take five times as long.
+type scopeFields struct {
+	Cluster string            `json:"cluster"`
+	Labels  map[string]string `json:"labels"`
+}
+
+// scopeFieldsOf decodes a body of the table contents.
+func (q *snapshot) scopeFieldsOf(body []byte) scopeFields {
+	type record struct {
+		Job scopeFields `json:"job"`
+	}
+	return decoded[record](q, body).Job
 }
 
 // revision returns the revision at an offset of the jobs topic as the principal sees it. A
@@ -183,10 +205,7 @@ func (v *Visibility) revision(name string, offset int64) (visible, removed bool)
 // side reports whether the scope covers the definition on one side of an audit record, and
 // whether that contains one. Long definitions are left out.
 func (v *Visibility) side(value jsontext.Value) (covered, known bool) {
-	var j struct {
-		Cluster string            `json:"cluster"`
-		Labels  map[string]string `json:"labels"`
-	}
+	var j scopeFields
 	known = json.Unmarshal(value, &j) == nil && j.Cluster != ""
 	return known && v.scope.Covers(j.Cluster, j.Labels), known
 }
@@ -197,38 +216,29 @@ func changesDefinition(r *audit.Record) bool {
 
 // Visibility returns the Visibility of the principal in the context. It is the same pointer
 // until a job changes.
-func (d *Reader) Visibility(ctx context.Context) (v *Visibility, err error) {
-	err = d.view(ctx, func(q *snapshot) error {
-		v = q.visibility
-		return nil
-	})
-	return v, err
+func (d *Reader) Visibility(ctx context.Context) (*Visibility, error) {
+	return view(ctx, d, func(q *snapshot) *Visibility { return q.visibility })
 }
 
 // audited returns the revisions before the first definition that the file has. After
 // compaction, a rebuilt file only gets the latest one, but the audit log outlasts the runs.
-func (v *Visibility) audited(q *snapshot, name string, first int64) ([]revision, error) {
-	var all []revision
-	err := q.each("SELECT at, body FROM entries INDEXED BY entries_job WHERE kind = ? AND job = ? AND at <= ? ORDER BY at, id",
-		[]any{string(model.KindAudit), name, first}, func(scan func(...any) error) error {
-			var at int64
-			var body []byte
-			if err := scan(&at, &body); err != nil {
-				return err
-			}
-			r, _ := topic.DecodeAudit(body) // an unreadable one has no action
-			if !changesDefinition(&r) {
-				return nil
-			}
-			if len(all) == 0 && len(r.Before) > 0 {
-				covered, _ := v.side(r.Before)
-				all = append(all, revision{offset: -1, covered: covered})
-			}
-			if at < first {
-				covered, _ := v.side(r.After)
-				all = append(all, revision{at: at, offset: -1, covered: covered, removed: r.Action == audit.JobDelete})
-			}
-			return nil
-		})
-	return all, err
+func (v *Visibility) audited(q *snapshot, name string, first int64) (all []revision) {
+	const query = "SELECT at, body FROM entries INDEXED BY entries_job WHERE kind = ? AND job = ? AND at <= ? ORDER BY at, id"
+	var at int64
+	var body []byte
+	for range q.Query(query, string(model.KindAudit), name, first).Rows(&at, &body) {
+		r, _ := topic.DecodeAudit(body) // an unreadable one has no action
+		if !changesDefinition(&r) {
+			continue
+		}
+		if len(all) == 0 && len(r.Before) > 0 {
+			covered, _ := v.side(r.Before)
+			all = append(all, revision{offset: -1, covered: covered})
+		}
+		if at < first {
+			covered, _ := v.side(r.After)
+			all = append(all, revision{at: at, offset: -1, covered: covered, removed: r.Action == audit.JobDelete})
+		}
+	}
+	return all
 }

@@ -1,7 +1,6 @@
 package read
 
 import (
-	"database/sql"
 	"fmt"
 	"maps"
 	"slices"
@@ -30,33 +29,30 @@ type visibilityCache struct {
 	rewound atomic.Bool
 }
 
-// get returns the Visibility of a scope in a snapshot.
-func (c *visibilityCache) get(q *snapshot, scope access.Scope) (*Visibility, error) {
+// get returns the Visibility of a scope in a snapshot. It must not be used if the snapshot has failed.
+func (c *visibilityCache) get(q *snapshot, scope access.Scope) *Visibility {
 	if scope.Whole() {
-		return nil, nil
+		return nil
 	}
 	v := &Visibility{scope: scope}
-	_, err := q.first("SELECT coalesce(sum(next), 0), count(*), coalesce(min(next), 0) FROM offsets WHERE topic = ?",
-		[]any{q.d.o.Names.Jobs()}, &v.folded, &v.partitions, &v.lowest)
-	if err != nil {
-		return nil, err
-	}
+	q.Query("SELECT coalesce(sum(next), 0), count(*), coalesce(min(next), 0) FROM offsets WHERE topic = ?", q.d.o.Names.Jobs()).
+		First(&v.folded, &v.partitions, &v.lowest)
 	v.scope.Chosen = nil
 	key, chosen := fmt.Sprintf("%q", scope), access.Scope{Labels: scope.Chosen}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	cached := c.byScope[key]
 	if cached != nil && cached.folded == v.folded {
-		return cached, nil
+		return cached
 	}
 	if c.canUpdate(cached, v) {
-		err = v.update(q, chosen, cached)
+		v.update(q, chosen, cached)
 	} else {
 		v.jobs, v.loadedAt = map[string]*timeline{}, time.Now()
-		err = v.load(q, chosen, "")
+		v.load(q, chosen, "")
 	}
-	if err != nil {
-		return nil, err
+	if q.Failed() {
+		return v
 	}
 	v.ever = sync.OnceValue(func() string { return v.clearTimes(v.Past) })
 	v.current = sync.OnceValue(func() string { return v.clearTimes(v.Job) })
@@ -64,7 +60,7 @@ func (c *visibilityCache) get(q *snapshot, scope access.Scope) (*Visibility, err
 		c.byScope = map[string]*Visibility{}
 	}
 	c.byScope[key] = v
-	return v, nil
+	return v
 }
 
 // canUpdate reports whether v can take the unchanged jobs from cached, which may be nil.
@@ -73,7 +69,7 @@ func (c *visibilityCache) canUpdate(cached, v *Visibility) bool {
 }
 
 // update takes the timelines from cached, and reads those that may differ. cached may be from a later snapshot than q.
-func (v *Visibility) update(q *snapshot, chosen access.Scope, cached *Visibility) error {
+func (v *Visibility) update(q *snapshot, chosen access.Scope, cached *Visibility) {
 	since := min(cached.lowest, v.lowest)
 	v.jobs, v.loadedAt = maps.Clone(cached.jobs), cached.loadedAt
 	var ahead []string
@@ -83,35 +79,25 @@ func (v *Visibility) update(q *snapshot, chosen access.Scope, cached *Visibility
 			ahead = append(ahead, name)
 		}
 	}
-	return v.load(q, chosen, `WHERE d.job IN (SELECT job FROM definitions WHERE offset >= ?
+	v.load(q, chosen, `WHERE d.job IN (SELECT job FROM definitions WHERE offset >= ?
 		UNION SELECT id FROM jobs WHERE name IN (SELECT value FROM json_each(?)))`, since, model.JSONText(ahead))
 }
 
 // load reads the timelines of the jobs that a condition selects. It keeps those whose last definition is in chosen.
-func (v *Visibility) load(q *snapshot, chosen access.Scope, where string, args ...any) error {
+func (v *Visibility) load(q *snapshot, chosen access.Scope, where string, args ...any) {
 	all, isChosen := map[string][]revision{}, map[string]bool{}
-	err := q.each(`SELECT j.name, d.offset, d.applied, d.version, c.body FROM definitions d JOIN jobs j ON j.id = d.job
-		LEFT JOIN contents c ON c.digest = d.digest `+where+` ORDER BY d.job, d.offset`, args, func(scan func(...any) error) error {
-		var name string
-		var r revision
-		var version sql.NullString
-		var body []byte
-		if err := scan(&name, &r.offset, &r.at, &version, &body); err != nil {
-			return err
-		}
-		r.version, r.removed = version.String, body == nil
+	query := `SELECT j.name, d.offset, d.applied, coalesce(d.version, ''), c.body FROM definitions d JOIN jobs j ON j.id = d.job
+		LEFT JOIN contents c ON c.digest = d.digest ` + where + " ORDER BY d.job, d.offset"
+	var name, version string
+	var offset, at int64
+	var body []byte
+	for range q.Query(query, args...).Rows(&name, &offset, &at, &version, &body) {
+		r := revision{at: at, offset: offset, version: version, removed: body == nil}
 		if !r.removed {
-			j, err := model.DefinitionOf(body)
-			if err != nil {
-				return err
-			}
+			j := q.scopeFieldsOf(body)
 			r.covered, isChosen[name] = v.scope.Covers(j.Cluster, j.Labels), chosen.Covers(j.Cluster, j.Labels)
 		}
 		all[name] = append(all[name], r)
-		return nil
-	})
-	if err != nil {
-		return err
 	}
 	for name, revisions := range all {
 		everCovered := slices.ContainsFunc(revisions, func(r revision) bool { return r.covered })
@@ -119,13 +105,8 @@ func (v *Visibility) load(q *snapshot, chosen access.Scope, where string, args .
 			delete(v.jobs, name)
 			continue
 		}
-		earlier, err := v.audited(q, name, revisions[0].at)
-		if err != nil {
-			return err
-		}
-		v.jobs[name] = newTimeline(append(earlier, revisions...))
+		v.jobs[name] = newTimeline(append(v.audited(q, name, revisions[0].at), revisions...))
 	}
-	return nil
 }
 
 // clearTimes returns a JSON object from the names of the wanted jobs to timeline.clear.

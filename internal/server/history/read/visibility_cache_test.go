@@ -51,10 +51,7 @@ func visibilityOf(t *testing.T, d *Reader, scope access.Scope) *Visibility {
 
 func loadedVisibility(t *testing.T, d *Reader, scope access.Scope) (v *Visibility) {
 	t.Helper()
-	require.NoError(t, d.view(t.Context(), func(q *snapshot) (err error) {
-		v, err = new(visibilityCache).get(q, scope)
-		return err
-	}))
+	require.NoError(t, d.view(t.Context(), func(q *snapshot) { v = new(visibilityCache).get(q, scope) }))
 	return v
 }
 
@@ -95,4 +92,16 @@ func TestAChangeDoesNotReloadTheVisibilityOfAllJobs(t *testing.T) {
 	require.Same(t, before.jobs["job-0"], after.jobs["job-0"])
 	require.True(t, before.Job("job-1"))
 	require.False(t, after.Job("job-1"))
+}
+
+func TestAFailedQueryCachesNoVisibility(t *testing.T) {
+	d, apply := newHistory(t)
+	scope := access.Scope{Labels: map[string]string{"team": "red"}}
+	apply("job-1", new(teamJob(1, "red")), day())
+	require.Error(t, d.view(t.Context(), func(q *snapshot) {
+		q.Query("SELECT 1 FROM missing").Int()
+		q.file.visibilities.get(q, scope)
+		require.Empty(t, q.file.visibilities.byScope)
+	}))
+	require.True(t, visibilityOf(t, d, scope).Job("job-1"))
 }

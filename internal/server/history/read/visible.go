@@ -29,7 +29,7 @@ func (q *snapshot) everVisible(where *conditions, column string) {
 }
 
 // sqlLimit returns the LIMIT of a query for n visible rows. With a scope there is none, and the
-// caller stops with errEnough.
+// caller stops reading.
 func (q *snapshot) sqlLimit(n int) int {
 	if q.visibility != nil {
 		return -1
@@ -39,54 +39,51 @@ func (q *snapshot) sqlLimit(n int) int {
 
 // runVisible checks a run that a record names. If the file does not have it, it checks
 // what the record says about it.
-func (q *snapshot) runVisible(named ledger.Run) (bool, error) {
-	err := q.eachRun("r.run = ? AND j.name = ?", []any{model.KeyOf(named.ID).Column(), named.Job}, func(r *ledger.Run) error {
-		named = *r
-		return nil
-	})
-	return err == nil && q.visibility.Run(&named), err
+func (q *snapshot) runVisible(named ledger.Run) bool {
+	for row := range q.RunRows("", "r.run = ? AND j.name = ?", model.KeyOf(named.ID).Column(), named.Job) {
+		return q.rowVisible(row)
+	}
+	return q.visibility.Run(&named)
 }
 
-// rowVisible checks a row of the table runs. It only reads the body if the due time does not decide.
-func (q *snapshot) rowVisible(name string, id, due int64) (bool, error) {
-	if q.visibility == nil {
-		return true, nil
+// visibleRun returns the run of a row as the principal sees it, or nil.
+func (q *snapshot) visibleRun(row model.Row) *ledger.Run {
+	r := q.RunOf(row)
+	if !q.visibility.Run(r) {
+		return nil
 	}
-	t := q.visibility.jobs[name]
-	if t == nil || due >= t.clear {
-		return t != nil, nil
+	q.visibility.Conceal(r)
+	return r
+}
+
+// rowVisible checks a run or a skip.
+func (q *snapshot) rowVisible(row model.Row) bool {
+	if row.IsSkip {
+		return q.visibility.cluster(row.Cluster) && q.visibility.Skip(q.SkipOf(row))
 	}
-	r := ledger.Run{Job: name}
-	var skips sql.NullInt64
-	var body []byte
-	if _, err := q.first("SELECT cluster, count, body FROM runs WHERE id = ?", []any{id}, &r.Cluster, &skips, &body); err != nil {
-		return false, err
-	}
-	if skips.Valid {
-		s := ledger.Skip{Job: name}
-		err := q.d.packer.UnpackSkip(body, &s)
-		return err == nil && q.visibility.cluster(r.Cluster) && q.visibility.Skip(&s), err
-	}
-	err := q.d.packer.Unpack(body, &r)
-	return err == nil && q.visibility.Run(&r), err
+	return q.visibility == nil || q.visibility.Run(q.RunOf(row))
+}
+
+func (q *snapshot) rowWithIDVisible(id int64) bool {
+	return slices.ContainsFunc(slices.Collect(q.RunRows("", "r.id = ?", id)), q.rowVisible)
 }
 
 // letterVisible checks a dead letter. Those about unreadable records can contain any job.
-func (q *snapshot) letterVisible(l *admin.DeadLetter) (bool, error) {
+func (q *snapshot) letterVisible(l *admin.DeadLetter) bool {
 	if q.visibility == nil || l.Run == nil {
-		return q.visibility == nil || l.Timer != nil && q.visibility.At(l.Job, l.At), nil
+		return q.visibility == nil || l.Timer != nil && q.visibility.At(l.Job, l.At)
 	}
 	at := startOf(l.Outcome, cmp.Or(l.Run.StagedAt, l.At))
 	if !q.visibility.At(l.Job, at) || !q.visibility.cluster(l.Run.Cluster) {
-		return false, nil
+		return false
 	}
 	return q.runVisible(ledger.Run{ID: l.Run.ID, Job: l.Job, Due: l.Run.Due, Trigger: l.Run.Trigger, EndedAt: at})
 }
 
 // entryVisible checks an audit record or a notice. Unreadable ones are hidden.
-func (q *snapshot) entryVisible(kind model.Kind, e *admin.Entry) (bool, error) {
+func (q *snapshot) entryVisible(kind model.Kind, e *admin.Entry) bool {
 	if q.visibility == nil {
-		return true, nil
+		return true
 	}
 	if kind == model.KindNotice {
 		return q.noticeVisible(e)
@@ -94,9 +91,9 @@ func (q *snapshot) entryVisible(kind model.Kind, e *admin.Entry) (bool, error) {
 	r, err := topic.DecodeAudit(e.Record)
 	switch {
 	case err != nil || changesDefinition(&r):
-		return err == nil && q.visibility.edit(&r), nil
+		return err == nil && q.visibility.edit(&r)
 	case r.Run == "" || !q.visibility.At(r.Job, r.At):
-		return q.visibility.At(r.Job, r.At), nil
+		return q.visibility.At(r.Job, r.At)
 	}
 	named := ledger.Run{ID: r.Run, Job: r.Job, Due: r.At, EndedAt: r.At}
 	aboutOldRun := []audit.Action{audit.RunCancel, audit.RunDiscard, audit.RunMarkSucceeded, audit.RunDeleteOutput}
@@ -106,13 +103,13 @@ func (q *snapshot) entryVisible(kind model.Kind, e *admin.Entry) (bool, error) {
 	return q.runVisible(named)
 }
 
-func (q *snapshot) noticeVisible(e *admin.Entry) (bool, error) {
-	n, err := q.toldNotice(e)
-	if err != nil || !q.visibility.At(n.Job, n.At) || !q.visibility.At(e.Job, e.At) || !q.visibility.cluster(n.Cluster) {
-		return false, err
+func (q *snapshot) noticeVisible(e *admin.Entry) bool {
+	n := q.toldNotice(e)
+	if !q.visibility.At(n.Job, n.At) || !q.visibility.At(e.Job, e.At) || !q.visibility.cluster(n.Cluster) {
+		return false
 	}
 	if n.Run == "" {
-		return true, nil
+		return true
 	}
 	return q.runVisible(ledger.Run{ID: n.Run, Job: n.Job, Due: n.Due, Trigger: n.Trigger, EndedAt: startOf(n.Outcome, n.At)})
 }
@@ -136,31 +133,28 @@ func (v *Visibility) edit(r *audit.Record) bool {
 
 // toldNotice returns the notice of an entry. For the result of a delivery, which does not name
 // the run, that is the delivered notice if it may be hidden. An unreadable one is zero.
-func (q *snapshot) toldNotice(e *admin.Entry) (run.Notice, error) {
+func (q *snapshot) toldNotice(e *admin.Entry) run.Notice {
 	n, _ := topic.DecodeNotice(e.Record)
 	if t := q.visibility.jobs[e.Job]; t == nil || n.Type == run.NoticeTold || n.ID == "" || model.Micros(e.At) >= t.clear {
-		return n, nil
+		return n
 	}
-	var told run.Notice
 	const query = "SELECT body FROM entries INDEXED BY entries_job WHERE kind = ? AND job = ? AND at > ? ORDER BY at"
-	err := q.each(query, []any{string(model.KindNotice), e.Job, model.Micros(e.At.Add(-aftermath))}, func(scan func(...any) error) error {
-		var body sql.RawBytes
-		if err := scan(&body); err != nil || !topic.MayContain(body, n.ID) {
-			return err
+	var body sql.RawBytes
+	for range q.Query(query, string(model.KindNotice), e.Job, model.Micros(e.At.Add(-aftermath))).Rows(&body) {
+		if !topic.MayContain(body, n.ID) {
+			continue
 		}
-		if other, _ := topic.DecodeNotice(body); other.ID == n.ID {
-			told = other
-			return errEnough
+		if told, _ := topic.DecodeNotice(body); told.ID == n.ID {
+			return told
 		}
-		return nil
-	})
-	return told, err
+	}
+	return run.Notice{}
 }
 
 // VisibleChange returns a change as the principal in the context sees it, or nil.
 func (d *Reader) VisibleChange(ctx context.Context, c *model.Change) (*model.Change, error) {
-	visible := false
-	err := d.view(ctx, func(q *snapshot) (err error) {
+	return view(ctx, d, func(q *snapshot) *model.Change {
+		visible := false
 		v := q.visibility
 		switch {
 		case v == nil:
@@ -170,13 +164,13 @@ func (d *Reader) VisibleChange(ctx context.Context, c *model.Change) (*model.Cha
 			b.JobFiles, concealed.Heartbeat = b.JobFiles.Concealed(), &b
 			c, visible = &concealed, true
 		case c.Dead != nil:
-			visible, err = q.letterVisible(c.Dead)
+			visible = q.letterVisible(c.Dead)
 		case c.Entry != nil:
-			visible, err = q.entryVisible(c.Kind, c.Entry)
+			visible = q.entryVisible(c.Kind, c.Entry)
 		case c.Row != nil && c.Row.Skip != nil:
 			visible = v.cluster(c.Cluster) && v.Skip(c.Row.Skip)
 		case c.Row != nil && v.cluster(c.Cluster):
-			visible, err = q.runVisible(ledger.Run{ID: c.Run, Job: c.Job, Due: c.Row.Due, EndedAt: c.Row.Due})
+			visible = q.runVisible(ledger.Run{ID: c.Run, Job: c.Job, Due: c.Row.Due, EndedAt: c.Row.Due})
 		case c.Kind == model.KindJob && c.Topic == d.o.Names.Jobs():
 			var removed bool
 			if visible, removed = v.revision(c.Job, c.Offset); removed {
@@ -185,15 +179,11 @@ func (d *Reader) VisibleChange(ctx context.Context, c *model.Change) (*model.Cha
 		case c.Kind == model.KindJob:
 			visible = v.Job(c.Job)
 		}
-		if visible {
-			c = v.concealedChange(c)
+		if !visible {
+			return nil
 		}
-		return err
+		return v.concealedChange(c)
 	})
-	if err != nil || !visible {
-		return nil, err
-	}
-	return c, nil
 }
 
 // HiddenSkip reports whether s is hidden from the principal in the context, or may be.
@@ -208,83 +198,88 @@ type summaries struct {
 	args  []any
 }
 
-// summariesOf returns the summaries of a job, or of all (""). With a scope, those of hidden jobs
+// summariesOf returns the summaries of some jobs, or of all if there are no names. With a scope, those of hidden jobs
 // are missing, and the others leave out hidden runs. Queries about jobs join it.
-func (q *snapshot) summariesOf(name string) (summaries, error) {
+func (q *snapshot) summariesOf(names []string) summaries {
 	v := q.visibility
 	if v == nil {
-		return summaries{table: "stands"}, nil
+		return summaries{table: "stands"}
 	}
 	jobs := v.current()
-	if name != "" {
-		if jobs = "{}"; v.Job(name) {
-			jobs = model.JSONText(map[string]int64{name: v.jobs[name].clear})
+	if len(names) > 0 {
+		clearTimes := map[string]int64{}
+		for _, name := range v.visibleJobs(names) {
+			clearTimes[name] = v.jobs[name].clear
 		}
+		jobs = model.JSONText(clearTimes)
 	}
-	var stored []int64
-	var corrected [][]any
-	err := q.each(`SELECT j.id, j.name, s.running + s.queued, coalesce(s.last_success, 0), coalesce(s.last_end, 0), s.overdue,
+	const query = `SELECT j.id, j.name, s.running, s.queued, coalesce(s.last_success, 0), coalesce(s.last_end, 0), s.overdue,
 		coalesce(s.last_success < v.value OR s.last_end < v.value, 0) OR EXISTS (SELECT 1 FROM runs WHERE job = j.id AND due < v.value)
-		FROM json_each(?) v CROSS JOIN jobs j ON j.name = v.key CROSS JOIN stands s ON s.job = j.id`, []any{jobs}, func(scan func(...any) error) error {
-		var id, unfinished int64
-		var name string
-		var all model.Summary
-		var overdue any
-		var unclear bool
-		if err := scan(&id, &name, &unfinished, &all.LastSuccess, &all.LastEnd, &overdue, &unclear); err != nil {
-			return err
-		}
+		FROM json_each(?) v CROSS JOIN jobs j ON j.name = v.key CROSS JOIN stands s ON s.job = j.id`
+	var (
+		stored    []int64
+		corrected [][]any
+		id        int64
+		name      string
+		all       model.Summary
+		overdue   any
+		unclear   bool
+	)
+	for range q.Query(query, jobs).Rows(&id, &name, &all.Running, &all.Queued, &all.LastSuccess, &all.LastEnd, &overdue, &unclear) {
 		if !unclear {
 			stored = append(stored, id)
-			return nil
+			continue
 		}
-		s, err := q.visibleSummary(id, name, &all, unfinished > 0)
+		s := q.visibleSummary(id, name, &all)
 		corrected = append(corrected, []any{
-			id, hex.EncodeToString(model.PackStrip(s.Strip)), s.Failures(), s.Running, s.Queued, s.LastSuccess, s.LastEnd, model.Nullable(s.Oldest, s.Oldest != 0), overdue,
+			id, hex.EncodeToString(model.PackStrip(s.Strip)), s.Failures(), s.Running, s.Queued, s.LastSuccess, s.LastEnd, model.NullIfZero(s.Oldest), overdue,
 		})
-		return err
-	})
+	}
 	return summaries{
 		`(SELECT job, strip, failures, running, queued, last_success, last_end, oldest, overdue FROM stands
 		WHERE job IN (SELECT value FROM json_each(?)) UNION ALL
 		SELECT value->>0, unhex(value->>1), value->>2, value->>3, value->>4, value->>5, value->>6, value->>7, value->>8 FROM json_each(?))`,
 		[]any{model.JSONText(stored), model.JSONText(corrected)},
-	}, err
+	}
 }
 
 // visibleSummary computes the summary of a job from the visible runs of its strip and, if there are
-// any, its unfinished ones. all has the last success and the last end of all its runs.
-func (q *snapshot) visibleSummary(id int64, name string, all *model.Summary, unfinished bool) (*model.Summary, error) {
-	s, hidden := &model.Summary{Marked: map[run.ID]int64{}}, false
-	err := q.eachRun("r.job = ? AND r.begun = 1 ORDER BY r.due DESC, r.run DESC LIMIT ?", []any{id, model.StripRuns}, func(r *ledger.Run) error {
+// any, its unfinished ones. all is the summary of all its runs.
+func (q *snapshot) visibleSummary(id int64, name string, all *model.Summary) *model.Summary {
+	s, hidden := &model.Summary{Marked: map[run.ID]bool{}}, false
+	for row := range q.RunRows("", "r.job = ? AND r.begun = 1 ORDER BY r.due DESC, r.run DESC LIMIT ?", id, model.StripRuns) {
+		r := q.RunOf(row)
 		if !q.visibility.Run(r) {
 			hidden = true
-			return nil
+			continue
 		}
 		c := model.ColumnsOf(r)
-		if r.Marked != nil {
-			s.Marked[r.ID] = c.Ended
-		}
+		s.Marked[r.ID] = r.Marked != nil
 		s.NoteResult(&c)
-		s.Strip, s.LastSuccess, s.LastEnd = append(s.Strip, c.Strip()), max(s.LastSuccess, model.SuccessOf(&c)), max(s.LastEnd, model.EndOf(&c))
-		return nil
-	})
+		s.Strip = append(s.Strip, c.Strip())
+		s.LastSuccess, s.LastEnd = max(s.LastSuccess, model.SuccessOf(&c)), max(s.LastEnd, model.EndOf(&c))
+	}
 	if !hidden && q.visibility.At(name, model.Instant(all.LastSuccess)) {
 		s.LastSuccess = max(s.LastSuccess, all.LastSuccess)
 	}
 	if !hidden && q.visibility.At(name, model.Instant(all.LastEnd)) {
 		s.LastEnd = max(s.LastEnd, all.LastEnd)
 	}
-	if err != nil || !unfinished {
-		return s, err
+	if all.Running+all.Queued == 0 {
+		return s
 	}
-	states := []any{id, model.StateColumn(run.StateQueued), model.StateColumn(run.StateClaimed), model.StateColumn(run.StateStarted), model.StateColumn(run.StateWaiting)}
-	return s, q.eachRun("r.job = ? AND r.state IN (?, ?, ?, ?)", states, func(r *ledger.Run) error {
-		if c := model.ColumnsOf(r); q.visibility.Run(r) {
-			if s.Count(&c, 1); c.Waiting && (s.Oldest == 0 || c.Waits < s.Oldest) {
-				s.Oldest = c.Waits
-			}
+	unfinished := condition("r.job = ?", id)
+	inStates(unfinished, []run.State{run.StateQueued, run.StateClaimed, run.StateStarted, run.StateWaiting})
+	for row := range q.RunRows("", unfinished.String(), unfinished.args...) {
+		r := q.RunOf(row)
+		if !q.visibility.Run(r) {
+			continue
 		}
-		return nil
-	})
+		c := model.ColumnsOf(r)
+		s.Count(&c, 1)
+		if c.Waiting {
+			s.Oldest = min(cmp.Or(s.Oldest, c.Waits), c.Waits)
+		}
+	}
+	return s
 }

@@ -8,9 +8,14 @@ import (
 )
 
 // Statements runs SQL on a connection or in a transaction. It prepares each statement when that is used for the first time.
+//
+// Any error fails a whole transaction, so Statements keeps the first one, as a bufio.Writer does. From then on
+// statements do nothing and queries find no rows, until Do returns the error.
 type Statements struct {
 	prepare  func(context.Context, string) (*sql.Stmt, error)
 	prepared map[string]*sql.Stmt // by their text
+	ctx      context.Context      // of the current call of Do
+	err      error
 }
 
 // NewStatements takes the method PrepareContext of a connection or a transaction.
@@ -26,73 +31,109 @@ func (s *Statements) Close() (err error) {
 	return err
 }
 
-func (s *Statements) stmt(ctx context.Context, query string) (*sql.Stmt, error) {
-	if stmt := s.prepared[query]; stmt != nil {
-		return stmt, nil
-	}
-	stmt, err := s.prepare(ctx, query)
-	if err != nil {
-		return nil, fmt.Errorf("preparing %q: %w", query, err)
-	}
-	s.prepared[query] = stmt
-	return stmt, nil
+// Do calls work, which runs statements, and returns their first error. Calls must not be nested.
+func (s *Statements) Do(ctx context.Context, work func()) error {
+	s.ctx, s.err = ctx, nil
+	work()
+	return s.err
 }
 
-// Exec executes a statement.
-func (s *Statements) Exec(ctx context.Context, query string, args ...any) error {
-	_, err := s.Change(ctx, query, args...)
-	return err
+// Check fails the work with err, unless that is nil or the work has already failed.
+func (s *Statements) Check(err error) {
+	if s.err == nil {
+		s.err = err
+	}
 }
 
-// Change executes a statement and returns how many rows it has changed.
-func (s *Statements) Change(ctx context.Context, query string, args ...any) (int64, error) {
-	_, changed, err := s.Insert(ctx, query, args...)
-	return changed, err
+// Failed reports whether there was an error. What has been read is then incomplete, and must not be cached.
+func (s *Statements) Failed() bool { return s.err != nil }
+
+func (s *Statements) run(query string, use func(*sql.Stmt) error) {
+	if s.Failed() {
+		return
+	}
+	var err error
+	stmt := s.prepared[query]
+	if stmt == nil {
+		stmt, err = s.prepare(s.ctx, query)
+	}
+	if err == nil {
+		s.prepared[query] = stmt
+		err = use(stmt)
+	}
+	if err != nil {
+		s.Check(fmt.Errorf("%w (in the history's statement %.50q)", err, query))
+	}
 }
 
-// Insert is like Change, and also returns the ID of the new row if there is one.
-func (s *Statements) Insert(ctx context.Context, query string, args ...any) (id, changed int64, err error) {
-	stmt, err := s.stmt(ctx, query)
-	if err != nil {
-		return 0, 0, err
+// Exec executes a statement and returns how many rows it has changed.
+func (s *Statements) Exec(query string, args ...any) (changed int64) {
+	_, changed = s.Insert(query, args...)
+	return changed
+}
+
+// Insert is like Exec, and also returns the ID of the new row if there is one.
+func (s *Statements) Insert(query string, args ...any) (id, changed int64) {
+	s.run(query, func(stmt *sql.Stmt) error {
+		result, err := stmt.ExecContext(s.ctx, args...)
+		if err == nil {
+			id, _ = result.LastInsertId() // the driver returns no errors here
+			changed, _ = result.RowsAffected()
+		}
+		return err
+	})
+	return id, changed
+}
+
+// Query is a statement with results. It runs when they are read.
+type Query struct {
+	s    *Statements
+	text string
+	args []any
+}
+
+// Query returns a query with its arguments.
+func (s *Statements) Query(text string, args ...any) Query { return Query{s, text, args} }
+
+// Rows scans each row into the same variables, and yields after each.
+func (q Query) Rows(into ...any) func(yield func() bool) {
+	return func(yield func() bool) {
+		q.s.run(q.text, func(stmt *sql.Stmt) error {
+			rows, err := stmt.QueryContext(q.s.ctx, q.args...)
+			if err != nil {
+				return err
+			}
+			for !q.s.Failed() && rows.Next() {
+				err = rows.Scan(into...)
+				if err != nil || !yield() {
+					break
+				}
+			}
+			return errors.Join(err, rows.Err(), rows.Close())
+		})
 	}
-	result, err := stmt.ExecContext(ctx, args...)
-	if err != nil {
-		return 0, 0, err
-	}
-	id, _ = result.LastInsertId() // the driver returns no errors here
-	changed, _ = result.RowsAffected()
-	return id, changed, nil
 }
 
 // First scans the first row, and reports whether there is one.
-func (s *Statements) First(ctx context.Context, query string, args []any, into ...any) (found bool, err error) {
-	stmt, err := s.stmt(ctx, query)
-	if err != nil {
-		return false, err
+func (q Query) First(into ...any) (found bool) {
+	for range q.Rows(into...) {
+		return true
 	}
-	err = stmt.QueryRowContext(ctx, args...).Scan(into...)
-	if errors.Is(err, sql.ErrNoRows) {
-		return false, nil
-	}
-	return err == nil, err
+	return false
 }
 
-// Each calls f for every row. f must scan it.
-func (s *Statements) Each(ctx context.Context, query string, args []any, f func(scan func(...any) error) error) error {
-	stmt, err := s.stmt(ctx, query)
-	if err != nil {
-		return err
+// Int returns the only column of the first row. It returns 0 for NULL, and if there is no row.
+func (q Query) Int() int64 {
+	var n sql.NullInt64
+	q.First(&n)
+	return n.Int64
+}
+
+// Column returns the only column of all rows.
+func Column[T any](q Query) (all []T) {
+	var value T
+	for range q.Rows(&value) {
+		all = append(all, value)
 	}
-	rows, err := stmt.QueryContext(ctx, args...)
-	if err != nil {
-		return err
-	}
-	scan := rows.Scan
-	for rows.Next() {
-		if err := f(scan); err != nil {
-			return errors.Join(err, rows.Close())
-		}
-	}
-	return errors.Join(rows.Err(), rows.Close())
+	return all
 }
