@@ -19,16 +19,21 @@ var errHandedOver = errors.New("another scheduler takes the shard over")
 func (t *term) save(ctx context.Context, inputs []shard.Input, batches <-chan batch) error {
 	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()
-	if err := t.readReports(ctx, batches); err != nil {
+	end, err := fetch.LastStableOffset(ctx, t.plain, t.o.Names.Events(), t.shard)
+	if err != nil {
 		return err
 	}
-	inputs = append(inputs, t.intake.Next(t.clock())...)
-	if next := t.timers.handled.Load(); next != nil {
-		inputs = append(inputs, shard.TimersRead{Next: *next})
-	}
-	err := t.step(ctx, append(inputs, shard.Stopping{}))
-	if err != nil || !t.core.Saved() {
+	if err := t.readUpTo(ctx, end, batches); err != nil {
 		return err
+	}
+	for saves, more := 0, true; more && saves < shard.MaxSaves; saves++ {
+		if err := t.saveStates(ctx, inputs); err != nil {
+			return err
+		}
+		inputs, more = nil, t.readFurther(ctx, batches)
+	}
+	if !t.core.Saved() {
+		return nil
 	}
 	record, _ := t.record()
 	record.Stopped = true
@@ -39,9 +44,17 @@ func (t *term) save(ctx context.Context, inputs []shard.Input, batches <-chan ba
 	return t.transact(ctx, &x)
 }
 
-// readReports takes batches until the intake has all events that exist now. The workers of `belfry up` have just sent their last.
-func (t *term) readReports(ctx context.Context, batches <-chan batch) error {
-	end, err := fetch.LastStableOffset(ctx, t.plain, t.o.Names.Events(), t.shard)
+// saveStates handles the inputs and what the intake has, and writes all states.
+func (t *term) saveStates(ctx context.Context, inputs []shard.Input) error {
+	inputs = append(inputs, t.intake.Next(t.clock())...)
+	if next := t.timers.handled.Load(); next != nil {
+		inputs = append(inputs, shard.TimersRead{Next: *next})
+	}
+	return t.step(ctx, append(inputs, shard.Stopping{}))
+}
+
+// readUpTo takes batches until the intake has the events before end. The workers of `belfry up` have just sent their last.
+func (t *term) readUpTo(ctx context.Context, end int64, batches <-chan batch) (err error) {
 	for err == nil && max(t.intake.Read.Events, t.taken.Events) < end {
 		select {
 		case <-ctx.Done():
@@ -51,4 +64,16 @@ func (t *term) readReports(ctx context.Context, batches <-chan batch) error {
 		}
 	}
 	return err
+}
+
+// readFurther reads the events that were written during a save. It gives up soon, because
+// the open transaction of a crashed worker would hold them back.
+func (t *term) readFurther(ctx context.Context, batches <-chan batch) (found bool) {
+	ctx, cancel := context.WithTimeout(ctx, saveTimeout/(2*shard.MaxSaves))
+	defer cancel()
+	ends, err := fetch.EndOffsets(ctx, t.plain, t.o.Names.Events(), t.shard)
+	if err != nil || t.intake.Read.Events >= ends[t.shard] {
+		return false
+	}
+	return t.readUpTo(ctx, ends[t.shard], batches) == nil
 }

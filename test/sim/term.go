@@ -82,6 +82,9 @@ func (l *loop) retry(err error) {
 
 // term is the time from a take-over to the next error or owner.
 type term struct {
+	// saves counts the steps of a clean stop.
+	saves int
+
 	*loop
 	w     *world
 	epoch int
@@ -237,7 +240,12 @@ func (t *term) save() {
 	if t.closed {
 		return
 	}
+	t.saves++
 	t.step(append(t.intake.Next(t.w.now), shard.Stopping{}), func() {
+		if t.intake.Read.Events < t.w.partition("events", t.shard).end && t.saves < shard.MaxSaves {
+			t.s.after(30*time.Millisecond, t.save)
+			return
+		}
 		t.stop()
 		stopped := t.record()
 		stopped.Stopped = t.core.Saved()

@@ -100,6 +100,10 @@ type ClockSeen struct{ Evidence wallclock.Evidence }
 // Stopping means that the owner is about to stop. The shard saves its states and the position of its timers.
 type Stopping struct{}
 
+// MaxSaves is how often an owner that stops repeats Stopping while events arrive, such as those of its own last Step. If
+// unread events expire, the next owner must assume that they were starts. Workers that go on would keep it from ever stopping.
+const MaxSaves = 5
+
 // Unreadable is a record that could not be decoded. If it is from the jobs
 // topic, Job is the name of its job.
 type Unreadable struct {
