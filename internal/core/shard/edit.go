@@ -37,7 +37,7 @@ func (s *Shard) changeJob(in JobChanged, now time.Time) {
 func (s *Shard) applyJob(in JobChanged, d store.Definition, now time.Time) {
 	j, version := s.store.JobOrNew(in.Name, now), in.Job.Version()
 	changed, since := j.State.Version != version, s.due.appliesFrom(in.AppliedAt, now)
-	before := runs.CaptureBeforeEdit(j)
+	before, created := runs.CaptureBeforeEdit(j), j.State.Version == ""
 	if changed {
 		s.store.Write(j)
 		since = s.due.includeAt(j, d, since, now)
@@ -52,6 +52,9 @@ func (s *Shard) applyJob(in JobChanged, d store.Definition, now time.Time) {
 	if changed {
 		s.store.NoteRescheduled(j, before.Schedule, since)
 		s.store.NoteNewDueTimes(j, before.Definition, since)
+	}
+	if created {
+		s.due.skipPassedOver(j, since, now)
 	}
 	s.runs.Link(j, now)
 	s.store.Notify(j, s.store.Notices(j).Edited(before.Def, oldPause, now))

@@ -80,7 +80,7 @@ func (j Job) Correct(now time.Time) (open []jobstate.Period) {
 		open = append(open, unnoted(st, now))
 	}
 	for i := range open {
-		open[i].From = instant.Latest(open[i].From, now.Add(jobstate.Tick).UTC())
+		open[i].From = instant.Latest(open[i].From, tickAfter(now))
 	}
 	notes := slices.Clone(st.Clock.Unstarted)
 	for i, p := range notes {
@@ -123,7 +123,7 @@ func rewind(st *jobstate.JobState, to time.Time) {
 func undecided(st *jobstate.JobState) []jobstate.Period {
 	rest := without(st.Clock.Reopened, func(p jobstate.Period) bool { return !p.To.After(st.Through) })
 	for i := range rest {
-		rest[i].From = instant.Latest(rest[i].From, st.Through.Add(jobstate.Tick).UTC())
+		rest[i].From = instant.Latest(rest[i].From, tickAfter(st.Through))
 	}
 	return rest
 }

@@ -53,7 +53,7 @@ func (j Job) notePassed(until, now time.Time, cause jobstate.Cause) {
 	st := j.State
 	rest := jobstate.Period{To: until}
 	if decided := instant.Latest(st.Through, st.Clock.Reached); !decided.IsZero() {
-		rest.From = decided.Add(jobstate.Tick)
+		rest.From = tickAfter(decided)
 	}
 	for _, open := range append(undecided(st), rest) {
 		p := jobstate.Period{From: open.From.UTC(), To: instant.Earliest(open.To, until).UTC(), At: now.UTC(), Cause: cause}
@@ -90,6 +90,25 @@ func (j Job) NoteSkip(ev *run.Event, now time.Time) (noted bool) {
 	return true
 }
 
+// NoteRecreated is called when a deleted job is created again. If a clock was ahead, its predecessor has passed over
+// future periods without a record, because it did not exist in them. They now have due times, which the caller must record as skipped.
+func (j Job) NoteRecreated(since, now time.Time) (skipped []run.Range) {
+	for _, p := range j.State.Clock.Unstarted {
+		unrecorded := !p.Skipped && p.Cause == jobstate.CauseMissed && p.To.After(Horizon(now))
+		if j.Schedule == nil || !unrecorded || j.reopens(p, now) {
+			continue
+		}
+		first, ok := j.Schedule.Next(instant.Latest(since, p.From.Add(-jobstate.Tick)))
+		if ok && p.Contains(first) {
+			p.From, p.Skipped = first.UTC(), true
+			j.NoteRepeat(p.Range())
+			j.note(p)
+			skipped = append(skipped, p.Range())
+		}
+	}
+	return skipped
+}
+
 // NoteResume is called when the job is resumed. If a clock that was ahead has ended its timed pause, the skips
 // of that pause are no longer wanted.
 func (j Job) NoteResume() {
@@ -121,7 +140,7 @@ func (j Job) NoteRepeat(dues run.Range) {
 	for _, p := range j.State.Clock.Unstarted {
 		before, after := p, p
 		before.To = instant.Earliest(p.To, dues.From.Add(-jobstate.Tick).UTC())
-		after.From = instant.Latest(p.From, dues.To.Add(jobstate.Tick).UTC())
+		after.From = instant.Latest(p.From, tickAfter(dues.To))
 		kept = append(kept, before, after)
 	}
 	j.State.Clock.Unstarted = bounded(without(kept, func(p jobstate.Period) bool { return p.To.Before(p.From) }))
@@ -168,3 +187,7 @@ func (j Job) adjacent(earlier, later jobstate.Period) bool {
 func without(all []jobstate.Period, unwanted func(jobstate.Period) bool) []jobstate.Period {
 	return slices.DeleteFunc(slices.Clone(all), unwanted)
 }
+
+// tickAfter returns where the period after an instant begins. Clocks are finer than a Tick, and adding one
+// to 11:59:59.9995 would leave out the due time at noon.
+func tickAfter(t time.Time) time.Time { return t.Truncate(jobstate.Tick).Add(jobstate.Tick).UTC() }
