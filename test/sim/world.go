@@ -144,10 +144,14 @@ func Run(cfg Config) (Result, error) {
 	w.now = w.end()
 	evidence := w.evidence()
 	report, err := w.judge(evidence)
-	if err = errors.Join(err, w.err); err != nil {
-		return Result{}, fmt.Errorf("seed %d: %w", cfg.Seed, err)
+	var trace string
+	if cfg.Trace {
+		trace = w.explain(report)
 	}
-	r := Result{Config: cfg, Report: report, Steps: w.steps, Faults: len(w.faults) - 1, Adopted: w.adopted, Hash: hashOf(evidence, w.steps)}
+	if err = errors.Join(err, w.err); err != nil {
+		return Result{Trace: trace}, fmt.Errorf("seed %d: %w", cfg.Seed, err)
+	}
+	r := Result{Config: cfg, Report: report, Trace: trace, Steps: w.steps, Faults: len(w.faults) - 1, Adopted: w.adopted, Hash: hashOf(evidence, w.steps)}
 	if cfg.RepeatedClaims > 0 {
 		r.RepeatedClaims = repeatedClaims(evidence.Events)
 	}
@@ -155,9 +159,6 @@ func Run(cfg Config) (Result, error) {
 		if evidence.Events[i].Type == run.EventWithdrawn {
 			r.Withdrawn++
 		}
-	}
-	if cfg.Trace {
-		r.Trace = w.explain(report)
 	}
 	return r, nil
 }

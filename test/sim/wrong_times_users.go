@@ -138,7 +138,7 @@ func (f *timeFaults) pause(j *timedJob) {
 	w := f.w
 	f.resumed(j)
 	w.users.request(run.Request{Type: run.RequestPause, Job: j.Name})
-	j.pause = &check.Pause{Range: run.Range{From: f.now(), To: forever()}, Request: w.asked[len(w.asked)-1]}
+	j.pause = &check.Pause{Sent: f.now(), Range: run.Range{From: f.now(), To: forever()}, Request: w.asked[len(w.asked)-1]}
 	j.Pauses = append(j.Pauses, j.pause)
 	f.needsOperator = f.needsOperator || !f.wrongSince.IsZero()
 }
@@ -149,7 +149,7 @@ func (f *timeFaults) pauseFor(j *timedJob, long time.Duration) {
 	until := p.wall().Add(long)
 	f.resumed(j)
 	p.request(run.Request{Type: run.RequestPause, Job: j.Name, Until: until})
-	j.Pauses = append(j.Pauses, &check.Pause{Range: run.Range{From: instant.Earliest(p.wall(), f.now()), To: until}})
+	j.Pauses = append(j.Pauses, &check.Pause{Sent: f.now(), Range: run.Range{From: instant.Earliest(p.wall(), f.now()), To: until}})
 	f.needsOperator = f.needsOperator || !f.wrongSince.IsZero()
 }
 

@@ -42,6 +42,8 @@ type TimedJob struct {
 type Pause struct {
 	// Range has the due times that it is meant to skip.
 	run.Range
+	// Sent is when it was requested. By a clock that is behind, Range begins earlier.
+	Sent time.Time
 	// Request is the request of a pause without an end, and nil for other pauses.
 	Request *Request
 }
@@ -164,7 +166,7 @@ func (j *timeJudge) judgePauses(job *TimedJob) {
 
 // pausedAt reports whether a pause that has begun by now is meant to skip a due time.
 func (job *TimedJob) pausedAt(due, now time.Time) bool {
-	return slices.ContainsFunc(job.Pauses, func(p *Pause) bool { return p.Contains(due) && p.From.Before(now) })
+	return slices.ContainsFunc(job.Pauses, func(p *Pause) bool { return p.Contains(due) && p.Sent.Before(now) })
 }
 
 // judgeChoices requires that a due time does not start after it was recorded as paused, skipped or cancelled.

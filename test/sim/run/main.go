@@ -200,11 +200,11 @@ func tell(c sim.Config, whole bool) int {
 	c.Trace = true
 	began := time.Now()
 	r, err := sim.Run(c)
+	fmt.Print(r.Trace)
 	if err != nil {
 		fmt.Println(err)
 		return 1
 	}
-	fmt.Print(r.Trace)
 	c.Mutant = sim.Mutant{Name: c.Mutant.Name}
 	fmt.Printf("seed %d: %s: %d due times, %d starts, %d ended, %d violations, %d steps, %s\n", c.Seed, r.Report.Verdict,
 		r.Report.Dues, r.Report.Starts, r.Report.Ended, len(r.Report.Violations), r.Steps, time.Since(began).Round(time.Millisecond))
