@@ -139,7 +139,7 @@ func (s *scheduler) close() {
 
 // leave saves the shards, gives them up and sends a last heartbeat.
 func (s *scheduler) leave() {
-	const saveTakes = 300 * time.Millisecond
+	const saveTakes = 900 * time.Millisecond
 	s.stopping = true
 	for _, p := range s.owned() {
 		if t := s.loops[p].term; t != nil {
