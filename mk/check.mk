@@ -23,6 +23,10 @@ $(LINTER):
 fmt: $(LINTER) ## Format all Go files (gofumpt, goimports).
 	$(LINTER) fmt ./...
 
+.PHONY: generate
+generate: ## Write the code that follows from the tags of records.
+	$(GO) generate ./internal/core/jobstate
+
 # The Python code with type annotations. Its requirements include ruff and mypy.
 TYPED_PYTHON := test/e2e/acceptance/testdata
 PYTHON_TOOLS := $(TOOLS)/python-$(firstword $(shell cksum $(TYPED_PYTHON)/requirements.txt))

@@ -404,19 +404,12 @@ func (r *shardReset) reconcile() (repeat []*kgo.Record) {
 // clearStates removes all unfinished work from the states.
 func (r *shardReset) clearStates() {
 	for name, st := range r.states {
-		st.Active, st.Deferred, st.Backfills, st.Lock = nil, nil, nil, nil
-		st.LostCommands, st.Owed, st.Stall = nil, nil, nil
-		st.Links.Reset(r.Now)
+		st.Reset(r.Now)
+		st.Step = r.step
 		if r.Cause == CauseMoved {
 			st.Timers = st.Timers.Deleted(r.Now) // they fire on the other Kafka
-		} else if st.Timers != nil {
-			st.Timers.Doubt = r.Now
+			st.SetPaused(true)                   // a pause with an end would let the job run on both Kafkas
 		}
-		if r.Cause == CauseMoved {
-			st.SetPaused(true) // a pause with an end would let the job run on both Kafkas
-		}
-		st.Through, st.Step = r.Now, r.step
-		st.ForgetUnstarted(func(jobstate.Period) bool { return true }) // the lost records may have reopened them
 		r.states[name] = st
 	}
 	r.raiseFences()

@@ -9,11 +9,11 @@ import (
 // Scope limits a role to some jobs. The zero Scope is no limit.
 type Scope struct {
 	// Clusters are the allowed clusters; empty allows all.
-	Clusters []string `json:"clusters,omitempty"`
+	Clusters []string `json:"clusters,omitempty" bound:"access.MaxScope,maxWho"`
 	// Labels are labels that a job must have, with these values.
-	Labels map[string]string `json:"labels,omitempty"`
+	Labels map[string]string `json:"labels,omitempty" bound:"scopeLabels"`
 	// Timers are the names of the jobs for the role Timers.
-	Timers []string `json:"timers,omitempty"`
+	Timers []string `json:"timers,omitempty" bound:"access.MaxScope,maxWho"`
 	// AnyOf, unless it is empty, are further scopes of which one must cover a job. Only Principal.For sets it.
 	AnyOf []Scope `json:"-"`
 	// Chosen are further labels by which a person filters a page. Unlike Labels, they do not hide what a job did before it had them.

@@ -36,19 +36,19 @@ const (
 type Token struct {
 	V int `json:"v"`
 	// ID is public. It is the key of the record.
-	ID   string `json:"id"`
-	Name string `json:"name"`
+	ID   string `json:"id" bound:"id"`
+	Name string `json:"name" bound:"maxWho"`
 	// Hash is the SHA-256 of the whole text, in hexadecimal.
-	Hash  string `json:"hash,omitempty"`
-	Role  Role   `json:"role"`
+	Hash  string `json:"hash,omitempty" bound:"key"`
+	Role  Role   `json:"role" bound:"word"`
 	Scope Scope  `json:"scope,omitzero"`
 
 	MadeAt time.Time `json:"made_at"`
-	MadeBy string    `json:"made_by,omitempty"`
+	MadeBy string    `json:"made_by,omitempty" bound:"maxWho"`
 	// EndsAt is when the token expires, or zero if it never does.
 	EndsAt time.Time `json:"ends_at,omitzero"`
 	// ReplacedBy is the ID of the token that a rotation has made in its place.
-	ReplacedBy string `json:"replaced_by,omitempty"`
+	ReplacedBy string `json:"replaced_by,omitempty" bound:"id"`
 
 	Unknown map[string]any `json:",embed"`
 }

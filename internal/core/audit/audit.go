@@ -59,24 +59,24 @@ const MaxCommit = 200
 type Record struct {
 	V int `json:"v"`
 	// ID is unique.
-	ID string    `json:"id"`
+	ID string    `json:"id" bound:"maxWho"`
 	At time.Time `json:"at"`
 	// By, Role, Via and From are copied from the principal.
-	By   string      `json:"by"`
-	Role access.Role `json:"role"`
-	Via  access.Via  `json:"via"`
-	From string      `json:"from,omitempty"`
+	By   string      `json:"by" bound:"maxWho"`
+	Role access.Role `json:"role" bound:"word"`
+	Via  access.Via  `json:"via" bound:"word"`
+	From string      `json:"from,omitempty" bound:"maxWho"`
 	// Commit is the revision of the job files, as their author gave it. Nothing verifies it.
-	Commit string `json:"commit,omitempty"`
+	Commit string `json:"commit,omitempty" bound:"audit.MaxCommit"`
 
-	Action Action `json:"action"`
+	Action Action `json:"action" bound:"word"`
 	// Job and Run are what was changed. Job is empty for tokens.
-	Job string `json:"job,omitempty"`
+	Job string `json:"job,omitempty" bound:"maxWho"`
 	Run run.ID `json:"run,omitempty"`
 
 	// Before and After are JSON objects, or empty if there was nothing.
-	Before jsontext.Value `json:"before,omitempty"`
-	After  jsontext.Value `json:"after,omitempty"`
+	Before jsontext.Value `json:"before,omitempty" bound:"audit.MaxSide"`
+	After  jsontext.Value `json:"after,omitempty" bound:"audit.MaxSide"`
 
 	Unknown map[string]any `json:",embed"`
 }

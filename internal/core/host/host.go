@@ -37,29 +37,29 @@ const (
 // Host is the record of a host that has joined. It contains no secret.
 type Host struct {
 	V       int    `json:"v"`
-	Name    string `json:"name"`
-	Cluster string `json:"cluster"`
+	Name    string `json:"name" bound:"id"`
+	Cluster string `json:"cluster" bound:"plainName"`
 	// User is its Kafka user. Each join file gets a new one, because Kafka would give the rights of a
 	// name that is used again to the open connections of the earlier file.
-	User string `json:"user"`
+	User string `json:"user" bound:"maxWho"`
 	// Mechanism is the kind of SCRAM. External says that somebody else has made the user.
-	Mechanism string `json:"mechanism"`
+	Mechanism string `json:"mechanism" bound:"id"`
 	External  bool   `json:"external,omitzero"`
 	// Addresses are those in its join file.
-	Addresses []string `json:"addresses"`
+	Addresses []string `json:"addresses" bound:"host.MaxAddresses,plainName"`
 	// Topics are the patterns of the topics to which its jobs may send messages.
-	Topics []string `json:"topics,omitempty"`
+	Topics []string `json:"topics,omitempty" bound:"host.MaxTopics,maxWho"`
 	// Certificate and Trusts are the fingerprints of its certificate and the listener's. Only hosts
 	// of `belfry up` have them.
-	Certificate string `json:"certificate,omitempty"`
-	Trusts      string `json:"trusts,omitempty"`
+	Certificate string `json:"certificate,omitempty" bound:"key"`
+	Trusts      string `json:"trusts,omitempty" bound:"key"`
 
 	MadeAt time.Time `json:"made_at"`
-	MadeBy string    `json:"made_by"`
+	MadeBy string    `json:"made_by" bound:"maxWho"`
 	// EndsAt is when `belfry up` stops accepting it, or when a CA certificate in its file expires. Zero means never.
 	EndsAt time.Time `json:"ends_at,omitzero"`
 	// OldFiles are the records of the files that were replaced with a grace period, which ends at their EndsAt.
-	OldFiles []Host `json:"old_files,omitempty"`
+	OldFiles []Host `json:"old_files,omitempty" bound:"host.MaxOldFiles"`
 
 	Unknown map[string]any `json:",embed"`
 }

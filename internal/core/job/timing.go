@@ -14,8 +14,8 @@ import (
 // A job that only runs on request has no Schedule.
 type Timing struct {
 	// Schedule is in canonical form, so it does not depend on the job's name.
-	Schedule string `json:"schedule,omitempty"`
-	Timezone string `json:"timezone,omitempty"`
+	Schedule string `json:"schedule,omitempty" bound:"maxReason"`
+	Timezone string `json:"timezone,omitempty" bound:"maxWho"`
 }
 
 // TimingOf returns the timing of a schedule, which may be nil.

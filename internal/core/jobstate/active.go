@@ -9,98 +9,99 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
-// Active is an unfinished run. A field that is stored also goes into active_codec.go.
+// Active is an unfinished run. Records have it as an ActiveRecord.
 type Active struct {
-	ID        run.ID
-	Due       time.Time
-	NotBefore time.Time
-	Trigger   run.Trigger
-	Attempt   int
-	Fence     int64
-	Hops      int
+	ID        run.ID      `json:"run"`
+	Due       time.Time   `json:"due" clock:"keep"`
+	NotBefore time.Time   `json:"not_before" clock:"keep"`
+	Trigger   run.Trigger `json:"trigger" bound:"word"`
+	Attempt   int         `json:"attempt" bound:"small"`
+	Fence     int64       `json:"fence,omitzero" bound:"maxFence"`
+	Hops      int         `json:"hops,omitzero" bound:"small"`
 
-	// Phase says how far the run has come. Reason says why it is on no queue although its time
-	// has come, and is empty otherwise. Only the methods in transitions.go change them.
-	Phase  phase.Phase `json:"-"`
-	Reason run.Reason
-	// Legacy is only written for older releases.
-	Legacy Legacy
+	// Phase says how far the run has come. Only the methods in transitions.go change it, and Reason.
+	Phase phase.Phase `json:"-" record:"State run.State state"`
 
 	// Cluster is the cluster of the run's queue, and Staged the time when the run was put there.
-	Cluster string
-	Staged  time.Time
+	Cluster string    `json:"cluster" bound:"job.MaxCluster"`
+	Staged  time.Time `json:"staged,omitzero" clock:"keep"`
 
+	// Reason says why the run is on no queue although its time has come, and is empty otherwise.
+	Reason run.Reason `json:"waits,omitempty" bound:"maxReason"`
 	// HeldUntil is the end of the blackout that Reason names.
-	HeldUntil time.Time
+	HeldUntil time.Time `json:"held_until,omitzero" clock:"keep"`
 	// Ready is when the run was made, or when its needs were met. Zero means its due time.
-	Ready time.Time
+	Ready time.Time `json:"ready,omitzero" clock:"keep"`
 	// Stranded is when the run lost its last worker while it waited for a slot or its turn, or zero. Such a run
 	// was not missed, whatever the catch-up policy says.
-	Stranded time.Time
+	Stranded time.Time `json:"stranded,omitzero" clock:"keep"`
 
 	// Waited is how far NotBefore has moved while the run waited for its turn. It is only kept
 	// with a start deadline, and for a retry with a lock.
-	Waited time.Duration
+	Waited time.Duration `json:"waited_ms,omitzero"`
 
 	// Placed is the worker for which this owner has put the run on its queue. It is not written.
-	Placed string `json:"-"`
+	Placed string `json:"-" copy:"clear"`
 
 	// Holder is the worker that claimed the run, Incarnation its process, and
 	// Heartbeat the number of its latest heartbeat at that time. Claim is the number of
 	// the claim, or zero if it has none.
-	Holder      string
-	Incarnation int64
-	Heartbeat   int64
-	Claim       int64
+	Holder      string `json:"holder,omitempty" bound:"maxWho"`
+	Incarnation int64  `json:"incarnation,omitzero" bound:"count"`
+	Heartbeat   int64  `json:"beat,omitzero" bound:"count"`
+	Claim       int64  `json:"claim,omitzero" bound:"count"`
+
+	// Legacy is only written for older releases.
+	Legacy Legacy `json:"-" record:"Yields bool yields,omitzero"`
 
 	// Recall is the reason for a recall that has no answer yet. Cancel is the
 	// reason why the run must end, even if it has started.
-	Recall string
-	Cancel string
+	Recall string `json:"recall,omitempty" bound:"maxReason"`
+	Cancel string `json:"cancel,omitempty" bound:"maxReason"`
 
 	// Started is the time when its worker announced the start. Late is the
 	// delay of the last notice that reported the run as late. Long means that a
 	// notice has reported the run as long.
-	Started time.Time
-	Late    time.Duration
-	Long    bool
+	Started time.Time     `json:"started,omitzero" clock:"limit"`
+	Late    time.Duration `json:"late_ms,omitzero"`
+	Long    bool          `json:"long,omitzero"`
 
 	// PinnedTo is the host that the runs_on of a job without each has named at the latest dispatch, unless it was removed since.
 	// A child has it once an edit has dropped its host.
-	PinnedTo string
+	PinnedTo string `json:"pinned_to,omitempty" bound:"maxWho"`
 	// Silent is since when the result of a started run is unknown, because its host is silent.
-	Silent time.Time
+	Silent time.Time `json:"silent,omitzero" clock:"keep"`
 	// CancelledUnknown says that the holder of a lock was cancelled while its result was unknown.
-	CancelledUnknown bool
+	CancelledUnknown bool `json:"cancelled_unknown,omitzero"`
 	// Location is where the attempt goes on without its worker, or "" if it does not. Takeovers
 	// and Stop are as in run.Run. See shard/runs/hand_over.go.
-	Location  string
-	Takeovers int
-	Stop      string
+	Location  string `json:"location,omitempty" bound:"maxReason"`
+	Takeovers int    `json:"takeovers,omitzero" bound:"small"`
+	Stop      string `json:"stop,omitempty" bound:"maxReason"`
 
 	// FanOut is set on a parent, which counts as started and has no holder. Parent and Host are set on its
 	// children, which have neither Backfill nor Override of their own. See shard/runs/fan_out.go.
-	FanOut *FanOut
-	Parent run.ID
-	Host   string
+	FanOut *FanOut `json:"fan_out,omitzero" clock:"keep" copy:"shared"`
+	Parent run.ID  `json:"parent,omitempty"`
+	Host   string  `json:"host,omitempty" bound:"maxWho"`
 
 	// Permit is set while the attempt waits for a lock or holds it. It is replaced and never changed in place.
-	Permit *Permit
+	Permit *Permit `json:"permit,omitzero" clock:"keep" copy:"shared"`
 
 	// Backfill is the ID of the run's backfill. Own contains the settings that
 	// replace those of its job.
-	Backfill string
-	Override *Override
+	Backfill string    `json:"backfill,omitempty" bound:"maxWho"`
+	Override *Override `json:"own,omitempty" clock:"keep" copy:"shared"`
 }
 
 // Deferred is a due time that waits for an unfinished run.
 type Deferred struct {
 	ID      run.ID      `json:"run"`
 	Due     time.Time   `json:"due"`
-	Trigger run.Trigger `json:"trigger"`
+	Trigger run.Trigger `json:"trigger" bound:"word"`
 	// Override and Backfill belong to the future run. Backfill is never written,
 	// because runs of a backfill are not deferred.
-	Override *Override `json:"own,omitempty"`
+	Override *Override `json:"own,omitempty" copy:"shared"`
 	Backfill string    `json:"-"`
 	// Ready and Late are as in Active.
 	Ready time.Time     `json:"ready,omitzero"`

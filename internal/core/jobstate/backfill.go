@@ -10,12 +10,12 @@ import (
 
 // Backfill is an unfinished backfill. Its slices are immutable.
 type Backfill struct {
-	Progress run.Progress `json:"progress"`
-	Ranges   []run.Range  `json:"ranges"`
+	Progress run.Progress `json:"progress" copy:"shared"`
+	Ranges   []run.Range  `json:"ranges" bound:"run.MaxRanges" copy:"shared"`
 	// Known and NotDue are those of the request. Adopted contains the due times that had a run when it came.
-	Known   []run.Known `json:"known,omitempty"`
-	NotDue  []run.Range `json:"not_due,omitempty"`
-	Adopted []run.Range `json:"adopted,omitempty"`
+	Known   []run.Known `json:"known,omitempty" bound:"known" copy:"shared"`
+	NotDue  []run.Range `json:"not_due,omitempty" bound:"run.MaxRanges" copy:"shared"`
+	Adopted []run.Range `json:"adopted,omitempty" bound:"jobstate.MaxAdopted" copy:"shared"`
 }
 
 // MaxAdopted bounds Backfill.Adopted. It is more than runs can wait.

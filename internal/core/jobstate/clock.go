@@ -12,14 +12,15 @@ import (
 // wallclock has the rule. Its slices are never changed in place, and a change needs the whole state to be written.
 type Clock struct {
 	// CaughtUp is when the job last had missed due times. Jump is set if a scheduler has seen its clock cause that.
-	CaughtUp time.Time `json:"caught_up,omitzero"`
-	Jump     Jump      `json:"jump,omitzero"`
-	// Unstarted has the periods that were passed over then, by an edit, or before the job was created.
-	Unstarted []Period `json:"unstarted,omitempty"`
+	CaughtUp time.Time `json:"caught_up,omitzero" reset:"keep" clock:"limit"`
+	Jump     Jump      `json:"jump,omitzero" reset:"keep" clock:"clear"`
+	// Unstarted has the periods that were passed over then, by an edit, or before the job was created. Lost
+	// records may have reopened them.
+	Unstarted []Period `json:"unstarted,omitempty" bound:"jobstate.MaxUnstartedPeriods" reset:"clear" clock:"keep"`
 
 	// Reached is where Through was before it was moved back. Up to there, only the due times in Reopened are undecided.
-	Reached  time.Time `json:"reached,omitzero"`
-	Reopened []Period  `json:"reopened,omitempty"`
+	Reached  time.Time `json:"reached,omitzero" reset:"keep" clock:"keep"`
+	Reopened []Period  `json:"reopened,omitempty" bound:"jobstate.MaxReopenedPeriods" reset:"keep" clock:"keep"`
 }
 
 // Jump says that a clock was set from one time to another.
@@ -36,7 +37,7 @@ type Period struct {
 	At time.Time `json:"at"`
 	// Skipped says that the ledger has skips for it. Otherwise the job had no due times in it, or did not exist.
 	Skipped bool  `json:"skipped,omitzero"`
-	Cause   Cause `json:"cause,omitempty"`
+	Cause   Cause `json:"cause,omitempty" bound:"word"`
 }
 
 // Cause says why nothing has started in a Period.

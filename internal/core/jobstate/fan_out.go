@@ -14,13 +14,13 @@ import (
 // FanOut is what a parent knows of its children. It is replaced and never changed in place.
 type FanOut struct {
 	// Left is the number of unfinished children, and Results counts the others.
-	Left    int             `json:"left"`
+	Left    int             `json:"left" bound:"small"`
 	Results run.HostResults `json:"results"`
 	// Reason is that of the first child that was stopped, or else of the first that did not start.
-	Reason string `json:"reason,omitempty"`
+	Reason string `json:"reason,omitempty" bound:"maxText"`
 	// Cause says why the first host failed, and FailedAt when. Notified says that the notice of the
 	// failure has not waited for the last host.
-	Cause    string    `json:"cause,omitempty"`
+	Cause    string    `json:"cause,omitempty" bound:"maxText"`
 	FailedAt time.Time `json:"failed_at,omitzero"`
 	Notified bool      `json:"notified,omitzero"`
 	// NewFailure says that a host has failed on which the job was not failing. Cause is then that of the first such host.

@@ -11,7 +11,7 @@ import (
 type Holds struct {
 	PausedUntil time.Time `json:"paused_until,omitzero" doc:"When the pause ends by itself."`
 	// PausedAt is only set with PausedAfterFailures. The audit log has the time of a requested pause.
-	PausedAfterFailures int       `json:"paused_after_failures,omitzero" doc:"The number of failed runs in a row that have paused the job."`
+	PausedAfterFailures int       `json:"paused_after_failures,omitzero" bound:"count" doc:"The number of failed runs in a row that have paused the job."`
 	PausedAt            time.Time `json:"paused_at,omitzero" doc:"When these failures paused the job."`
 
 	Skip       time.Time `json:"skip,omitzero" doc:"The due time that is skipped on request."`

@@ -13,101 +13,103 @@ import (
 // JobState contains everything about a job that must survive its scheduler. It
 // is the record in the state topic, with the job's name as the key. The number
 // of unfinished runs limits its size.
+//
+// The tags declare all that happens to a field outside the decisions of a shard. See declared.go.
 type JobState struct {
-	V   int    `json:"v"`
-	Job string `json:"job"`
+	V   int    `json:"v" reset:"keep" delete:"keep"`
+	Job string `json:"job" bound:"job.MaxName" reset:"keep" delete:"keep" pack:"-"`
 
 	// Version is the version of the definition that decided last
 	// (job.Job.Version).
-	Version string `json:"version,omitempty"`
+	Version string `json:"version,omitempty" bound:"word" reset:"keep" delete:"clear" pack:"hex"`
 
 	// Through is the newest decided due time. All earlier ones are decided as
 	// well.
-	Through time.Time `json:"through,omitzero"`
+	Through time.Time `json:"through,omitzero" reset:"now" clock:"keep" delete:"keep"`
 
 	// Floor is where the last change of the job left Through. No later change moves Through before it,
 	// even if the clock is set back, because it does not know the due times of the schedule before.
-	Floor time.Time `json:"floor,omitzero"`
+	Floor time.Time `json:"floor,omitzero" reset:"keep" clock:"keep" delete:"keep"`
 
 	// Clock lets the job continue after a clock that was ahead has come back.
-	Clock Clock `json:"clock,omitzero"`
+	Clock Clock `json:"clock,omitzero" reset:"fields" clock:"fields" delete:"keep" copy:"shared"`
 
 	// Rescheduled is when the job last lost a schedule under which it had runs, by an edit or its
 	// deletion. Which due times it had before that is not known.
-	Rescheduled time.Time `json:"rescheduled,omitzero"`
+	Rescheduled time.Time `json:"rescheduled,omitzero" reset:"keep" clock:"keep" delete:"keep"`
 
 	// Paused means that a request or pause_after_failures has paused the job.
-	Paused bool  `json:"paused,omitzero"`
-	Holds  Holds `json:"holds,omitzero"`
+	Paused bool  `json:"paused,omitzero" reset:"keep" delete:"clear"`
+	Holds  Holds `json:"holds,omitzero" reset:"keep" clock:"keep" delete:"clear" pack:"busy"`
 
 	// Fence is the highest fence so far. The fences of a new job start at the
 	// time at which the shard first saw it, in microseconds since 1970.
-	Fence int64 `json:"fence,omitzero"`
+	Fence int64 `json:"fence,omitzero" reset:"keep" delete:"keep" bound:"maxFence"`
 
 	// Active contains the unfinished runs, sorted by ID. Deferred contains the
 	// due times that wait for them (overlap policies queue and replace).
-	Active   []Active   `json:"active,omitempty"`
-	Deferred []Deferred `json:"deferred,omitempty"`
+	Active   []Active   `json:"active,omitempty" bound:"maxActive" reset:"clear" clock:"fields" delete:"keep" pack:"busy"`
+	Deferred []Deferred `json:"deferred,omitempty" bound:"maxActive" reset:"clear" clock:"keep" delete:"keep" pack:"busy"`
 
 	// LostCommands contains the commands that may have outlived their lost runs, oldest first.
-	LostCommands []LostCommand `json:"lost_commands,omitempty"`
+	LostCommands []LostCommand `json:"lost_commands,omitempty" bound:"jobstate.MaxLostCommands" reset:"clear" clock:"keep" delete:"keep" pack:"busy"`
 
 	// Recent contains the results of the last runs, newest last: maxRecent, and up
 	// to maxReopened more. The decisive ones stay, however old they are.
-	Recent []Summary `json:"recent,omitempty"`
+	Recent []Summary `json:"recent,omitempty" bound:"maxRecent" reset:"keep" clock:"fields" delete:"keep"`
 
 	// Owed is nil unless due times have been lost or held back since the job's last result. Stall is nil
 	// unless the job is stalled. Neither is changed in place.
-	Owed  *Owed  `json:"owed,omitzero"`
-	Stall *Stall `json:"stall,omitzero"`
+	Owed  *Owed  `json:"owed,omitzero" reset:"clear" clock:"clear" delete:"clear" copy:"shared"`
+	Stall *Stall `json:"stall,omitzero" reset:"clear" clock:"clear" delete:"clear" copy:"shared"`
 
 	// Watch contains the data for deciding about deadlines and notices. It is nil if the job
 	// has none.
-	Watch *Watch `json:"watch,omitempty"`
+	Watch *Watch `json:"watch,omitempty" reset:"keep" clock:"fields,correctSuccessDue" delete:"clear"`
 
 	// Backfills contains the unfinished backfills, oldest first, at most
 	// run.MaxBackfills.
-	Backfills []Backfill `json:"backfills,omitempty"`
+	Backfills []Backfill `json:"backfills,omitempty" bound:"maxRecent" reset:"clear" clock:"keep" delete:"keep" pack:"busy"`
 
 	// Links is nil unless the job has needs, outputs or dependants.
-	Links *Links `json:"links,omitzero"`
+	Links *Links `json:"links,omitzero" reset:"fields" clock:"fields" delete:"keep" pack:"busy"`
 
 	// Starved says that a run has ended while it waited for its lock, and that none has run since.
-	Starved bool `json:"starved,omitzero"`
+	Starved bool `json:"starved,omitzero" reset:"keep" delete:"clear" pack:"busy"`
 	// Roster is nil unless the job has each. Lock is nil unless the job has tickets, or this is the state of
 	// a lock that has some.
-	Roster *Roster    `json:"roster,omitzero"`
-	Lock   *LockState `json:"lock,omitzero"`
+	Roster *Roster    `json:"roster,omitzero" reset:"keep" clock:"correctHosts" delete:"clear" copy:"shared" pack:"busy"`
+	Lock   *LockState `json:"lock,omitzero" reset:"clear" clock:"keep" delete:"keep" copy:"shared" pack:"busy"`
 
 	// Drain is nil unless this is the state of a drained worker (run.WorkerKey). It is never changed in place.
-	Drain *Drain `json:"drain,omitzero"`
+	Drain *Drain `json:"drain,omitzero" reset:"keep" clock:"keep" delete:"keep" copy:"shared" pack:"busy"`
 
 	// Timers is nil unless the job has timers, or lets applications set some.
-	Timers *TimerState `json:"timers,omitzero"`
+	Timers *TimerState `json:"timers,omitzero" reset:"fields" clock:"keep" delete:"deleteTimers" copy:"shared" pack:"busy"`
 
 	// Seen contains the latest requests, so that a request that was sent twice
 	// has an effect once. These are at most maxRequests from the last
 	// requestsFor. Requests contains the IDs that version 1 stored.
-	Seen     []Seen   `json:"seen,omitempty"`
-	Requests []string `json:"requests,omitempty"`
+	Seen     []Seen   `json:"seen,omitempty" bound:"maxRequests" reset:"keep" delete:"keep"`
+	Requests []string `json:"requests,omitempty" bound:"maxRequests,maxText" reset:"keep" delete:"keep"`
 
 	// Step is the number of the decision that wrote this state. Read is the
 	// offset in events up to which the state contains reports. A new owner
 	// replays all later events.
-	Step int64 `json:"step,omitzero"`
-	Read int64 `json:"read,omitzero"`
+	Step int64 `json:"step,omitzero" bound:"count" reset:"keep" delete:"keep"`
+	Read int64 `json:"read,omitzero" bound:"count" reset:"keep" delete:"keep"`
 
 	// Aside is the reason why the job is set aside, or "". It is not part of
 	// the record.
-	Aside string `json:"-"`
+	Aside string `json:"-" reset:"keep" delete:"keep" pack:"-"`
 
 	// Unknown contains fields from a later version.
-	Unknown map[string]any `json:",embed"`
+	Unknown map[string]any `json:",embed" reset:"keep" delete:"keep" copy:"shared" pack:"busy"`
 }
 
 // Drain says that a worker takes no runs.
 type Drain struct {
-	Cluster string    `json:"cluster"`
+	Cluster string    `json:"cluster" bound:"job.MaxCluster"`
 	Since   time.Time `json:"since"`
 	// RepeatAt is when the worker is told again.
 	RepeatAt time.Time `json:"repeat_at"`
@@ -116,10 +118,10 @@ type Drain struct {
 // Summary is the result of a run.
 type Summary struct {
 	ID       run.ID    `json:"run"`
-	Due      time.Time `json:"due"`
-	State    run.State `json:"state"`
-	Attempts int       `json:"attempts"`
-	EndedAt  time.Time `json:"ended_at"`
+	Due      time.Time `json:"due" clock:"keep"`
+	State    run.State `json:"state" bound:"word"`
+	Attempts int       `json:"attempts" bound:"small"`
+	EndedAt  time.Time `json:"ended_at" clock:"forgetDuration,limit"`
 	// Took is the duration of the last attempt, or zero if it is unknown.
 	Took time.Duration `json:"took_ms,omitzero"`
 	// OtherParams is as in run.Event.
@@ -142,21 +144,6 @@ func (st *JobState) HasHostsOrLocks() bool {
 		has = st.Active[i].FanOut != nil || st.Active[i].Permit != nil
 	}
 	return has
-}
-
-// Snapshot copies the parts of st that later Steps change in place.
-func Snapshot(st JobState) JobState {
-	st.Active = slices.Clone(st.Active)
-	for i := range st.Active {
-		st.Active[i].Placed = ""
-	}
-	st.Deferred = slices.Clone(st.Deferred)
-	st.Recent = slices.Clone(st.Recent)
-	st.LostCommands = slices.Clone(st.LostCommands)
-	st.Backfills = slices.Clone(st.Backfills)
-	st.Watch, st.Links = st.Watch.Clone(), st.Links.deepCopy()
-	st.Requests, st.Seen = slices.Clone(st.Requests), slices.Clone(st.Seen)
-	return st
 }
 
 // Concerns returns the run that a report is about. It returns nil if the report

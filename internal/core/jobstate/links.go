@@ -14,37 +14,37 @@ import (
 // Passed is a series of due times that a follower skips without asking about each.
 type Passed struct {
 	Through time.Time `json:"through"`
-	Reason  string    `json:"reason"`
+	Reason  string    `json:"reason" bound:"maxReason"`
 }
 
 // Links is the state of a job that has needs, outputs or dependants.
 type Links struct {
 	// Needs are those to which the job has subscribed. If Follows is set, it has the due times of
 	// the first, and Timing is that job's schedule once it is known.
-	Needs   []job.Need     `json:"needs,omitempty"`
-	Follows bool           `json:"follows,omitzero"`
-	Timing  *run.Inherited `json:"timing,omitzero"`
+	Needs   []job.Need     `json:"needs,omitempty" bound:"job.MaxNeeds+1" reset:"keep" copy:"shared"`
+	Follows bool           `json:"follows,omitzero" reset:"keep"`
+	Timing  *run.Inherited `json:"timing,omitzero" reset:"keep" clock:"keep" copy:"shared"`
 	// Waiting contains the runs that wait for their needs or for their turn, by due time.
-	Waiting []Waiting `json:"waiting,omitempty"`
+	Waiting []Waiting `json:"waiting,omitempty" reset:"clear" clock:"keep" bound:"maxWaiting()"`
 	// RetryAt is when the job repeats its subscriptions and queries, or zero.
-	RetryAt time.Time `json:"retry_at,omitzero"`
+	RetryAt time.Time `json:"retry_at,omitzero" reset:"resend" clock:"resend"`
 
-	Postponed Postponed `json:"postponed,omitzero"`
+	Postponed Postponed `json:"postponed,omitzero" reset:"clear" clock:"clear" copy:"shared"`
 	// Carried has the postponed due times of an earlier schedule, in order, at most MaxCarried. It is immutable.
-	Carried []time.Time `json:"carried,omitempty"`
+	Carried []time.Time `json:"carried,omitempty" bound:"jobstate.MaxCarried" reset:"clear" clock:"keep" copy:"shared"`
 	// Passed says how far the job that this one follows is known to have skipped its due times.
-	Passed Passed `json:"passed,omitzero"`
+	Passed Passed `json:"passed,omitzero" reset:"keep" clock:"clear"`
 	// Lost is sorted by due time. It is replaced and never changed in place.
-	Lost []Lost `json:"lost,omitempty"`
+	Lost []Lost `json:"lost,omitempty" reset:"keep" clock:"keep" copy:"shared" bound:"maxWaiting()"`
 
-	needs.Upstream
+	needs.Upstream `reset:"Upstream.Reset" clock:"keep"`
 }
 
 // Postponed contains the due times that stay undecided because too many runs of the job wait. Unlike
 // those of an outage, they are not missed: they run if there is room within needs_timeout.
 type Postponed struct {
 	// Ranges is immutable. Until is how far the shard has looked.
-	Ranges []run.Range `json:"ranges,omitempty"`
+	Ranges []run.Range `json:"ranges,omitempty" bound:"run.MaxRanges"`
 	Until  time.Time   `json:"until"`
 }
 
@@ -96,19 +96,6 @@ func (l *Links) Unconfirmed(w *Waiting) bool {
 // Otherwise it would record a holiday of the job that it follows as lost, and its own dependants would lose runs to that.
 func (l *Links) GivesWay(w *Waiting) bool { return w.Blocked() && !l.Unconfirmed(w) }
 
-// deepCopy copies the parts that later Steps change in place.
-func (l *Links) deepCopy() *Links {
-	if l == nil {
-		return nil
-	}
-	c := *l
-	c.Waiting, c.Upstream = slices.Clone(l.Waiting), l.Clone()
-	for i := range c.Waiting {
-		c.Waiting[i].Unmet = slices.Clone(c.Waiting[i].Unmet)
-	}
-	return &c
-}
-
 // SortWaiting sorts the waiting runs, which release 0.3 did not. It keeps the first of those with the same
 // ID, which only a damaged record has.
 func (l *Links) SortWaiting() {
@@ -129,17 +116,6 @@ func (l *Links) Resend() {
 	if l != nil && len(l.Needs) > 0 {
 		l.RetryAt = time.Unix(1, 0).UTC()
 	}
-}
-
-// Reset ends all waiting and makes the results from now on unknown until the next due time, because
-// records are lost.
-func (l *Links) Reset(now time.Time) {
-	if l == nil {
-		return
-	}
-	l.Waiting, l.Carried, l.Postponed = nil, nil, Postponed{}
-	l.Upstream.Reset(now)
-	l.Resend()
 }
 
 // HeldUp yields the waiting due times that can be late, each also as a run. One that is blocked counts

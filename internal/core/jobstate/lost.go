@@ -14,7 +14,7 @@ type Lost struct {
 	Due time.Time `json:"due"`
 	// Routine says that the job follows one that left this due time to its next. A later success ends it.
 	Routine bool      `json:"routine,omitzero"`
-	Earlier int       `json:"earlier,omitzero"`
+	Earlier int       `json:"earlier,omitzero" bound:"small"`
 	From    time.Time `json:"from,omitzero"`
 }
 

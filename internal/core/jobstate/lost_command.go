@@ -14,15 +14,15 @@ const MaxLostCommands = 100
 // LostCommand is a command that may still be running, although its run has ended as lost.
 type LostCommand struct {
 	ID      run.ID    `json:"run"`
-	Fence   int64     `json:"fence"`
+	Fence   int64     `json:"fence" bound:"count"`
 	Due     time.Time `json:"due"`
-	Cluster string    `json:"cluster"`
+	Cluster string    `json:"cluster" bound:"job.MaxCluster"`
 	// Host is set for a child.
-	Host string `json:"host,omitempty"`
+	Host string `json:"host,omitempty" bound:"maxWho"`
 	// Holder, Incarnation and Claim are as in Active.
-	Holder      string    `json:"holder"`
-	Incarnation int64     `json:"incarnation"`
-	Claim       int64     `json:"claim,omitzero"`
+	Holder      string    `json:"holder" bound:"maxWho"`
+	Incarnation int64     `json:"incarnation" bound:"count"`
+	Claim       int64     `json:"claim,omitzero" bound:"count"`
 	LostAt      time.Time `json:"lost_at"`
 	// Running says that the worker is back, and lists the command. It then counts for overlap and max_parallel.
 	Running bool `json:"running,omitzero"`

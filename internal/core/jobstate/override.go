@@ -11,28 +11,28 @@ import (
 // of its request or its needs. It is immutable.
 type Override struct {
 	// Env replaces and adds variables of the definition.
-	Env map[string]string `json:"env,omitempty"`
+	Env map[string]string `json:"env,omitempty" bound:"ownEnv"`
 	// Params are the values of the definition's parameters.
-	Params map[string]string `json:"params,omitempty"`
+	Params map[string]string `json:"params,omitempty" bound:"params"`
 	// OtherParams says that the run repeats a backfill whose parameters were not the defaults.
 	OtherParams bool `json:"other_params,omitzero"`
 	// Definition is the definition of a replay, or that from before an edit that added a need, without the fields that only
 	// determine when the job runs. Version is the version of the complete
 	// definition.
 	Definition *job.Job `json:"definition,omitempty"`
-	Version    string   `json:"version,omitempty"`
+	Version    string   `json:"version,omitempty" bound:"word"`
 	// NeedsMet says that the run does not wait for the needs of its job any more. Inputs are the
 	// outputs that it has got from them.
 	NeedsMet bool              `json:"needs_met,omitzero"`
-	Inputs   map[string]string `json:"inputs,omitempty"`
+	Inputs   map[string]string `json:"inputs,omitempty" bound:"inputs"`
 	// Met has the needs that the run had met when an edit added another one.
-	Met []job.Need `json:"met,omitempty"`
+	Met []job.Need `json:"met,omitempty" bound:"job.MaxNeeds+1"`
 	// IgnoresNeeds says that its request has asked for that, so it also starts without their outputs.
 	IgnoresNeeds bool `json:"ignores_needs,omitzero"`
 	// TimerKey is the key of the timer that has made the run, or its original.
-	TimerKey string `json:"timer_key,omitempty"`
+	TimerKey string `json:"timer_key,omitempty" bound:"run.MaxTimerKey"`
 	// Hosts are those of the request, sorted.
-	Hosts []string `json:"hosts,omitempty"`
+	Hosts []string `json:"hosts,omitempty" bound:"job.MaxHosts,maxWho"`
 }
 
 // Size returns the approximate size of o in the state of a job, in bytes.

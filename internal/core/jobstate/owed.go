@@ -15,10 +15,10 @@ import (
 type Owed struct {
 	// Dropped has due times that have ended without a result, although nobody chose that. It keeps the
 	// oldest and the newest ones, in order.
-	Dropped []Dropped `json:"dropped,omitempty"`
+	Dropped []Dropped `json:"dropped,omitempty" bound:"maxRecent"`
 	// Reason is why the newest was dropped, and Dependency the job that has caused that, if any.
-	Reason     string `json:"reason,omitempty"`
-	Dependency string `json:"dependency,omitempty"`
+	Reason     string `json:"reason,omitempty" bound:"maxReason"`
+	Dependency string `json:"dependency,omitempty" bound:"job.MaxName"`
 
 	// Excused is since when a drain, a blackout or a paused dependency holds the job's runs back, or zero.
 	Excused time.Time `json:"excused,omitzero"`
@@ -41,12 +41,12 @@ type Stall struct {
 
 	Run     run.ID    `json:"run,omitempty" doc:"The job's unfinished run that is in the way, if there is one."`
 	Due     time.Time `json:"due,omitzero" doc:"The due time of that run."`
-	Host    string    `json:"host,omitempty"`
-	Attempt int       `json:"attempt,omitzero"`
+	Host    string    `json:"host,omitempty" bound:"maxWho"`
+	Attempt int       `json:"attempt,omitzero" bound:"small"`
 	Running bool      `json:"running,omitzero"`
 
-	Reason        string `json:"reason,omitempty" doc:"What that run waits for. Otherwise, why the last due time was skipped or replaced."`
-	Dependency    string `json:"dependency,omitempty" doc:"The job that this one waits for."`
+	Reason        string `json:"reason,omitempty" bound:"maxReason" doc:"What that run waits for. Otherwise, why the last due time was skipped or replaced."`
+	Dependency    string `json:"dependency,omitempty" bound:"job.MaxName" doc:"The job that this one waits for."`
 	DependencyRun run.ID `json:"dependency_run,omitempty" doc:"The unfinished run of that job, if it is known."`
 }
 

@@ -15,8 +15,8 @@ import (
 // Seen is a request that was carried out: the hash of its ID, and the time in
 // minutes since 1970.
 type Seen struct {
-	ID string `json:"id"`
-	At int64  `json:"at"`
+	ID string `json:"id" bound:"word"`
+	At int64  `json:"at" bound:"count"`
 }
 
 // maxRequests and requestsFor limit how many requests of a job are

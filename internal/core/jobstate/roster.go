@@ -13,27 +13,27 @@ import (
 // is down. It is immutable.
 type Roster struct {
 	// Hosts is sorted by name.
-	Hosts []Host `json:"hosts,omitempty"`
+	Hosts []Host `json:"hosts,omitempty" bound:"jobstate.MaxRoster"`
 	// Cluster and RunsOn are those that the hosts have matched.
-	Cluster string            `json:"cluster"`
-	RunsOn  map[string]string `json:"runs_on,omitempty"`
+	Cluster string            `json:"cluster" bound:"job.MaxCluster"`
+	RunsOn  map[string]string `json:"runs_on,omitempty" bound:"variables"`
 }
 
 // Host is a worker that matches a job, or did when it was last live.
 type Host struct {
-	Name string `json:"name"`
+	Name string `json:"name" bound:"maxWho"`
 	// Down is since when it is not live, or zero.
-	Down time.Time `json:"down,omitzero"`
+	Down time.Time `json:"down,omitzero" clock:"limit"`
 	// Removed is when it was removed, or zero. It is not expected until it is live again.
-	Removed time.Time `json:"removed,omitzero"`
+	Removed time.Time `json:"removed,omitzero" clock:"keep"`
 	// Temporary says that it is not expected while it is gone.
 	Temporary bool `json:"temporary,omitzero"`
 	// LastSuccess is set while its last run has not succeeded, if the job has notices. It is when one last did.
-	LastSuccess time.Time `json:"last_success,omitzero"`
+	LastSuccess time.Time `json:"last_success,omitzero" clock:"limit"`
 	// Failed says that the job has failed there, and has not succeeded there since.
 	Failed bool `json:"failed,omitzero"`
 	// Starved is the first due time that has ended there before its turn came, if none has run there since.
-	Starved time.Time `json:"starved,omitzero"`
+	Starved time.Time `json:"starved,omitzero" clock:"limit"`
 }
 
 // MaxRoster bounds Roster.Hosts. It leaves room for removed hosts, and shows that a job has too many.

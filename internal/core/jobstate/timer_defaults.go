@@ -19,8 +19,8 @@ const (
 
 // TimerDefault is the default of a parameter for the timers that were set before Until, which is zero while it holds.
 type TimerDefault struct {
-	Name  string    `json:"name"`
-	Value string    `json:"value"`
+	Name  string    `json:"name" bound:"job.MaxParamBytes"`
+	Value string    `json:"value" bound:"job.MaxRecord"`
 	Until time.Time `json:"until,omitzero"`
 }
 

@@ -13,26 +13,26 @@ import (
 type TimerState struct {
 	// Pending counts them. Next is from when the first one is late: its time, or the end of a wait that
 	// makes nobody late, such as for timers.rate. Both may be a second old.
-	Pending int       `json:"pending"`
-	Next    time.Time `json:"next,omitzero"`
+	Pending int       `json:"pending" bound:"count" reset:"keep"`
+	Next    time.Time `json:"next,omitzero" reset:"keep"`
 	// Waits says why timers that are due have not fired.
-	Waits run.Reason `json:"waits,omitempty"`
+	Waits run.Reason `json:"waits,omitempty" bound:"maxReason" reset:"keep"`
 	// Late is the delay of the last notice that reported those timers as late.
-	Late time.Duration `json:"late_ms,omitzero"`
+	Late time.Duration `json:"late_ms,omitzero" reset:"keep"`
 	// HeldUntil is the end of the last pause or blackout. The wait before that sends no notice.
-	HeldUntil time.Time `json:"held_until,omitzero"`
+	HeldUntil time.Time `json:"held_until,omitzero" reset:"keep"`
 	// Parked counts the job's ParkedRetry records.
-	Parked int `json:"parked,omitzero"`
+	Parked int `json:"parked,omitzero" bound:"count" reset:"keep"`
 	// Epoch is the first timer.Table that counts.
-	Epoch int64 `json:"epoch,omitzero"`
+	Epoch int64 `json:"epoch,omitzero" bound:"count" reset:"keep"`
 	// JobDeleted says that the pending timers of earlier epochs become dead letters. Otherwise they have moved to another Kafka.
-	JobDeleted bool `json:"job_deleted,omitzero"`
+	JobDeleted bool `json:"job_deleted,omitzero" reset:"keep"`
 	// Doubt is when records were lost. A timer that was due by then may have fired, so its run is dead at once.
-	Doubt time.Time `json:"doubt,omitzero"`
+	Doubt time.Time `json:"doubt,omitzero" reset:"now"`
 	// Defaults has those of the job's parameters.
-	Defaults TimerDefaults `json:"defaults,omitempty"`
+	Defaults TimerDefaults `json:"defaults,omitempty" bound:"jobstate.MaxTimerDefaults" reset:"keep"`
 	// Commands has the requests from the commands topic until the timers are loaded.
-	Commands []run.TimerRequest `json:"commands,omitempty"`
+	Commands []run.TimerRequest `json:"commands,omitempty" bound:"jobstate.MaxTimerCommands" reset:"keep"`
 }
 
 // MaxTimerCommands bounds TimerState.Commands.

@@ -15,21 +15,21 @@ import (
 type Waiting struct {
 	ID       run.ID      `json:"run"`
 	Due      time.Time   `json:"due"`
-	Trigger  run.Trigger `json:"trigger"`
-	Backfill string      `json:"backfill,omitempty"`
-	Override *Override   `json:"own,omitempty"`
+	Trigger  run.Trigger `json:"trigger" bound:"word"`
+	Backfill string      `json:"backfill,omitempty" bound:"maxWho"`
+	Override *Override   `json:"own,omitempty" copy:"shared"`
 
 	// Since is when it began to wait. Until is when it is skipped, unless Unmet is empty by then.
 	Since time.Time `json:"since,omitzero"`
 	Until time.Time `json:"until"`
-	Unmet []Unmet   `json:"unmet,omitempty"`
+	Unmet []Unmet   `json:"unmet,omitempty" bound:"job.MaxNeeds+1"`
 	// Failure is a failed run that holds it up. Expected is when its needs will probably be met.
-	Failure  *run.Failure `json:"failure,omitempty"`
+	Failure  *run.Failure `json:"failure,omitempty" copy:"shared"`
 	Expected run.Estimate `json:"expected,omitzero"`
 	// Skip is the reason for which it is skipped once its due time is confirmed, and SkipNeed the need
 	// that the reason is about.
-	Skip     string          `json:"skip,omitempty"`
-	SkipNeed *run.NeedStatus `json:"skip_need,omitempty"`
+	Skip     string          `json:"skip,omitempty" bound:"maxReason"`
+	SkipNeed *run.NeedStatus `json:"skip_need,omitempty" copy:"shared"`
 
 	// Met is when its needs were met. NotBefore is the end of a blackout that holds it back.
 	Met       time.Time `json:"met,omitzero"`
@@ -42,16 +42,16 @@ type Waiting struct {
 
 // Unmet is a need that is not met.
 type Unmet struct {
-	Job string `json:"job"`
+	Job string `json:"job" bound:"job.MaxName"`
 	// Status is the digest of the last status that the ledger has.
-	Status string   `json:"status,omitempty"`
+	Status string   `json:"status,omitempty" bound:"word"`
 	Hold   run.Hold `json:"hold,omitzero"`
 	// Run is the unfinished run of Job that the need waits for, if that is known. Excused is as in run.Answer.
 	Run     run.ID `json:"run,omitempty"`
-	Excused int    `json:"excused,omitzero"`
+	Excused int    `json:"excused,omitzero" bound:"small"`
 	// Known is as in run.Query. Chain is that of a backfill from which another has adopted the run.
 	Known bool   `json:"known,omitzero"`
-	Chain string `json:"chain,omitempty"`
+	Chain string `json:"chain,omitempty" bound:"maxWho"`
 }
 
 // handlerSlack extends the timeout of a run that does not only need successes. Otherwise it would

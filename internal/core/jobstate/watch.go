@@ -15,56 +15,56 @@ import (
 // that were sent; it is written together with these.
 type Watch struct {
 	// Since is when the job got its notices, or when its last pause ended.
-	Since time.Time `json:"since"`
+	Since time.Time `json:"since" clock:"limit"`
 
 	// Success is when the job last succeeded. SuccessDue is the newest due time
 	// that succeeded.
-	Success    time.Time `json:"success,omitzero"`
-	SuccessDue time.Time `json:"success_due,omitzero"`
+	Success    time.Time `json:"success,omitzero" clock:"limit"`
+	SuccessDue time.Time `json:"success_due,omitzero" clock:"keep"`
 
 	// ExpectFrom and DoneByFrom are since when expect_success_within and done_by are watched. They are set
 	// once Since no longer says that: for a deadline without a rule, and at the first pause.
-	ExpectFrom time.Time `json:"expect_from,omitzero"`
-	DoneByFrom time.Time `json:"done_by_from,omitzero"`
+	ExpectFrom time.Time `json:"expect_from,omitzero" clock:"limit"`
+	DoneByFrom time.Time `json:"done_by_from,omitzero" clock:"limit"`
 	// Stops are the pauses and skips that have stopped the clock of expect_success_within, oldest first.
-	Stops []Stop `json:"stops,omitempty"`
+	Stops []Stop `json:"stops,omitempty" bound:"maxNotify" clock:"fields"`
 	// Excused has the due times that done_by does not watch, because somebody chose to skip them.
-	Excused []run.Range `json:"excused,omitempty"`
+	Excused []run.Range `json:"excused,omitempty" bound:"run.MaxRanges" clock:"correctExcused"`
 	// Overdue has the latest deadline of each kind that the job has missed since its last success.
-	Overdue []Deadline `json:"overdue,omitempty"`
+	Overdue []Deadline `json:"overdue,omitempty" bound:"maxNotify" clock:"correctOverdue"`
 
 	// NothingOwed is up to when the job owed no run for done_by when its due times last changed.
-	NothingOwed time.Time `json:"nothing_owed,omitzero"`
+	NothingOwed time.Time `json:"nothing_owed,omitzero" clock:"limit"`
 
 	// Failures is the number of runs that were given up since the last success.
 	// Skips is the number of due times that were skipped because of earlier
 	// runs since the last run began, and SkipsFrom the first of them.
-	Failures  int       `json:"failures,omitzero"`
-	Skips     int       `json:"skips,omitzero"`
-	SkipsFrom time.Time `json:"skips_from,omitzero"`
+	Failures  int       `json:"failures,omitzero" bound:"count"`
+	Skips     int       `json:"skips,omitzero" bound:"count" clock:"clear"`
+	SkipsFrom time.Time `json:"skips_from,omitzero" clock:"clear"`
 
 	// FailingSince is when the first of Failures ended. It is zero if a release up to 0.7 has counted that.
-	FailingSince time.Time `json:"failing_since,omitzero"`
+	FailingSince time.Time `json:"failing_since,omitzero" clock:"limit"`
 
 	// FailuresBeforeResume is how many of Failures do not count for pause_after_failures any more.
-	FailuresBeforeResume int `json:"failures_before_resume,omitzero"`
+	FailuresBeforeResume int `json:"failures_before_resume,omitzero" bound:"count"`
 
 	// Open contains the incidents that have had a notice and are not over. Held
 	// contains the notices that were held back recently.
 	// NotDone is the latest done_by that was missed, and NoSuccess the latest end of expect_success_within.
-	Open    []Incident `json:"open,omitempty"`
-	Held    []Throttle `json:"held,omitempty"`
-	NotDone time.Time  `json:"not_done,omitzero"`
+	Open    []Incident `json:"open,omitempty" bound:"maxNotify" clock:"keep"`
+	Held    []Throttle `json:"held,omitempty" bound:"maxNotify" clock:"fields"`
+	NotDone time.Time  `json:"not_done,omitzero" clock:"clearFuture"`
 
-	NoSuccess time.Time `json:"no_success,omitzero"`
+	NoSuccess time.Time `json:"no_success,omitzero" clock:"clearFuture"`
 
 	// Recheck has the indexes of the rules that an edit or a mute may have kept from knowing of a condition.
 	// Unmuted says that it was a mute, and that the job has not failed since its end.
-	Recheck []int `json:"recheck,omitempty"`
+	Recheck []int `json:"recheck,omitempty" bound:"maxNotify,small" pack:"busy"`
 	Unmuted bool  `json:"unmuted,omitzero"`
 
 	// MutedFailure is nil unless the job is muted, and has failed since. It is never changed in place.
-	MutedFailure *MutedFailure `json:"muted_failure,omitzero"`
+	MutedFailure *MutedFailure `json:"muted_failure,omitzero" clock:"keep" copy:"shared" pack:"busy"`
 }
 
 // MaxStops bounds Watch.Stops and Watch.Excused. Beyond it, the oldest two are joined.
@@ -72,21 +72,21 @@ const MaxStops = 20
 
 // Stop is a period that does not count for expect_success_within. To is zero while the job is paused.
 type Stop struct {
-	From time.Time `json:"from"`
-	To   time.Time `json:"to,omitzero"`
+	From time.Time `json:"from" clock:"limit"`
+	To   time.Time `json:"to,omitzero" clock:"limit"`
 	// NextDue is set if it has cost the job a due time. It is the first one after it, whose run has until Grace.
-	NextDue time.Time `json:"next_due,omitzero"`
-	Grace   time.Time `json:"grace,omitzero"`
+	NextDue time.Time `json:"next_due,omitzero" clock:"keep"`
+	Grace   time.Time `json:"grace,omitzero" clock:"keep"`
 }
 
 // Deadline is a missed expect_success_within or done_by.
 type Deadline struct {
-	When    job.When  `json:"when" doc:"no_success for expect_success_within, or not_done for done_by."`
+	When    job.When  `json:"when" bound:"word" doc:"no_success for expect_success_within, or not_done for done_by."`
 	Until   time.Time `json:"until" doc:"By when the job should succeed."`
 	Due     time.Time `json:"due,omitzero" doc:"The due time that done_by watches."`
 	Success time.Time `json:"last_success,omitzero"`
-	Host    string    `json:"host,omitempty" doc:"Set if only this host lacks a success."`
-	Cluster string    `json:"cluster"`
+	Host    string    `json:"host,omitempty" bound:"maxWho" doc:"Set if only this host lacks a success."`
+	Cluster string    `json:"cluster" bound:"job.MaxCluster"`
 }
 
 // FindOverdue returns the missed deadline of a kind, or nil. w may be nil.
@@ -102,19 +102,19 @@ func (w *Watch) FindOverdue(kind job.When) *Deadline {
 // MutedFailure is the cause for the notice at the end of a mute. It quotes no output, which could not be deleted here.
 type MutedFailure struct {
 	Run     run.ID       `json:"run"`
-	Reason  string       `json:"reason,omitempty"`
+	Reason  string       `json:"reason,omitempty" bound:"maxReason"`
 	Outcome *run.Outcome `json:"outcome,omitzero"`
 }
 
 // Incident is the time from the first notice until the job succeeds.
 type Incident struct {
-	ID    string    `json:"id"`
-	When  job.When  `json:"when"`
+	ID    string    `json:"id" bound:"id"`
+	When  job.When  `json:"when" bound:"word"`
 	Since time.Time `json:"since"`
 	// To contains the targets that got a notice.
-	To []string `json:"to"`
+	To []string `json:"to" bound:"maxTargets,word" copy:"shared"`
 	// Sent has the latest notices, oldest first. It is never changed in place. Releases up to 0.7 drop it.
-	Sent []SentNotice `json:"sent,omitempty"`
+	Sent []SentNotice `json:"sent,omitempty" bound:"maxNotify" copy:"shared"`
 }
 
 // MaxSent limits Incident.Sent. A notice that is forgotten may be repeated after a mute or an edit.
@@ -123,18 +123,18 @@ const MaxSent = 10
 // SentNotice says what a notice was about, and who got it. One incident can cover many runs or deadlines.
 type SentNotice struct {
 	// About names the run or the deadline. LateAfter is the limit that a late run has exceeded.
-	About     string        `json:"about"`
+	About     string        `json:"about" bound:"maxReason"`
 	LateAfter time.Duration `json:"late_after_ms,omitzero"`
-	To        []string      `json:"to"`
+	To        []string      `json:"to" bound:"maxTargets,word"`
 }
 
 // Throttle is when a rule of the job's notify last sent a notice for an
 // occasion, and how many it has held back since.
 type Throttle struct {
-	Rule  int       `json:"rule"`
-	When  job.When  `json:"when"`
-	At    time.Time `json:"at"`
-	Count int       `json:"count,omitzero"`
+	Rule  int       `json:"rule" bound:"small"`
+	When  job.When  `json:"when" bound:"word"`
+	At    time.Time `json:"at" clock:"limit"`
+	Count int       `json:"count,omitzero" bound:"count"`
 }
 
 // Union returns a, followed by the elements of b that a does not contain.
@@ -199,19 +199,6 @@ func (w *Watch) NoteSkipped(ev *run.Event) {
 		w.SkipsFrom = ev.Due
 	}
 	w.Skips += max(ev.Count, 1)
-}
-
-// Clone copies the parts that later Steps change.
-func (w *Watch) Clone() *Watch {
-	if w == nil {
-		return nil
-	}
-	c := *w
-	c.Open = append([]Incident(nil), w.Open...)
-	c.Held = append([]Throttle(nil), w.Held...)
-	c.Stops, c.Excused = slices.Clone(w.Stops), slices.Clone(w.Excused)
-	c.Overdue, c.Recheck = slices.Clone(w.Overdue), slices.Clone(w.Recheck)
-	return &c
 }
 
 // FindIncident returns the open incident of that kind, or nil.

@@ -14,7 +14,7 @@ type ClockJump struct {
 
 // ClockWait says that jobs wait because a scheduler's clock is behind their last decision.
 type ClockWait struct {
-	Jobs int `json:"jobs"`
+	Jobs int `json:"jobs" bound:"count"`
 	// Until is when the last of them continues, unless an operator accepts the time.
 	Until time.Time `json:"until"`
 }

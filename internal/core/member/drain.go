@@ -20,11 +20,11 @@ const (
 
 // Drain is a drained worker, which may be down.
 type Drain struct {
-	Worker  string    `json:"worker"`
-	Cluster string    `json:"cluster"`
+	Worker  string    `json:"worker" bound:"maxWho"`
+	Cluster string    `json:"cluster" bound:"job.MaxCluster"`
 	Since   time.Time `json:"since,omitzero" required:"false"`
 	// Running is set by DrainsOf, and not in heartbeats.
-	Running int `json:"running,omitzero" required:"false" doc:"The number of runs that are still running on it."`
+	Running int `json:"running,omitzero" required:"false" bound:"count" doc:"The number of runs that are still running on it."`
 }
 
 // Text says whether the worker still runs something. "Is drained" alone reads as "safe to reboot".

@@ -49,24 +49,24 @@ const (
 // member ID.
 type Heartbeat struct {
 	V           int       `json:"v"`
-	ID          string    `json:"id"`
-	Role        Role      `json:"role"`
-	Incarnation int64     `json:"incarnation"`
-	Seq         int64     `json:"seq"`
+	ID          string    `json:"id" bound:"maxWho"`
+	Role        Role      `json:"role" bound:"word"`
+	Incarnation int64     `json:"incarnation" bound:"count"`
+	Seq         int64     `json:"seq" bound:"math.MaxInt64"`
 	At          time.Time `json:"at"`
-	Host        string    `json:"host,omitempty"`
-	Version     string    `json:"version,omitempty"`
+	Host        string    `json:"host,omitempty" bound:"maxWho"`
+	Version     string    `json:"version,omitempty" bound:"maxWho"`
 	StartedAt   time.Time `json:"started_at,omitzero"`
 	// Zones is the version of the member's time zone data; empty if it is not told.
-	Zones string `json:"zones,omitempty"`
+	Zones string `json:"zones,omitempty" bound:"word"`
 
 	// Reads is the newest version of jobs and runs that the member reads. Use CanRead, because
 	// earlier releases do not tell.
-	Reads int `json:"reads,omitzero"`
+	Reads int `json:"reads,omitzero" bound:"small"`
 
 	// Lanes is the number of lanes in which the member sends heartbeats: the first partitions of the
 	// topic. 0, in heartbeats of earlier releases, means one.
-	Lanes int `json:"lanes,omitzero"`
+	Lanes int `json:"lanes,omitzero" bound:"small"`
 
 	// Leaving says that this is the member's last heartbeat.
 	Leaving bool `json:"leaving,omitzero"`
@@ -75,16 +75,16 @@ type Heartbeat struct {
 	Died bool `json:"died,omitzero"`
 
 	// Shards are those a scheduler owns at this moment.
-	Shards []int32 `json:"shards,omitempty"`
+	Shards []int32 `json:"shards,omitempty" bound:"maxPartitions,partition"`
 
 	// Closed lists clusters on whose queues this scheduler can put nothing, the first by name.
 	// ClosedMore is the number of those that are not listed.
-	Closed     []Closed `json:"closed,omitempty"`
-	ClosedMore int      `json:"closed_more,omitzero"`
+	Closed     []Closed `json:"closed,omitempty" bound:"MaxListed"`
+	ClosedMore int      `json:"closed_more,omitzero" bound:"count"`
 	// Drains lists the drained workers that the shards of this scheduler remember.
-	Drains []Drain `json:"drains,omitempty"`
+	Drains []Drain `json:"drains,omitempty" bound:"member.MaxDrains"`
 	// LateStarts lists the latest late starts that this scheduler has seen.
-	LateStarts []LateStart `json:"late_starts,omitempty"`
+	LateStarts []LateStart `json:"late_starts,omitempty" bound:"member.MaxLateStarts"`
 	// ClockJump is the latest jump of this scheduler's clock within a day, or nil.
 	ClockJump *ClockJump `json:"clock_jump,omitzero" required:"false"`
 	// BrokerTime is what the clock of Kafka's brokers showed at At, or zero if this scheduler does not know.
@@ -103,7 +103,7 @@ type Heartbeat struct {
 
 	// The other fields are those of workers. Held and Started list the runs that the worker
 	// holds, by their keys ("ID:fence").
-	Cluster string `json:"cluster,omitempty"`
+	Cluster string `json:"cluster,omitempty" bound:"job.MaxCluster"`
 	// Temporary says that jobs with each do not wait for this worker once it is gone.
 	Temporary bool `json:"temporary,omitzero" required:"false"`
 	// ChecksStarts says that the worker reads control after it has announced a start. Without that, it
@@ -115,22 +115,22 @@ type Heartbeat struct {
 	Stopping bool `json:"stopping,omitzero" required:"false"`
 	// Executors are the kinds of actions that the worker carries out. Isolations says the same
 	// for releases that know only commands. Offer writes both, and Kinds reads them.
-	Executors  []job.Kind      `json:"executors,omitempty"`
-	Isolations []job.Isolation `json:"isolations,omitempty"`
+	Executors  []job.Kind      `json:"executors,omitempty" bound:"maxExecutors,word"`
+	Isolations []job.Isolation `json:"isolations,omitempty" bound:"maxNotify,word"`
 	// Unhealthy says by kind what is wrong with the executors that the worker does not offer at present.
-	Unhealthy map[string]string `json:"unhealthy,omitempty"`
+	Unhealthy map[string]string `json:"unhealthy,omitempty" bound:"unhealthy"`
 	// Labels are what the runs_on of jobs is matched against.
-	Labels map[string]string `json:"labels,omitempty"`
+	Labels map[string]string `json:"labels,omitempty" bound:"workerLabels"`
 	// CallExecutors are those of Executors whose runs take the slots in Calls, from both queues.
-	CallExecutors []job.Kind `json:"call_executors,omitempty"`
+	CallExecutors []job.Kind `json:"call_executors,omitempty" bound:"maxExecutors,word"`
 	Calls         Slots      `json:"calls,omitzero"`
 	Runs          Slots      `json:"runs,omitzero"`
 	Retries       Slots      `json:"retries,omitzero"`
 	// Heavy is what the worker has for runs of class heavy, from both queues. If it is zero,
 	// these runs take the slots of their queue.
 	Heavy   Slots    `json:"heavy,omitzero"`
-	Held    []string `json:"held,omitempty"`
-	Started []string `json:"started,omitempty"`
+	Held    []string `json:"held,omitempty" bound:"maxHeld,key"`
+	Started []string `json:"started,omitempty" bound:"maxHeld,key"`
 	// MemoryPressure says that the worker holds commands back because its host is short of memory.
 	MemoryPressure bool `json:"memory_pressure,omitzero"`
 	// ClaimsDenied says that the worker cannot claim runs, because Kafka denies it a right.
@@ -139,15 +139,15 @@ type Heartbeat struct {
 	OutputDenied bool `json:"output_denied,omitzero" required:"false"`
 	// Unlisted is the number of runs that the worker holds beside those listed by key. If it is
 	// not 0, no reader may conclude that the worker does not hold a run.
-	Unlisted int `json:"unlisted,omitzero"`
+	Unlisted int `json:"unlisted,omitzero" bound:"count"`
 	// Claims lists the runs by the numbers of their claims instead. Unlisted then counts all of
 	// them, for the sake of readers that know only keys.
 	Claims run.Claims `json:"claims,omitzero"`
 	// Previous repeats what earlier incarnations announced in their last heartbeats. Compaction replaces
 	// those with this one, and a scheduler that starts after that would dispatch their runs again.
-	Previous []Announcement `json:"previous,omitempty"`
+	Previous []Announcement `json:"previous,omitempty" bound:"member.MaxPrevious"`
 	// EndedFrom is the First of the worker's Restarts. An incarnation before it may still be running commands.
-	EndedFrom int64 `json:"ended_from,omitzero" required:"false"`
+	EndedFrom int64 `json:"ended_from,omitzero" required:"false" bound:"count"`
 
 	Unknown map[string]any `json:",embed"`
 }
@@ -157,22 +157,22 @@ const MaxHealthText = 400
 
 // Closed is a cluster whose runs wait, and the reason.
 type Closed struct {
-	Cluster string `json:"cluster"`
-	Reason  string `json:"reason"`
+	Cluster string `json:"cluster" bound:"job.MaxCluster"`
+	Reason  string `json:"reason" bound:"word"`
 }
 
 // Slots is what a worker has for one queue.
 type Slots struct {
-	Total      int     `json:"total"`
-	Free       int     `json:"free"`
-	Partitions []int32 `json:"partitions,omitempty"`
+	Total      int     `json:"total" bound:"count"`
+	Free       int     `json:"free" bound:"count"`
+	Partitions []int32 `json:"partitions,omitempty" bound:"maxPartitions,partition"`
 	// Unused counts the slots that are not free only because the next run lacks memory or processors.
-	Unused int `json:"unused,omitzero"`
+	Unused int `json:"unused,omitzero" bound:"count"`
 	// A worker without a free slot tells how fast its slots change hands, in milliseconds. LastStart is
 	// how long ago it gave out a slot. Turnover is the time in which it gave out its latest Total+1.
 	// Zero means that it is not known.
-	LastStart int64 `json:"last_start_ms,omitzero"`
-	Turnover  int64 `json:"turnover_ms,omitzero"`
+	LastStart int64 `json:"last_start_ms,omitzero" bound:"count"`
+	Turnover  int64 `json:"turnover_ms,omitzero" bound:"count"`
 }
 
 // AheadOfBrokers returns how far the sender's clock is ahead of the brokers', or zero if it does not know.

@@ -4,12 +4,12 @@ package member
 // It contains positions and never content, which may be a secret.
 type JobFiles struct {
 	// Path is the watched file or folder.
-	Path   string      `json:"path"`
-	Reason FilesReason `json:"reason"`
+	Path   string      `json:"path" bound:"member.MaxFilePath"`
+	Reason FilesReason `json:"reason" bound:"word"`
 	// Errors are the first error of each broken file, for at most MaxFileErrors files. More
 	// counts the other broken files.
-	Errors []FileError `json:"errors,omitempty"`
-	More   int         `json:"more,omitzero"`
+	Errors []FileError `json:"errors,omitempty" bound:"member.MaxFileErrors"`
+	More   int         `json:"more,omitzero" bound:"count"`
 	// Partial says that the changes of the other files are applied.
 	Partial bool `json:"partial,omitzero"`
 }
@@ -44,7 +44,7 @@ const (
 // FileError is the position of an error in a job file. Line is 0 if the error is about the
 // whole file.
 type FileError struct {
-	File   string `json:"file"`
-	Line   int    `json:"line,omitzero"`
-	Column int    `json:"column,omitzero"`
+	File   string `json:"file" bound:"member.MaxFilePath"`
+	Line   int    `json:"line,omitzero" bound:"count"`
+	Column int    `json:"column,omitzero" bound:"count"`
 }

@@ -14,11 +14,11 @@ type Loss struct {
 	// At is when a scheduler has noticed it.
 	At time.Time `json:"at"`
 	// Runs is the number of unfinished runs that were given up.
-	Runs int `json:"runs,omitzero"`
+	Runs int `json:"runs,omitzero" bound:"count"`
 	// DueFrom is set if decisions are lost. The due times from there to At may or may not have run.
 	DueFrom time.Time `json:"due_from,omitzero"`
 	// Requests is the most requests that can be lost.
-	Requests int64 `json:"requests,omitzero"`
+	Requests int64 `json:"requests,omitzero" bound:"count"`
 }
 
 // Add adds the loss of another shard.

@@ -23,15 +23,15 @@ const (
 // heartbeat. Their shards may ask for them after the next incarnation has begun. One without starts
 // matters too: a shard that knows nothing of an incarnation must assume that it has started its runs.
 type Announcement struct {
-	Incarnation int64     `json:"incarnation"`
-	Seq         int64     `json:"seq"`
-	Starts      []run.Row `json:"announced"`
+	Incarnation int64     `json:"incarnation" bound:"count"`
+	Seq         int64     `json:"seq" bound:"count"`
+	Starts      []run.Row `json:"announced" bound:"rows"`
 
 	// After is the latest earlier incarnation of which this entry says nothing, or 0 if that is not known. Those after
 	// it, up to QuietThrough, have announced nothing. That way a crash loop of any length fits into one entry.
 	// They are strings because releases up to 0.7 round numbers when they repeat a heartbeat.
-	After        int64 `json:"after,omitzero,string" required:"false"`
-	QuietThrough int64 `json:"quiet_through,omitzero,string" required:"false"`
+	After        int64 `json:"after,omitzero,string" required:"false" bound:"count"`
+	QuietThrough int64 `json:"quiet_through,omitzero,string" required:"false" bound:"count"`
 }
 
 // covers reports whether a says that an earlier incarnation has announced nothing.

@@ -16,13 +16,13 @@ type ChainedRun struct {
 	Entry Entry `json:"entry"`
 	// Needs are the upstream jobs that take part in the chain. Owed counts the dependants that have
 	// yet to get a final answer.
-	Needs []string `json:"needs,omitempty"`
-	Owed  int      `json:"owed,omitzero"`
+	Needs []string `json:"needs,omitempty" bound:"job.MaxNeeds,job.MaxName" copy:"shared"`
+	Owed  int      `json:"owed,omitzero" bound:"small"`
 }
 
 // Chain says that the job has got its request for a chain.
 type Chain struct {
-	ID string    `json:"id"`
+	ID string    `json:"id" bound:"maxWho"`
 	At time.Time `json:"at"`
 	// Stopped is the first due time that does not run, if the request was cancelled or refused.
 	Stopped time.Time `json:"stopped,omitzero"`
@@ -30,7 +30,7 @@ type Chain struct {
 
 // ChainProgress is the latest due time that a dependant has asked about in a chain.
 type ChainProgress struct {
-	Chain string    `json:"chain"`
+	Chain string    `json:"chain" bound:"maxWho"`
 	Due   time.Time `json:"due"`
 }
 

@@ -13,23 +13,23 @@ type Entry struct {
 	Due time.Time `json:"due"`
 	// Through is the last of several due times. In an unknown entry, it is the last one that was forgotten, or zero.
 	Through time.Time  `json:"through,omitzero"`
-	Result  run.Result `json:"result"`
+	Result  run.Result `json:"result" bound:"word"`
 	// Run is the run of the last due time whose end counts, if it is known.
 	Run run.ID `json:"run,omitempty"`
 	// Chain is the ID of the chain that the run belongs to.
-	Chain string `json:"chain,omitempty"`
+	Chain string `json:"chain,omitempty" bound:"maxWho"`
 	// At is when the entry was recorded. The oldest are forgotten first.
 	At time.Time `json:"at"`
 	// Rescheduled marks a skip under an earlier schedule. It is not joined, because Put could not part it again.
 	Rescheduled bool `json:"rescheduled,omitzero"`
 
 	// Reason, Cause, Missed and Failure are as in run.NeedStatus. Hold is that of a pending run.
-	Cause   string            `json:"cause,omitempty"`
+	Cause   string            `json:"cause,omitempty" bound:"maxReason"`
 	Missed  bool              `json:"missed,omitzero"`
 	Hold    run.Hold          `json:"hold,omitzero"`
-	Reason  string            `json:"reason,omitempty"`
-	Failure *run.Failure      `json:"failure,omitempty"`
-	Outputs map[string]string `json:"outputs,omitempty"`
+	Reason  string            `json:"reason,omitempty" bound:"maxReason"`
+	Failure *run.Failure      `json:"failure,omitempty" copy:"shared"`
+	Outputs map[string]string `json:"outputs,omitempty" bound:"outputs" copy:"shared"`
 }
 
 func (e *Entry) last() time.Time {

@@ -11,42 +11,32 @@ import (
 
 // Upstream is what a job keeps for the jobs that need it.
 type Upstream struct {
-	Dependants []Dependant `json:"dependants,omitempty"`
-	Results    Results     `json:"results,omitempty"`
+	Dependants []Dependant `json:"dependants,omitempty" bound:"job.MaxDependants"`
+	Results    Results     `json:"results,omitempty" bound:"maxResults()"`
 	// Chained contains the runs that were requested as part of a chain, oldest first. They are no
 	// due times. Chains contains the latest other chains that the job was asked to take part in.
-	Chained []ChainedRun `json:"chained,omitempty"`
-	Chains  []Chain      `json:"chains,omitempty"`
+	Chained []ChainedRun `json:"chained,omitempty" bound:"maxChained()"`
+	Chains  []Chain      `json:"chains,omitempty" bound:"needs.MaxChains"`
 }
 
 // Dependant is a job that needs this one, with its queries whose verdict is not final.
 type Dependant struct {
-	Job     string   `json:"job"`
+	Job     string   `json:"job" bound:"job.MaxName"`
 	Need    job.Need `json:"need"`
 	Follows bool     `json:"follows,omitzero"`
 	// Wants is that of its latest signal.
 	Wants   run.Range   `json:"wants,omitzero"`
-	Queries []OpenQuery `json:"queries,omitempty"`
+	Queries []OpenQuery `json:"queries,omitempty" bound:"needs.DefaultLimits().Queries"`
 	// Chains says how far its last backfills of chains have come.
-	Chains []ChainProgress `json:"chains,omitempty"`
+	Chains []ChainProgress `json:"chains,omitempty" bound:"maxNotify"`
 }
 
 // OpenQuery is a query that may get further answers.
 type OpenQuery struct {
 	run.Query
 	// Answer is the digest of the last answer. Early says that Due has not come by this shard's clock.
-	Answer string `json:"answer,omitempty"`
+	Answer string `json:"answer,omitempty" bound:"word"`
 	Early  bool   `json:"early,omitzero"`
-}
-
-// Clone copies the parts that methods change in place.
-func (u *Upstream) Clone() Upstream {
-	c := Upstream{slices.Clone(u.Dependants), slices.Clone(u.Results), slices.Clone(u.Chained), slices.Clone(u.Chains)}
-	for i := range c.Dependants {
-		d := &c.Dependants[i]
-		d.Queries, d.Chains = slices.Clone(d.Queries), slices.Clone(d.Chains)
-	}
-	return c
 }
 
 // Dependant returns the dependant of that name, or nil.

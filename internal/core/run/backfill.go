@@ -18,32 +18,32 @@ const (
 type Progress struct {
 	// ID is the ID of the request for the backfill. By and At say who sent it
 	// and when.
-	ID string    `json:"id"`
-	By string    `json:"by,omitempty"`
+	ID string    `json:"id" bound:"maxWho"`
+	By string    `json:"by,omitempty" bound:"maxWho"`
 	At time.Time `json:"at,omitzero"`
 
 	// These fields are copied from the request.
 	From       time.Time `json:"from"`
 	To         time.Time `json:"to"`
 	OnlyMissed bool      `json:"only_missed,omitzero"`
-	Parallel   int       `json:"parallel,omitzero"`
+	Parallel   int       `json:"parallel,omitzero" bound:"run.MaxParallel"`
 	// Params are the values for the job's parameters in each run.
-	Params map[string]string `json:"params,omitempty"`
+	Params map[string]string `json:"params,omitempty" bound:"params"`
 
 	Chain       *Chain `json:"chain,omitempty"`
 	IgnoreNeeds bool   `json:"ignore_needs,omitzero"`
 
-	Phase Phase `json:"phase"`
+	Phase Phase `json:"phase" bound:"word"`
 	// Through is the latest due time that was dispatched or skipped, or zero.
 	Through time.Time `json:"through,omitzero"`
 
 	// Begun counts the runs that were dispatched. The other fields count those
 	// that have ended: Failed the dead ones, Other the cancelled and skipped
 	// ones.
-	Begun     int `json:"begun,omitzero"`
-	Succeeded int `json:"succeeded,omitzero"`
-	Failed    int `json:"failed,omitzero"`
-	Other     int `json:"other,omitzero"`
+	Begun     int `json:"begun,omitzero" bound:"count"`
+	Succeeded int `json:"succeeded,omitzero" bound:"count"`
+	Failed    int `json:"failed,omitzero" bound:"count"`
+	Other     int `json:"other,omitzero" bound:"count"`
 }
 
 // Unfinished returns how many runs have begun but not ended.

@@ -10,17 +10,17 @@ import (
 // It never uses a number twice, even if the claim failed.
 type Claims struct {
 	// Last is the highest number so far.
-	Last int64 `json:"last"`
+	Last int64 `json:"last" bound:"count"`
 	// Held and Started are the numbers of the runs that the worker holds. Those
 	// in Started have sent `starting`.
-	Held    []Row `json:"held,omitempty"`
-	Started []Row `json:"started,omitempty"`
+	Held    []Row `json:"held,omitempty" bound:"rows"`
+	Started []Row `json:"started,omitempty" bound:"rows"`
 	// Announced are the started runs whose `starting` is not yet acknowledged.
 	// The heartbeat takes the place of the acknowledgement.
-	Announced []Row `json:"announced,omitempty"`
+	Announced []Row `json:"announced,omitempty" bound:"rows"`
 	// Unlisted is how many more runs the worker holds. If it is not 0, a number
 	// that is missing from the lists may still be held.
-	Unlisted int `json:"unlisted,omitzero"`
+	Unlisted int `json:"unlisted,omitzero" bound:"count"`
 }
 
 // Lacks reports whether the worker no longer holds the claim with the number:

@@ -119,27 +119,27 @@ const (
 // which fields are set; docs/internals/protocol.md has the table.
 type Event struct {
 	V       int       `json:"v"`
-	Type    EventType `json:"type"`
-	Job     string    `json:"job"`
+	Type    EventType `json:"type" bound:"word"`
+	Job     string    `json:"job" bound:"job.MaxName"`
 	Run     ID        `json:"run,omitempty"`
-	Cluster string    `json:"cluster,omitempty"`
+	Cluster string    `json:"cluster,omitempty" bound:"job.MaxCluster"`
 	Due     time.Time `json:"due,omitzero"`
-	Attempt int       `json:"attempt,omitzero"`
-	Fence   int64     `json:"fence,omitzero"`
+	Attempt int       `json:"attempt,omitzero" bound:"small"`
+	Fence   int64     `json:"fence,omitzero" bound:"count"`
 	At      time.Time `json:"at"`
 
 	// By is the member that wrote the event, and Incarnation identifies its
 	// process.
-	By          string `json:"by,omitempty"`
-	Incarnation int64  `json:"incarnation,omitzero"`
+	By          string `json:"by,omitempty" bound:"maxWho"`
+	Incarnation int64  `json:"incarnation,omitzero" bound:"count"`
 
 	// Heartbeat, on claimed, is the number of the worker's last heartbeat. Heartbeats from
 	// number Heartbeat+3 on must list the run until the worker gives it up.
-	Heartbeat int64 `json:"beat,omitzero"`
+	Heartbeat int64 `json:"beat,omitzero" bound:"count"`
 
 	// Claim, on claimed, is the number under which the worker's heartbeats list the
 	// run. Workers that list keys do not set it.
-	Claim int64 `json:"claim,omitzero"`
+	Claim int64 `json:"claim,omitzero" bound:"count"`
 
 	// Confirm, on claimed, asks the shard whether the run is still valid. The
 	// run is old and only starts after a ControlConfirm.
@@ -149,13 +149,13 @@ type Event struct {
 	// worker, which has ended, and that the command still runs or has ended meanwhile.
 	Adopts bool `json:"adopts,omitzero"`
 
-	Trigger   Trigger   `json:"trigger,omitempty"`
+	Trigger   Trigger   `json:"trigger,omitempty" bound:"word"`
 	NotBefore time.Time `json:"not_before,omitzero"`
-	Hops      int       `json:"hops,omitzero"`
-	Reason    string    `json:"reason,omitempty"`
+	Hops      int       `json:"hops,omitzero" bound:"small"`
+	Reason    string    `json:"reason,omitempty" bound:"maxReason"`
 	Through   time.Time `json:"through,omitzero"`
-	Count     int       `json:"count,omitzero"`
-	State     State     `json:"state,omitempty"`
+	Count     int       `json:"count,omitzero" bound:"count"`
+	State     State     `json:"state,omitempty" bound:"word"`
 	Outcome   *Outcome  `json:"outcome,omitempty"`
 
 	// Timing, on a clock_set_back that reopens due times, is their schedule. It lets readers divide a series of skips.
@@ -163,22 +163,22 @@ type Event struct {
 
 	// Version, on enqueued, is the version of the job's definition that the
 	// attempt uses. EnvNames are the variables that the request set.
-	Version  string   `json:"version,omitempty"`
-	EnvNames []string `json:"env_names,omitempty"`
+	Version  string   `json:"version,omitempty" bound:"word"`
+	EnvNames []string `json:"env_names,omitempty" bound:"run.MaxOwnEnvNames,run.MaxOwnEnv"`
 
 	// Params, on the first event of a run, are the values of its parameters.
-	Params map[string]string `json:"params,omitempty"`
+	Params map[string]string `json:"params,omitempty" bound:"params"`
 
 	// Backfill is the ID of the backfill that the event or its run belongs to.
 	// Progress is set on EventBackfill.
-	Backfill string    `json:"backfill,omitempty"`
+	Backfill string    `json:"backfill,omitempty" bound:"maxWho"`
 	Progress *Progress `json:"progress,omitempty"`
 
 	// AskedBy, on events that answer a request, says who made it. Request and
 	// RequestType identify a refused request that has no run or backfill of its own.
-	AskedBy     string      `json:"asked_by,omitempty"`
-	Request     string      `json:"request,omitempty"`
-	RequestType RequestType `json:"request_type,omitempty"`
+	AskedBy     string      `json:"asked_by,omitempty" bound:"maxWho"`
+	Request     string      `json:"request,omitempty" bound:"maxWho"`
+	RequestType RequestType `json:"request_type,omitempty" bound:"word"`
 
 	// Original, on the first event of a requeue or a replay, is the run that it
 	// repeats. Earlier releases do not set it.
@@ -191,7 +191,7 @@ type Event struct {
 	OtherParams bool `json:"other_params,omitzero"`
 
 	// MissedBy, on the skip or the end of a due time, says why it counts as missed if Reason alone does not.
-	MissedBy MissedBy `json:"missed_by,omitempty"`
+	MissedBy MissedBy `json:"missed_by,omitempty" bound:"word"`
 
 	// Until, on a deferred event with ReasonNeeds, is the end of needs_timeout. Need, on such an event
 	// after the first, is the news about one need. On a skipped event, it is the need that is the reason.
@@ -199,13 +199,13 @@ type Event struct {
 	Need  *NeedStatus `json:"need,omitempty"`
 
 	// TimerKey, on enqueued and on the first event of a run, is the key of the timer that has made it.
-	TimerKey string `json:"timer_key,omitempty"`
+	TimerKey string `json:"timer_key,omitempty" bound:"run.MaxTimerKey"`
 
 	// Parent and Host are on the shard's events about a child. Hosts, on enqueued, says that the run is a
 	// parent and has started; HostResults is on its ended event. See hosts.go.
 	Parent      ID           `json:"parent,omitempty"`
-	Host        string       `json:"host,omitempty"`
-	Hosts       []string     `json:"hosts,omitempty"`
+	Host        string       `json:"host,omitempty" bound:"maxWho"`
+	Hosts       []string     `json:"hosts,omitempty" bound:"job.MaxHosts,maxWho"`
 	HostResults *HostResults `json:"host_results,omitzero"`
 
 	Signal *Signal `json:"signal,omitempty"`
@@ -213,8 +213,8 @@ type Event struct {
 	// Step and Read are set on events of shards. Step is the number of the
 	// decision. Read is the offset in events up to which the shard had read. A
 	// new owner needs both to replay the log.
-	Step int64 `json:"step,omitzero"`
-	Read int64 `json:"read,omitzero"`
+	Step int64 `json:"step,omitzero" bound:"count"`
+	Read int64 `json:"read,omitzero" bound:"count"`
 
 	Unknown map[string]any `json:",embed"`
 }

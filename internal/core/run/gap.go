@@ -17,7 +17,7 @@ type Gap struct {
 	From time.Time `json:"from,omitzero"`
 	To   time.Time `json:"to"`
 	// Reason is ReasonRestored, ReasonSalvaged, ReasonEventsLost, ReasonMoved, GapMoving or GapExpired.
-	Reason string `json:"reason"`
+	Reason string `json:"reason" bound:"word"`
 	// NothingRan says that no event is lost: the due times were passed over without one.
 	NothingRan bool `json:"nothing_ran,omitzero"`
 }

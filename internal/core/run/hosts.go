@@ -19,7 +19,7 @@ func ChildID(parent ID, host string) ID {
 // HostResults counts the children of a parent by how they have ended. Failed ones are dead. Missed
 // ones could not start, and Cancelled ones were stopped on purpose.
 type HostResults struct {
-	Succeeded int       `json:"succeeded"`
+	Succeeded int       `json:"succeeded" bound:"small"`
 	Failed    HostCount `json:"failed,omitzero"`
 	Missed    HostCount `json:"missed,omitzero"`
 	Cancelled HostCount `json:"cancelled,omitzero"`
@@ -32,8 +32,8 @@ const MaxNamedHosts = 5
 
 // HostCount is a number of hosts, with the names of the first.
 type HostCount struct {
-	Count int      `json:"count"`
-	Names []string `json:"names,omitempty"`
+	Count int      `json:"count" bound:"small"`
+	Names []string `json:"names,omitempty" bound:"job.MaxHosts,maxWho"`
 }
 
 // Add counts a host. It does not change what copies of c share.

@@ -26,15 +26,15 @@ func LockOf(key string) (name string, ok bool) { return strings.CutPrefix(key, l
 // Ticket is the place of one attempt in the queue of a lock.
 type Ticket struct {
 	// Number is unique within the job, and is never used again.
-	Number int64  `json:"number"`
-	Job    string `json:"job"`
+	Number int64  `json:"number" bound:"count"`
+	Job    string `json:"job" bound:"job.MaxName"`
 	Run    ID     `json:"run"`
 	// Since is when the attempt began to wait, and gives the order.
 	Since time.Time `json:"since"`
 	// Permits is how many holders its job allows.
-	Permits int `json:"permits"`
+	Permits int `json:"permits" bound:"small"`
 	// Fence is zero until the ticket holds a permit. It rises with each grant of the lock.
-	Fence int64 `json:"fence,omitzero"`
+	Fence int64 `json:"fence,omitzero" bound:"count"`
 }
 
 // Granted reports whether t holds a permit.

@@ -36,15 +36,15 @@ const (
 // NeedStatus says where one need of a run stands. With match: all, it is about the due time
 // that decides the verdict. Due and Run are zero if they are not known.
 type NeedStatus struct {
-	Job     string    `json:"job"`
+	Job     string    `json:"job" bound:"job.MaxName"`
 	Due     time.Time `json:"due,omitzero"`
 	Run     ID        `json:"run,omitempty"`
-	Result  Result    `json:"result"`
-	Verdict Verdict   `json:"verdict"`
+	Result  Result    `json:"result" bound:"word"`
+	Verdict Verdict   `json:"verdict" bound:"word"`
 	// Reason says why the due time was skipped. If that is upstream_skipped, Cause is the reason of the
 	// first skip up the chain.
-	Reason string `json:"reason,omitempty"`
-	Cause  string `json:"cause,omitempty"`
+	Reason string `json:"reason,omitempty" bound:"maxReason"`
+	Cause  string `json:"cause,omitempty" bound:"maxReason"`
 	// Missed says that the skip has a MissedBy.
 	Missed bool `json:"missed,omitzero"`
 	// Blocked says that the need is not met unless somebody acts. With VerdictNever, it says that
@@ -69,11 +69,11 @@ func LostToNeeds(reason string, need *NeedStatus) bool {
 // Known says that, according to the ledger, a need has succeeded for the due times of a request
 // from From to To, and with which outputs. It counts where the upstream job no longer remembers.
 type Known struct {
-	Job string `json:"job"`
+	Job string `json:"job" bound:"job.MaxName"`
 	Range
-	Outputs map[string]string `json:"outputs,omitempty"`
+	Outputs map[string]string `json:"outputs,omitempty" bound:"outputs"`
 	// Hosts is set instead if Job is that of a backfill, has each, and has succeeded on all hosts but these.
-	Hosts []string `json:"hosts,omitempty"`
+	Hosts []string `json:"hosts,omitempty" bound:"job.MaxHosts,maxWho"`
 }
 
 // MaxKnownBytes bounds the Known of a request, as KnownBytes counts them.
@@ -96,24 +96,24 @@ func KnownBytes(all []Known) (n int) {
 
 // Failure is a dead run that other runs wait for.
 type Failure struct {
-	Job string    `json:"job"`
+	Job string    `json:"job" bound:"job.MaxName"`
 	Run ID        `json:"run"`
 	Due time.Time `json:"due"`
 	At  time.Time `json:"at"`
 	// Via lists the jobs between it and the waiting run, beginning at the waiting run.
-	Via []string `json:"via,omitempty"`
+	Via []string `json:"via,omitempty" bound:"2*jobstate.MaxVia,job.MaxName"`
 	// Notified says that its job sends a notice about failures, and Told to which targets.
 	Notified bool     `json:"notified,omitzero"`
-	Told     []string `json:"told,omitempty"`
+	Told     []string `json:"told,omitempty" bound:"jobstate.MaxTold,job.MaxName"`
 }
 
 // Chain is a request for a job and everything downstream of it. Each of these jobs gets a request
 // of its own, and its runs wait for the results of the same chain instead of older ones.
 type Chain struct {
-	ID string `json:"id"`
+	ID string `json:"id" bound:"maxWho"`
 	// Needs and Dependants are the neighbours of the request's job that take part.
-	Needs      []string `json:"needs,omitempty"`
-	Dependants []string `json:"dependants,omitempty"`
+	Needs      []string `json:"needs,omitempty" bound:"job.MaxNeeds,job.MaxName"`
+	Dependants []string `json:"dependants,omitempty" bound:"job.MaxDependants,job.MaxName"`
 }
 
 // SignalKind says what a signal is for.
@@ -131,8 +131,8 @@ const (
 
 // Signal is a message from one job to another, in an event of type signal. The event's Job is the receiver.
 type Signal struct {
-	Kind SignalKind `json:"kind"`
-	From string     `json:"from"`
+	Kind SignalKind `json:"kind" bound:"word"`
+	From string     `json:"from" bound:"job.MaxName"`
 
 	// Need is the edge as the dependant declares it. Follows says that the dependant has the due
 	// times of the upstream job.
@@ -146,23 +146,23 @@ type Signal struct {
 	Query  *Query  `json:"query,omitempty"`
 	Answer *Answer `json:"answer,omitempty"`
 	// Chain, on chain_done, is the chain of which the sender needs no more results.
-	Chain string `json:"chain,omitempty"`
+	Chain string `json:"chain,omitempty" bound:"maxWho"`
 
 	// Timing is the sender's schedule from Since on. Since is zero if it has not just changed.
 	Timing *Inherited `json:"timing,omitzero"`
 	Since  time.Time  `json:"since,omitzero"`
 
 	// Tickets are those of lock_wants and lock_grants.
-	Tickets []Ticket `json:"tickets,omitempty"`
+	Tickets []Ticket `json:"tickets,omitempty" bound:"lock.MaxTickets"`
 }
 
 // Inherited is a schedule with the followers that have passed it on, which reveal a cycle.
 type Inherited struct {
 	job.Timing
-	Via []string `json:"via,omitempty"`
+	Via []string `json:"via,omitempty" bound:"2*jobstate.MaxVia,job.MaxName"`
 	// Excluded has the calendars and blackouts of these jobs, beginning with the one that has the schedule.
 	// Complete is false if one of them is with a scheduler of release 0.7 or older, which does not send them.
-	Excluded []job.Excluded `json:"excluded,omitempty"`
+	Excluded []job.Excluded `json:"excluded,omitempty" bound:"2*jobstate.MaxVia"`
 	Complete bool           `json:"complete,omitzero"`
 }
 
@@ -187,7 +187,7 @@ type Query struct {
 	// Chain asks for the results of that chain: those of its backfill, which begins at From and was
 	// requested at At, or without From that of its run. Ahead says that the sender's backfill has yet to
 	// ask about earlier due times.
-	Chain string    `json:"chain,omitempty"`
+	Chain string    `json:"chain,omitempty" bound:"maxWho"`
 	From  time.Time `json:"from,omitzero"`
 	At    time.Time `json:"at,omitzero"`
 	Ahead bool      `json:"ahead,omitzero"`
@@ -199,20 +199,20 @@ type Query struct {
 type Answer struct {
 	Run     ID                `json:"run"`
 	Status  NeedStatus        `json:"status"`
-	Outputs map[string]string `json:"outputs,omitempty"`
+	Outputs map[string]string `json:"outputs,omitempty" bound:"outputs"`
 	// Expected is when the upstream run will probably end.
 	Expected Estimate `json:"expected,omitzero"`
 	Hold     Hold     `json:"hold,omitzero"`
 	// Excused is how many jobs up the chain a pause, a blackout or a drain holds the run back, or zero.
-	Excused int `json:"excused,omitzero"`
+	Excused int `json:"excused,omitzero" bound:"small"`
 	// Through is the last due time that was skipped together with the one in question.
 	Through time.Time `json:"through,omitzero"`
 	// Chain is the chain whose run has met the need. Asked is the Chain of the query; release 0.3
 	// does not tell it.
-	Chain string  `json:"chain,omitempty"`
-	Asked *string `json:"asked,omitzero"`
+	Chain string  `json:"chain,omitempty" bound:"maxWho"`
+	Asked *string `json:"asked,omitzero" bound:"maxWho"`
 	// Lacks, for a query with Known, names the outputs that the sender must have itself.
-	Lacks []string `json:"lacks,omitempty"`
+	Lacks []string `json:"lacks,omitempty" bound:"job.MaxOutputs,job.MaxName"`
 	// Retry says that there was no room to keep the query, so it must be repeated.
 	Retry bool `json:"retry,omitzero"`
 }
@@ -220,7 +220,7 @@ type Answer struct {
 // Hold says how a run is blocked. It is zero if the run is not.
 type Hold struct {
 	// Depth is how many jobs up the chain the obstacle is. Its bound ends the talk in a cycle of jobs.
-	Depth int `json:"depth,omitzero"`
+	Depth int `json:"depth,omitzero" bound:"small"`
 	// Busy says that other runs up the chain are still under way.
 	Busy bool `json:"busy,omitzero"`
 }
@@ -228,7 +228,7 @@ type Hold struct {
 // Estimate is an instant that was computed from the usual durations of a number of jobs.
 type Estimate struct {
 	At   time.Time `json:"at"`
-	Jobs int       `json:"jobs"`
+	Jobs int       `json:"jobs" bound:"small"`
 }
 
 // Undecided reports whether the upstream job has not reached the due time, and has no room to keep the query.

@@ -22,72 +22,72 @@ const (
 // result of its delivery to a target, which has the same ID.
 type Notice struct {
 	V    int        `json:"v"`
-	Type NoticeType `json:"type"`
+	Type NoticeType `json:"type" bound:"word"`
 
 	// ID is derived from the cause, so the same cause always has the same ID.
-	ID      string    `json:"id"`
-	Job     string    `json:"job"`
-	Cluster string    `json:"cluster,omitempty"`
+	ID      string    `json:"id" bound:"id"`
+	Job     string    `json:"job" bound:"job.MaxName"`
+	Cluster string    `json:"cluster,omitempty" bound:"job.MaxCluster"`
 	At      time.Time `json:"at"`
-	By      string    `json:"by,omitempty"`
+	By      string    `json:"by,omitempty" bound:"maxWho"`
 
 	// When is the occasion. Incident identifies what lasts until the job next
 	// succeeds; all failures in a row have the same one. Closes lists the
 	// incidents that a recovered notice ends.
-	When     job.When `json:"when,omitempty"`
-	Incident string   `json:"incident,omitempty"`
-	Closes   []string `json:"closes,omitempty"`
+	When     job.When `json:"when,omitempty" bound:"word"`
+	Incident string   `json:"incident,omitempty" bound:"id"`
+	Closes   []string `json:"closes,omitempty" bound:"maxNotify,id"`
 
 	// To lists the targets by name. Resolve lists targets that were told about
 	// an incident in Closes but did not ask for recovered notices. Those that
 	// keep incidents open close them.
-	To      []string `json:"to,omitempty"`
-	Resolve []string `json:"resolve,omitempty"`
+	To      []string `json:"to,omitempty" bound:"maxTargets,word"`
+	Resolve []string `json:"resolve,omitempty" bound:"maxTargets,word"`
 
 	// Muted lists the targets that do not get the notice, because the job is muted. AfterMute
 	// marks the notice that a job is still failing when that ends.
-	Muted     []string `json:"muted,omitempty"`
+	Muted     []string `json:"muted,omitempty" bound:"maxTargets,word"`
 	AfterMute bool     `json:"after_mute,omitzero"`
 
 	// The run that the notice is about, if any, and its last outcome.
 	Run     ID        `json:"run,omitempty"`
 	Due     time.Time `json:"due,omitzero"`
-	Trigger Trigger   `json:"trigger,omitempty"`
-	Attempt int       `json:"attempt,omitzero"`
-	State   State     `json:"state,omitempty"`
-	Reason  string    `json:"reason,omitempty"`
+	Trigger Trigger   `json:"trigger,omitempty" bound:"word"`
+	Attempt int       `json:"attempt,omitzero" bound:"small"`
+	State   State     `json:"state,omitempty" bound:"word"`
+	Reason  string    `json:"reason,omitempty" bound:"maxReason"`
 	Outcome *Outcome  `json:"outcome,omitempty"`
 
 	// TimerKey is the key of the timer that has made the run.
-	TimerKey string `json:"timer_key,omitempty"`
+	TimerKey string `json:"timer_key,omitempty" bound:"run.MaxTimerKey"`
 
 	// Host is the first host on which a run of a job with each is late or long.
-	Host string `json:"host,omitempty"`
+	Host string `json:"host,omitempty" bound:"maxWho"`
 
 	// HoldsUp lists the jobs that need a success of the failed run. Failure is the failed run of
 	// another job that this one waits for.
-	HoldsUp []string `json:"holds_up,omitempty"`
+	HoldsUp []string `json:"holds_up,omitempty" bound:"job.MaxDependants,job.MaxName"`
 	Failure *Failure `json:"failure,omitempty"`
 
 	// Count is the number of failures or skipped due times in a row. Since is
 	// when the condition began: the first failure, the last success or the
 	// start. Until is when it should have ended, and Expected when it probably
 	// will.
-	Count    int       `json:"count,omitzero"`
+	Count    int       `json:"count,omitzero" bound:"count"`
 	Since    time.Time `json:"since,omitzero"`
 	Until    time.Time `json:"until,omitzero"`
 	Expected time.Time `json:"expected,omitzero"`
 
 	// Held counts similar notices that were held back since the last one.
-	Held int `json:"held,omitzero"`
+	Held int `json:"held,omitzero" bound:"count"`
 
 	// Repeats is the ID of a notice that was given up, and that a server sends again as this one.
-	Repeats string `json:"repeats,omitempty"`
+	Repeats string `json:"repeats,omitempty" bound:"id"`
 
 	// Target, Attempts and Error are set on NoticeDelivered and NoticeGivenUp.
-	Target   string `json:"target,omitempty"`
-	Attempts int    `json:"attempts,omitzero"`
-	Error    string `json:"error,omitempty"`
+	Target   string `json:"target,omitempty" bound:"word"`
+	Attempts int    `json:"attempts,omitzero" bound:"small"`
+	Error    string `json:"error,omitempty" bound:"maxText"`
 
 	Unknown map[string]any `json:",embed"`
 }

@@ -14,57 +14,57 @@ const MaxRetryAfter = time.Hour
 // Outcome is how one attempt ended.
 type Outcome struct {
 	// State is succeeded, failed, timed_out, cancelled or lost.
-	State State `json:"state"`
+	State State `json:"state" bound:"word"`
 
 	// ExitCode is the exit code of the command. It is NoExitCode if a signal ended
 	// it, if it never started, or if there is a Status. Signal is the name of that
 	// signal, such as "SIGKILL".
-	ExitCode int    `json:"exit_code"`
-	Signal   string `json:"signal,omitempty"`
+	ExitCode int    `json:"exit_code" bound:"exitCode"`
+	Signal   string `json:"signal,omitempty" bound:"word"`
 
 	// Status says in at most 64 bytes how an attempt ended that is not a command,
 	// such as "HTTP 503".
-	Status string `json:"status,omitempty"`
+	Status string `json:"status,omitempty" bound:"word"`
 
 	// StartFailure says why the command could not be started: not found, not
 	// executable, unknown user, no such directory.
-	StartFailure string `json:"start_failure,omitempty"`
+	StartFailure string `json:"start_failure,omitempty" bound:"maxText"`
 
 	// Reason says in words why the attempt was cancelled or lost, or for which limit
 	// a process of it was killed.
-	Reason string `json:"reason,omitempty"`
+	Reason string `json:"reason,omitempty" bound:"maxText"`
 
 	// Killed names the first programs that the command left running, and that were killed at its end.
-	Killed string `json:"killed,omitempty"`
+	Killed string `json:"killed,omitempty" bound:"maxText"`
 
 	// Permanent says that another attempt would fail too, so the run ends. RetryAfter is the
 	// least wait before the next attempt.
 	Permanent  bool          `json:"permanent,omitzero"`
-	RetryAfter time.Duration `json:"retry_after_ms,omitzero"`
+	RetryAfter time.Duration `json:"retry_after_ms,omitzero" bound:"job.MaxDuration"`
 
 	StartedAt time.Time     `json:"started_at,omitzero"`
 	EndedAt   time.Time     `json:"ended_at,omitzero"`
-	CPUTime   time.Duration `json:"cpu_ms,omitzero"`
+	CPUTime   time.Duration `json:"cpu_ms,omitzero" bound:"count"`
 
 	// PeakMemoryBytes is the peak resident memory of all processes of the
 	// command. If the host cannot measure that, it is the peak of the largest
 	// process.
-	PeakMemoryBytes int64 `json:"peak_memory_bytes,omitzero"`
+	PeakMemoryBytes int64 `json:"peak_memory_bytes,omitzero" bound:"count"`
 
 	// OutputBytes counts everything that the command wrote, and OutputCutBytes
 	// the part that was not kept. Tail is the end of the output, at most 4 KiB
 	// of valid UTF-8.
-	OutputBytes    int64  `json:"output_bytes,omitzero"`
-	OutputCutBytes int64  `json:"output_cut_bytes,omitzero"`
-	Tail           string `json:"tail,omitempty"`
+	OutputBytes    int64  `json:"output_bytes,omitzero" bound:"count"`
+	OutputCutBytes int64  `json:"output_cut_bytes,omitzero" bound:"count"`
+	Tail           string `json:"tail,omitempty" bound:"maxTail"`
 
 	// Outputs are the values that the attempt wrote for the jobs that need it. A failure may lack some.
-	Outputs map[string]string `json:"outputs,omitempty"`
+	Outputs map[string]string `json:"outputs,omitempty" bound:"outputs"`
 
 	// StderrLine is the last line of stderr that is not blank, if the attempt did not
 	// succeed. Tail may end otherwise, because the order of two pipes is a race.
 	// Readers call Cause.
-	StderrLine string `json:"stderr_line,omitempty"`
+	StderrLine string `json:"stderr_line,omitempty" bound:"maxText"`
 }
 
 // Exit returns what a table shows for the end of the attempt: its status, signal or
@@ -85,17 +85,17 @@ func (o *Outcome) Exit() string {
 type Output struct {
 	V       int       `json:"v"`
 	Run     ID        `json:"run"`
-	Attempt int       `json:"attempt"`
-	Fence   int64     `json:"fence"`
-	Seq     int       `json:"seq"`
+	Attempt int       `json:"attempt" bound:"small"`
+	Fence   int64     `json:"fence" bound:"count"`
+	Seq     int       `json:"seq" bound:"count"`
 	At      time.Time `json:"at"`
 
 	// Stream is "stdout" or "stderr". Data is what the command wrote, in base64
 	// as JSON. CutBytes is how many bytes were left out at this point. Last
 	// marks the end of the attempt's output.
-	Stream   string `json:"stream,omitempty"`
-	Data     []byte `json:"data,omitempty"`
-	CutBytes int64  `json:"cut_bytes,omitzero"`
+	Stream   string `json:"stream,omitempty" bound:"word"`
+	Data     []byte `json:"data,omitempty" bound:"maxChunk"`
+	CutBytes int64  `json:"cut_bytes,omitzero" bound:"count"`
 	Last     bool   `json:"last,omitzero"`
 
 	Unknown map[string]any `json:",embed"`

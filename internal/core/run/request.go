@@ -65,13 +65,13 @@ const (
 // Request is a record in the commands topic, keyed by job name.
 type Request struct {
 	V    int         `json:"v"`
-	Type RequestType `json:"type"`
+	Type RequestType `json:"type" bound:"word"`
 	// ID is unique. Sending a request twice has the same effect as sending it
 	// once.
-	ID  string    `json:"id"`
-	Job string    `json:"job"`
+	ID  string    `json:"id" bound:"maxWho"`
+	Job string    `json:"job" bound:"job.MaxName"`
 	At  time.Time `json:"at"`
-	By  string    `json:"by,omitempty"`
+	By  string    `json:"by,omitempty" bound:"maxWho"`
 
 	// Run is the run to cancel, requeue, replay, discard or mark. Due is its due
 	// time, which the new run keeps.
@@ -84,7 +84,7 @@ type Request struct {
 	KeepLonger bool `json:"keep_longer,omitzero"`
 	// Undo and the worker's Cluster belong to RequestDrain.
 	Undo    bool   `json:"undo,omitzero"`
-	Cluster string `json:"cluster,omitempty"`
+	Cluster string `json:"cluster,omitempty" bound:"job.MaxCluster"`
 
 	// Once, on a requeue, asks the shard to refuse it if Run was discarded. The ID of
 	// such a request is a RequeueID.
@@ -92,30 +92,30 @@ type Request struct {
 
 	// Env, on a run, a requeue or a replay, adds variables to the job's environment or
 	// replaces them: at most MaxOwnEnvNames with MaxOwnEnv bytes.
-	Env map[string]string `json:"env,omitempty"`
+	Env map[string]string `json:"env,omitempty" bound:"ownEnv"`
 
 	// Params, on a run, a requeue, a replay or a backfill, are values for the job's parameters.
-	Params map[string]string `json:"params,omitempty"`
+	Params map[string]string `json:"params,omitempty" bound:"params"`
 
 	// Hosts limits a run, a requeue or a replay of a job with each to these hosts. It must succeed on all of them.
-	Hosts []string `json:"hosts,omitempty"`
+	Hosts []string `json:"hosts,omitempty" bound:"job.MaxHosts,maxWho"`
 
 	// Timer belongs to RequestTimer. TimerKey, on a requeue or a replay, is that of the original run.
 	Timer    *TimerRequest `json:"timer,omitzero"`
-	TimerKey string        `json:"timer_key,omitempty"`
+	TimerKey string        `json:"timer_key,omitempty" bound:"run.MaxTimerKey"`
 
 	// Chain makes a run or a backfill part of a chain. A requeue or a replay repeats that of a requested run.
 	// IgnoreNeeds lets the new runs start
 	// without their needs. Outputs, on mark_succeeded, stand for those that Run did not write.
 	Chain       *Chain            `json:"chain,omitempty"`
 	IgnoreNeeds bool              `json:"ignore_needs,omitzero"`
-	Outputs     map[string]string `json:"outputs,omitempty"`
+	Outputs     map[string]string `json:"outputs,omitempty" bound:"outputs"`
 
 	// Repair is the ID of the repair that a backfill or a requeue is part of. Shards ignore it.
-	Repair string `json:"repair,omitempty"`
+	Repair string `json:"repair,omitempty" bound:"maxWho"`
 
 	// Known, on a request for new runs, is what the ledger says of their needs: at most MaxKnownBytes.
-	Known []Known `json:"known,omitempty"`
+	Known []Known `json:"known,omitempty" bound:"known"`
 
 	// Definition, on a replay, is the job's definition at the time of Run. The
 	// sender takes it from the history. It has at most MaxDefinition bytes.
@@ -129,15 +129,15 @@ type Request struct {
 	// 0.
 	From       time.Time `json:"from,omitzero"`
 	To         time.Time `json:"to,omitzero"`
-	Ranges     []Range   `json:"ranges,omitempty"`
+	Ranges     []Range   `json:"ranges,omitempty" bound:"run.MaxRanges"`
 	OnlyMissed bool      `json:"only_missed,omitzero"`
-	Parallel   int       `json:"parallel,omitzero"`
+	Parallel   int       `json:"parallel,omitzero" bound:"run.MaxParallel"`
 	// NotDue has the due times right after a part of the backfill that a followed job excludes.
 	// Only release 0.7 sends it.
-	NotDue []Range `json:"not_due,omitempty"`
+	NotDue []Range `json:"not_due,omitempty" bound:"run.MaxRanges"`
 
 	// Backfill is the ID of the backfill to pause, resume or cancel.
-	Backfill string `json:"backfill,omitempty"`
+	Backfill string `json:"backfill,omitempty" bound:"maxWho"`
 
 	Unknown map[string]any `json:",embed"`
 }
@@ -219,30 +219,30 @@ const (
 // keyed by run ID, cluster or member ID.
 type Control struct {
 	V      int         `json:"v"`
-	Type   ControlType `json:"type"`
+	Type   ControlType `json:"type" bound:"word"`
 	At     time.Time   `json:"at"`
-	Reason string      `json:"reason,omitempty"`
+	Reason string      `json:"reason,omitempty" bound:"maxReason"`
 
 	// Run and Fence identify a run. A recall or a cancel applies to this fence
 	// and all lower ones, a confirm only to this one.
 	Run   ID    `json:"run,omitempty"`
-	Fence int64 `json:"fence,omitzero"`
+	Fence int64 `json:"fence,omitzero" bound:"count"`
 
 	// Cluster is the cluster whose workers should read the record. In records
 	// of earlier releases it is only set for ControlFree.
-	Cluster string `json:"cluster,omitempty"`
+	Cluster string `json:"cluster,omitempty" bound:"job.MaxCluster"`
 
 	// The numbers of free slots are set on ControlFree.
-	FreeSlots      int `json:"free_slots,omitzero"`
-	FreeRetrySlots int `json:"free_retry_slots,omitzero"`
-	FreeHeavySlots int `json:"free_heavy_slots,omitzero"`
-	FreeCallSlots  int `json:"free_call_slots,omitzero"`
+	FreeSlots      int `json:"free_slots,omitzero" bound:"count"`
+	FreeRetrySlots int `json:"free_retry_slots,omitzero" bound:"count"`
+	FreeHeavySlots int `json:"free_heavy_slots,omitzero" bound:"count"`
+	FreeCallSlots  int `json:"free_call_slots,omitzero" bound:"count"`
 
 	// Member and Incarnation are set on ControlReplaced: all earlier
 	// incarnations of that worker must end. On ControlConfirm, they name the
 	// process whose claim is answered. On ControlDrain and ControlUndrain, Member is the worker that is meant.
-	Member      string `json:"member,omitempty"`
-	Incarnation int64  `json:"incarnation,omitzero"`
+	Member      string `json:"member,omitempty" bound:"maxWho"`
+	Incarnation int64  `json:"incarnation,omitzero" bound:"count"`
 
 	Unknown map[string]any `json:",embed"`
 }
@@ -252,8 +252,8 @@ type Control struct {
 type DeadLetter struct {
 	V      int       `json:"v"`
 	At     time.Time `json:"at"`
-	By     string    `json:"by,omitempty"`
-	Reason string    `json:"reason"`
+	By     string    `json:"by,omitempty" bound:"maxWho"`
+	Reason string    `json:"reason" bound:"maxText"`
 
 	// Run and Outcome are set for a run with no attempts left. Outcome is the
 	// outcome of its last attempt.
@@ -261,16 +261,16 @@ type DeadLetter struct {
 	Outcome *Outcome `json:"outcome,omitempty"`
 
 	// The place and the content of a record that could not be read.
-	Topic     string `json:"topic,omitempty"`
-	Partition int32  `json:"partition,omitzero"`
-	Offset    int64  `json:"offset,omitzero"`
-	Key       []byte `json:"key,omitempty"`
-	Value     []byte `json:"value,omitempty"`
+	Topic     string `json:"topic,omitempty" bound:"maxWho"`
+	Partition int32  `json:"partition,omitzero" bound:"partition"`
+	Offset    int64  `json:"offset,omitzero" bound:"count"`
+	Key       []byte `json:"key,omitempty" bound:"MaxRecord"`
+	Value     []byte `json:"value,omitempty" bound:"MaxRecord"`
 
 	// KeyBytes and ValueBytes are the full lengths, set if Key or Value was
 	// shortened.
-	KeyBytes   int `json:"key_bytes,omitzero"`
-	ValueBytes int `json:"value_bytes,omitzero"`
+	KeyBytes   int `json:"key_bytes,omitzero" bound:"count"`
+	ValueBytes int `json:"value_bytes,omitzero" bound:"count"`
 
 	// Closes makes this record the end of an earlier letter without a run, whose ID is the place above.
 	// Releases that do not know the field take the record for a repetition of that letter.
@@ -284,7 +284,7 @@ type Closing struct {
 	Written  time.Time `json:"written"`
 	Requeued bool      `json:"requeued,omitzero"`
 	// Digest identifies the letter in a mirror's copy, where it has another position. Releases up to 0.5 write none.
-	Digest string `json:"digest,omitempty"`
+	Digest string `json:"digest,omitempty" bound:"maxWho"`
 }
 
 // Contains reports whether an instant is in the period.

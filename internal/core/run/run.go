@@ -98,12 +98,12 @@ const MaxHops = 5
 type Run struct {
 	V       int       `json:"v"`
 	ID      ID        `json:"run"`
-	Job     string    `json:"job"`
-	Cluster string    `json:"cluster"`
+	Job     string    `json:"job" bound:"job.MaxName"`
+	Cluster string    `json:"cluster" bound:"job.MaxCluster"`
 	Due     time.Time `json:"due"`
 
 	// DueOffset is how far the job's zone is ahead of UTC at Due. With it, a worker needs no zone data.
-	DueOffset time.Duration `json:"due_offset_ms,omitzero"`
+	DueOffset time.Duration `json:"due_offset_ms,omitzero" bound:"zoneOffset"`
 
 	// NotBefore is when the run should start: the due time plus jitter, or the
 	// end of a backoff. StagedAt is when the scheduler enqueued the run, by its
@@ -114,43 +114,43 @@ type Run struct {
 	// Deadline is the last instant at which the run may start, or zero.
 	Deadline time.Time `json:"deadline,omitzero"`
 
-	Attempt int     `json:"attempt"`
-	Fence   int64   `json:"fence"`
-	Trigger Trigger `json:"trigger"`
+	Attempt int     `json:"attempt" bound:"small"`
+	Fence   int64   `json:"fence" bound:"count"`
+	Trigger Trigger `json:"trigger" bound:"word"`
 
 	// Hops counts how often the run was returned and placed again.
-	Hops int `json:"hops,omitzero"`
+	Hops int `json:"hops,omitzero" bound:"small"`
 
 	// Takeovers counts how often this attempt was taken from a worker after its start. If it is
 	// not 0, the worker adopts what it finds. Stop, with Takeovers, is the reason for which the
 	// attempt was cancelled meanwhile: the worker adopts it only to stop it.
-	Takeovers int    `json:"takeovers,omitzero"`
-	Stop      string `json:"stop,omitempty"`
+	Takeovers int    `json:"takeovers,omitzero" bound:"small"`
+	Stop      string `json:"stop,omitempty" bound:"maxReason"`
 
 	// Host is the only worker that may claim the run, or "" if any may. Others return it.
-	Host string `json:"host,omitempty"`
+	Host string `json:"host,omitempty" bound:"maxWho"`
 	// Pinned says that the shard waits for the result while Host is silent, and starts nothing in its place.
 	Pinned bool `json:"pinned,omitzero" required:"false"`
 
 	// Shard is the partition of events for events about this run.
-	Shard int32 `json:"shard"`
+	Shard int32 `json:"shard" bound:"partition"`
 
 	// Action, OnLost and OnWorkerExit are copied from the job. A worker that has no executor for
 	// the action returns the run.
-	job.Action
-	OnLost       job.OnLost     `json:"on_lost"`
-	OnWorkerExit job.WorkerExit `json:"on_worker_exit,omitempty"`
+	job.Action   `bound:"action"`
+	OnLost       job.OnLost     `json:"on_lost" bound:"word"`
+	OnWorkerExit job.WorkerExit `json:"on_worker_exit,omitempty" bound:"word"`
 
 	Values
 
 	// Signature vouches for the job's definition, and with it for this run's
 	// copies of its fields (package signature). Only the runs of signed jobs have
 	// it, and only they have Labels: without a signature they would prove nothing.
-	Signature string            `json:"signature,omitempty"`
-	Labels    map[string]string `json:"labels,omitempty"`
+	Signature string            `json:"signature,omitempty" bound:"job.MaxSignature"`
+	Labels    map[string]string `json:"labels,omitempty" bound:"variables"`
 	// UnsignedLabels are the current labels of a job that uses secrets and is not signed. A worker's
 	// policy may tie secrets to them.
-	UnsignedLabels map[string]string `json:"unsigned_labels,omitempty"`
+	UnsignedLabels map[string]string `json:"unsigned_labels,omitempty" bound:"variables"`
 
 	// Unknown keeps fields of newer releases.
 	Unknown map[string]any `json:",embed"`

@@ -36,15 +36,15 @@ const (
 // TimerRequest is a record in the timers topic, which applications may write.
 type TimerRequest struct {
 	V      int               `json:"v,omitzero"`
-	Job    string            `json:"job"`
-	Type   TimerRequestType  `json:"type"`
-	Key    string            `json:"key"`
+	Job    string            `json:"job" bound:"maxWho"`
+	Type   TimerRequestType  `json:"type" bound:"word"`
+	Key    string            `json:"key" bound:"maxWho"`
 	At     time.Time         `json:"at,omitzero"`
-	Params map[string]string `json:"params,omitempty"`
+	Params map[string]string `json:"params,omitempty" bound:"params"`
 	// ID is optional. A request has no effect if an earlier one for its key had the same.
-	ID string `json:"id,omitempty"`
+	ID string `json:"id,omitempty" bound:"maxWho"`
 	// Reply asks the shard for an answer under this name.
-	Reply string `json:"reply,omitempty"`
+	Reply string `json:"reply,omitempty" bound:"maxWho"`
 }
 
 // FieldError says what is wrong with one field of a TimerRequest.

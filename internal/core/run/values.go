@@ -15,16 +15,16 @@ import (
 // shard to the executor. No signature covers them, so the worker calls Check.
 type Values struct {
 	// ParamValues are the values of Action.Params, with the defaults.
-	ParamValues map[string]string `json:"param_values,omitempty"`
+	ParamValues map[string]string `json:"param_values,omitempty" bound:"params"`
 
 	// Inputs are the outputs of the runs that this one needed, by their variables (job.InputVariable).
-	Inputs map[string]string `json:"inputs,omitempty"`
+	Inputs map[string]string `json:"inputs,omitempty" bound:"inputs"`
 
 	// TimerKey is the key of the timer that has made the run, or "".
-	TimerKey string `json:"timer_key,omitempty"`
+	TimerKey string `json:"timer_key,omitempty" bound:"run.MaxTimerKey"`
 
 	// LockFence is the fence of the permit that the attempt holds, or zero.
-	LockFence int64 `json:"lock_fence,omitzero"`
+	LockFence int64 `json:"lock_fence,omitzero" bound:"count"`
 }
 
 // Check returns why a shard cannot have given v to a job with these parameters, or nil.

@@ -136,13 +136,7 @@ func (s *Shard) deleteJob(j *store.Job, now time.Time) {
 	if l := j.State.Links; l != nil {
 		l.ForgetFuture(now)
 	}
-	j.State.Version, j.State.Paused, j.State.Starved, j.State.Roster = "", false, false, nil
-	j.State.Holds = jobstate.Holds{}
-	j.State.Watch, j.State.Owed, j.State.Stall = nil, nil, nil
-	j.State.Timers = j.State.Timers.Deleted(now)
-	if j.State.Timers != nil {
-		j.State.Timers.JobDeleted = true
-	}
+	j.State.Delete(now)
 	s.runs.RecallAll(j, run.ReasonDeleted, now)
 	for _, id := range store.Unfinished(j.State, func(a *jobstate.Active) bool { return a.Phase.InShard() }) {
 		s.runs.EndUnstarted(j, j.State.Find(id), run.ReasonDeleted, now)

@@ -23,12 +23,16 @@ const (
 	maxText   = 4 << 10
 	maxTail   = 8 << 10
 	maxChunk  = 80 << 10
+	// maxInput bounds the name of a variable that holds an output.
+	maxInput = len(job.InputPrefix) + job.MaxName + 1 + maxWord
 	// maxUnknown bounds the fields that only later releases know.
 	maxUnknown = 16 << 10
 
 	// maxCount bounds fences, offsets and other counters. It leaves enough room
 	// to count up from any accepted value.
 	maxCount = 1 << 62
+	// maxFence bounds the fences in a state, from which a shard counts up to those of runs and events.
+	maxFence = maxCount / 2
 	// maxSmall bounds attempts, hops and slots. maxPartition bounds partition
 	// numbers.
 	maxSmall     = 1_000_000
@@ -43,6 +47,7 @@ const (
 	maxRequests   = 2_000
 	maxNotify     = 100
 	maxParams     = 1000
+	maxExecutors  = 100
 	maxTargets    = job.MaxNotify * job.MaxTargets
 	// MaxListed bounds the lists of jobs set aside in a shard's record and of
 	// closed clusters in a scheduler's heartbeat. Releases that do not know these
@@ -62,7 +67,7 @@ const (
 )
 
 // bounds checks the fields of a record and keeps the first error. Errors name a
-// field by its JSON name.
+// field by its JSON name. Each field declares its bound in a tag, from which bounds_gen.go follows.
 type bounds struct {
 	err   error
 	table *job.FieldTable // may be nil
@@ -105,13 +110,6 @@ func (b *bounds) small(field string, value int) { b.number(field, int64(value), 
 
 func (b *bounds) partition(field string, value int32) { b.number(field, int64(value), 0, maxPartition) }
 
-func (b *bounds) partitions(field string, values []int32) {
-	b.length(field, len(values), maxPartitions)
-	for _, p := range values {
-		b.partition(field, p)
-	}
-}
-
 func (b *bounds) length(field string, n, most int) {
 	if n > most {
 		b.fail("%s has %d entries; the limit is %d", field, n, most)
@@ -146,7 +144,7 @@ func (b *bounds) variables(field string, values map[string]string) {
 }
 
 // unknown checks the unknown fields of one object.
-func (b *bounds) unknown(fields map[string]any) {
+func (b *bounds) unknown(_ string, fields map[string]any) {
 	if len(fields) == 0 {
 		return
 	}
@@ -175,6 +173,13 @@ func sizeOf(value any) int {
 		return n
 	}
 	return number // or a word
+}
+
+// inside is called after the check of a struct, and puts its field before the name in an error.
+func (b *bounds) inside(field string) {
+	if b.err != nil && field != "" {
+		b.err = fmt.Errorf("%s.%w", field, b.err)
+	}
 }
 
 func (b *bounds) fail(format string, args ...any) {

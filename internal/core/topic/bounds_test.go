@@ -118,7 +118,7 @@ func absurd(typ reflect.Type) []reflect.Value {
 }
 
 // TestEveryFieldHasABound fails if a field was added to a record without a
-// bound in fields.go. The decoder checks the version.
+// bound. The decoder checks the version.
 func TestEveryFieldHasABound(t *testing.T) {
 	for _, record := range records() {
 		typ := reflect.TypeOf(record).Elem()

@@ -31,7 +31,7 @@ type Job struct {
 	V int `json:"v"`
 	// AppliedAt and AppliedBy say when and by whom the job was written.
 	AppliedAt time.Time `json:"applied_at,omitzero"`
-	AppliedBy string    `json:"applied_by,omitempty"`
+	AppliedBy string    `json:"applied_by,omitempty" bound:"maxWho"`
 	Job       job.Job   `json:"job"`
 	// WindowStated means that the job's author chose what looks like a legacy window (job.Job.HasLegacyWindow).
 	WindowStated bool `json:"window_stated,omitzero"`
@@ -65,7 +65,7 @@ func DecodeJobWith(table *job.FieldTable, value []byte) (*Job, error) {
 		return nil, errors.New("job without a name")
 	}
 	b := bounds{table: table}
-	b.jobRecord(j)
+	b.checkTopicJob(j)
 	if err := within(&b, value, j); err != nil {
 		return nil, err
 	}
@@ -98,7 +98,7 @@ func DecodeRun(value []byte, cluster string) (run.Run, error) {
 		return run.Run{}, fmt.Errorf("run with the unknown isolation %s", r.Isolation)
 	}
 	var b bounds
-	b.run(&r)
+	b.checkRunRun(&r)
 	if err := within(&b, value, &r); err != nil {
 		return run.Run{}, err
 	}
@@ -122,7 +122,7 @@ func DecodeEvent(value []byte) (run.Event, error) {
 		return run.Event{}, errors.New("event without a type or a job")
 	}
 	var b bounds
-	b.event(&e)
+	b.checkRunEvent(&e)
 	if err := within(&b, value, &e); err != nil {
 		return run.Event{}, err
 	}
@@ -190,7 +190,7 @@ func DecodeRequest(value []byte) (run.Request, error) {
 		return run.Request{}, errors.New("command without a type, a job or an ID")
 	}
 	var b bounds
-	b.request(&r)
+	b.checkRunRequest(&r)
 	if err := within(&b, value, &r); err != nil {
 		return run.Request{}, err
 	}
@@ -214,7 +214,7 @@ func DecodeNotice(value []byte) (run.Notice, error) {
 		return run.Notice{}, errors.New("notice without a type, an ID or a job")
 	}
 	var b bounds
-	b.notice(&n)
+	b.checkRunNotice(&n)
 	if err := within(&b, value, &n); err != nil {
 		return run.Notice{}, err
 	}
@@ -234,7 +234,7 @@ func DecodeControl(value []byte) (run.Control, error) {
 		return run.Control{}, err
 	}
 	var b bounds
-	b.control(&c)
+	b.checkRunControl(&c)
 	if err := within(&b, value, &c); err != nil {
 		return run.Control{}, err
 	}
@@ -255,7 +255,7 @@ func DecodeDeadLetter(value []byte) (run.DeadLetter, error) {
 		return run.DeadLetter{}, err
 	}
 	var b bounds
-	b.deadLetter(&d)
+	b.checkRunDeadLetter(&d)
 	if err := within(&b, value, &d); err != nil {
 		return run.DeadLetter{}, err
 	}
@@ -272,7 +272,7 @@ func DecodeOutput(value []byte) (run.Output, error) {
 		return run.Output{}, err
 	}
 	var b bounds
-	b.output(&o)
+	b.checkRunOutput(&o)
 	if err := within(&b, value, &o); err != nil {
 		return run.Output{}, err
 	}
@@ -292,7 +292,7 @@ func DecodeHeartbeat(value []byte) (member.Heartbeat, error) {
 		return member.Heartbeat{}, errors.New("heartbeat without an ID or a role")
 	}
 	var b bounds
-	b.heartbeat(&m)
+	b.checkMemberHeartbeat(&m)
 	if err := within(&b, value, &m); err != nil {
 		return member.Heartbeat{}, err
 	}

@@ -23,37 +23,17 @@ func DecodeHost(value []byte) (host.Host, error) {
 		return host.Host{}, err
 	}
 	var b bounds
-	b.joinFile(&h)
-	b.length("old_files", len(h.OldFiles), host.MaxOldFiles)
-	for i := range h.OldFiles {
-		old := &h.OldFiles[i]
-		b.joinFile(old)
+	b.checkHostHost(&h)
+	for _, file := range append([]host.Host{h}, h.OldFiles...) {
+		b.number("the number of addresses", int64(len(file.Addresses)), 1, host.MaxAddresses)
+	}
+	for _, old := range h.OldFiles {
 		b.length("old_files of an old file", len(old.OldFiles), 0)
 	}
 	if err := within(&b, value, &h); err != nil {
 		return host.Host{}, err
 	}
 	return h, nil
-}
-
-func (b *bounds) joinFile(h *host.Host) {
-	b.plain("name", h.Name, maxID)
-	b.plain("cluster", h.Cluster, maxWho)
-	b.text("user", h.User, maxWho)
-	b.plain("mechanism", h.Mechanism, maxWord)
-	b.number("the number of addresses", int64(len(h.Addresses)), 1, host.MaxAddresses)
-	for _, a := range h.Addresses {
-		b.plain("addresses", a, maxWho)
-	}
-	b.length("topics", len(h.Topics), host.MaxTopics)
-	for _, t := range h.Topics {
-		b.text("topics", t, maxWho)
-	}
-	b.plain("certificate", h.Certificate, maxKey)
-	b.plain("trusts", h.Trusts, maxKey)
-	b.instant("made_at", h.MadeAt)
-	b.text("made_by", h.MadeBy, maxWho)
-	b.unknown(h.Unknown)
 }
 
 // EncodeListener returns the value of the record with host.ListenerKey.

@@ -28,17 +28,17 @@ func IsJobKey(key string) bool { return !strings.HasPrefix(key, "~") }
 // writes it in the same transaction as the decisions that followed.
 type ShardRecord struct {
 	V     int   `json:"v"`
-	Shard int32 `json:"shard"`
+	Shard int32 `json:"shard" bound:"partition"`
 
 	// The offsets from which to continue, in the shard's partition of each
 	// topic.
-	Jobs     int64 `json:"jobs_offset"`
-	Commands int64 `json:"commands_offset"`
-	Events   int64 `json:"events_offset"`
+	Jobs     int64 `json:"jobs_offset" bound:"count"`
+	Commands int64 `json:"commands_offset" bound:"count"`
+	Events   int64 `json:"events_offset" bound:"count"`
 
 	// Replay is the offset from which a new owner replays events onto the job
 	// states.
-	Replay int64 `json:"replay_offset"`
+	Replay int64 `json:"replay_offset" bound:"count"`
 	// ReplayMoves says that Replay also moves on while no state changes. Releases up to 0.9 leave it behind then.
 	ReplayMoves bool `json:"replay_moves,omitzero" required:"false"`
 	// Stopped says that the owner has saved all states and stopped. No decision follows this record.
@@ -48,14 +48,14 @@ type ShardRecord struct {
 
 	// Aside lists jobs that are set aside because Kafka refuses their records:
 	// the first MaxListed by name. AsideMore counts the others.
-	Aside     []Aside `json:"aside,omitempty"`
-	AsideMore int     `json:"aside_more,omitzero"`
+	Aside     []Aside `json:"aside,omitempty" bound:"MaxListed"`
+	AsideMore int     `json:"aside_more,omitzero" bound:"count"`
 
 	// Gaps are the periods of which a restore, a salvage, a move or a long stop has left no events.
-	Gaps run.Gaps `json:"gaps,omitempty"`
+	Gaps run.Gaps `json:"gaps,omitempty" bound:"run.MaxGaps"`
 
-	Owner       string    `json:"owner"`
-	Incarnation int64     `json:"incarnation"`
+	Owner       string    `json:"owner" bound:"maxWho"`
+	Incarnation int64     `json:"incarnation" bound:"count"`
 	At          time.Time `json:"at"`
 
 	Unknown map[string]any `json:",embed"`
@@ -70,8 +70,8 @@ func (r *ShardRecord) LacksEvents(start int64, now time.Time) bool {
 
 // Aside is a job for which the shard decides nothing, with the reason.
 type Aside struct {
-	Job    string `json:"job"`
-	Reason string `json:"reason"`
+	Job    string `json:"job" bound:"job.MaxName"`
+	Reason string `json:"reason" bound:"word"`
 }
 
 // StateVersion is the version of records in the state topic. Version 1 wrote a
@@ -105,7 +105,7 @@ func DecodeShard(value []byte) (ShardRecord, error) {
 		return ShardRecord{}, err
 	}
 	var b bounds
-	b.shardRecord(&r)
+	b.checkTopicShardRecord(&r)
 	if err := within(&b, value, &r); err != nil {
 		return ShardRecord{}, err
 	}
@@ -160,6 +160,9 @@ func DecodeStateInto(st *jobstate.JobState, value []byte) error {
 		return errors.New("state without a job")
 	}
 	var b bounds
-	b.state(st)
+	b.checkJobState(st)
+	if l := st.Links; l != nil && l.Follows && len(l.Needs) == 0 {
+		b.fail("links.follows is set without a need")
+	}
 	return within(&b, value, st)
 }

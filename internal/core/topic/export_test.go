@@ -13,27 +13,27 @@ func Check(record any) error {
 	var b bounds
 	switch r := record.(type) {
 	case *Job:
-		b.jobRecord(r)
+		b.checkTopicJob(r)
 	case *run.Run:
-		b.run(r)
+		b.checkRunRun(r)
 	case *run.Event:
-		b.event(r)
+		b.checkRunEvent(r)
 	case *run.Request:
-		b.request(r)
+		b.checkRunRequest(r)
 	case *run.Control:
-		b.control(r)
+		b.checkRunControl(r)
 	case *run.DeadLetter:
-		b.deadLetter(r)
+		b.checkRunDeadLetter(r)
 	case *run.Output:
-		b.output(r)
+		b.checkRunOutput(r)
 	case *run.Notice:
-		b.notice(r)
+		b.checkRunNotice(r)
 	case *member.Heartbeat:
-		b.heartbeat(r)
+		b.checkMemberHeartbeat(r)
 	case *ShardRecord:
-		b.shardRecord(r)
+		b.checkTopicShardRecord(r)
 	case *jobstate.JobState:
-		b.state(r)
+		b.checkJobState(r)
 	default:
 		return fmt.Errorf("%T is no record", record)
 	}

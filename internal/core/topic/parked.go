@@ -84,7 +84,7 @@ func checkParked(r *jobstate.ParkedRetry, key string) error {
 		if a := &r.Active[i]; i > 0 && a.ID != run.ChildID(r.Run, a.Host) {
 			return errors.New("invalid record: a timer's stored retry includes a host run that belongs to another run")
 		}
-		b.active(&r.Active[i])
+		b.checkActive(&r.Active[i])
 	}
 	return b.err
 }

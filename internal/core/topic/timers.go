@@ -10,8 +10,6 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/timer"
@@ -158,41 +156,4 @@ func EncodeTimers(f *shard.Effects, add func(key string, value []byte, err error
 func DecodeTimerProgress(value []byte) (p TimerProgress, err error) {
 	err = decode(value, &p, &p.V)
 	return p, err
-}
-
-func (b *bounds) timerRequest(r *run.TimerRequest) {
-	if r == nil {
-		return
-	}
-	b.text("timer.job", r.Job, maxWho)
-	b.word("timer.type", string(r.Type))
-	b.text("timer.key", r.Key, maxWho)
-	b.instant("timer.at", r.At)
-	b.params("timer.params", r.Params)
-	b.text("timer.id", r.ID, maxWho)
-	b.text("timer.reply", r.Reply, maxWho)
-}
-
-func (b *bounds) timerState(t *jobstate.TimerState) {
-	if t == nil {
-		return
-	}
-	b.count("timers.pending", int64(t.Pending))
-	b.instant("timers.next", t.Next)
-	b.instant("timers.held_until", t.HeldUntil)
-	b.text("timers.waits", string(t.Waits), maxReason)
-	b.duration("timers.late_ms", t.Late)
-	b.count("timers.parked", int64(t.Parked))
-	b.count("timers.epoch", t.Epoch)
-	b.instant("timers.doubt", t.Doubt)
-	b.length("timers.defaults", len(t.Defaults), jobstate.MaxTimerDefaults)
-	for _, d := range t.Defaults {
-		b.text("timers.defaults.name", d.Name, job.MaxParamBytes)
-		b.text("timers.defaults.value", d.Value, job.MaxRecord)
-		b.instant("timers.defaults.until", d.Until)
-	}
-	b.length("timers.commands", len(t.Commands), jobstate.MaxTimerCommands)
-	for i := range t.Commands {
-		b.timerRequest(&t.Commands[i])
-	}
 }

@@ -89,9 +89,8 @@ func (j Job) Correct(now time.Time) (open []jobstate.Period) {
 		}
 	}
 	st.Clock.Unstarted = without(notes, func(p jobstate.Period) bool { return p.To.Before(p.From) })
-	st.Clock.Jump = jobstate.Jump{}
 	rewind(st, now)
-	forgetWrongTimes(st, now)
+	st.ForgetWrongTimes(now)
 	return open
 }
 

@@ -40,14 +40,8 @@ func (s *Store) Open(j *Job) {
 	}
 }
 
-// idle reports whether the state of j can be packed: no run or backfill is
-// under way, it has no links, hosts, tickets, timers, holds, drain or rules to recheck, this Step does not change it, and it has no fields of a later
-// release, which the packed form cannot hold.
-func (j *Job) idle() bool {
-	awaitsSync := j.State.Watch != nil && len(j.State.Watch.Recheck) > 0
-	return !j.touched && !awaitsSync && j.State.Links == nil && j.State.Roster == nil && j.State.Lock == nil && j.State.Timers == nil && !j.State.Starved && j.State.Holds.IsZero() && j.State.Drain == nil &&
-		len(j.State.Active)+len(j.State.Backfills)+len(j.State.Deferred)+len(j.State.LostCommands)+len(j.State.Unknown) == 0
-}
+// idle reports whether the state of j can be packed.
+func (j *Job) idle() bool { return !j.touched && !busyJobState(j.State) }
 
 // Close packs the state of j if it rests.
 func (s *Store) Close(j *Job) {

@@ -1,0 +1,38 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestGeneratedCodeIsCurrent(t *testing.T) {
+	files, err := generate(nil)
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	for path, want := range files {
+		got, err := os.ReadFile(path)
+		require.NoError(t, err)
+		require.Equal(t, string(want), string(got), `%s is stale. Run "make generate"`, path)
+	}
+}
+
+func TestAFieldWithoutTagsIsRefused(t *testing.T) {
+	const head = "type JobState struct {"
+	path, err := filepath.Abs("../../internal/core/jobstate/job.go")
+	require.NoError(t, err)
+	source, err := os.ReadFile(path)
+	require.NoError(t, err)
+	for declaration, says := range map[string]string{
+		`string`: `JobState.Trial has no bound. Add a tag such as bound:"word"`,
+		`bool`:   `JobState.Trial has no tag reset. Add reset:"keep"`,
+		"time.Time `reset:\"keep\" delete:\"keep\"`": `JobState.Trial has no tag clock`,
+	} {
+		changed := strings.Replace(string(source), head, head+"\nTrial "+declaration, 1)
+		_, err := generate(map[string][]byte{path: []byte(changed)})
+		require.ErrorContains(t, err, says)
+	}
+}
