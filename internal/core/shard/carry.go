@@ -2,6 +2,8 @@ package shard
 
 import (
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // Effects for which no run waits are carried into the next transaction. To the log, several Steps
@@ -23,9 +25,35 @@ func (in *Intake) Commits(f *Effects, force bool, now time.Duration) bool {
 		return true
 	case f.Empty():
 		return false
-	case in.every == 0, now >= in.carriedUntil, in.readChanges(), !f.CanWait():
+	case in.every == 0, now >= in.carriedUntil, in.readChanges(), !canWait(f):
 		return true
 	}
 	in.carried, *f = *f, Effects{}
 	return false
+}
+
+// maxCarried bounds the records that are carried.
+const maxCarried = 1000
+
+// canWait reports whether f only saves states and says that runs still wait for their needs.
+func canWait(f *Effects) bool {
+	n := len(f.States)
+	for _, events := range [][]run.Event{f.Events, f.Signals} {
+		for i := range events {
+			if !stillWaiting(&events[i]) {
+				return false
+			}
+		}
+		n += len(events)
+	}
+	return n == f.Records() && n <= maxCarried && !f.Checkpoint
+}
+
+// stillWaiting reports whether an event or a signal only says that a run has to wait for its needs.
+func stillWaiting(ev *run.Event) bool {
+	if ev.Signal == nil {
+		return ev.Type == run.EventDeferred && ev.Reason == run.ReasonNeeds
+	}
+	a := ev.Signal.Answer
+	return a != nil && a.Status.Result == run.ResultPending && a.Status.Failure == nil
 }

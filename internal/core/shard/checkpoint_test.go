@@ -37,8 +37,8 @@ func TestCheckpointKeepsEventsOfUnreadableState(t *testing.T) {
 				}})
 			}
 			core.EndReplay(read, from)
-			core.Step([]shard.Input{shard.SetAside{Job: "unreadable", Reason: run.ReasonUnreadableState}, shard.JobsLoaded{}}, midnight())
-			require.True(t, core.Step(nil, midnight().Add(time.Hour)).Checkpoint)
+			core.CheckedStep([]shard.Input{shard.SetAside{Job: "unreadable", Reason: run.ReasonUnreadableState}, shard.JobsLoaded{}}, midnight())
+			require.True(t, core.CheckedStep(nil, midnight().Add(time.Hour)).Checkpoint)
 			require.Equal(t, c.want, core.ReplayFrom())
 		})
 	}
@@ -54,7 +54,7 @@ func TestLargeCheckpointIsSpread(t *testing.T) {
 		j.Name, j.Cluster, j.Schedule, j.Command = fmt.Sprint("job-", i), "cluster-a", "1 0 * * *", []string{"true"}
 		inputs = append(inputs, shard.JobChanged{Name: j.Name, Job: new(j.WithDefaults()), AppliedAt: midnight()})
 	}
-	core.Step(inputs, midnight())
+	core.CheckedStep(inputs, midnight())
 
 	bySecond, written := map[int64]int{}, map[string]bool{}
 	for now := midnight(); len(written) < jobs; {
@@ -62,7 +62,7 @@ func TestLargeCheckpointIsSpread(t *testing.T) {
 		require.True(t, wakes)
 		now = instant.Latest(now, wake)
 		require.Less(t, now.Sub(midnight()), 3*time.Minute)
-		for _, st := range core.Step(nil, now).States {
+		for _, st := range core.CheckedStep(nil, now).States {
 			bySecond[now.Unix()]++
 			if len(st.Active) > 0 {
 				written[st.Job] = true

@@ -178,7 +178,7 @@ func (dt *dueTimes) skip(j *store.Job, sp span, reason string, now time.Time) {
 	if sp.count == 1 && j.Exclusions.Inherited(sp.first) != "" && run.Reason(reason).Is(run.ReasonUpstreamNotDue) {
 		ev.Need = inheritedExclusion(j, sp.first)
 	}
-	dt.store.Event(ev, now)
+	dt.store.ApplyResult(ev, now)
 	dt.store.NotifySkipped(j, &ev, now)
 	if run.Reason(reason).Is(run.ReasonPaused) {
 		dt.runs.Subscribe(j, now)

@@ -113,7 +113,7 @@ func (dt *dueTimes) uncountedUntil(j *store.Job, missed []time.Time, until, now 
 // skipUncounted skips the due times from first through end with one event, which does not have their number.
 func (dt *dueTimes) skipUncounted(j *store.Job, first, end time.Time, reason string, now time.Time) {
 	dt.store.Write(j)
-	dt.store.Event(run.Event{
+	dt.store.ApplyResult(run.Event{
 		Type: run.EventSkipped, Job: j.Name, Cluster: j.Def.Cluster, Due: first, Through: end.UTC(), Reason: reason, State: run.StateSkipped,
 	}, now)
 	j.State.Through = end.UTC()

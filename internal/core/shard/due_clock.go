@@ -79,7 +79,7 @@ func (dt *dueTimes) followClock(j *store.Job, now time.Time) {
 // skipPassedOver records the due times of a new job that its deleted predecessor has passed over.
 func (dt *dueTimes) skipPassedOver(j *store.Job, since, now time.Time) {
 	for _, r := range dt.store.Clock(j).NoteRecreated(since, now) {
-		dt.store.Event(run.Event{
+		dt.store.ApplyResult(run.Event{
 			Type: run.EventSkipped, Job: j.Name, Cluster: j.Def.Cluster, Due: r.From, Through: r.To, Reason: run.ReasonDeleted, State: run.StateSkipped,
 		}, now)
 	}

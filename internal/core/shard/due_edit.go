@@ -7,7 +7,9 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/schedule"
 	"github.com/belfry-cron/belfry/internal/core/shard/runs"
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
@@ -113,7 +115,7 @@ func (dt *dueTimes) skipRest(j *store.Job, until time.Time, reason string, now t
 		}
 	}
 	if j.Schedule == nil || ok && !due.After(until) {
-		dt.store.Event(run.Event{
+		dt.store.ApplyResult(run.Event{
 			Type: run.EventSkipped, Job: j.State.Job, Through: until,
 			Due:    j.State.Through.Truncate(time.Second).Add(time.Second), // the earliest possible one
 			Reason: reason, State: run.StateSkipped,
@@ -176,4 +178,21 @@ func (dt *dueTimes) stillDecided(j *store.Job, since, now time.Time) time.Time {
 		}
 	}
 	return through
+}
+
+// noteNewDueTimes follows a change of the schedule or the calendars of j, which were those of old until since.
+func (dt *dueTimes) noteNewDueTimes(j *store.Job, old store.Definition, since time.Time) {
+	before := dt.store.Health(j)
+	before.Schedule, before.Exclusions = old.Schedule, old.Exclusions
+	dt.store.WriteIf(j, before.DueTimesChanged(since, j.Schedule))
+}
+
+// noteRescheduled records that the schedule of j has replaced old at an instant, if they differ.
+func (dt *dueTimes) noteRescheduled(j *store.Job, old *schedule.Schedule, at time.Time) {
+	if l := j.State.Links; l != nil && old != nil && job.TimingOf(old) != job.TimingOf(j.Schedule) {
+		l.Results = l.Results.Reschedule(needs.DueTimes{Schedule: old, Except: j.Exclusions}, dt.store.Config.Limits.Results)
+	}
+	if len(j.State.Recent)+len(j.State.Active)+len(j.State.Deferred) > 0 && job.TimingOf(old) != job.TimingOf(j.Schedule) {
+		j.State.Rescheduled = at.UTC()
+	}
 }

@@ -40,8 +40,8 @@ func (dt *dueTimes) retime(j *store.Job, sig *run.Signal, now time.Time) {
 	old := j.Definition
 	l.Timing = timing
 	dt.store.Inherit(j)
-	dt.store.NoteRescheduled(j, old.Schedule, since)
-	dt.store.NoteNewDueTimes(j, old, since)
+	dt.noteRescheduled(j, old.Schedule, since)
+	dt.noteNewDueTimes(j, old, since)
 	if !sig.Since.IsZero() && changedAt.Before(since) {
 		dt.skipUnheard(j, old.Schedule, changedAt, since, now)
 		since = changedAt
@@ -59,7 +59,7 @@ func (dt *dueTimes) takeExclusions(j *store.Job, timing *run.Inherited, now time
 	old := j.Definition
 	j.State.Links.Timing = timing
 	dt.store.Inherit(j)
-	dt.store.NoteNewDueTimes(j, old, now)
+	dt.noteNewDueTimes(j, old, now)
 	dt.publishTiming(j, time.Time{}, now)
 	dt.runs.Resend(j, now) // with match: all, the waiting runs may cover other due times now
 }

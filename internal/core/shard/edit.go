@@ -50,8 +50,8 @@ func (s *Shard) applyJob(in JobChanged, d store.Definition, now time.Time) {
 	j.Define(d)
 	s.store.Inherit(j)
 	if changed {
-		s.store.NoteRescheduled(j, before.Schedule, since)
-		s.store.NoteNewDueTimes(j, before.Definition, since)
+		s.due.noteRescheduled(j, before.Schedule, since)
+		s.due.noteNewDueTimes(j, before.Definition, since)
 	}
 	if created {
 		s.due.skipPassedOver(j, since, now)
@@ -110,7 +110,7 @@ func (s *Shard) removeJob(in JobChanged, now time.Time) {
 	case j.State.Version == "" && len(j.State.Active) == 0 && j.State.Through.IsZero() && j.State.Links == nil && j.State.Timers == nil:
 		s.store.Remove(j)
 	default:
-		j.Undefine()
+		j.Define(store.Definition{})
 	}
 }
 
@@ -130,8 +130,8 @@ func (s *Shard) deleteJob(j *store.Job, now time.Time) {
 	}
 	s.store.Notify(j, s.store.Notices(j).Deleted(now))
 	old := j.Schedule
-	j.Undefine()
-	s.store.NoteRescheduled(j, old, now)
+	j.Define(store.Definition{})
+	s.due.noteRescheduled(j, old, now)
 	s.runs.Link(j, now)
 	if l := j.State.Links; l != nil {
 		l.ForgetFuture(now)

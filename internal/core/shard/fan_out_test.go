@@ -16,6 +16,7 @@ import (
 
 // fleet is a shard with one job that runs on all its hosts every minute.
 type fleet struct {
+	step   func(*shard.Shard, []shard.Input, time.Time) shard.Effects
 	core   *shard.Shard
 	now    time.Time
 	offset int64
@@ -26,7 +27,7 @@ func hostName(i int) string {
 }
 
 func newFleet(hosts int) *fleet {
-	f := &fleet{core: shard.New(shard.Config{By: "s1"}, nil), now: midnight()}
+	f := &fleet{step: (*shard.Shard).CheckedStep, core: shard.New(shard.Config{By: "s1"}, nil), now: midnight()}
 	def := job.Job{Name: "a", Schedule: "* * * * *", Cluster: "cluster-a", Action: job.Action{Command: []string{"true"}}, Each: job.EachWorker}.WithDefaults()
 	var live shard.Heartbeats
 	for i := range hosts {
@@ -34,14 +35,14 @@ func newFleet(hosts int) *fleet {
 			ID: hostName(i), Role: member.RoleWorker, Cluster: def.Cluster, Reads: job.NewestVersion, Runs: member.Slots{Partitions: []int32{int32(i)}},
 		}})
 	}
-	f.core.Step([]shard.Input{shard.JobsLoaded{}, live, shard.JobChanged{Name: def.Name, Job: &def}}, f.now)
+	f.step(f.core, []shard.Input{shard.JobsLoaded{}, live, shard.JobChanged{Name: def.Name, Job: &def}}, f.now)
 	return f
 }
 
 // minute decides the next due time. The first hosts start their runs and hang, and the others succeed.
 func (f *fleet) minute(hanging int) (due shard.Effects, succeeded int) {
 	f.now = f.now.Add(time.Minute)
-	due = f.core.Step(nil, f.now)
+	due = f.step(f.core, nil, f.now)
 	var reports []shard.Input
 	for _, q := range due.Enqueue {
 		ev := run.Event{Job: q.Run.Job, Run: q.Run.ID, Fence: q.Run.Fence, By: q.Run.Host, At: f.now, Outcome: &run.Outcome{State: run.StateSucceeded}}
@@ -51,7 +52,7 @@ func (f *fleet) minute(hanging int) (due shard.Effects, succeeded int) {
 			}
 		}
 	}
-	return due, len(f.core.Step(reports, f.now).Succeeded)
+	return due, len(f.step(f.core, reports, f.now).Succeeded)
 }
 
 func TestHostsThatHangLeaveRoomForTheOthers(t *testing.T) {
@@ -85,6 +86,7 @@ func BenchmarkFanOut(b *testing.B) {
 	for _, hosts := range []int{10, 50, 250} {
 		b.Run(fmt.Sprint(hosts), func(b *testing.B) {
 			f := newFleet(hosts)
+			f.step = (*shard.Shard).Step
 			for b.Loop() {
 				f.minute(0)
 			}

@@ -21,7 +21,7 @@ func TestOfJobsThatComeAndGoNothingStays(t *testing.T) {
 	core := shard.New(shard.Config{Shard: 3, By: "s1", Lead: 5 * time.Second}, nil)
 	states := map[string]bool{}
 	step := func(now time.Time, inputs ...shard.Input) {
-		effects := core.Step(inputs, now)
+		effects := core.CheckedStep(inputs, now)
 		for _, st := range effects.States {
 			states[st.Job] = true
 		}

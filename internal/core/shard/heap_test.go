@@ -34,7 +34,7 @@ func TestARunMayWaitUntilAnyYear(t *testing.T) {
 					Attempt: 2, Fence: 1, Phase: phase.Waiting, Cluster: "cluster-a",
 				}},
 			}})
-			effects := s.Step([]shard.Input{shard.JobChanged{Name: "a", Job: &j, Replayed: true}, shard.JobsLoaded{}}, now)
+			effects := s.CheckedStep([]shard.Input{shard.JobChanged{Name: "a", Job: &j, Replayed: true}, shard.JobsLoaded{}}, now)
 			if waits {
 				require.Empty(t, effects.Enqueue)
 				return

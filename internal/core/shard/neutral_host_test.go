@@ -145,7 +145,7 @@ func (w *oneHost) append(ev run.Event) {
 func (w *oneHost) step(inputs ...shard.Input) {
 	for w.inbox = append(w.inbox, inputs...); len(w.inbox) > 0; {
 		inputs, w.inbox = w.inbox, nil
-		f := w.core.Step(inputs, w.now)
+		f := w.core.CheckedStep(inputs, w.now)
 		w.timers = append(w.timers, timerRecords(w.t, &f)...)
 		for _, dead := range f.Dead {
 			if dead.Letter.Reason == run.ReasonTimerDeleted {

@@ -19,7 +19,7 @@ func TestOverdue(t *testing.T) {
 		return jobstate.Active{Cluster: cluster, Phase: state, NotBefore: now.Add(-age)}
 	}
 	s := New(Config{}, nil)
-	s.store.NoteActive(&store.Job{Name: "a", State: &jobstate.JobState{Active: []jobstate.Active{
+	s.store.Index(&store.Job{Name: "a", State: &jobstate.JobState{Active: []jobstate.Active{
 		active("c-1", phase.Dispatched, time.Second), active("c-1", phase.Claimed, time.Minute),
 		active("c-1", phase.Running, time.Hour), active("c-2", phase.Waiting, time.Second),
 		active("c-3", phase.Waiting, -time.Second),
@@ -35,7 +35,7 @@ func TestBusiest(t *testing.T) {
 	claimed.Phase, retry.Attempt, elsewhere.Cluster = phase.Claimed, 2, "c-2"
 	s := New(Config{}, nil)
 	for name, runs := range map[string][]jobstate.Active{"a": {started, claimed, retry, elsewhere}, "b": {started, started}, "c": {started, started}} {
-		s.store.NoteActive(&store.Job{Name: name, State: &jobstate.JobState{Active: runs}})
+		s.store.Index(&store.Job{Name: name, State: &jobstate.JobState{Active: runs}})
 	}
 	require.Equal(t, map[string]Busiest{"c-1": {"b", 2}, "c-2": {"a", 1}}, s.Busiest())
 }

@@ -34,12 +34,12 @@ func (p *player) givenParams() map[string]string {
 func shardWith(action job.Action) *shard.Shard {
 	j := job.Job{Name: "a", Cluster: "cluster-a", Overlap: job.OverlapQueue, Action: action}.WithDefaults()
 	s := shard.New(shard.Config{By: "s1"}, nil)
-	s.Step([]shard.Input{shard.JobChanged{Name: j.Name, Job: &j, AppliedAt: midnight()}, shard.JobsLoaded{}}, midnight())
+	s.CheckedStep([]shard.Input{shard.JobChanged{Name: j.Name, Job: &j, AppliedAt: midnight()}, shard.JobsLoaded{}}, midnight())
 	return s
 }
 
 func requestWith(s *shard.Shard, id string, params map[string]string) shard.Effects {
-	return s.Step([]shard.Input{shard.Requested{Request: run.Request{Type: run.RequestRun, ID: id, Job: "a", At: midnight(), Params: params}}}, midnight())
+	return s.CheckedStep([]shard.Input{shard.Requested{Request: run.Request{Type: run.RequestRun, ID: id, Job: "a", At: midnight(), Params: params}}}, midnight())
 }
 
 func TestParamsAreBoundedInTheState(t *testing.T) {
@@ -64,7 +64,7 @@ func TestDeadLetterOutlinesTheAction(t *testing.T) {
 	claimed := run.Event{Type: run.EventClaimed, Job: r.Job, Run: r.ID, Fence: r.Fence, By: "w1"}
 	finished := claimed
 	finished.Type, finished.Outcome = run.EventFinished, &run.Outcome{State: run.StateFailed}
-	dead := s.Step([]shard.Input{shard.Reported{Event: claimed}, shard.Reported{Event: finished, Offset: 1}}, midnight()).Dead
+	dead := s.CheckedStep([]shard.Input{shard.Reported{Event: claimed}, shard.Reported{Event: finished, Offset: 1}}, midnight()).Dead
 	require.Len(t, dead, 1)
 	require.Equal(t, job.Action{HTTP: &job.HTTP{Method: "POST", URL: "https://example.org/close"}}, dead[0].Letter.Run.Action)
 	require.Equal(t, params, dead[0].Letter.Run.ParamValues)

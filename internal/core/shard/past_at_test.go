@@ -18,6 +18,6 @@ func TestPastAtDoesNotRunAgainAfterARestore(t *testing.T) {
 	for runs, gaps := range map[int]run.Gaps{1: nil, 0: {{From: now.Add(-time.Hour), To: now, Reason: run.ReasonRestored}}} {
 		s := shard.New(shard.Config{By: "s1"}, nil)
 		s.SetGaps(gaps)
-		require.Len(t, s.Step([]shard.Input{shard.JobsLoaded{}, shard.JobChanged{Name: j.Name, Job: &j}}, now).Enqueue, runs)
+		require.Len(t, s.CheckedStep([]shard.Input{shard.JobsLoaded{}, shard.JobChanged{Name: j.Name, Job: &j}}, now).Enqueue, runs)
 	}
 }

@@ -272,7 +272,7 @@ func (w *world) decide() shard.Effects {
 		inputs = append(inputs, in)
 	}
 	inputs = append(inputs, shard.EventsRead{Next: int64(len(w.log))})
-	effects, twin := w.core.Step(inputs, w.now), w.twin.Step(inputs, w.now)
+	effects, twin := w.core.CheckedStep(inputs, w.now), w.twin.CheckedStep(inputs, w.now)
 	w.requireEqual(effects, twin, "two shards decide differently")
 	return effects
 }
@@ -440,7 +440,7 @@ func (w *world) rebuild() {
 	}
 	changes := w.jobs[w.followed:]
 	inputs = append(inputs, shard.JobsLoaded{})
-	effects, twin := w.core.Step(inputs, w.now), w.twin.Step(inputs, w.now)
+	effects, twin := w.core.CheckedStep(inputs, w.now), w.twin.CheckedStep(inputs, w.now)
 	w.requireEqual(effects, twin, "two new owners decide differently")
 	inbox := w.inbox
 	w.commit(changes, effects)

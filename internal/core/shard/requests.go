@@ -99,7 +99,7 @@ func (rq *requests) discard(r run.Request, now time.Time) {
 	if r.Run == "" {
 		return
 	}
-	rq.store.Event(run.Event{
+	rq.store.ApplyResult(run.Event{
 		Type: run.EventDiscarded, Job: r.Job, Run: r.Run, Due: r.Due.UTC(), State: run.StateDead, AskedBy: r.By,
 	}, now)
 }

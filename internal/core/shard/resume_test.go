@@ -19,9 +19,9 @@ func TestAResumeThatWaitedCatchesUpNothingOfThePause(t *testing.T) {
 	j := job.Default()
 	j.Name, j.Cluster, j.Schedule, j.Command = "a", "cluster-a", "30 * * * *", []string{"true"}
 	s := shard.New(shard.Config{By: "s"}, nil)
-	s.Step([]shard.Input{shard.JobChanged{Name: "a", Job: new(j.WithDefaults())}, shard.JobsLoaded{}, ask(run.RequestPause, 0)}, at(0))
+	s.CheckedStep([]shard.Input{shard.JobChanged{Name: "a", Job: new(j.WithDefaults())}, shard.JobsLoaded{}, ask(run.RequestPause, 0)}, at(0))
 
-	decided := s.Step([]shard.Input{ask(run.RequestResume, 40)}, at(50))
+	decided := s.CheckedStep([]shard.Input{ask(run.RequestResume, 40)}, at(50))
 	require.Empty(t, decided.Enqueue)
 	require.Len(t, decided.Events, 1)
 	require.Equal(t, run.ReasonPaused, decided.Events[0].Reason)

@@ -26,7 +26,7 @@ func TestEditsToAndFroAreFeltAtOnce(t *testing.T) {
 	staged := map[time.Time]run.Run{} // by due time: what would start
 	var taken, owed []run.Run         // asked back, and not answered yet
 	step := func(now time.Time, inputs ...shard.Input) {
-		out := s.Step(inputs, now)
+		out := s.CheckedStep(inputs, now)
 		for _, q := range out.Enqueue {
 			staged[q.Run.Due] = q.Run
 		}

@@ -158,7 +158,7 @@ func newPlayer(t *testing.T, d *datadriven.TestData) *player {
 		p.cfg.Limits = needs.Limits{Waiting: n, Queries: 10 * n, Chains: n, Results: n, Outputs: n, EndedChains: n}
 	}
 	p.core = shard.New(p.cfg, nil)
-	p.core.Step([]shard.Input{shard.JobsLoaded{}}, p.now)
+	p.core.CheckedStep([]shard.Input{shard.JobsLoaded{}}, p.now)
 	return p
 }
 
@@ -284,7 +284,7 @@ func (p *player) step(inputs ...shard.Input) {
 	}
 	inputs, p.batched = p.batched, nil
 	read := int64(len(p.log))
-	effects := p.core.Step(append(inputs, shard.EventsRead{Next: read}), p.now)
+	effects := p.core.CheckedStep(append(inputs, shard.EventsRead{Next: read}), p.now)
 	if p.tearing && len(effects.Enqueue) > 0 {
 		p.tear(effects)
 		return

@@ -48,7 +48,7 @@ type Shard struct {
 	placer  *placement.Placer
 
 	// The layers, lowest first. Each only knows those before it.
-	store     *store.Store
+	store     store.Owner
 	runs      *runs.Runs
 	timers    *timers.Timers
 	backfills *backfills.Backfills
@@ -70,17 +70,17 @@ type Shard struct {
 func New(cfg Config, states []jobstate.JobState) *Shard {
 	s := &Shard{tracker: dispatch.NewTracker(), placer: placement.New(), unsettled: map[string]string{}}
 	s.store = store.New(cfg)
-	s.runs = runs.New(s.store, s.tracker, s.placer)
-	s.timers = timers.New(s.store, s.runs)
-	s.backfills = backfills.New(s.store, s.runs)
-	s.locks = &locks{store: s.store}
-	s.drains = &drains{store: s.store, workers: store.Index{}}
-	s.due = &dueTimes{store: s.store, runs: s.runs, backfills: s.backfills, awaitClock: store.Index{}}
+	s.runs = runs.New(s.store.Store, s.tracker, s.placer)
+	s.timers = timers.New(s.store.Store, s.runs)
+	s.backfills = backfills.New(s.store.Store, s.runs)
+	s.locks = &locks{store: s.store.Store}
+	s.drains = &drains{store: s.store.Store, workers: store.Index{}}
+	s.due = &dueTimes{store: s.store.Store, runs: s.runs, backfills: s.backfills, awaitClock: store.Index{}}
 	s.reports = &reports{
-		store: s.store, runs: s.runs, due: s.due, tracker: s.tracker, placer: s.placer,
+		store: s.store.Store, runs: s.runs, due: s.due, tracker: s.tracker, placer: s.placer,
 		late: map[run.Key]*store.Job{}, recalled: store.Index{}, withLostCommands: store.Index{},
 	}
-	s.requests = &requests{store: s.store, runs: s.runs, timers: s.timers, backfills: s.backfills, drains: s.drains, due: s.due}
+	s.requests = &requests{store: s.store.Store, runs: s.runs, timers: s.timers, backfills: s.backfills, drains: s.drains, due: s.due}
 	for _, st := range states {
 		s.Restore(&st)
 	}
@@ -91,6 +91,12 @@ func New(cfg Config, states []jobstate.JobState) *Shard {
 // returns the effects to commit. If the commit fails or its outcome is unknown,
 // the caller must discard the Shard and build a new one from the log.
 func (s *Shard) Step(inputs []Input, now time.Time) Effects {
+	s.decide(inputs, now)
+	return s.store.EndStep(now)
+}
+
+// decide is a Step up to the saving of the states.
+func (s *Shard) decide(inputs []Input, now time.Time) {
 	s.store.BeginStep()
 	s.runs.BeginStep()
 	s.checkClock(inputs, now)
@@ -114,7 +120,6 @@ func (s *Shard) Step(inputs []Input, now time.Time) Effects {
 
 	// The indexes read the states, which the store then packs.
 	s.indexTouched(now)
-	return s.store.EndStep(now)
 }
 
 // wakeTouched sets the wakes of the jobs that the inputs have changed. Their waiting runs are admitted again.
@@ -217,8 +222,7 @@ func (s *Shard) forget(j *store.Job, now time.Time) {
 
 // index lets each layer see whether the state of j concerns it.
 func (s *Shard) index(j *store.Job) {
-	s.store.NoteActive(j)
-	s.store.NoteDeleted(j)
+	s.store.Index(j)
 	s.runs.Index(j)
 	s.timers.Index(j)
 	s.backfills.Index(j)

@@ -42,7 +42,7 @@ func newBacklog(jobs int, change func(*job.Job), workers ...member.Member) *back
 		}
 		inputs = append(inputs, shard.JobChanged{Name: j.Name, Job: new(j.WithDefaults()), AppliedAt: b.now})
 	}
-	b.core.Step(inputs, b.now)
+	b.core.CheckedStep(inputs, b.now)
 	for range 200 {
 		b.second()
 	}
@@ -58,7 +58,7 @@ func (b *backlog) second() (recalled, enqueued int) {
 	}
 	inputs := []shard.Input{shard.Heartbeats{Workers: b.workers, Asked: since}}
 	for {
-		effects := b.core.Step(inputs, b.now)
+		effects := b.core.CheckedStep(inputs, b.now)
 		recalled, enqueued = recalled+len(effects.Control), enqueued+len(effects.Enqueue)
 		inputs = nil
 		for _, q := range effects.Enqueue {

@@ -20,9 +20,9 @@ func TestUnclaimed(t *testing.T) {
 	j := job.Default()
 	j.Name, j.Cluster, j.Schedule, j.Command = "a", "cluster-a", "* * * * *", []string{"true"}
 	j = j.WithDefaults()
-	s.Step([]shard.Input{shard.JobChanged{Name: "a", Job: &j, AppliedAt: start}, shard.JobsLoaded{}}, start)
+	s.CheckedStep([]shard.Input{shard.JobChanged{Name: "a", Job: &j, AppliedAt: start}, shard.JobsLoaded{}}, start)
 	due := start.Add(time.Minute)
-	staged := s.Step(nil, due.Add(-time.Second)).Enqueue
+	staged := s.CheckedStep(nil, due.Add(-time.Second)).Enqueue
 	require.Len(t, staged, 1)
 
 	heartbeats := func(cluster string, free int) {
@@ -30,7 +30,7 @@ func TestUnclaimed(t *testing.T) {
 			ID: "w", Role: member.RoleWorker, Incarnation: 1, Cluster: cluster,
 			Runs: member.Slots{Total: 2, Free: free, Partitions: []int32{0}},
 		}}
-		s.Step([]shard.Input{shard.Heartbeats{Workers: []member.Member{w}}}, due.Add(time.Second))
+		s.CheckedStep([]shard.Input{shard.Heartbeats{Workers: []member.Member{w}}}, due.Add(time.Second))
 	}
 	unclaimed := func(before time.Time) int {
 		n, oldest := s.Unclaimed(before)
@@ -49,7 +49,7 @@ func TestUnclaimed(t *testing.T) {
 	require.Equal(t, 1, unclaimed(due.Add(time.Minute)))
 
 	r := staged[0].Run
-	s.Step([]shard.Input{shard.Reported{Event: run.Event{
+	s.CheckedStep([]shard.Input{shard.Reported{Event: run.Event{
 		Type: run.EventClaimed, Job: "a", Run: r.ID, Attempt: 1, Fence: r.Fence, By: "w", Incarnation: 1,
 	}}}, due.Add(2*time.Second))
 	require.Zero(t, unclaimed(due.Add(time.Minute)), "it is claimed")
@@ -58,19 +58,19 @@ func TestUnclaimed(t *testing.T) {
 // TestASnapshotCoversTheClaimsBeforeIt passes a claim and the death of its worker in one Step.
 func TestASnapshotCoversTheClaimsBeforeIt(t *testing.T) {
 	s, j := shard.New(shard.Config{By: "s"}, nil), everySecond(0)
-	s.Step([]shard.Input{shard.JobsLoaded{}, roomy(), shard.JobChanged{Name: j.Name, Job: j}}, midnight())
+	s.CheckedStep([]shard.Input{shard.JobsLoaded{}, roomy(), shard.JobChanged{Name: j.Name, Job: j}}, midnight())
 	now := midnight().Add(time.Second)
-	r := s.Step(nil, now).Enqueue[0].Run
+	r := s.CheckedStep(nil, now).Enqueue[0].Run
 	gone := roomy()
 	gone.Workers[0].Status = member.StatusGone
 	claimed := run.Event{Type: run.EventClaimed, Job: r.Job, Run: r.ID, Fence: r.Fence, Attempt: 1, By: "worker-1", Incarnation: 1}
-	events := s.Step([]shard.Input{shard.Reported{Event: claimed}, gone}, now).Events
+	events := s.CheckedStep([]shard.Input{shard.Reported{Event: claimed}, gone}, now).Events
 	require.NotEmpty(t, events)
 	require.Equal(t, run.EventRecalling, events[0].Type)
 
 	// The lanes are read again after the recall has been committed.
 	gone.Committed, gone.LanesRead, gone.Asked = time.Second, 2*time.Second, 2*time.Second
-	events = s.Step([]shard.Input{gone}, now).Events
+	events = s.CheckedStep([]shard.Input{gone}, now).Events
 	require.NotEmpty(t, events)
 	require.Equal(t, run.EventLost, events[0].Type)
 }
@@ -87,8 +87,8 @@ func TestALateRunIsNotUnclaimedAsSoonAsItIsDispatched(t *testing.T) {
 		ID: "w", Role: member.RoleWorker, Incarnation: 1, Cluster: "cluster-a",
 		Runs: member.Slots{Total: 2, Free: 2, Partitions: []int32{0}},
 	}}}}
-	s.Step([]shard.Input{shard.JobChanged{Name: "a", Job: &j, AppliedAt: start}, shard.JobsLoaded{}, idle}, start)
-	require.Len(t, s.Step([]shard.Input{idle}, now).Enqueue, 1)
+	s.CheckedStep([]shard.Input{shard.JobChanged{Name: "a", Job: &j, AppliedAt: start}, shard.JobsLoaded{}, idle}, start)
+	require.Len(t, s.CheckedStep([]shard.Input{idle}, now).Enqueue, 1)
 
 	n, _ := s.Unclaimed(now.Add(-time.Second))
 	require.Zero(t, n)

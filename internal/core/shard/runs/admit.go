@@ -248,6 +248,6 @@ func (rs *Runs) SkipRun(j *store.Job, d jobstate.Deferred, reason string, now ti
 	if j.Def != nil {
 		ev.Cluster = j.Def.Cluster
 	}
-	rs.store.Event(ev, now)
+	rs.store.ApplyResult(ev, now)
 	rs.store.NotifySkipped(j, &ev, now)
 }

@@ -26,7 +26,7 @@ func (rs *Runs) Finished(j *store.Job, a *jobstate.Active, ev run.Event, now tim
 		if ev.OtherParams {
 			rs.store.Write(j) // a new owner could not tell that from the worker's report
 		}
-		rs.store.Record(&ev, now)
+		rs.store.UpdateResults(&ev, now)
 		rs.placer.Forget(a.ID)
 		before, succeeded := j.State.Watch.Clone(), *a
 		rs.recoverByBackfill(j, a, ev.At)
@@ -119,7 +119,7 @@ func (rs *Runs) End(j *store.Job, a *jobstate.Active, fin run.Event, now time.Ti
 	if a.FanOut != nil {
 		ev.HostResults = &a.FanOut.Results
 	}
-	rs.store.Event(ev, now)
+	rs.store.ApplyResult(ev, now)
 	rs.placer.Forget(a.ID)
 	var before *jobstate.Watch
 	if fin.State == run.StateSucceeded {
@@ -206,5 +206,5 @@ func (rs *Runs) MarkSucceeded(j *store.Job, r run.Request, now time.Time) {
 	if outputs := j.DeclaredOutputs(r.Outputs); outputs != nil {
 		ev.Outcome = &run.Outcome{State: run.StateSucceeded, ExitCode: run.NoExitCode, Outputs: outputs}
 	}
-	rs.store.Event(ev, now)
+	rs.store.ApplyResult(ev, now)
 }

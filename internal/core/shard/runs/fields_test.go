@@ -69,7 +69,7 @@ func TestEveryFieldOfAJobIsKept(t *testing.T) {
 			plain, other := job.Job{Action: job.Action{Command: []string{"x"}}}, job.Job{Action: job.Action{Command: []string{"x"}}}
 			nonzero(t, reflect.ValueOf(&other).Elem().FieldByIndex(f.Index))
 			s := store.New(store.Config{})
-			rs := New(s, dispatch.NewTracker(), placement.New())
+			rs := New(s.Store, dispatch.NewTracker(), placement.New())
 			kept := s.DefinitionOf(&other, nil, nil).Def
 			require.NotSame(t, s.DefinitionOf(&plain, nil, nil).Def, kept)
 			want := reflect.ValueOf(other).FieldByIndex(f.Index).Interface()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
@@ -101,7 +102,7 @@ func about(j *store.Job, need job.Need, kind run.SignalKind, asking *jobstate.Wa
 	}
 	wants := run.Range{From: next, To: next}
 	if need.Match == job.MatchAll && !next.IsZero() {
-		wants.From = cmp.Or(j.CoversAfter(next), next)
+		wants.From = cmp.Or(coversAfter(j, next), next)
 	}
 	return run.Signal{Kind: kind, Need: need, Follows: l.Follows && need == l.Needs[0], Wants: wants}
 }
@@ -117,7 +118,7 @@ func (rs *Runs) Query(j *store.Job, w *jobstate.Waiting, now time.Time) {
 		q := &run.Query{Run: w.ID, Due: w.Due, Until: w.Until, Previous: need.Job == j.Name, Known: w.Unmet[i].Known}
 		q.Exact = sig.Follows && !w.Confirmed && w.Trigger != run.TriggerManual && j.Schedules(w.Due)
 		if need.Match == job.MatchAll {
-			q.After = j.CoversAfter(w.Due)
+			q.After = coversAfter(j, w.Due)
 		} else if !q.Exact {
 			q.StandIn = latestStandIn(j, w)
 		}
@@ -146,4 +147,25 @@ func NameChain(j *store.Job, q *run.Query, w *jobstate.Waiting, u *jobstate.Unme
 	} else if c := cmp.Or(l.ChainedRun(w.ID), l.ChainedAt(w.Due)); c != nil && w.Trigger.Manual() && !w.MadeByBackfill() && slices.Contains(c.Needs, u.Job) {
 		q.Chain, q.At, q.Repeat = c.Entry.Chain, w.Due, w.Trigger != run.TriggerManual
 	}
+}
+
+// coversAfter returns the instant after which a need with match: all covers due times for a run of j: its previous
+// due time. Without calendars, it passes over holidays.
+func coversAfter(j *store.Job, due time.Time) time.Time {
+	previous := j.DueTimes().Previous(due)
+	for j.LacksCalendars() && !previous.IsZero() {
+		e := j.State.Links.Results.Find(previous)
+		if e == nil || !mayBeHoliday(j, e) {
+			break
+		}
+		previous = j.DueTimes().Previous(instant.Earliest(e.Due, previous))
+	}
+	return previous
+}
+
+// mayBeHoliday reports whether e is about holidays, or about a day of a backfill that may turn out to be one.
+func mayBeHoliday(j *store.Job, e *needs.Entry) bool {
+	w := j.State.Links.FindWaiting(e.Run)
+	stillAsks := w != nil && w.MadeByBackfill() && w.IndexOfUnmet(j.Def.Follows()) >= 0
+	return e.Result == run.ResultNotDue || stillAsks
 }

@@ -139,7 +139,7 @@ func (rs *Runs) SkipWaiting(j *store.Job, id run.ID, reason string, status *run.
 		b.Progress.Begun++
 		b.Progress.Ended(run.StateSkipped)
 	}
-	rs.store.Event(ev, now)
+	rs.store.ApplyResult(ev, now)
 	rs.store.NotifySkipped(j, &ev, now)
 }
 

@@ -47,7 +47,7 @@ func TestRunsOfASignedJobAreAccepted(t *testing.T) {
 		{"with a variable", signed, &jobstate.Override{Env: map[string]string{"A": "c"}}, "another definition"},
 	} {
 		s := store.New(store.Config{})
-		rs := New(s, dispatch.NewTracker(), placement.New())
+		rs := New(s.Store, dispatch.NewTracker(), placement.New())
 		e := s.Add(&jobstate.JobState{Job: "j"})
 		e.Define(s.DefinitionOf(&c.def, nil, nil))
 		rs.dispatch(e, &jobstate.Active{ID: "r", Due: now, NotBefore: now, Attempt: 1, Override: c.own}, &admission.Decision{Run: &admission.Run{}}, now)

@@ -6,10 +6,10 @@ import (
 )
 
 // SetAside stops all decisions about a job.
-func (s *Store) SetAside(name, reason string) { s.aside[name] = reason }
+func (s Owner) SetAside(name, reason string) { s.aside[name] = reason }
 
 // EndAside allows decisions about a job again.
-func (s *Store) EndAside(name string) { delete(s.aside, name) }
+func (s Owner) EndAside(name string) { delete(s.aside, name) }
 
 // IsAside reports whether a job is set aside.
 func (s *Store) IsAside(name string) bool { return s.aside[name] != "" }
@@ -18,7 +18,7 @@ func (s *Store) IsAside(name string) bool { return s.aside[name] != "" }
 func (s *Store) WhyAside(name string) string { return s.aside[name] }
 
 // NamesAside returns the names of the jobs that are set aside, sorted.
-func (s *Store) NamesAside() []string { return slices.Sorted(maps.Keys(s.aside)) }
+func (s Owner) NamesAside() []string { return slices.Sorted(maps.Keys(s.aside)) }
 
 // Decides reports whether the shard can decide about runs of j: the job has a
 // definition and is not set aside.

@@ -55,10 +55,10 @@ type checkpoint struct {
 
 // SaveAll has the next Steps write all states that are older than their events, until Saved is true. A new owner
 // then replays nothing before the offset lost.
-func (s *Store) SaveAll(lost int64) { s.point.urgent, s.point.lost = true, max(s.point.lost, lost) }
+func (s Owner) SaveAll(lost int64) { s.point.urgent, s.point.lost = true, max(s.point.lost, lost) }
 
 // Saved reports whether the written states contain all events that the shard has read.
-func (s *Store) Saved() bool { return s.point.clean() && !s.replayPinned() }
+func (s Owner) Saved() bool { return s.point.clean() && !s.replayPinned() }
 
 func (c *checkpoint) clean() bool { return !c.running && len(c.dirty) == 0 }
 

@@ -35,7 +35,7 @@ const (
 )
 
 // Compile checks and compiles a definition.
-func (s *Store) Compile(def *job.Job) (Definition, []job.Problem) {
+func (s Owner) Compile(def *job.Job) (Definition, []job.Problem) {
 	sched, except, problems := s.Compiler.Compile(def)
 	if len(problems) > 0 {
 		return Definition{}, problems
@@ -47,15 +47,12 @@ func (s *Store) Compile(def *job.Job) (Definition, []job.Problem) {
 }
 
 // DefinitionOf returns the form in which a shard keeps a compiled definition.
-func (s *Store) DefinitionOf(def *job.Job, sched *schedule.Schedule, except *job.Exclusions) Definition {
+func (s Owner) DefinitionOf(def *job.Job, sched *schedule.Schedule, except *job.Exclusions) Definition {
 	return Definition{Def: s.rulesOf(def), Command: strings.Join(def.Command, separator), Schedule: sched, Exclusions: except}
 }
 
 // Define sets the definition of j.
 func (j *Job) Define(d Definition) { j.Definition, j.Unreadable = d, false }
-
-// Undefine removes the definition of j.
-func (j *Job) Undefine() { j.Define(Definition{}) }
 
 // rulesOf returns what enqueueing needs of a definition, without name, schedule
 // and command. Jobs that agree in it share the result.

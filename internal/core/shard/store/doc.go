@@ -6,10 +6,9 @@
 //     checkpoint writes the state later.
 //   - Write puts the whole state into the transaction of the Step.
 //
+// The tests of package shard check after each Step that no change lacks its call (checked_step_test.go).
+//
 // The state of an idle job is packed. Job and Open unpack it until the end of the Step.
 //
 // A membership snapshot does not look at all unfinished runs. A layer that must see a job again calls Revisit (sweep.go).
-//
-// Event does more than append. It also updates the job's health, the results that dependants see, and what a
-// wrong clock may have skipped, so that no higher layer can forget one of them.
 package store

@@ -68,20 +68,44 @@ func (f *Effects) Positioned() bool {
 	return len(f.Events) > 0 && len(f.Control)+len(f.Dead)+len(f.Notices) == 0 && !f.Checkpoint && !f.merged
 }
 
+// Prepend puts effects that could wait before those of f, without the states that f replaces.
+func (f *Effects) Prepend(earlier *Effects) {
+	if earlier.Empty() {
+		return
+	}
+	replaced := make(map[string]bool, len(f.States))
+	for i := range f.States {
+		replaced[f.States[i].Job] = true
+	}
+	f.States = append(slices.DeleteFunc(earlier.States, func(st jobstate.JobState) bool { return replaced[st.Job] }), f.States...)
+	f.Events, f.Signals = append(earlier.Events, f.Events...), append(earlier.Signals, f.Signals...)
+	f.Succeeded, f.merged = append(earlier.Succeeded, f.Succeeded...), true
+}
+
 // Records returns the number of records for the effects.
 func (f *Effects) Records() int {
 	return len(f.Enqueue) + len(f.Events) + len(f.Control) + len(f.Dead) + len(f.Notices) + len(f.Signals) + len(f.States) + len(f.Forget) +
 		len(f.Timers) + len(f.Parked) + min(len(f.TimerAnswers), 1) + min(len(f.TimerCursor), 1)
 }
 
-// Event adds an event to the ledger, and to the results that dependants see.
+// Event adds an event to the ledger. One that ends a run or a due time, or changes its result, needs ApplyResult instead.
 func (s *Store) Event(e run.Event, now time.Time) {
 	e.At = now.UTC()
 	e.By = s.Config.By
 	e.Step, e.Read = s.step, s.read
-	s.noteEnd(&e, now)
 	s.Out.Events = append(s.Out.Events, e)
-	s.Record(&e, now)
+	if j := s.linkedJob(&e); j != nil { // a new owner cannot replay links
+		s.Write(j)
+	}
+}
+
+// ApplyResult adds an event that ends runs or due times, or changes their result, and applies it to the job: to its
+// health, to what a corrected clock may reopen, and to the results that its dependants see.
+func (s *Store) ApplyResult(e run.Event, now time.Time) {
+	e.At = now.UTC()
+	s.noteEnd(&e, now)
+	s.Event(e, now)
+	s.UpdateResults(&e, now)
 }
 
 // FirstEvent returns the first event about a run among those of this Step from index from on, or nil.
@@ -118,5 +142,5 @@ func (s *Store) RefuseRequest(r run.Request, reason string, now time.Time) {
 	default:
 		ev.Type, ev.Request, ev.RequestType = run.EventDiscarded, r.ID, r.Type
 	}
-	s.Event(ev, now)
+	s.ApplyResult(ev, now)
 }

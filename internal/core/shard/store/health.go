@@ -39,13 +39,6 @@ func (s *Store) noteEnd(ev *run.Event, now time.Time) {
 	}
 }
 
-// NoteNewDueTimes follows a change of the schedule or the calendars of j, which were those of old until since.
-func (s *Store) NoteNewDueTimes(j *Job, old Definition, since time.Time) {
-	before := s.Health(j)
-	before.Schedule, before.Exclusions = old.Schedule, old.Exclusions
-	s.WriteIf(j, before.DueTimesChanged(since, j.Schedule))
-}
-
 // Notices returns j as package notice needs it.
 func (s *Store) Notices(j *Job) notice.Job {
 	return notice.Job{Job: s.Health(j), ReportedMissed: s.Outage.reported[j.Name]}

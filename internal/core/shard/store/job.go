@@ -53,7 +53,7 @@ func (s *Store) Close(j *Job) {
 
 // CloseOpened closes the states that were only looked at, whose packed form is
 // still right. A state that has changed is closed once it is written.
-func (s *Store) CloseOpened() {
+func (s Owner) CloseOpened() {
 	for _, j := range s.opened {
 		if j.State != nil && j.packed != "" && j.idle() {
 			j.State = nil
@@ -98,7 +98,7 @@ func (j *Job) ClearAt() time.Time {
 }
 
 // ForgetAt returns when the state of a forgettable job is next cleared or deleted.
-func (s *Store) ForgetAt(j *Job) time.Time {
+func (s Owner) ForgetAt(j *Job) time.Time {
 	if !j.onlyProgress() {
 		return j.ClearAt()
 	}
@@ -120,7 +120,7 @@ func (j *Job) hasProgress() bool {
 }
 
 // Clear leaves only the progress of a forgettable job in its state. It reports false if there is nothing else, or no progress.
-func (s *Store) Clear(j *Job) (cleared bool) {
+func (s Owner) Clear(j *Job) (cleared bool) {
 	st := j.State
 	if j.onlyProgress() || !j.hasProgress() {
 		return false
@@ -130,6 +130,3 @@ func (s *Store) Clear(j *Job) (cleared bool) {
 	s.Write(j)
 	return true
 }
-
-// NoteDeleted follows a change of the state of j, so that Len leaves out a job of which only the progress is kept.
-func (s *Store) NoteDeleted(j *Job) { s.deleted.Set(j, j.onlyProgress()) }

@@ -4,14 +4,12 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // Schedulers up to release 0.7 send a timing without calendars, and drop them from the states that they write.
 // During an upgrade, a follower asks for them each minute. Until they come, it takes the holidays for due times,
-// and learns of each one when it asks about it. This file has all that it does differently meanwhile.
+// and learns of each one when it asks about it.
 
 // LacksCalendars reports whether j has a schedule from such a scheduler.
 func (j *Job) LacksCalendars() bool { return j.Inherits() && !j.State.Links.Timing.Complete }
@@ -29,25 +27,4 @@ func (j *Job) holidaysOfOldBackfills() []job.Excluded {
 		}
 	}
 	return []job.Excluded{named}
-}
-
-// CoversAfter returns the instant after which a need with match: all covers due times for a run of j: its previous
-// due time. Without calendars, it passes over holidays.
-func (j *Job) CoversAfter(due time.Time) time.Time {
-	previous := j.DueTimes().Previous(due)
-	for j.LacksCalendars() && !previous.IsZero() {
-		e := j.State.Links.Results.Find(previous)
-		if e == nil || !j.mayBeHoliday(e) {
-			break
-		}
-		previous = j.DueTimes().Previous(instant.Earliest(e.Due, previous))
-	}
-	return previous
-}
-
-// mayBeHoliday reports whether e is about holidays, or about a day of a backfill that may turn out to be one.
-func (j *Job) mayBeHoliday(e *needs.Entry) bool {
-	w := j.State.Links.FindWaiting(e.Run)
-	stillAsks := w != nil && w.MadeByBackfill() && w.IndexOfUnmet(j.Def.Follows()) >= 0
-	return e.Result == run.ResultNotDue || stillAsks
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // Restore adds a job with its state from the state topic.
-func (s *Store) Restore(st *jobstate.JobState) *Job {
+func (s Owner) Restore(st *jobstate.JobState) *Job {
 	slices.SortFunc(st.Active, func(a, b jobstate.Active) int { return cmp.Compare(a.ID, b.ID) }) // version 1 did not sort them
 	st.Links.SortWaiting()
 	s.step, s.read = max(s.step, st.Step), max(s.read, st.Read)
@@ -21,7 +21,7 @@ func (s *Store) Restore(st *jobstate.JobState) *Job {
 }
 
 // ReplayFrom returns the offset in events from which a new owner must replay.
-func (s *Store) ReplayFrom() int64 { return s.point.from }
+func (s Owner) ReplayFrom() int64 { return s.point.from }
 
 // Replay applies an event of an earlier owner, unless the state of its job contains it.
 func (s *Store) Replay(ev *run.Event) {
@@ -36,7 +36,7 @@ func (s *Store) Replay(ev *run.Event) {
 }
 
 // EndReplay ends a replay that began at an offset, and returns the jobs that it has changed.
-func (s *Store) EndReplay(from int64) []*Job {
+func (s Owner) EndReplay(from int64) []*Job {
 	s.point.from = from
 	return s.point.dirty
 }

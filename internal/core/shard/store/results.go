@@ -6,12 +6,10 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/health"
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/notice"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/schedule"
 )
 
 // DeclaresLinks reports whether the definition of j has needs or outputs.
@@ -73,16 +71,6 @@ func (j *Job) RoleOf(trigger run.Trigger, backfill string, o *jobstate.Override)
 
 func (j *Job) putResult(e needs.Entry) {
 	j.State.Links.Results = j.State.Links.Results.Put(e, j.DueTimes(), j.State.Through)
-}
-
-// NoteRescheduled records that the schedule of j has replaced old at an instant, if they differ.
-func (s *Store) NoteRescheduled(j *Job, old *schedule.Schedule, at time.Time) {
-	if l := j.State.Links; l != nil && old != nil && job.TimingOf(old) != job.TimingOf(j.Schedule) {
-		l.Results = l.Results.Reschedule(needs.DueTimes{Schedule: old, Except: j.Exclusions}, s.Config.Limits.Results)
-	}
-	if len(j.State.Recent)+len(j.State.Active)+len(j.State.Deferred) > 0 && job.TimingOf(old) != job.TimingOf(j.Schedule) {
-		j.State.Rescheduled = at.UTC()
-	}
 }
 
 // seedResults records what the state of j still says about its due times. A due time that it lacks
@@ -153,10 +141,19 @@ func (j *Job) DeclaredOutputs(all map[string]string) (outputs map[string]string)
 	return outputs
 }
 
-// Record updates the results of a job with links if ev ends a run or a due time.
-func (s *Store) Record(ev *run.Event, now time.Time) {
+// linkedJob returns the job of ev if it has links that ev may concern, or nil.
+func (s *Store) linkedJob(ev *run.Event) *Job {
 	j := s.jobs[ev.Job]
 	if j == nil || j.State == nil || j.State.Links == nil || s.IsAside(j.Name) || ev.Parent != "" {
+		return nil
+	}
+	return j
+}
+
+// UpdateResults updates the results of a job with links if ev ends a run or a due time.
+func (s *Store) UpdateResults(ev *run.Event, now time.Time) {
+	j := s.linkedJob(ev)
+	if j == nil {
 		return
 	}
 	s.Write(j)

@@ -12,7 +12,7 @@ import (
 const MaxEffects = dispatch.MaxUnrecorded
 
 // BeginStep begins a Step without effects.
-func (s *Store) BeginStep() {
+func (s Owner) BeginStep() {
 	if s.keepsEffects {
 		s.keepsEffects = false
 		return
@@ -22,7 +22,7 @@ func (s *Store) BeginStep() {
 }
 
 // KeepEffects makes the changes since BeginStep part of the next Step.
-func (s *Store) KeepEffects() { s.keepsEffects = true }
+func (s Owner) KeepEffects() { s.keepsEffects = true }
 
 // StepNumber returns the number of this Step.
 func (s *Store) StepNumber() int64 { return s.step }
@@ -59,7 +59,7 @@ func (s *Store) WriteIf(j *Job, changed bool) {
 }
 
 // Touched returns the jobs that this Step has changed so far.
-func (s *Store) Touched() []*Job { return s.touched }
+func (s Owner) Touched() []*Job { return s.touched }
 
 // Touched reports whether this Step has changed j.
 func (j *Job) Touched() bool { return j.touched }
@@ -68,13 +68,13 @@ func (j *Job) Touched() bool { return j.touched }
 func (j *Job) Written() bool { return j.whole }
 
 // Forget deletes the state of j from the state topic, and from memory.
-func (s *Store) Forget(j *Job) {
+func (s Owner) Forget(j *Job) {
 	s.Out.Forget = append(s.Out.Forget, j.Name)
 	s.Remove(j)
 }
 
 // EndStep saves and packs the jobs that have changed, and returns the effects of the Step.
-func (s *Store) EndStep(now time.Time) Effects {
+func (s Owner) EndStep(now time.Time) Effects {
 	if len(s.touched) > 0 || s.read != s.point.read {
 		s.point.changedAt, s.point.read = now, s.read
 	}

@@ -76,10 +76,14 @@ type Store struct {
 	sweeps     sweeps
 }
 
+// Owner is a Store with the methods that only the shard itself may call. They begin and end a Step, and load,
+// save and remove jobs. The layers only get the Store.
+type Owner struct{ *Store }
+
 // New returns a store without jobs.
-func New(cfg Config) *Store {
+func New(cfg Config) Owner {
 	cfg.Limits = cmp.Or(cfg.Limits, needs.DefaultLimits())
-	return &Store{
+	return Owner{&Store{
 		Config:   cfg,
 		Compiler: job.NewCompiler(),
 		Active:   ActiveJobs{index: map[*Job]int{}},
@@ -88,7 +92,7 @@ func New(cfg Config) *Store {
 		aside:    map[string]string{},
 		rules:    map[string]*job.Job{},
 		sweeps:   sweeps{revisit: map[*Job]bool{}},
-	}
+	}}
 }
 
 // Add adds the job to which a state belongs.
@@ -120,32 +124,32 @@ func (s *Store) JobOrNew(name string, now time.Time) *Job {
 }
 
 // Peek returns the job of that name, or nil. Its state may be packed.
-func (s *Store) Peek(name string) *Job { return s.jobs[name] }
+func (s Owner) Peek(name string) *Job { return s.jobs[name] }
 
 // All yields all jobs, in no particular order. Their states may be packed.
-func (s *Store) All() iter.Seq2[string, *Job] { return maps.All(s.jobs) }
+func (s Owner) All() iter.Seq2[string, *Job] { return maps.All(s.jobs) }
 
 // Names returns the names of all jobs, sorted.
-func (s *Store) Names() []string { return slices.Sorted(maps.Keys(s.jobs)) }
+func (s Owner) Names() []string { return slices.Sorted(maps.Keys(s.jobs)) }
 
 // Len returns the number of jobs.
-func (s *Store) Len() int { return len(s.jobs) - len(s.deleted) }
+func (s Owner) Len() int { return len(s.jobs) - len(s.deleted) }
 
 // Remove forgets j, without any effect.
-func (s *Store) Remove(j *Job) {
+func (s Owner) Remove(j *Job) {
 	delete(s.jobs, j.Name)
 	delete(s.deleted, j.Name)
 	s.Wakes.Remove(j)
 }
 
 // NoteWorkers takes the workers of a membership snapshot.
-func (s *Store) NoteWorkers(members []member.Member, now time.Time) {
+func (s Owner) NoteWorkers(members []member.Member, now time.Time) {
 	s.Snapshotted = true
 	s.Outage.noteSnapshot(now)
 	s.Workers = member.WorkersOf(members)
 }
 
 // Remembered counts the entries beside the jobs, so that tests can find leaks.
-func (s *Store) Remembered() int {
+func (s Owner) Remembered() int {
 	return len(s.Wakes) + len(s.Active.List) + len(s.Active.index) + len(s.sweeps.revisit) + len(s.point.dirty) + len(s.point.round)
 }

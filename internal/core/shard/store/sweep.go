@@ -33,8 +33,9 @@ type Visit struct {
 // Revisit asks that the next snapshot visits j.
 func (s *Store) Revisit(j *Job) { s.sweeps.revisit[j] = true }
 
-// NoteActive follows a change of the state of j.
-func (s *Store) NoteActive(j *Job) {
+// Index is called after a change of the state of j.
+func (s Owner) Index(j *Job) {
+	s.deleted.Set(j, j.onlyProgress())
 	s.Active.note(j)
 	if len(j.State.Active) > 0 {
 		s.Revisit(j)
@@ -44,7 +45,7 @@ func (s *Store) NoteActive(j *Job) {
 }
 
 // BeginVisit returns the jobs for a snapshot. mustSweep says that the snapshot may concern any run.
-func (s *Store) BeginVisit(mustSweep bool) Visit {
+func (s Owner) BeginVisit(mustSweep bool) Visit {
 	v := Visit{Sweep: mustSweep || s.Active.Runs <= (s.sweeps.skipped+1)*SweepRuns}
 	if v.Sweep {
 		s.sweeps.skipped = 0
@@ -66,7 +67,7 @@ func (s *Store) BeginVisit(mustSweep bool) Visit {
 }
 
 // JustSwept reports whether the last snapshot was a sweep.
-func (s *Store) JustSwept() bool { return s.sweeps.skipped == 0 }
+func (s Owner) JustSwept() bool { return s.sweeps.skipped == 0 }
 
 // Where returns the visited jobs that fit, by name, so that the same inputs give the same effects.
 func (v Visit) Where(fits func(*Job) bool) (jobs []*Job) {

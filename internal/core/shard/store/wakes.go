@@ -89,7 +89,7 @@ func (h WakeHeap) CountDue(i, limit int, now time.Time) int {
 }
 
 // Wake returns when the first job or the checkpoint is due, or zero.
-func (s *Store) Wake() time.Time {
+func (s Owner) Wake() time.Time {
 	if !s.Loaded || len(s.Wakes) == 0 {
 		return s.point.dueAt()
 	}

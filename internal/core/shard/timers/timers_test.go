@@ -18,7 +18,7 @@ import (
 
 func TestRequestsInABackupMayHaveFired(t *testing.T) {
 	restored, s := time.Unix(1_795_000_000, 0), store.New(store.Config{})
-	ts := New(s, runs.New(s, dispatch.NewTracker(), placement.New()))
+	ts := New(s.Store, runs.New(s.Store, dispatch.NewTracker(), placement.New()))
 	now, j := restored.Add(time.Minute), s.Add(&jobstate.JobState{Job: "j", Timers: &jobstate.TimerState{Doubt: restored}})
 	j.Define(s.DefinitionOf(&job.Job{Action: job.Action{Command: []string{"x"}, Timers: &job.Timers{}}}, nil, nil))
 	ts.Load(&timer.Store{}, jobstate.ParkedByJob{}, nil, now)
