@@ -493,7 +493,7 @@ func Load(w *member.Heartbeat) string {
 
 // forLock returns the wait of a run for a permit.
 func (s *Situation) forLock(r *ledger.Run) *admin.Wait {
-	_, name, _ := strings.Cut(r.Reason, ": ")
+	name := run.Reason(r.Reason).Detail()
 	w, own := waitingFor(run.WaitLock, "the lock "+name), func(o admin.LockRun) bool { return o.Run == r.ID }
 	for _, l := range s.Locks() {
 		if l.Name != name || slices.ContainsFunc(l.Holders, own) { // its grant is on the way

@@ -3,10 +3,8 @@ package chain
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -111,7 +109,7 @@ func (r result) dropped() bool {
 		"", run.ReasonOverlap, run.ReasonReplaced, run.ReasonEdited, run.ReasonDeleted, run.ReasonCancelled, run.ReasonDiscarded,
 		run.ReasonUpstreamSkipped, run.ReasonUpstreamSucceeded, run.ReasonUpstreamNotDue,
 	}
-	excluded := strings.HasPrefix(r.reason, job.ReasonCalendar) || strings.HasPrefix(r.reason, job.ReasonBlackout)
+	excluded := run.Reason(r.reason).Is(run.ReasonCalendar, run.ReasonBlackout)
 	return r.state.in(Skipped, Cancelled) && !slices.Contains(decided, r.reason) && !excluded && !endsUnknown(r.reason)
 }
 

@@ -3,7 +3,6 @@ package jobstate
 import (
 	"cmp"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -114,8 +113,7 @@ func (f *FanOut) Status() string {
 
 // Excluded reports whether a due time that is skipped for this reason does not count as one.
 func Excluded(reason string) bool {
-	return strings.HasPrefix(reason, job.ReasonCalendar) || strings.HasPrefix(reason, job.ReasonBlackout) ||
-		run.BareReason(reason) == run.ReasonUpstreamNotDue
+	return run.Reason(reason).Is(run.ReasonCalendar, run.ReasonBlackout, run.ReasonUpstreamNotDue)
 }
 
 // OccasionOfSkip returns the occasion for a notice about a due time that was

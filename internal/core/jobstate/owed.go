@@ -3,7 +3,6 @@ package jobstate
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -52,7 +51,8 @@ type Stall struct {
 
 // Lock returns the name of the lock that the job waits for.
 func (s *Stall) Lock() (name string, waits bool) {
-	return strings.CutPrefix(s.Reason, run.ReasonLock+": ")
+	reason := run.Reason(s.Reason)
+	return reason.Detail(), reason.Is(run.ReasonLock)
 }
 
 // Copy returns a value to change. o may be nil.

@@ -3,7 +3,6 @@ package ledger
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -27,7 +26,7 @@ func (r *Run) AwaitsNeeds() bool { return r.State == run.StateWaiting && r.Reaso
 // AwaitsTurn reports whether the needs of r are met, and it waits for other runs, for its paused
 // backfill or for the end of a blackout.
 func (r *Run) AwaitsTurn() bool {
-	heldBack := r.Reason == run.ReasonOverlap || r.Reason == run.ReasonBackfillPaused || strings.HasPrefix(r.Reason, job.ReasonBlackout)
+	heldBack := r.Reason == run.ReasonOverlap || r.Reason == run.ReasonBackfillPaused || run.Reason(r.Reason).Is(run.ReasonBlackout)
 	return r.State == run.StateWaiting && !r.NeedsUntil.IsZero() && heldBack
 }
 
@@ -55,7 +54,7 @@ func (r *Run) HeldByNeeds() bool {
 
 // NeedIn reports whether a run with this reason was skipped because of one need, and returns its job.
 func NeedIn(reason string) (upstream string, ok bool) {
-	switch bare, detail, _ := strings.Cut(reason, ": "); bare {
+	switch bare, detail := run.Reason(reason).Word(), run.Reason(reason).Detail(); bare {
 	case run.ReasonNeedsTimeout, run.ReasonUpstreamFailed, run.ReasonUpstreamSkipped, run.ReasonUpstreamSucceeded,
 		run.ReasonUpstreamNotDue, run.ReasonDependantsFull:
 		return detail, true

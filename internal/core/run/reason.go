@@ -120,6 +120,8 @@ type ReasonInfo struct {
 	Word string
 	// Sentence says why the run did not start or succeed. Remedy says what to do.
 	Sentence, Remedy string
+	// WithDetail is a format that replaces Sentence for a reason with a detail. Without it, the detail follows a colon.
+	WithDetail string
 
 	// Wait is set if a run can wait for this reason.
 	Wait WaitKind
@@ -193,6 +195,15 @@ func Reasons() []string { return slices.Sorted(maps.Keys(reasons)) }
 func (r Reason) Word() string {
 	word, _, _ := strings.Cut(string(r), ":")
 	return word
+}
+
+// Detail returns what follows the word, such as the name of a lock. Records have both in one text.
+func (r Reason) Detail() string {
+	if r == ReasonBackfillPaused || r == ReasonSkipRequested { // only older releases take these for a pause with a detail
+		return ""
+	}
+	_, detail, _ := strings.Cut(string(r), ":")
+	return strings.TrimPrefix(detail, " ")
 }
 
 // Is reports whether r has one of the words.

@@ -2,32 +2,31 @@ package run
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
-
-	"github.com/belfry-cron/belfry/internal/core/job"
 )
 
 // Why explains a run's state, or returns "" if there is nothing to explain. It
 // says first how the last attempt ended, then what followed, and then the Cause.
 func Why(because string, last *Outcome) string {
-	why := whyEnded(because, last)
+	why := whyEnded(Reason(because), last)
 	if last == nil || last.Killed == "" {
 		return why
 	}
 	return strings.TrimPrefix(why+". Belfry killed what the command left running ("+last.Killed+"). Set linger: true to keep background processes", ". ")
 }
 
-func whyEnded(because string, last *Outcome) string {
+func whyEnded(because Reason, last *Outcome) string {
+	explainsItself := because.Is(ReasonHostsFailed) || because == ReasonUnknownOutcome
+	followsFailure := because == "" || because == ReasonAttemptsUsed || because == ReasonPermanent
 	switch {
-	case BareReason(because) == ReasonHostsFailed, because == ReasonUnknownOutcome:
-		return Words(because) + last.causeClause(because)
-	case last == nil || last.State == StateSucceeded || because != "" && because != ReasonAttemptsUsed && because != ReasonPermanent:
-		return Words(because)
+	case explainsItself:
+		return because.Sentence() + last.causeClause(string(because))
+	case last == nil, last.State == StateSucceeded, !followsFailure:
+		return because.Sentence()
 	case because == "":
-		return Ending(last) + last.causeClause(because)
+		return Ending(last) + last.causeClause("")
 	}
-	return Ending(last) + ", " + Words(because) + last.causeClause(because)
+	return Ending(last) + ", " + because.Sentence() + last.causeClause(string(because))
 }
 
 // Ending says how an attempt ended.
@@ -47,31 +46,21 @@ func Ending(o *Outcome) string {
 	return fmt.Sprintf("exit code %d", o.ExitCode)
 }
 
-// Words explains a reason from the ledger. It returns reasons of later releases
-// unchanged.
-func Words(reason string) string {
-	bare, detail, detailed := strings.Cut(reason, ": ")
-	words := reasons[bare].Sentence
-	detailSaysAll := Reason(bare).LacksWorker() || bare == ReasonHostsFailed || bare == ReasonHostsMissed
+// Words is Reason.Sentence for the text of a record.
+func Words(reason string) string { return Reason(reason).Sentence() }
+
+// Sentence explains r with its row in the table. It returns reasons of later releases unchanged.
+func (r Reason) Sentence() string {
+	row, detail := r.Info(), r.Detail()
 	switch {
-	case reason == ReasonBackfillPaused, reason == ReasonSkipRequested:
-		return Reason(reason).Info().Sentence
-	case detailed && bare == ReasonRefused:
-		return "refused by the worker: " + detail
-	case detailed && bare == ReasonLock:
-		return "the run has to acquire the lock " + detail
-	case detailed && detailSaysAll:
+	case row.Sentence == "":
+		return string(r)
+	case detail == "":
+		return row.Sentence
+	case row.WithDetail != "":
+		return fmt.Sprintf(row.WithDetail, detail)
+	case r.LacksWorker():
 		return detail
-	case detailed && words != "":
-		return words + ": " + detail
-	case words != "":
-		return words
 	}
-	if name, found := strings.CutPrefix(reason, job.ReasonCalendar); found {
-		return "the day is excluded by the calendar " + strconv.Quote(name)
-	}
-	if name, found := strings.CutPrefix(reason, job.ReasonBlackout); found {
-		return "the run was due during the blackout " + strconv.Quote(name)
-	}
-	return reason
+	return row.Sentence + ": " + detail
 }
