@@ -6,7 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/wallclock"
 )
 
@@ -20,4 +22,22 @@ func TestCorrectionJustBeforeADueTimeReopensIt(t *testing.T) {
 
 	require.Len(t, open, 1)
 	require.Equal(t, noon, open[0].From)
+}
+
+// A dependant skips its due times one by one. Unless they are joined, most of them stay skipped after the correction.
+func TestSkipsAreJoinedAfterAnEditInAWrongFuture(t *testing.T) {
+	noon := time.Date(2026, 6, 10, 12, 0, 0, 0, time.UTC)
+	now, edited := noon.Add(time.Hour), noon.Add(8*time.Hour)
+	def := job.Job{Name: "a", Schedule: "* * * * *"}
+	times, _, err := job.NewCompiler().DueTimes(&def)
+	require.NoError(t, err)
+	st := &jobstate.JobState{Through: now, Floor: noon, Rescheduled: edited}
+	st.Clock = jobstate.Clock{CaughtUp: now, Reached: edited, Reopened: []jobstate.Period{{From: noon, To: edited}}}
+
+	for due := noon.Add(time.Minute); due.Before(now); due = due.Add(time.Minute) {
+		wallclock.Job{State: st, Schedule: times}.NoteSkip(&run.Event{Run: run.NewID("a", due, ""), Due: due, Reason: run.ReasonUpstreamSkipped}, now)
+	}
+
+	require.Len(t, st.Clock.Unstarted, 1)
+	require.Equal(t, 58*time.Minute, st.Clock.Unstarted[0].Length())
 }

@@ -177,7 +177,12 @@ func (j Job) joined(all []jobstate.Period, p jobstate.Period) (joined []jobstate
 // adjacent reports whether two periods are alike, and no due time is between them. An earlier schedule may have had some.
 func (j Job) adjacent(earlier, later jobstate.Period) bool {
 	alike := earlier.Skipped && later.Skipped && earlier.Cause == later.Cause && later.At.Sub(earlier.At).Abs() < jobstate.ClockSettles
-	if !alike || j.Schedule == nil || !j.State.Rescheduled.Before(earlier.To) {
+	// An edit in a wrong future says nothing about a period that was reopened after it.
+	reopenedSince := j.State.Floor.Before(earlier.To) && slices.ContainsFunc(j.State.Clock.Reopened, func(p jobstate.Period) bool {
+		return p.Contains(earlier.To) && p.Contains(later.From)
+	})
+	sameSchedule := reopenedSince || j.State.Rescheduled.Before(earlier.To)
+	if !alike || j.Schedule == nil || !sameSchedule {
 		return false
 	}
 	next, ok := j.Schedule.Next(earlier.To)
