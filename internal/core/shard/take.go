@@ -37,6 +37,7 @@ func (s *Shard) take(in Input, now time.Time) {
 	case TimersRead:
 		s.timers.Read(in.Records, in.Next, in.AsOf, now)
 	case Stopping:
+		s.store.Stopping = true
 		s.store.SaveAll(0)
 		s.timers.SaveCursor()
 	case Unreadable:

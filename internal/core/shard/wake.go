@@ -54,7 +54,7 @@ func (s *Shard) scheduleWake(j *store.Job, now time.Time) {
 // is full. If a job has too many decisions for one Step, the next Step
 // continues with it, after the jobs that have waited longer.
 func (s *Shard) decideDue(now time.Time) {
-	if !s.store.Loaded {
+	if !s.store.Loaded || s.store.Stopping {
 		return
 	}
 	// Most due jobs add a run and an event. In a burst, append alone would allocate five times their size.

@@ -39,6 +39,8 @@ type Store struct {
 	// before, and treats later definitions as changes.
 	Loaded   bool
 	LoadedAt time.Time
+	// Stopping says that no further job is woken. A dependant that catches up would otherwise go on sending queries.
+	Stopping bool
 	// Workers are those of the latest membership snapshot. Snapshotted says that there was one.
 	Workers     member.Workers
 	Snapshotted bool

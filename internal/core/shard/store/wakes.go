@@ -90,7 +90,7 @@ func (h WakeHeap) CountDue(i, limit int, now time.Time) int {
 
 // Wake returns when the first job or the checkpoint is due, or zero.
 func (s Owner) Wake() time.Time {
-	if !s.Loaded || len(s.Wakes) == 0 {
+	if !s.Loaded || s.Stopping || len(s.Wakes) == 0 {
 		return s.point.dueAt()
 	}
 	return instant.Sooner(s.point.dueAt(), s.Wakes[0].Wake.Time())
