@@ -116,6 +116,8 @@ func versionFor(r *run.Request) (version int, lacks string) {
 	needsChains := r.Type == run.RequestMarkSucceeded || r.Chain != nil || r.IgnoreNeeds
 	repairs := r.Repair != "" || r.Chain != nil && r.OnlyMissed
 	switch {
+	case r.Hold != "":
+		return job.Version10, "do not support holds"
 	case r.Type == run.RequestPause && r.NeedsVersion8():
 		return job.Version8, "do not support a pause with an end time"
 	case r.NeedsVersion8():

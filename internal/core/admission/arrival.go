@@ -85,6 +85,11 @@ func (p *pass) leftByOutage(o, r *Run, noWorker bool) bool {
 		startedAfterOutage := r.DueInOutage && o.expires() && o.Started.After(r.Due)
 		return mayHaveEnded || startedAfterOutage
 	}
+	bothDrained := r.NoWorker.Is(run.ReasonDrained) && r.expires() && o.expires()
+	keptOnPurpose := p.isHeld(o) || bothDrained
+	if keptOnPurpose && !o.Planned.After(p.now) {
+		return true
+	}
 	duringMove := !r.Stranded.IsZero()
 	if o.Retry {
 		backoffEnded := o.Planned.Add(-o.LockWait)
@@ -129,6 +134,9 @@ func (p *pass) replace(r *Run) {
 		return
 	}
 	for o := range p.rivals(r) {
+		if p.isHeld(r) && !p.isHeld(o) { // nothing could start in its place
+			continue
+		}
 		o.decide(Decision{Do: Cancel, Reason: run.ReasonReplaced})
 	}
 }

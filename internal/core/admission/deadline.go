@@ -58,10 +58,14 @@ func (p *pass) expiry(r *Run, reason run.Reason) time.Time {
 		return time.Time{}
 	case !deadline.IsZero():
 		return deadline
+	case reason.Is(run.ReasonHeld) && !r.expires():
+		return time.Time{}
+	case reason.LacksWorker() && !r.expires(): // the deployment behind a hold may also have restarted the workers
+		return instant.Latest(instant.Latest(r.Planned, r.Stranded), p.Released).Add(p.workerWait(r))
 	case reason.LacksWorker():
 		return instant.Latest(r.Planned, r.Stranded).Add(p.workerWait(r))
 	case reason.AwaitsTurn():
-		return instant.Latest(r.Planned, r.LockAsked).Add(longestWait)
+		return instant.Latest(instant.Latest(r.Planned, r.LockAsked), p.Released).Add(longestWait)
 	}
 	return time.Time{}
 }
@@ -99,7 +103,7 @@ func (p *pass) whyTooLate(r *Run) run.Reason {
 		return ""
 	case !stillWaits:
 		return run.ReasonMissed
-	case r.Child, len(r.host.runs) > p.maxUnfinished(false):
+	case r.Child, r.Reason.Is(run.ReasonHeld), len(r.host.runs) > p.maxUnfinished(false):
 		return r.Reason
 	case p.hold(r).Do == Wait: // a blackout would replace its reason, and it would run after that
 		return r.Reason

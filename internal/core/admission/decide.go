@@ -112,6 +112,9 @@ func (p *pass) line(runs []Run) []*Run {
 		}
 		turns[i], r.rights, r.host = r, r.Origin.Rights(), hosts[r.Host]
 		r.host.runs = append(r.host.runs, r)
+		if p.isHeld(r) { // catch_up and the deadlines decide as in an outage of the workers
+			r.NoWorker = p.Held
+		}
 		if r.Phase == phase.Asking || r.Phase == phase.AwaitsNeeds {
 			r.host.unmet = append(r.host.unmet, r)
 		}

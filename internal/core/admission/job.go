@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 const (
@@ -33,6 +34,9 @@ type Job struct {
 	PausedUntil time.Time
 	// Skip is a due time that is treated as if the job were paused, or zero.
 	Skip time.Time
+	// Held is the reason of the job's holds, or empty. Released is when the last one has ended, or zero.
+	Held     run.Reason
+	Released time.Time
 	// Active is how many of job.MaxUnfinished its runs have taken.
 	Active int
 	// LastRan is the newest due time that has run to its end. It matters only while a run has no worker.

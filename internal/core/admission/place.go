@@ -69,19 +69,20 @@ func (r *Run) answerOverdue() time.Time {
 func (p *pass) turn(r *Run) Decision {
 	from, queues := p.dispatchAt(r), !r.keepsPlace()
 	early := p.now.Before(from)
+	waitsForHold := p.isHeld(r) && !early // and not for a place, which would make it late
 	switch {
 	case early && r.Retry:
 		if p.retriesInOrder(r) {
 			p.takePlace(r)
 		}
 		return waitUntil("", from)
-	case p.wouldBlockTimers(r):
+	case p.wouldBlockTimers(r) && !p.isHeld(r):
 		return wait(run.ReasonNoSlot)
 	case r.Backfill != nil && r.Backfill.Paused && !r.Active:
 		return wait(run.ReasonBackfillPaused)
 	case p.outOfOrder(r):
 		return wait(run.ReasonOverlap)
-	case queues && !p.hasPlace(r, 0):
+	case queues && !p.hasPlace(r, 0) && !waitsForHold:
 		return p.awaitPlace(r)
 	}
 	if !r.Active {
@@ -228,6 +229,8 @@ func (p *pass) awaitPlace(r *Run) Decision {
 	switch {
 	case dueWithoutWorker && slices.ContainsFunc(h.runs, (*Run).retryLacksWorker):
 		return wait(r.NoWorker) // the retry keeps its place, but catch_up must decide about r as in any outage
+	case dueWithoutWorker && r.NoWorker.Is(run.ReasonDrained) && slices.ContainsFunc(h.runs, (*Run).lacksWorker):
+		return wait(r.NoWorker) // the run in its way is about to be taken back from the drained worker
 	case dueWithoutWorker && r.Reason.LacksWorker():
 		return wait(r.NoWorker) // a worker for retries is back first, so the outage of r goes on
 	case r.Child:

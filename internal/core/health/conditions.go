@@ -48,6 +48,7 @@ func (j Job) Update(now time.Time) Findings {
 		return c.Findings
 	}
 	c.checkLate()
+	c.checkHolds()
 	for i := range j.State.Active {
 		a := &j.State.Active[i]
 		c.checkHosts(a)
@@ -70,6 +71,7 @@ func (j Job) NextAt(now time.Time) time.Time {
 		return next
 	}
 	next = instant.Sooner(next, j.nextLateAt(now))
+	next = instant.Sooner(next, j.nextHoldLateAt())
 	for i := range j.State.Active {
 		a := &j.State.Active[i]
 		next = instant.Sooner(next, j.hostFailureAt(a))

@@ -6,6 +6,7 @@
 //
 //	failing.go     a run has failed, and no success has made up for it
 //	late.go        a run or a timer has not started in time
+//	hold.go         a hold without an end seems forgotten
 //	long.go        an attempt takes longer than it should
 //	stall.go       two due times are owed, for longer than the job usually needs
 //	stall_host.go  the same on one host of a job with each

@@ -54,13 +54,18 @@ func (j Job) waiters(yield func(waiter) bool) {
 func (j Job) canBeLate(a *jobstate.Active) bool {
 	awaitsFirstStart := a.Attempt <= 1 && !a.HasStarted()
 	paused := j.Pause() != NotPaused && j.State.OriginOf(a).Rights().Pause != admission.Start
-	askedFor := paused || !j.State.Watches(a) || a.Reason.Info().Lateness == run.NeverLate
+	askedFor := paused || j.State.IsHeld() || !j.State.Watches(a) || a.Reason.Info().Lateness == run.NeverLate
 	return awaitsFirstStart && !askedFor
 }
 
-// lateFrom returns when a should have started. If it has waited for its needs and then for an earlier run,
-// its planned start is the end of both waits, but the second one counts.
+// lateFrom is plannedFrom, or the end of a hold after that.
 func (j Job) lateFrom(a *jobstate.Active) time.Time {
+	return instant.Latest(j.plannedFrom(a), j.State.Released)
+}
+
+// plannedFrom returns when a should have started. If it has waited for its needs and then for an earlier run,
+// its planned start is the end of both waits, but the second one counts.
+func (j Job) plannedFrom(a *jobstate.Active) time.Time {
 	if takesTurns := a.IsChild() && j.Def.MaxParallel > 0; takesTurns {
 		// Its worker may restart while it waits for its turn. The wait before that was on purpose.
 		return instant.Latest(a.PlannedStart(), a.Stranded)
@@ -174,10 +179,10 @@ func (j Job) HoldTimersUntil(end time.Time) (stateChanged bool) {
 
 // timersLateFrom returns when the first waiting timer should have fired, or zero.
 func (j Job) timersLateFrom() time.Time {
-	if j.Timer == nil || j.Pause() != NotPaused {
+	if j.Timer == nil || j.Pause() != NotPaused || j.State.IsHeld() {
 		return time.Time{}
 	}
-	return instant.Latest(j.Timer.Due, j.State.Timers.HeldUntil).UTC()
+	return instant.Latest(instant.Latest(j.Timer.Due, j.State.Timers.HeldUntil), j.State.Released).UTC()
 }
 
 // addLateTimers adds one condition for the whole backlog. It is new again only after no timer has been due.

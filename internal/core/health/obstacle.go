@@ -63,11 +63,11 @@ func progress(a *jobstate.Active) int {
 	return 1
 }
 
-// Excused returns 1 if a drain or a blackout holds an unfinished run back. If it waits for a dependency that
-// is paused or held back, it returns one more than that has answered. Otherwise it returns 0.
+// Excused returns 1 if a drain, a hold or a blackout keeps an unfinished run from starting. If the run waits for a
+// dependency that is paused or excused, it returns the dependency's depth plus one. Otherwise it returns 0.
 func Excused(st *jobstate.JobState, id run.ID) (depth int) {
 	heldBack := func(a *jobstate.Active) bool {
-		return a.Reason.Is(run.ReasonDrained, run.ReasonBlackout, run.ReasonPaused)
+		return a.Reason.Is(run.ReasonDrained, run.ReasonHeld, run.ReasonBlackout, run.ReasonPaused)
 	}
 	if a := st.Find(id); a != nil {
 		if heldBack(a) || st.WatchedPart(a, heldBack) != nil {

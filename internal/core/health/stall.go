@@ -209,12 +209,12 @@ func (c *check) followExcuses() {
 	c.StateChanged = true
 }
 
-// drainedAhead returns a run of the schedule that waits for a drain before it is due, or "". Its due time
+// drainedAhead returns a run of the schedule that waits for a drain or a hold before it is due, or "". Its due time
 // passes without a step, so the drain must be noted now.
 func (c *check) drainedAhead() run.ID {
 	for i := range c.State.Active {
 		a := &c.State.Active[i]
-		if a.Due.After(c.now) && !a.Trigger.Manual() && a.Reason.Is(run.ReasonDrained) {
+		if a.Due.After(c.now) && !a.Trigger.Manual() && a.Reason.Is(run.ReasonDrained, run.ReasonHeld) {
 			return a.ID
 		}
 	}

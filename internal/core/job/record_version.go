@@ -9,18 +9,19 @@ import (
 // The versions of the records of jobs and runs. A release refuses records of a later version than
 // it knows, because it would run them without the fields that it does not know.
 const (
-	Version1 = 1 // release 0.1
-	Version2 = 2 // release 0.2
-	Version3 = 3 // release 0.3
-	Version4 = 4 // release 0.3
-	Version5 = 5 // release 0.4
-	Version6 = 6 // release 0.5
-	Version7 = 7 // release 0.6
-	Version8 = 8 // release 0.7
-	Version9 = 9 // release 0.9
+	Version1  = 1  // release 0.1
+	Version2  = 2  // release 0.2
+	Version3  = 3  // release 0.3
+	Version4  = 4  // release 0.3
+	Version5  = 5  // release 0.4
+	Version6  = 6  // release 0.5
+	Version7  = 7  // release 0.6
+	Version8  = 8  // release 0.7
+	Version9  = 9  // release 0.9
+	Version10 = 10 // release 0.10; no job needs it, but a scheduler that reads it knows holds
 
 	// NewestVersion is the newest that this release reads.
-	NewestVersion = Version9
+	NewestVersion = Version10
 )
 
 // RunFeatures says what the record of a run has besides its Action.

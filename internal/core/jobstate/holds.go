@@ -1,6 +1,7 @@
 package jobstate
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -10,12 +11,19 @@ import (
 // each field when its time has passed.
 type Holds struct {
 	PausedUntil time.Time `json:"paused_until,omitzero" doc:"When the pause ends by itself."`
-	// PausedAt is only set with PausedAfterFailures. The audit log has the time of a requested pause.
+	// PausedAt is only set with PausedAfterFailures. JobState.Pause has the time of a requested pause.
 	PausedAfterFailures int       `json:"paused_after_failures,omitzero" bound:"count" doc:"The number of failed runs in a row that have paused the job."`
 	PausedAt            time.Time `json:"paused_at,omitzero" doc:"When these failures paused the job."`
 
 	Skip       time.Time `json:"skip,omitzero" doc:"The due time that is skipped on request."`
 	MutedUntil time.Time `json:"muted_until,omitzero" doc:"Until when the job's notices are not sent."`
+}
+
+// Pause describes a requested pause, which may outlast the audit log.
+type Pause struct {
+	run.PauseNote
+	// Since is from when due times are skipped. A further pause replaces the note, but not that.
+	Since time.Time `json:"since"`
 }
 
 // IsZero reports whether there are no holds.
@@ -26,8 +34,16 @@ func (h Holds) Muted() bool { return !h.MutedUntil.IsZero() }
 
 // SetPaused begins or ends a pause without an end. It replaces any earlier pause.
 func (st *JobState) SetPaused(paused bool) {
-	st.Paused = paused
+	st.Paused, st.Pause = paused, nil
 	st.Holds = Holds{Skip: st.Holds.Skip, MutedUntil: st.Holds.MutedUntil}
+}
+
+// PausedSince returns when the job was paused by a request or by failures. It is zero if that is not known.
+func (st *JobState) PausedSince() time.Time {
+	if st.Paused && st.Pause != nil {
+		return st.Pause.Since
+	}
+	return st.Holds.PausedAt
 }
 
 // PausedThrough reports whether st is paused, and that has not ended by itself at an instant.
@@ -37,15 +53,23 @@ func (st *JobState) PausedThrough(at time.Time) bool {
 	return st.Paused && !ended
 }
 
-// ApplyHold stores a request to pause, resume, skip or mute, which are all safe to repeat. It ignores other requests.
+// ApplyHold stores a request to pause, resume, hold, release, skip or mute, which are all safe to repeat. It ignores other requests.
 func (st *JobState) ApplyHold(r *run.Request) {
 	switch r.Type {
 	case run.RequestPause:
 		if r.KeepLonger && !r.Until.IsZero() && st.PausedThrough(r.Until) {
 			return
 		}
+		pause := &Pause{PauseNote: r.Note, Since: cmp.Or(st.PausedSince(), r.At.UTC())}
+		if pause.At.IsZero() {
+			pause.By, pause.At = r.By, r.At.UTC()
+		}
 		st.SetPaused(true)
-		st.Holds.PausedUntil = r.Until.UTC()
+		st.Pause, st.Holds.PausedUntil = pause, r.Until.UTC()
+	case run.RequestHold:
+		st.addHold(r)
+	case run.RequestRelease:
+		st.Release(r.Hold, r.At)
 	case run.RequestResume:
 		st.SetPaused(false)
 	case run.RequestSkip:

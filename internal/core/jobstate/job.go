@@ -42,6 +42,11 @@ type JobState struct {
 	Paused bool  `json:"paused,omitzero" reset:"keep" delete:"clear"`
 	Holds  Holds `json:"holds,omitzero" reset:"keep" clock:"keep" delete:"clear" pack:"busy"`
 
+	// Pause is nil unless a request has paused the job. Releases up to 0.9 do not update it.
+	Pause *Pause `json:"pause,omitzero" reset:"keep" clock:"keep" delete:"clear"`
+	// Held has the named holds, oldest first. Released is when the last of them has ended.
+	Held     []NamedHold `json:"held,omitempty" bound:"run.MaxHolds" reset:"keep" clock:"fields" delete:"clear" pack:"busy"`
+	Released time.Time   `json:"released,omitzero" reset:"keep" clock:"limit" delete:"clear"`
 	// Fence is the highest fence so far. The fences of a new job start at the
 	// time at which the shard first saw it, in microseconds since 1970.
 	Fence int64 `json:"fence,omitzero" reset:"keep" delete:"keep" bound:"maxFence"`

@@ -76,6 +76,9 @@ func (st *JobState) HasOverride() bool {
 // RecordVersion returns the version of jobs and runs that a release must read to carry out what
 // the runs and backfills of st have of their own.
 func (st *JobState) RecordVersion() int {
+	if st.IsHeld() {
+		return job.Version10
+	}
 	if !st.Holds.IsZero() || st.Drain != nil {
 		return job.Version8
 	}

@@ -19,7 +19,7 @@ type Owed struct {
 	Reason     string `json:"reason,omitempty" bound:"maxReason"`
 	Dependency string `json:"dependency,omitempty" bound:"job.MaxName"`
 
-	// Excused is since when a drain, a blackout or a paused dependency holds the job's runs back, or zero.
+	// Excused is since when a drain, a hold, a blackout or a paused dependency holds the job's runs back, or zero.
 	Excused time.Time `json:"excused,omitzero"`
 	// Resumed is when that, or an outage, last ended.
 	Resumed time.Time `json:"resumed,omitzero"`
@@ -79,21 +79,21 @@ func EndsWithoutResult(ev *run.Event) bool {
 	return ends && noResult && !ev.Trigger.Manual() && ev.Parent == ""
 }
 
-// firstCause returns the reason of a skip, or of the skip up the chain of dependencies that has led to it.
-func firstCause(ev *run.Event) run.Reason {
+// FirstCause returns the reason of a skip, or of the skip up the chain of dependencies that has led to it.
+func FirstCause(ev *run.Event) run.Reason {
 	if ev.Need != nil && run.Reason(ev.Reason).Is(run.ReasonUpstreamSkipped) {
 		return run.Reason(cmp.Or(ev.Need.Cause, ev.Need.Reason))
 	}
 	return run.Reason(ev.Reason)
 }
 
-// Drops reports whether ev ends due times that the job still owes, and no drain explains that.
+// Drops reports whether ev ends due times that the job still owes, and no drain or hold explains that.
 func (st *JobState) Drops(ev *run.Event) bool {
 	if !EndsWithoutResult(ev) {
 		return false
 	}
-	cause := firstCause(ev)
-	chosen := OccasionOfSkip(string(cause)) == "" || cause.Is(run.ReasonDrained)
+	cause := FirstCause(ev)
+	chosen := OccasionOfSkip(string(cause)) == "" || cause.Is(run.ReasonDrained, run.ReasonHeld)
 	lackedNeeds := ev.Need != nil || cause.Is(run.ReasonNeedsTimeout, run.ReasonNeedsFull)
 	nothingToHandle := lackedNeeds && st.Links.HandlesFailures()
 	return !chosen && !nothingToHandle
@@ -101,7 +101,7 @@ func (st *JobState) Drops(ev *run.Event) bool {
 
 // NoteOwed handles an event of the shard.
 func (st *JobState) NoteOwed(ev *run.Event) {
-	if EndsWithoutResult(ev) && firstCause(ev).Is(run.ReasonUpstreamSucceeded) {
+	if EndsWithoutResult(ev) && FirstCause(ev).Is(run.ReasonUpstreamSucceeded) {
 		st.Owed = nil // the job only runs after a failure, so this is its usual result
 	}
 	excused := st.Owed != nil && !st.Owed.Excused.IsZero()

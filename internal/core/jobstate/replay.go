@@ -96,7 +96,7 @@ func (st *JobState) activate(ev *run.Event) *Active {
 // They take other reasons for a new due time, and older ones do so if the reason has a detail.
 // If not, the shard must write the whole state.
 func (a *Active) ReplaysWait(reason run.Reason) bool {
-	if reason.Is(run.ReasonDrained) { // it is newer than release 0.6
+	if reason.Is(run.ReasonDrained, run.ReasonHeld) { // these are newer than release 0.6
 		return false
 	}
 	known := reason.LacksWorker() || reason.AwaitsTurn()

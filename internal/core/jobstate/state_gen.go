@@ -133,6 +133,10 @@ func (v *ActiveRecord) plainFields() Active {
 }
 
 func unshareJobState(v *JobState) {
+	if v.Pause != nil {
+		v.Pause = new(*v.Pause)
+	}
+	v.Held = slices.Clone(v.Held)
 	v.Active = slices.Clone(v.Active)
 	for i := range v.Active {
 		unshareActive(&v.Active[i])
@@ -179,6 +183,10 @@ func resetInJobState(v *JobState, now time.Time) {
 
 func clockInJobState(v *JobState, now time.Time) {
 	clockInClock(&v.Clock, now)
+	for i := range v.Held {
+		clockInNamedHold(&v.Held[i], now)
+	}
+	v.Released = instant.Earliest(v.Released, now)
 	for i := range v.Active {
 		clockInActive(&v.Active[i], now)
 	}
@@ -201,6 +209,9 @@ func deleteInJobState(v *JobState, now time.Time) {
 	v.Version = ""
 	v.Paused = false
 	v.Holds = Holds{}
+	v.Pause = nil
+	v.Held = nil
+	v.Released = time.Time{}
 	v.Owed = nil
 	v.Stall = nil
 	v.Watch = nil
@@ -264,6 +275,12 @@ func resetInTimerState(v *TimerState, now time.Time) {
 func clockInClock(v *Clock, now time.Time) {
 	v.CaughtUp = instant.Earliest(v.CaughtUp, now)
 	v.Jump = Jump{}
+}
+
+func clockInNamedHold(v *NamedHold, now time.Time) {
+	v.Since = instant.Earliest(v.Since, now)
+	v.FirstLost = instant.Earliest(v.FirstLost, now)
+	v.LastLost = instant.Earliest(v.LastLost, now)
 }
 
 func clockInActive(v *Active, now time.Time) {

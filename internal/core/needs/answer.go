@@ -198,7 +198,7 @@ func (j *Job) answerWith(e Entry, verdict run.Verdict, on job.On, q *run.Query) 
 // excuseOf returns run.Answer.Excused for a run that waits for e.
 func (j *Job) excuseOf(e *Entry) int {
 	switch {
-	case run.Reason(cmp.Or(e.Cause, e.Reason)).Is(run.ReasonPaused, run.ReasonDrained):
+	case run.Reason(cmp.Or(e.Cause, e.Reason)).Is(run.ReasonPaused, run.ReasonDrained, run.ReasonHeld):
 		return 1
 	case e.Result == run.ResultPending && j.Excused != nil:
 		return j.Excused(e.Run)

@@ -98,7 +98,7 @@ func (e *Entry) superseded() bool {
 func Superseded(reason string) bool {
 	return slices.Contains([]string{
 		run.ReasonMissed, run.ReasonOverlap, run.ReasonReplaced, run.ReasonQueueFull, run.ReasonStartDeadline, run.ReasonNoWorker, run.ReasonNoLabel,
-		run.ReasonDrained, run.ReasonHostsMissed, run.ReasonLock,
+		run.ReasonDrained, run.ReasonHeld, run.ReasonHostsMissed, run.ReasonLock,
 	}, reason)
 }
 

@@ -135,6 +135,9 @@ func (j Job) Skipped(ev *run.Event, now time.Time) Result {
 		if run.LostToNeeds(ev.Reason, ev.Need) {
 			s.send(c)
 		}
+	case c.When == job.WhenMissed && j.State.IsHeld(): // so does a long hold
+		c.Continues = true
+		s.send(c)
 	case c.When == job.WhenMissed:
 		s.sendMissed(c)
 	case c.When == job.WhenSkipped:

@@ -133,7 +133,7 @@ func FailedRuns(n int) string {
 	return fmt.Sprintf("%d failed runs in a row", n)
 }
 
-// holdWords returns the text of a notice about an automatic pause or the end of a mute, or "" for others.
+// holdWords returns the text of a notice about an automatic pause, a forgotten hold or the end of a mute, or "" for others.
 func holdWords(n *Notice, clock func(time.Time) string) string {
 	failed := FailedRuns(n.Count)
 	if n.Outcome != nil {
@@ -142,6 +142,8 @@ func holdWords(n *Notice, clock func(time.Time) string) string {
 	switch {
 	case n.When == WhenPaused:
 		return fmt.Sprintf(`paused after %s. It will not run on its schedule until you run "belfry resume %s"`, failed, n.Job)
+	case n.When == job.WhenLate && Reason(n.Reason).Is(ReasonHeld):
+		return fmt.Sprintf(`held since %s. No run starts until you run "belfry resume %s --hold %s"`, clock(n.Since), n.Job, Reason(n.Reason).Detail())
 	case n.AfterMute:
 		return fmt.Sprintf("no longer muted, and still failing after %s. The latest failed run was due at %s", failed, clock(n.Due))
 	}

@@ -39,6 +39,8 @@ const (
 
 	ReasonNoWorker      = "no_worker"
 	ReasonDrained       = "drained"
+	ReasonHeld          = "held"
+	ReasonHoldsFull     = "holds_full"
 	ReasonNoLabel       = "no_label"
 	ReasonNoIsolation   = "no_isolation"
 	ReasonNoExecutor    = "no_executor"
@@ -171,6 +173,7 @@ const (
 	WaitHost       WaitKind = "host"
 	WaitPause      WaitKind = "pause"
 	WaitRate       WaitKind = "rate"
+	WaitHold       WaitKind = "hold"
 	WaitOtherHosts WaitKind = "other_hosts"
 	WaitSilentHost WaitKind = "silent_host" // the run has started
 )
@@ -221,12 +224,13 @@ func (r Reason) Info() ReasonInfo {
 }
 
 // LacksWorker reports whether r says that no worker can take the run for now.
+// A hold counts as that, because its runs continue as after an outage of the workers.
 func (r Reason) LacksWorker() bool {
 	if r == "" { // most runs have none, and the shard asks about each
 		return false
 	}
 	wait := r.Info().Wait
-	return wait == WaitWorker || wait == WaitLabel || wait == WaitHost
+	return wait == WaitWorker || wait == WaitLabel || wait == WaitHost || wait == WaitHold
 }
 
 // AwaitsTurn reports whether r says that the run waits for a lock, or for its turn among hosts.

@@ -56,6 +56,15 @@ func ReasonTable() []ReasonGroup {
 				Lateness: NeverLate,
 			},
 			{
+				Word:       ReasonHeld,
+				Sentence:   "the job was held",
+				WithDetail: "the job was held (%s)",
+				Remedy:     "End the hold when the deployment or the incident is over.",
+				Wait:       WaitHold,
+				WaitsFor:   "the end of a hold",
+				Lateness:   NeverLate,
+			},
+			{
 				Word:       ReasonCalendar,
 				Sentence:   "a calendar excludes the day",
 				WithDetail: "the day is excluded by the calendar %q",
@@ -151,6 +160,11 @@ func ReasonTable() []ReasonGroup {
 				Word:     ReasonOwnFull,
 				Sentence: "the job has too many unfinished runs with their own environment or definition",
 				Remedy:   "Request the run again when others have ended.",
+			},
+			{
+				Word:     ReasonHoldsFull,
+				Sentence: fmt.Sprintf("the job already had %d holds", MaxHolds),
+				Remedy:   "End a hold that is no longer needed.",
 			},
 			{
 				Word:     ReasonBackfillsFull,

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
@@ -35,6 +36,9 @@ const (
 	// Without that time, each undoes an earlier one.
 	RequestSkip RequestType = "skip"
 	RequestMute RequestType = "mute"
+	// RequestHold keeps all commands of a job from starting, until Until or a RequestRelease of the same Hold.
+	RequestHold    RequestType = "hold"
+	RequestRelease RequestType = "release"
 	// RequestDrain drains the worker whose WorkerKey is Job, or ends that with Undo.
 	RequestDrain RequestType = "drain"
 	// RequestAcceptClock tells a shard that its clock, which shows Due, is right. Job is only a key of that shard.
@@ -60,6 +64,10 @@ const (
 	MaxRanges       = 200
 	MaxParallel     = 20
 	DefaultParallel = 4
+	// MaxHolds bounds the holds of a job. MaxHoldName and MaxPauseReason are in bytes.
+	MaxHolds       = 10
+	MaxHoldName    = 100
+	MaxPauseReason = 500
 )
 
 // Request is a record in the commands topic, keyed by job name.
@@ -78,7 +86,10 @@ type Request struct {
 	Run ID        `json:"run,omitempty"`
 	Due time.Time `json:"due,omitzero"`
 
-	// Until is when a pause or a mute ends by itself.
+	// Hold is the name of a hold. Note says why a job is paused or held.
+	Hold string    `json:"hold,omitempty" bound:"run.MaxHoldName"`
+	Note PauseNote `json:"note,omitzero"`
+	// Until is when a pause, a hold or a mute ends by itself.
 	Until time.Time `json:"until,omitzero"`
 	// KeepLonger says that a pause or a mute with Until does not shorten one that the job already has.
 	KeepLonger bool `json:"keep_longer,omitzero"`
@@ -142,6 +153,14 @@ type Request struct {
 	Unknown map[string]any `json:",embed"`
 }
 
+// PauseNote says who has paused or held a job, when and why. A request only has By and At if it
+// continues the pause of an earlier one.
+type PauseNote struct {
+	By     string    `json:"by,omitempty" bound:"maxWho"`
+	At     time.Time `json:"at,omitzero"`
+	Reason string    `json:"reason,omitempty" bound:"run.MaxPauseReason"`
+}
+
 // NewRun returns the ID, the due time and the trigger of the run that the request
 // creates. The ID is empty if it creates none. Senders and shards both call it, so
 // a run is recorded under the ID that its sender was given.
@@ -155,7 +174,7 @@ func (r *Request) NewRun() (ID, time.Time, Trigger) {
 		return NewID(r.Job, r.Due, r.ID), r.Due.UTC(), TriggerReplay
 	case RequestPause, RequestResume, RequestCancel, RequestDiscard, RequestMarkSucceeded,
 		RequestBackfill, RequestBackfillPause, RequestBackfillResume, RequestBackfillCancel, RequestRemoveHost, RequestTimer,
-		RequestSkip, RequestMute, RequestDrain, RequestAcceptClock:
+		RequestSkip, RequestMute, RequestHold, RequestRelease, RequestDrain, RequestAcceptClock:
 	}
 	return "", time.Time{}, ""
 }
@@ -170,7 +189,7 @@ func (r *Request) Repeats() (dues Range, repeats bool) {
 
 // IsHold reports whether JobState.ApplyHold stores r.
 func (r *Request) IsHold() bool {
-	return r.Type == RequestPause || r.Type == RequestResume || r.Type == RequestSkip || r.Type == RequestMute
+	return slices.Contains([]RequestType{RequestPause, RequestResume, RequestHold, RequestRelease, RequestSkip, RequestMute}, r.Type)
 }
 
 // NeedsVersion8 reports whether a scheduler that only reads job.Version7 would not carry out r.

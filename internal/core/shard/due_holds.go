@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -56,12 +57,18 @@ func (dt *dueTimes) endTimedPause(j *store.Job, at, now time.Time) {
 	}
 }
 
-// endExpiredHolds ends the pause and the mute of j if they were over at an instant. It comes before the job's
+// endExpiredHolds ends the named holds, the pause and the mute of j if they were over at an instant. It comes before the job's
 // other inputs: after an outage, a failure must not count as one during the pause. j may be nil.
 func (dt *dueTimes) endExpiredHolds(j *store.Job, at, now time.Time) {
-	hasHolds := j != nil && j.State != nil && !j.State.Holds.IsZero() // a packed state has none
-	if !hasHolds || !dt.store.Loaded || !dt.store.Decides(j) {
+	unpacked := j != nil && j.State != nil // a packed state has no holds
+	if !unpacked || !dt.store.Loaded || !dt.store.Decides(j) {
 		return
+	}
+	for _, h := range slices.Clone(j.State.Held) {
+		if !h.Until.IsZero() && !at.Before(h.Until) {
+			dt.store.Write(j)
+			j.State.Release(h.Name, now)
+		}
 	}
 	dt.endTimedPause(j, at, now)
 	if !at.Before(j.State.Holds.MutedUntil) {
@@ -126,12 +133,17 @@ func skipEndsAt(j *store.Job) time.Time {
 }
 
 // nextHoldEnd returns when the first hold of j ends, or zero.
-func nextHoldEnd(j *store.Job) time.Time {
-	h := &j.State.Holds
-	if j.Def == nil || h.IsZero() {
-		return time.Time{}
+func nextHoldEnd(j *store.Job) (end time.Time) {
+	if j.Def == nil {
+		return end
 	}
-	return instant.Sooner(instant.Sooner(h.PausedUntil, h.MutedUntil), skipEndsAt(j))
+	if h := &j.State.Holds; !h.IsZero() {
+		end = instant.Sooner(instant.Sooner(h.PausedUntil, h.MutedUntil), skipEndsAt(j))
+	}
+	for i := range j.State.Held {
+		end = instant.Sooner(end, j.State.Held[i].Until)
+	}
+	return end
 }
 
 // endSkip forgets the due time to skip once it is skipped.

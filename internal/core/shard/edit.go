@@ -76,7 +76,7 @@ func (s *Shard) applyJob(in JobChanged, d store.Definition, now time.Time) {
 			s.runs.RecallAll(j, run.ReasonPaused, now)
 		}
 		s.due.reconsiderStaged(j, now)
-		s.runs.RecallOverdue(j, now)
+		s.runs.RecallOutdated(j, now)
 		s.runs.ApplyNewRate(j, now)
 		s.runs.Admit(j, now)
 	}

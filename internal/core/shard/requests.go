@@ -60,6 +60,10 @@ func (rq *requests) take(r run.Request, now time.Time) {
 		rq.repeat(j, r, now)
 	case run.RequestPause, run.RequestResume, run.RequestSkip, run.RequestMute:
 		rq.due.requestHold(j, &r, now)
+	case run.RequestHold:
+		rq.hold(j, &r, now)
+	case run.RequestRelease:
+		j.State.Release(r.Hold, now)
 	case run.RequestCancel:
 		rq.cancel(j, r.Run, now)
 	case run.RequestMarkSucceeded:
@@ -73,6 +77,20 @@ func (rq *requests) take(r run.Request, now time.Time) {
 	case run.RequestRemoveHost:
 		rq.runs.RemoveHosts(j, r.Hosts, now)
 	case run.RequestDiscard, run.RequestDrain, run.RequestAcceptClock: // handled above
+	}
+}
+
+// hold begins a named hold, and takes back the runs that could still start.
+func (rq *requests) hold(j *store.Job, r *run.Request, now time.Time) {
+	switch {
+	case r.Hold == "":
+		rq.store.RefuseRequest(*r, run.ReasonInvalidRequest, now)
+	case !j.State.HasRoomForHold(r.Hold):
+		rq.store.RefuseRequest(*r, run.ReasonHoldsFull, now)
+	default:
+		r.At = instant.Earliest(r.At, now) // or the clock of the sender could put off the warning about a forgotten hold
+		j.State.ApplyHold(r)
+		rq.runs.RecallAll(j, run.ReasonHeld, now)
 	}
 }
 

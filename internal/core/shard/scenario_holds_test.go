@@ -6,6 +6,10 @@ import (
 
 // hold completes a request to pause, skip, mute or drain.
 func (p *player) hold(req *run.Request) {
+	if p.d.HasArg("hold") {
+		req.Hold = p.arg("hold", "")
+		req.Type = map[run.RequestType]run.RequestType{run.RequestPause: run.RequestHold, run.RequestResume: run.RequestRelease}[req.Type]
+	}
 	if p.d.HasArg("until") {
 		req.Until = p.clock(p.arg("until", ""))
 	}

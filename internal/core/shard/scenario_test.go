@@ -43,6 +43,7 @@ import (
 //	                                     discard RUN, replay RUN [command=], run
 //	                                     JOB env=NAME:VALUE
 //	pause|mute JOB until=TIME            a mute without until= ends; job … pause-after=N
+//	pause|resume JOB hold=NAME           [until=]
 //	skip JOB due=TIME                    without due=, it is undone
 //	drain WORKER [undo]                  [cluster=]
 //	backfill JOB id=ID from= to=         [parallel= only-missed ranges=FROM..TO,… not-due=FROM..TO]
@@ -422,9 +423,9 @@ func (p *player) request() {
 		req.Backfill = p.arg("of", "")
 	case run.RequestRequeue:
 		p.requeue(&req)
-	case run.RequestPause, run.RequestSkip, run.RequestMute, run.RequestDrain:
+	case run.RequestPause, run.RequestResume, run.RequestSkip, run.RequestMute, run.RequestDrain:
 		p.hold(&req)
-	case run.RequestResume, run.RequestMarkSucceeded, run.RequestRemoveHost, run.RequestTimer:
+	case run.RequestMarkSucceeded, run.RequestRemoveHost, run.RequestTimer:
 	}
 	p.requestHosts(&req)
 	defer p.settle()

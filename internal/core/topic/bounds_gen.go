@@ -68,6 +68,20 @@ func (b *bounds) checkJobState(v *jobstate.JobState) {
 		b.checkHolds(&v.Holds)
 		b.inside("holds")
 	}
+	if v.Pause != nil {
+		if b.err == nil {
+			b.checkPause(v.Pause)
+			b.inside("pause")
+		}
+	}
+	b.length("held", len(v.Held), run.MaxHolds)
+	for i := range v.Held {
+		if b.err == nil {
+			b.checkNamedHold(&v.Held[i])
+			b.inside("held")
+		}
+	}
+	b.instant("released", v.Released)
 	b.number("fence", int64(v.Fence), 0, int64(maxFence))
 	b.length("active", len(v.Active), maxActive)
 	for i := range v.Active {
@@ -461,6 +475,11 @@ func (b *bounds) checkRunRequest(v *run.Request) {
 	b.text("by", string(v.By), maxWho)
 	b.id("run", string(v.Run))
 	b.instant("due", v.Due)
+	b.text("hold", string(v.Hold), run.MaxHoldName)
+	if b.err == nil {
+		b.checkRunPauseNote(&v.Note)
+		b.inside("note")
+	}
 	b.instant("until", v.Until)
 	b.text("cluster", string(v.Cluster), job.MaxCluster)
 	b.ownEnv("env", v.Env)
@@ -690,6 +709,26 @@ func (b *bounds) checkHolds(v *jobstate.Holds) {
 	b.instant("paused_at", v.PausedAt)
 	b.instant("skip", v.Skip)
 	b.instant("muted_until", v.MutedUntil)
+}
+
+func (b *bounds) checkPause(v *jobstate.Pause) {
+	if b.err == nil {
+		b.checkRunPauseNote(&v.PauseNote)
+		b.inside("")
+	}
+	b.instant("since", v.Since)
+}
+
+func (b *bounds) checkNamedHold(v *jobstate.NamedHold) {
+	b.text("name", string(v.Name), run.MaxHoldName)
+	b.text("by", string(v.By), maxWho)
+	b.text("reason", string(v.Reason), run.MaxPauseReason)
+	b.instant("since", v.Since)
+	b.instant("until", v.Until)
+	b.count("lost", int64(v.Lost))
+	b.instant("first_lost", v.FirstLost)
+	b.instant("last_lost", v.LastLost)
+	b.duration("late_ms", v.Late)
 }
 
 func (b *bounds) checkActive(v *jobstate.Active) {
@@ -1200,6 +1239,12 @@ func (b *bounds) checkRunSignal(v *run.Signal) {
 			b.inside("tickets")
 		}
 	}
+}
+
+func (b *bounds) checkRunPauseNote(v *run.PauseNote) {
+	b.text("by", string(v.By), maxWho)
+	b.instant("at", v.At)
+	b.text("reason", string(v.Reason), run.MaxPauseReason)
 }
 
 func (b *bounds) checkRunTimerRequest(v *run.TimerRequest) {

@@ -141,11 +141,13 @@ const (
 	placeholdersVersion = 9  // a definition of job.Version7
 	holdsVersion        = 10 // a request that needs job.Version8, or such a definition
 	stalledVersion      = 11 // a definition of job.Version9
+	namedHoldVersion    = 12 // a hold, or its release
 )
 
 // EncodeRequest returns the value of a record in the commands topic.
 func EncodeRequest(r run.Request) ([]byte, error) {
 	r.V, r.By = requestVersion(&r), cut(r.By, maxWho)
+	r.Note.By = cut(r.Note.By, maxWho)
 	return encode(r)
 }
 
@@ -156,6 +158,8 @@ func requestVersion(r *run.Request) int {
 		definition = r.Definition.RecordVersion()
 	}
 	switch {
+	case r.Hold != "":
+		return namedHoldVersion
 	case definition >= job.Version9:
 		return stalledVersion
 	case definition == job.Version8, r.NeedsVersion8():
@@ -183,7 +187,7 @@ func requestVersion(r *run.Request) int {
 // DecodeRequest reads a record in the commands topic.
 func DecodeRequest(value []byte) (run.Request, error) {
 	var r run.Request
-	if err := decodeUpTo(stalledVersion, value, &r, &r.V); err != nil {
+	if err := decodeUpTo(namedHoldVersion, value, &r, &r.V); err != nil {
 		return run.Request{}, err
 	}
 	if r.Type == "" || r.Job == "" || r.ID == "" {

@@ -82,8 +82,10 @@ type Aside struct {
 // Version 6 adds needs, outputs and dependants, and version 7 what needs job.Version5.
 // Version 8 adds runs with a definition of their own of job.Version6, and version 9 what needs job.Version7.
 // Version 10 adds what needs job.Version8, and version 11 runs with a definition of their own of job.Version9.
+// Version 12 adds named holds.
 const (
-	StateVersion             = 11
+	StateVersion             = 12
+	stalledStateVersion      = 11
 	holdsStateVersion        = 10
 	scheduleListStateVersion = 9
 	exitCodesStateVersion    = 8
@@ -119,8 +121,10 @@ func DecodeShard(value []byte) (ShardRecord, error) {
 func EncodeState(st jobstate.JobState) ([]byte, error) {
 	st.V = plainVersion
 	switch needs := st.RecordVersion(); {
-	case needs >= job.Version9:
+	case needs >= job.Version10:
 		st.V = StateVersion
+	case needs == job.Version9:
+		st.V = stalledStateVersion
 	case needs == job.Version8:
 		st.V = holdsStateVersion
 	case needs == job.Version7:

@@ -184,7 +184,7 @@ func (j *judge) judgeRequests() {
 			}
 		case run.RequestPause, run.RequestResume, run.RequestRequeue, run.RequestReplay, run.RequestDiscard, run.RequestMarkSucceeded,
 			run.RequestBackfillPause, run.RequestBackfillResume, run.RequestBackfillCancel, run.RequestRemoveHost, run.RequestTimer,
-			run.RequestSkip, run.RequestMute, run.RequestDrain, run.RequestAcceptClock:
+			run.RequestSkip, run.RequestMute, run.RequestDrain, run.RequestAcceptClock, run.RequestHold, run.RequestRelease:
 		}
 	}
 }

@@ -81,7 +81,7 @@ func (bs *Backfills) Control(j *store.Job, r run.Request, now time.Time) {
 		phase = run.PhaseCancelled
 	case run.RequestBackfillResume, run.RequestRun, run.RequestPause, run.RequestResume, run.RequestCancel,
 		run.RequestRequeue, run.RequestReplay, run.RequestDiscard, run.RequestMarkSucceeded, run.RequestBackfill, run.RequestRemoveHost, run.RequestTimer,
-		run.RequestSkip, run.RequestMute, run.RequestDrain, run.RequestAcceptClock:
+		run.RequestSkip, run.RequestMute, run.RequestDrain, run.RequestAcceptClock, run.RequestHold, run.RequestRelease:
 	}
 	if b.Progress.Phase == phase {
 		return

@@ -19,6 +19,7 @@ import (
 func (rs *Runs) AdmissionJob(j *store.Job) *admission.Job {
 	return &admission.Job{
 		Def: j.Def, Except: j.Exclusions, Paused: j.Paused(), PausedUntil: j.PausedUntil(), Skip: j.State.Holds.Skip,
+		Held: j.State.WhyHeld(), Released: j.State.Released,
 		Lead: rs.store.Config.Lead, BatchWindow: rs.store.Config.BatchWindow,
 	}
 }
@@ -81,7 +82,7 @@ type jobFacts struct {
 func (rs *Runs) factsOf(j *store.Job) jobFacts {
 	facts := jobFacts{rooms: roomsOfBackfills(j)}
 	if !rs.store.Snapshotted {
-		facts.lackedWorker = j.Count(func(a *jobstate.Active) bool { return a.Reason.LacksWorker() }) > 0
+		facts.lackedWorker = j.Count(awaitsWorker) > 0
 	}
 	return facts
 }
@@ -254,7 +255,7 @@ func (rs *Runs) whyNoWorker(j *store.Job, a *jobstate.Active, facts jobFacts) (r
 	switch {
 	case reason == "" && !facts.lackedWorker:
 		return ""
-	case a.Phase == phase.Undecided:
+	case a.Phase == phase.Undecided, a.Reason.Is(run.ReasonHeld):
 		return cmp.Or(reason, run.ReasonNoWorker)
 	}
 	return cmp.Or(a.Reason, reason, run.ReasonNoWorker)

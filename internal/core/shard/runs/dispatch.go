@@ -31,7 +31,7 @@ func (rs *Runs) dispatch(j *store.Job, a *jobstate.Active, d *admission.Decision
 		rs.delay(j, a, d.Until)
 		rs.nextTimer[j.Name] = d.Until.Add(j.Def.Timers.Interval())
 	default:
-		rs.delay(j, a, lateFrom(a, d.Run, now))
+		rs.delay(j, a, lateFrom(j, a, d.Run, now))
 	}
 	rs.takeTicket(j, a, now)
 	r.Deadline = rs.AdmissionJob(j).Deadline(d.Run).UTC()
@@ -63,8 +63,8 @@ func (rs *Runs) dispatch(j *store.Job, a *jobstate.Active, d *admission.Decision
 }
 
 // lateFrom returns the planned start of a, moved by the time that it has waited without being late.
-func lateFrom(a *jobstate.Active, r *admission.Run, now time.Time) time.Time {
-	from := a.NotBefore
+func lateFrom(j *store.Job, a *jobstate.Active, r *admission.Run, now time.Time) time.Time {
+	from := instant.Latest(a.NotBefore, instant.Earliest(j.State.Released, now))
 	if r.NeedsMet {
 		from = instant.Latest(from, r.Ready)
 	}

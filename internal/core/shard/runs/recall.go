@@ -32,7 +32,7 @@ func Recallable(a *jobstate.Active) bool {
 
 // DispatchesAgain reports whether a run that was recalled for that reason is dispatched again.
 func DispatchesAgain(reason string) bool {
-	return reason == run.ReasonUnclaimed || reason == run.ReasonNoWorker
+	return reason == run.ReasonUnclaimed || reason == run.ReasonNoWorker || reason == run.ReasonHeld
 }
 
 // RecallAll recalls the runs of j that a change of the job affects.
@@ -47,13 +47,15 @@ func (rs *Runs) RecallAll(j *store.Job, reason string, now time.Time) {
 }
 
 // Affects reports whether a change of the job takes a back. An edit does so to runs that are not due
-// yet, a pause to those that it skips, and a deletion to all that have not started.
+// yet, a pause to those that it skips, and a deletion or a hold to all that have not started.
 func Affects(j *store.Job, change string, a *jobstate.Active, now time.Time) bool {
 	switch {
 	case a.HasStarted() || a.Cancel != "":
 		return false
 	case change == run.ReasonDeleted:
 		return true
+	case change == run.ReasonHeld:
+		return !a.Recalled()
 	case change == run.ReasonPaused:
 		return a.Attempt == 1 && j.State.OriginOf(a).Rights().Pause == admission.Skip && (a.Recall == "" || DispatchesAgain(a.Recall))
 	}
@@ -86,10 +88,13 @@ func (rs *Runs) whyUnstarted(a *jobstate.Active, heldUntil, now time.Time) run.R
 	return ""
 }
 
-// RecallOverdue recalls the runs of an edited job that are late, so that they start as the job is now.
-// After an outage, that is every run whose time has passed.
-func (rs *Runs) RecallOverdue(j *store.Job, now time.Time) {
-	rs.RecallUnstarted(j, func(a *jobstate.Active) bool { return !rs.store.Loaded || !now.Before(OverdueAt(a)) }, now)
+// RecallOutdated recalls the runs of an edited job that RecallAll leaves, so that they start as the job is now: retries, runs
+// that wait for their jitter, and those that are late. After an outage, that is every run whose time has passed.
+func (rs *Runs) RecallOutdated(j *store.Job, now time.Time) {
+	rs.RecallUnstarted(j, func(a *jobstate.Active) bool {
+		aboutToStart := !a.NotBefore.After(now) && now.Before(OverdueAt(a))
+		return !rs.store.Loaded || a.IsRetry() || !aboutToStart
+	}, now)
 }
 
 // RecallUnstarted recalls the dispatched runs of j that fit, to ask the rules about them again.

@@ -69,7 +69,7 @@ func (rs *Runs) hold(j *store.Job, a *jobstate.Active, d *admission.Decision, no
 	switch reason.Word() {
 	case run.ReasonLock:
 		if a.Permit == nil { // the wait so far ends here
-			rs.delay(j, a, lateFrom(a, d.Run, now))
+			rs.delay(j, a, lateFrom(j, a, d.Run, now))
 		}
 		rs.takeTicket(j, a, now)
 	case run.ReasonBlackout:
@@ -154,6 +154,10 @@ func (rs *Runs) WakeWaiting(visit store.Visit, first bool) {
 	}
 }
 
+func awaitsWorker(a *jobstate.Active) bool {
+	return a.Reason.LacksWorker() && !a.Reason.Is(run.ReasonHeld)
+}
+
 func awaitsFreeSlot(a *jobstate.Active) bool { return a.Reason == run.ReasonNoSlot }
 
 // hasOutdatedReason reports whether a run of j waits for workers, and for another reason than it would now.
@@ -166,7 +170,7 @@ func (rs *Runs) hasOutdatedReason(j *store.Job) bool {
 		if awaitsFreeSlot(a) {
 			return !rs.retrySlotsBusy(j, a)
 		}
-		return a.Reason.LacksWorker() && rs.whyNoWorker(j, a, facts) != a.Reason
+		return awaitsWorker(a) && rs.whyNoWorker(j, a, facts) != a.Reason
 	}
 	return j.Count(outdated) > 0
 }

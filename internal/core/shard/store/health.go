@@ -35,6 +35,7 @@ func (s *Store) noteEnd(ev *run.Event, now time.Time) {
 	if j := s.Job(ev.Job); j != nil {
 		s.Touch(j)
 		s.WriteIf(j, s.Health(j).NoteEnd(ev))
+		s.WriteIf(j, s.Health(j).NoteLostInHold(ev))
 		s.WriteIf(j, s.Clock(j).NoteSkip(ev, now))
 	}
 }

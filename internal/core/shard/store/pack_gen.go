@@ -18,6 +18,9 @@ func busyJobState(v *jobstate.JobState) bool {
 		!v.Holds.MutedUntil.IsZero() {
 		return true
 	}
+	if len(v.Held) > 0 {
+		return true
+	}
 	if len(v.Active) > 0 {
 		return true
 	}
@@ -87,32 +90,38 @@ func (p *packer) packJobState(v *jobstate.JobState) {
 	if v.Paused != false {
 		set |= 1 << 6
 	}
-	if v.Fence != 0 {
+	if v.Pause != nil {
 		set |= 1 << 7
 	}
-	if len(v.Recent) > 0 {
+	if !v.Released.IsZero() {
 		set |= 1 << 8
 	}
-	if v.Owed != nil {
+	if v.Fence != 0 {
 		set |= 1 << 9
 	}
-	if v.Stall != nil {
+	if len(v.Recent) > 0 {
 		set |= 1 << 10
 	}
-	if v.Watch != nil {
+	if v.Owed != nil {
 		set |= 1 << 11
 	}
-	if len(v.Seen) > 0 {
+	if v.Stall != nil {
 		set |= 1 << 12
 	}
-	if len(v.Requests) > 0 {
+	if v.Watch != nil {
 		set |= 1 << 13
 	}
-	if v.Step != 0 {
+	if len(v.Seen) > 0 {
 		set |= 1 << 14
 	}
-	if v.Read != 0 {
+	if len(v.Requests) > 0 {
 		set |= 1 << 15
+	}
+	if v.Step != 0 {
+		set |= 1 << 16
+	}
+	if v.Read != 0 {
+		set |= 1 << 17
 	}
 	p.bits(set)
 	if set&(1<<0) != 0 {
@@ -134,39 +143,45 @@ func (p *packer) packJobState(v *jobstate.JobState) {
 		p.time(time.Time(v.Rescheduled))
 	}
 	if set&(1<<7) != 0 {
-		p.int(int64(v.Fence))
+		p.packPause(v.Pause)
 	}
 	if set&(1<<8) != 0 {
+		p.time(time.Time(v.Released))
+	}
+	if set&(1<<9) != 0 {
+		p.int(int64(v.Fence))
+	}
+	if set&(1<<10) != 0 {
 		p.int(int64(len(v.Recent)))
 		for i := range v.Recent {
 			p.packSummary(&v.Recent[i])
 		}
 	}
-	if set&(1<<9) != 0 {
+	if set&(1<<11) != 0 {
 		p.packOwed(v.Owed)
 	}
-	if set&(1<<10) != 0 {
+	if set&(1<<12) != 0 {
 		p.packStall(v.Stall)
 	}
-	if set&(1<<11) != 0 {
+	if set&(1<<13) != 0 {
 		p.packWatch(v.Watch)
 	}
-	if set&(1<<12) != 0 {
+	if set&(1<<14) != 0 {
 		p.int(int64(len(v.Seen)))
 		for i := range v.Seen {
 			p.packSeen(&v.Seen[i])
 		}
 	}
-	if set&(1<<13) != 0 {
+	if set&(1<<15) != 0 {
 		p.int(int64(len(v.Requests)))
 		for i := range v.Requests {
 			p.text(string(v.Requests[i]))
 		}
 	}
-	if set&(1<<14) != 0 {
+	if set&(1<<16) != 0 {
 		p.int(int64(v.Step))
 	}
-	if set&(1<<15) != 0 {
+	if set&(1<<17) != 0 {
 		p.int(int64(v.Read))
 	}
 }
@@ -195,42 +210,49 @@ func (u *unpacker) unpackJobState(v *jobstate.JobState) {
 		v.Paused = true
 	}
 	if set&(1<<7) != 0 {
-		v.Fence = int64(u.int())
+		v.Pause = new(jobstate.Pause)
+		u.unpackPause(v.Pause)
 	}
 	if set&(1<<8) != 0 {
+		v.Released = time.Time(u.time())
+	}
+	if set&(1<<9) != 0 {
+		v.Fence = int64(u.int())
+	}
+	if set&(1<<10) != 0 {
 		v.Recent = unpackList[jobstate.Summary](u)
 		for i := range v.Recent {
 			u.unpackSummary(&v.Recent[i])
 		}
 	}
-	if set&(1<<9) != 0 {
+	if set&(1<<11) != 0 {
 		v.Owed = new(jobstate.Owed)
 		u.unpackOwed(v.Owed)
 	}
-	if set&(1<<10) != 0 {
+	if set&(1<<12) != 0 {
 		v.Stall = new(jobstate.Stall)
 		u.unpackStall(v.Stall)
 	}
-	if set&(1<<11) != 0 {
+	if set&(1<<13) != 0 {
 		v.Watch = new(jobstate.Watch)
 		u.unpackWatch(v.Watch)
 	}
-	if set&(1<<12) != 0 {
+	if set&(1<<14) != 0 {
 		v.Seen = unpackList[jobstate.Seen](u)
 		for i := range v.Seen {
 			u.unpackSeen(&v.Seen[i])
 		}
 	}
-	if set&(1<<13) != 0 {
+	if set&(1<<15) != 0 {
 		v.Requests = unpackList[string](u)
 		for i := range v.Requests {
 			v.Requests[i] = string(u.text())
 		}
 	}
-	if set&(1<<14) != 0 {
+	if set&(1<<16) != 0 {
 		v.Step = int64(u.int())
 	}
-	if set&(1<<15) != 0 {
+	if set&(1<<17) != 0 {
 		v.Read = int64(u.int())
 	}
 }
@@ -284,6 +306,25 @@ func (p *packer) packClock(v *jobstate.Clock) {
 		for i := range v.Reopened {
 			p.packPeriod(&v.Reopened[i])
 		}
+	}
+}
+
+func (p *packer) packPause(v *jobstate.Pause) {
+	var set uint64
+	if v.PauseNote.By != "" ||
+		!v.PauseNote.At.IsZero() ||
+		v.PauseNote.Reason != "" {
+		set |= 1 << 0
+	}
+	if !v.Since.IsZero() {
+		set |= 1 << 1
+	}
+	p.bits(set)
+	if set&(1<<0) != 0 {
+		p.packRunPauseNote(&v.PauseNote)
+	}
+	if set&(1<<1) != 0 {
+		p.time(time.Time(v.Since))
 	}
 }
 
@@ -601,6 +642,16 @@ func (u *unpacker) unpackClock(v *jobstate.Clock) {
 	}
 }
 
+func (u *unpacker) unpackPause(v *jobstate.Pause) {
+	set := u.bits()
+	if set&(1<<0) != 0 {
+		u.unpackRunPauseNote(&v.PauseNote)
+	}
+	if set&(1<<1) != 0 {
+		v.Since = time.Time(u.time())
+	}
+}
+
 func (u *unpacker) unpackSummary(v *jobstate.Summary) {
 	set := u.bits()
 	if set&(1<<0) != 0 {
@@ -817,6 +868,29 @@ func (p *packer) packPeriod(v *jobstate.Period) {
 	}
 }
 
+func (p *packer) packRunPauseNote(v *run.PauseNote) {
+	var set uint64
+	if v.By != "" {
+		set |= 1 << 0
+	}
+	if !v.At.IsZero() {
+		set |= 1 << 1
+	}
+	if v.Reason != "" {
+		set |= 1 << 2
+	}
+	p.bits(set)
+	if set&(1<<0) != 0 {
+		p.text(string(v.By))
+	}
+	if set&(1<<1) != 0 {
+		p.time(time.Time(v.At))
+	}
+	if set&(1<<2) != 0 {
+		p.text(string(v.Reason))
+	}
+}
+
 func (p *packer) packDropped(v *jobstate.Dropped) {
 	var set uint64
 	if !v.Due.IsZero() {
@@ -1017,6 +1091,19 @@ func (u *unpacker) unpackPeriod(v *jobstate.Period) {
 	}
 	if set&(1<<4) != 0 {
 		v.Cause = jobstate.Cause(u.text())
+	}
+}
+
+func (u *unpacker) unpackRunPauseNote(v *run.PauseNote) {
+	set := u.bits()
+	if set&(1<<0) != 0 {
+		v.By = string(u.text())
+	}
+	if set&(1<<1) != 0 {
+		v.At = time.Time(u.time())
+	}
+	if set&(1<<2) != 0 {
+		v.Reason = string(u.text())
 	}
 }
 

@@ -1,0 +1,71 @@
+package health
+
+import (
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
+)
+
+// HoldForgottenAfter is longer than a deployment takes.
+const HoldForgottenAfter = time.Hour
+
+// ForgottenAt returns from when a hold is a warning: after HoldForgottenAfter, or once it has cost a due time. It
+// returns zero for a hold that ends by itself.
+func ForgottenAt(h *jobstate.NamedHold) time.Time {
+	switch {
+	case !h.Until.IsZero():
+		return time.Time{}
+	case h.Lost > 0:
+		return h.Since
+	}
+	return h.Since.Add(HoldForgottenAfter)
+}
+
+// NoteLostInHold counts the due times that ev gives up while the job is held.
+func (j Job) NoteLostInHold(ev *run.Event) (stateChanged bool) {
+	if !j.State.IsHeld() {
+		return false
+	}
+	cause := jobstate.FirstCause(ev)
+	skippedAnyway := jobstate.OccasionOfSkip(string(cause)) == "" || cause.Is(run.ReasonOverlap, run.ReasonUpstreamFailed)
+	if skippedAnyway {
+		return false
+	}
+	for i := range j.State.Held {
+		h := &j.State.Held[i]
+		h.Lost += max(ev.Count, 1)
+		h.FirstLost = instant.Sooner(h.FirstLost, ev.Due).UTC()
+		h.LastLost = instant.Latest(h.LastLost, instant.Latest(ev.Due, ev.Through)).UTC()
+	}
+	return true
+}
+
+// nextHoldLateAt returns when a forgotten hold next exceeds a late_after, or zero.
+func (j Job) nextHoldLateAt() (next time.Time) {
+	for i := range j.State.Held {
+		h := &j.State.Held[i]
+		forgotten, after := ForgottenAt(h), j.nextLateAfter(h.Late)
+		if !forgotten.IsZero() && after != 0 {
+			next = instant.Sooner(next, instant.Latest(forgotten, h.Since.Add(after)))
+		}
+	}
+	return next
+}
+
+// checkHolds reports each forgotten hold as late. It stands for all runs and timers that wait for it.
+func (c *check) checkHolds() {
+	for i := range c.State.Held {
+		h := &c.State.Held[i]
+		if !c.reached(ForgottenAt(h)) {
+			continue
+		}
+		for after := range c.exceededSince(h.Since) {
+			n := run.Notice{When: job.WhenLate, State: run.StateWaiting, Reason: string(h.Why()), Since: h.Since, Until: h.Since.Add(after)}
+			c.add(Condition{Notice: n, Key: n.Reason + " " + KeyOf(n.Until), Began: n.Until, New: after > h.Late, Partial: true})
+			h.Late = max(h.Late, after)
+		}
+	}
+}

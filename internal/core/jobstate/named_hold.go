@@ -1,0 +1,73 @@
+package jobstate
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// NamedHold keeps all commands of a job from starting. Unlike a pause, it does not skip their work.
+type NamedHold struct {
+	Name   string    `json:"name" bound:"run.MaxHoldName"`
+	By     string    `json:"by,omitempty" bound:"maxWho"`
+	Reason string    `json:"reason,omitempty" bound:"run.MaxPauseReason"`
+	Since  time.Time `json:"since" clock:"limit"`
+	Until  time.Time `json:"until,omitzero" clock:"keep" doc:"When the hold ends by itself."`
+
+	Lost      int       `json:"lost,omitzero" bound:"count" doc:"The number of due times that catch_up or a deadline has given up during the hold."`
+	FirstLost time.Time `json:"first_lost,omitzero" clock:"limit"`
+	LastLost  time.Time `json:"last_lost,omitzero" clock:"limit"`
+
+	Late time.Duration `json:"late_ms,omitzero" doc:"The late_after of the last notice about the hold."`
+}
+
+// IsHeld reports whether the job has a named hold.
+func (st *JobState) IsHeld() bool { return len(st.Held) > 0 }
+
+// WhyHeld returns the reason for which the runs of a held job wait, or "". It names the oldest hold.
+func (st *JobState) WhyHeld() run.Reason {
+	if !st.IsHeld() {
+		return ""
+	}
+	return st.Held[0].Why()
+}
+
+// Why returns the reason of a run that waits for h.
+func (h *NamedHold) Why() run.Reason { return run.Reason(run.Detailed(run.ReasonHeld, h.Name)) }
+
+// FindHold returns the hold of that name, or nil.
+func (st *JobState) FindHold(name string) *NamedHold {
+	for i := range st.Held {
+		if st.Held[i].Name == name {
+			return &st.Held[i]
+		}
+	}
+	return nil
+}
+
+// HasRoomForHold reports whether the job has a hold of that name, or can get another.
+func (st *JobState) HasRoomForHold(name string) bool {
+	return len(st.Held) < run.MaxHolds || st.FindHold(name) != nil
+}
+
+// addHold begins a hold. A deployment that is repeated only changes the end and the reason of the hold that it has left.
+func (st *JobState) addHold(r *run.Request) {
+	if h := st.FindHold(r.Hold); h != nil {
+		h.Until, h.Reason = r.Until.UTC(), cmp.Or(r.Note.Reason, h.Reason)
+	} else if st.HasRoomForHold(r.Hold) {
+		st.Held = append(st.Held, NamedHold{Name: r.Hold, By: r.By, Reason: r.Note.Reason, Since: r.At.UTC(), Until: r.Until.UTC()})
+	}
+}
+
+// Release ends the hold of that name, if there is one.
+func (st *JobState) Release(name string, now time.Time) {
+	if st.FindHold(name) == nil {
+		return
+	}
+	st.Held = slices.DeleteFunc(st.Held, func(h NamedHold) bool { return h.Name == name })
+	if !st.IsHeld() {
+		st.Held, st.Released = nil, now.UTC()
+	}
+}
