@@ -71,8 +71,9 @@ func (t *term) withClockNews(inputs []shard.Input) []shard.Input {
 func (s *scheduler) readClock() wallclock.Evidence {
 	s.readings.mu.Lock()
 	defer s.readings.mu.Unlock()
-	now := time.Now()
-	s.readings.watch.Observe(now.Round(0), now.Sub(s.born)+clock.Suspended())
+	now, suspended := time.Now(), clock.Suspended()
+	s.readings.watch.ObserveSuspended(now.Round(0), suspended)
+	s.readings.watch.Observe(now.Round(0), now.Sub(s.born)+suspended)
 	return s.readings.watch.Evidence
 }
 

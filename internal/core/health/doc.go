@@ -9,7 +9,7 @@
 //	hold.go         a hold without an end seems forgotten
 //	long.go        an attempt takes longer than it should
 //	stall.go       two due times are owed, for longer than the job usually needs
-//	stall_host.go  the same on one host of a job with each
+//	stall_run.go    one run takes far longer than it should, whatever the others do
 //	no_success.go  expect_success_within has passed
 //	done_by.go     done_by has passed, or cannot be met
 //	missed.go      which skipped due times count against the job

@@ -18,10 +18,10 @@ func (j Job) longLimit(a *jobstate.Active) (part *jobstate.Active, limit time.Ti
 		return nil, limit
 	}
 	if j.Def.ExpectedDuration > 0 {
-		return part, part.Started.Add(j.Def.ExpectedDuration)
+		return part, part.RunningSince().Add(j.Def.ExpectedDuration)
 	}
 	if usual, known := j.State.LongAfter(); known {
-		return part, part.Started.Add(usual)
+		return part, part.RunningSince().Add(usual)
 	}
 	return nil, limit
 }

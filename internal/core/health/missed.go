@@ -16,9 +16,6 @@ func (j Job) NoteEnd(ev *run.Event) (stateChanged bool) {
 		return false
 	}
 	ev.MissedBy = j.missedBy(ev)
-	if run.Reason(ev.Reason).Is(run.ReasonReplaced) {
-		return j.postponeResumed(ev.Due)
-	}
 	if !j.Watched() || ev.MissedBy != "" {
 		return false
 	}

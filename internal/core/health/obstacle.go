@@ -79,7 +79,7 @@ func Excused(st *jobstate.JobState, id run.ID) (depth int) {
 	if w == nil {
 		return 0
 	}
-	if inBlackout := !w.NotBefore.IsZero(); inBlackout || st.FindBackfill(w.Backfill).Paused() {
+	if inBlackout := !w.NotBefore.IsZero(); inBlackout || st.IsHeld() || st.FindBackfill(w.Backfill).Paused() {
 		return 1
 	}
 	for _, need := range w.Unmet {

@@ -76,11 +76,11 @@ func (j Job) owedDues(yield func(owedDue) bool) {
 
 // stallsAt returns from when j is stalled if nothing changes, or zero. A time after now may be too early.
 func (j Job) stallsAt(now time.Time) time.Time {
-	meantToRun := j.Schedule != nil && j.Pause() == NotPaused
-	if !meantToRun {
+	if j.Pause() != NotPaused {
 		return time.Time{}
 	}
-	at := instant.Sooner(j.jobStallsAt(now), j.hostStallsAt())
+	_, hungAt := j.firstToHang()
+	at := instant.Sooner(j.jobStallsAt(now), hungAt)
 	clockWasSetBack := j.LoadedAt.After(now)
 	if at.IsZero() || StallOf(j.State) != nil || clockWasSetBack {
 		return at
@@ -93,7 +93,7 @@ func (j Job) stallsAt(now time.Time) time.Time {
 func (j Job) jobStallsAt(now time.Time) time.Time {
 	owed := cmp.Or(j.State.Owed, &jobstate.Owed{})
 	first, second := j.firstOwed()
-	if second.due.IsZero() || !owed.Excused.IsZero() {
+	if j.Schedule == nil || second.due.IsZero() || !owed.Excused.IsZero() {
 		return time.Time{}
 	}
 	at := instant.Latest(second.due, first.due.Add(minStall))
@@ -106,6 +106,9 @@ func (j Job) jobStallsAt(now time.Time) time.Time {
 	}
 
 	from := instant.Latest(first.from, owed.Resumed)
+	if owed.Reason == run.ReasonReplaced && first.due.Before(owed.Resumed) { // the delayed run had no time to finish
+		from = instant.Latest(from, j.nextDue(owed.Resumed))
+	}
 	switch started := j.startOf(first.run); {
 	case !started.IsZero():
 		from = first.from
@@ -121,18 +124,6 @@ func (j Job) jobStallsAt(now time.Time) time.Time {
 	return instant.Latest(at, from.Add(max(usual.total, minStall)))
 }
 
-// postponeResumed handles a run that a drain has delayed until the next due time replaced it. That due time is
-// the job's first real chance, so its usual time counts from there.
-func (j Job) postponeResumed(replaced time.Time) (stateChanged bool) {
-	owed := j.State.Owed
-	if owed == nil || !replaced.Before(owed.Resumed) {
-		return false
-	}
-	j.State.Owed = new(owed.Copy())
-	j.State.Owed.Resumed = instant.Latest(owed.Resumed, j.nextDue(replaced)).UTC()
-	return true
-}
-
 // startOf returns since when the first attempt of a run has been running, on any host, or zero.
 func (j Job) startOf(id run.ID) time.Time {
 	a := j.State.Find(id)
@@ -142,7 +133,7 @@ func (j Job) startOf(id run.ID) time.Time {
 	if a == nil {
 		return time.Time{}
 	}
-	return a.Started
+	return a.RunningSince()
 }
 
 func (j Job) stalled(now time.Time) bool {
@@ -174,7 +165,7 @@ func (c *check) checkStall() {
 
 func (c *check) describeStall() jobstate.Stall {
 	if !c.reached(c.jobStallsAt(c.now)) {
-		return c.hostStall()
+		return c.hungRun(c.now)
 	}
 	first, _ := c.firstOwed()
 	stall := c.obstacle(c.now)
@@ -197,7 +188,7 @@ func (c *check) followExcuses() {
 		st.Owed = new(owed)
 	case !excused && !owed.Excused.IsZero():
 		if c.now.Sub(owed.Excused) >= time.Second { // not if it was only between two runs of a backfill
-			owed.Resumed = c.now.UTC()
+			owed.Resumed, st.Continued = c.now.UTC(), c.now.UTC()
 		}
 		owed.Excused = time.Time{}
 		st.Owed = new(owed)
@@ -223,10 +214,10 @@ func (c *check) drainedAhead() run.ID {
 
 // StallOf returns the stall that a state records, or nil. A reader may see a result before the shard does.
 func StallOf(st *jobstate.JobState) *jobstate.Stall {
-	if st.Stall == nil {
-		return nil
-	}
-	if st.HasResultSince(st.Stall.Since) && !StalledOnHost(st) {
+	switch {
+	case st.Stall == nil, stillHangs(st):
+		return st.Stall
+	case st.Stall.Hung, st.HasResultSince(st.Stall.Since):
 		return nil
 	}
 	return st.Stall

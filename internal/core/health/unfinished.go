@@ -59,6 +59,8 @@ func runWithNeeds(st *jobstate.JobState, w *jobstate.Waiting) ledger.Run {
 	switch {
 	case w.Met.IsZero():
 		r.Reason = run.ReasonNeeds
+	case w.Held != "":
+		r.Reason = string(w.Held)
 	case !w.NotBefore.IsZero():
 		r.Reason, r.NotBefore = job.ReasonBlackout, w.NotBefore
 	case st.FindBackfill(w.Backfill).Paused():

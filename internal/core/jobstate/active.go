@@ -66,6 +66,9 @@ type Active struct {
 	Late    time.Duration `json:"late_ms,omitzero"`
 	Long    bool          `json:"long,omitzero"`
 
+	// Suspended is for how long its machine has been suspended or silent since, or its clock has jumped. SuspendedUntil is when that last ended.
+	Suspended      time.Duration `json:"suspended_ms,omitzero" bound:"count" clock:"forgetJump"`
+	SuspendedUntil time.Time     `json:"suspended_until,omitzero" clock:"limit"`
 	// PinnedTo is the host that the runs_on of a job without each has named at the latest dispatch, unless it was removed since.
 	// A child has it once an edit has dropped its host.
 	PinnedTo string `json:"pinned_to,omitempty" bound:"maxWho"`

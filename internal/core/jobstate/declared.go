@@ -61,6 +61,13 @@ func (r *Summary) forgetDuration(now time.Time) {
 	}
 }
 
+// forgetJump takes a jump out of Suspended once the clock has come back.
+func (a *Active) forgetJump(now time.Time) {
+	if a.SuspendedUntil.After(now) {
+		a.Suspended = max(a.Suspended-a.SuspendedUntil.Sub(now), 0).Truncate(time.Millisecond)
+	}
+}
+
 func (st *JobState) correctHosts(now time.Time) {
 	for _, name := range st.Roster.Expected() {
 		st.ChangeHost(name, func(h *Host) { clockInHost(h, now) })

@@ -37,14 +37,10 @@ func (st *JobState) MedianDuration() time.Duration {
 }
 
 // LongAfter returns the duration from which a run counts as long: one and a half
-// times the longest of the last successful runs, and at least longSlack more.
+// times the longest success, and at least longSlack more.
 // It returns false if fewer than minDurations are known.
 func (st *JobState) LongAfter() (time.Duration, bool) {
-	all := st.durations()
-	if len(all) < minDurations {
-		return 0, false
-	}
-	return WithMargin(all[len(all)-1]), true
+	return WithMargin(st.LongestSuccess()), len(st.durations()) >= minDurations
 }
 
 // WithMargin returns from when something that has taken up to longest takes unusually long.

@@ -63,6 +63,10 @@ type JobState struct {
 	// to maxReopened more. The decisive ones stay, however old they are.
 	Recent []Summary `json:"recent,omitempty" bound:"maxRecent" reset:"keep" clock:"fields" delete:"keep"`
 
+	// Usual is nil until a success has taken or waited a second. Continued is when the job's work last
+	// continued after an outage, a drain, a hold or a blackout. Waiting for that is not usual.
+	Usual     *Usual    `json:"usual,omitzero" reset:"keep" clock:"fields" delete:"keep"`
+	Continued time.Time `json:"continued,omitzero" reset:"keep" clock:"limit" delete:"keep"`
 	// Owed is nil unless due times have been lost or held back since the job's last result. Stall is nil
 	// unless the job is stalled. Neither is changed in place.
 	Owed  *Owed  `json:"owed,omitzero" reset:"clear" clock:"clear" delete:"clear" copy:"shared"`
@@ -129,6 +133,8 @@ type Summary struct {
 	EndedAt  time.Time `json:"ended_at" clock:"forgetDuration,limit"`
 	// Took is the duration of the last attempt, or zero if it is unknown.
 	Took time.Duration `json:"took_ms,omitzero"`
+	// Outage is the part of the time between Due and EndedAt that is not usual for the job.
+	Outage time.Duration `json:"outage_ms,omitzero"`
 	// OtherParams is as in run.Event.
 	OtherParams bool `json:"other_params,omitzero"`
 	// Repeat marks a requeue, a replay or the run of a backfill. Releases up to 0.8 drop it.
@@ -269,6 +275,9 @@ func (st *JobState) Remember(sum Summary, reason string) {
 	a := st.Find(sum.ID)
 	if a != nil {
 		st.noteHealth(a, sum, reason)
+	}
+	if a != nil && sum.Succeeded() {
+		st.learnFrom(a, &sum)
 	}
 	if a != nil && a.IsChild() {
 		st.countChild(a, sum, reason)

@@ -68,6 +68,6 @@ func (st *JobState) Release(name string, now time.Time) {
 	}
 	st.Held = slices.DeleteFunc(st.Held, func(h NamedHold) bool { return h.Name == name })
 	if !st.IsHeld() {
-		st.Held, st.Released = nil, now.UTC()
+		st.Held, st.Released, st.Continued = nil, now.UTC(), now.UTC()
 	}
 }

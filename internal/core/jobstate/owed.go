@@ -43,6 +43,7 @@ type Stall struct {
 	Host    string    `json:"host,omitempty" bound:"maxWho"`
 	Attempt int       `json:"attempt,omitzero" bound:"small"`
 	Running bool      `json:"running,omitzero"`
+	Hung    bool      `json:"hung,omitzero" doc:"That run has taken far longer than it should. Later runs may succeed."`
 
 	Reason        string `json:"reason,omitempty" bound:"maxReason" doc:"What that run waits for. Otherwise, why the last due time was skipped or replaced."`
 	Dependency    string `json:"dependency,omitempty" bound:"job.MaxName" doc:"The job that this one waits for."`

@@ -38,6 +38,8 @@ type ActiveRecord struct {
 	Started          time.Time     `json:"started,omitzero"`
 	Late             time.Duration `json:"late_ms,omitzero"`
 	Long             bool          `json:"long,omitzero"`
+	Suspended        time.Duration `json:"suspended_ms,omitzero"`
+	SuspendedUntil   time.Time     `json:"suspended_until,omitzero"`
 	PinnedTo         string        `json:"pinned_to,omitempty"`
 	Silent           time.Time     `json:"silent,omitzero"`
 	CancelledUnknown bool          `json:"cancelled_unknown,omitzero"`
@@ -77,6 +79,8 @@ func (v *Active) plainFields() ActiveRecord {
 		Started:          v.Started,
 		Late:             v.Late,
 		Long:             v.Long,
+		Suspended:        v.Suspended,
+		SuspendedUntil:   v.SuspendedUntil,
 		PinnedTo:         v.PinnedTo,
 		Silent:           v.Silent,
 		CancelledUnknown: v.CancelledUnknown,
@@ -117,6 +121,8 @@ func (v *ActiveRecord) plainFields() Active {
 		Started:          v.Started,
 		Late:             v.Late,
 		Long:             v.Long,
+		Suspended:        v.Suspended,
+		SuspendedUntil:   v.SuspendedUntil,
 		PinnedTo:         v.PinnedTo,
 		Silent:           v.Silent,
 		CancelledUnknown: v.CancelledUnknown,
@@ -147,6 +153,10 @@ func unshareJobState(v *JobState) {
 	}
 	v.LostCommands = slices.Clone(v.LostCommands)
 	v.Recent = slices.Clone(v.Recent)
+	if v.Usual != nil {
+		v.Usual = new(*v.Usual)
+		unshareUsual(v.Usual)
+	}
 	if v.Watch != nil {
 		v.Watch = new(*v.Watch)
 		unshareWatch(v.Watch)
@@ -193,6 +203,10 @@ func clockInJobState(v *JobState, now time.Time) {
 	for i := range v.Recent {
 		clockInSummary(&v.Recent[i], now)
 	}
+	if v.Usual != nil {
+		clockInUsual(v.Usual, now)
+	}
+	v.Continued = instant.Earliest(v.Continued, now)
 	v.Owed = nil
 	v.Stall = nil
 	if v.Watch != nil {
@@ -231,6 +245,11 @@ func unshareActive(v *Active) {
 }
 
 func unshareDeferred(v *Deferred) {
+}
+
+func unshareUsual(v *Usual) {
+	v.Took = slices.Clone(v.Took)
+	v.Waited = slices.Clone(v.Waited)
 }
 
 func unshareWatch(v *Watch) {
@@ -285,11 +304,17 @@ func clockInNamedHold(v *NamedHold, now time.Time) {
 
 func clockInActive(v *Active, now time.Time) {
 	v.Started = instant.Earliest(v.Started, now)
+	v.forgetJump(now)
+	v.SuspendedUntil = instant.Earliest(v.SuspendedUntil, now)
 }
 
 func clockInSummary(v *Summary, now time.Time) {
 	v.forgetDuration(now)
 	v.EndedAt = instant.Earliest(v.EndedAt, now)
+}
+
+func clockInUsual(v *Usual, now time.Time) {
+	v.Week = instant.Earliest(v.Week, now)
 }
 
 func clockInWatch(v *Watch, now time.Time) {
@@ -315,6 +340,7 @@ func clockInWatch(v *Watch, now time.Time) {
 	if v.NoSuccess.After(now) {
 		v.NoSuccess = time.Time{}
 	}
+	v.Corrected = now
 }
 
 func clockInLinks(v *Links, now time.Time) {

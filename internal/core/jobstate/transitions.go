@@ -45,6 +45,7 @@ func (a *Active) Dispatch(at time.Time) {
 	a.Phase, a.Reason, a.Legacy = phase.Dispatched, "", Legacy{}
 	a.Staged = at.UTC()
 	a.Started, a.Long = time.Time{}, false
+	a.Suspended, a.SuspendedUntil = 0, time.Time{}
 	if a.Trigger.Manual() && a.FanOut == nil { // it only gave the run its turn
 		a.Ready = time.Time{}
 	}

@@ -34,6 +34,9 @@ type Waiting struct {
 	// Met is when its needs were met. NotBefore is the end of a blackout that holds it back.
 	Met       time.Time `json:"met,omitzero"`
 	NotBefore time.Time `json:"not_before,omitzero"`
+	// Held is the reason of a named hold for which it waits with its needs met. Stranded is as in Active.
+	Held     run.Reason `json:"held,omitempty" bound:"maxReason"`
+	Stranded time.Time  `json:"stranded,omitzero"`
 	// Confirmed says that it was due before its job began to follow another, so it counts whatever that one says.
 	Confirmed bool `json:"confirmed,omitzero"`
 	// Late is as in Active.

@@ -58,6 +58,8 @@ type Watch struct {
 
 	NoSuccess time.Time `json:"no_success,omitzero" clock:"clearFuture"`
 
+	// Corrected is when a clock that was ahead has last come back.
+	Corrected time.Time `json:"corrected,omitzero" clock:"now"`
 	// Recheck has the indexes of the rules that an edit or a mute may have kept from knowing of a condition.
 	// Unmuted says that it was a mute, and that the job has not failed since its end.
 	Recheck []int `json:"recheck,omitempty" bound:"maxNotify,small" pack:"busy"`

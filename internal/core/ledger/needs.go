@@ -26,7 +26,7 @@ func (r *Run) AwaitsNeeds() bool { return r.State == run.StateWaiting && r.Reaso
 // AwaitsTurn reports whether the needs of r are met, and it waits for other runs, for its paused
 // backfill or for the end of a blackout.
 func (r *Run) AwaitsTurn() bool {
-	heldBack := r.Reason == run.ReasonOverlap || r.Reason == run.ReasonBackfillPaused || run.Reason(r.Reason).Is(run.ReasonBlackout)
+	heldBack := r.Reason == run.ReasonOverlap || r.Reason == run.ReasonBackfillPaused || run.Reason(r.Reason).Is(run.ReasonBlackout, run.ReasonHeld)
 	return r.State == run.StateWaiting && !r.NeedsUntil.IsZero() && heldBack
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Succeeded follows the success of a, whose end is ev. before is the Watch from before the state has counted it.
+// Succeeded is called when run a succeeds with the event ev. before is the Watch from before the state has counted it.
 func (j Job) Succeeded(a *jobstate.Active, ev *run.Event, before *jobstate.Watch, now time.Time) Result {
 	s := j.sender(now)
 	if !j.Watched() || a.IsChild() {
@@ -28,10 +28,15 @@ func (j Job) Succeeded(a *jobstate.Active, ev *run.Event, before *jobstate.Watch
 	}
 
 	missedHosts := a.FanOut != nil && ev.Reason != "" && j.State.Watches(a)
-	if missedHosts {
-		lasts := func(open jobstate.Incident) bool { return j.outlastsMissedHosts(open.When) }
+	lasts := func(open jobstate.Incident) bool {
+		if open.When == job.WhenStalled {
+			return j.HasHungRun(a.ID, now)
+		}
+		return missedHosts && j.outlastsMissedHosts(open.When)
+	}
+	if slices.ContainsFunc(ended, lasts) {
 		j.State.Watch.Open = slices.DeleteFunc(slices.Clone(ended), func(open jobstate.Incident) bool { return !lasts(open) })
-		ended = slices.DeleteFunc(ended, lasts)
+		ended, s.StateChanged = slices.DeleteFunc(ended, lasts), true
 	}
 	success.Count = before.Failures
 	if j.Pause() == health.PausedByFailures { // a run by hand does not end that, and its targets must not think so
@@ -59,13 +64,10 @@ func (s *sender) sendMissedHosts(a *jobstate.Active, ev *run.Event) {
 }
 
 // outlastsMissedHosts reports whether an incident stays open after a success that has missed hosts. Those do
-// that a host causes when it is down or hangs.
+// that a host causes when it is down.
 func (j Job) outlastsMissedHosts(kind job.When) bool {
 	if kind == job.WhenFailing {
 		return j.State.Roster.Any(func(h jobstate.Host) bool { return h.Failed })
-	}
-	if kind == job.WhenStalled {
-		return health.StalledOnHost(j.State)
 	}
 	return kind != job.WhenSkipped && kind != job.WhenNotDone
 }

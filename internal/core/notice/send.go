@@ -56,6 +56,9 @@ func (s *sender) send(c health.Condition) {
 func (s *sender) addressNew(rule int, n *health.Condition) {
 	r := &s.Def.Notify[rule]
 	targets := without(r.To, s.toldOfCause(n))
+	if n.When == job.WhenNotDone && !s.State.Watch.Corrected.IsZero() { // a clock that was ahead may have reported it early
+		targets = without(targets, s.toldOf(n))
+	}
 	limit := inARow(r, n.When)
 	onlyGrown := limit > 0 && n.CountBefore >= limit
 	if onlyGrown || n.Continues {
@@ -160,6 +163,8 @@ func (s *sender) write(c health.Condition) {
 	key := c.Key
 	if clock := &s.State.Clock; !clock.Reached.IsZero() { // a clock that was ahead may have sent the same notice in error
 		key += " " + health.KeyOf(clock.Reached) + " " + health.KeyOf(clock.CaughtUp)
+	} else if w := s.State.Watch; w != nil && !w.Corrected.IsZero() { // also if the job had no due time meanwhile
+		key += " " + health.KeyOf(w.Corrected)
 	}
 	n.ID = run.NoticeID(n.Job, string(n.When), key)
 	s.Notices = append(s.Notices, n)

@@ -417,7 +417,7 @@ func (w *world) compact() {
 func (w *world) rebuild() {
 	var states, decoded []jobstate.JobState
 	for _, name := range slices.Sorted(maps.Keys(w.states)) {
-		states = append(states, clone(w.states[name]))
+		states = append(states, jobstate.Snapshot(w.states[name]))
 		value, err := topic.EncodeState(w.states[name])
 		require.NoError(w.t, err)
 		st, err := topic.DecodeState(value)
@@ -465,7 +465,7 @@ func (w *world) requireReplay() {
 	}
 	var states []jobstate.JobState
 	for _, name := range slices.Sorted(maps.Keys(w.states)) {
-		states = append(states, clone(w.states[name]))
+		states = append(states, jobstate.Snapshot(w.states[name]))
 	}
 	next := shard.New(w.cfg, states)
 	for _, r := range w.log[w.from:] {
@@ -486,13 +486,6 @@ func requireSame(t require.TestingT, last, next *shard.Shard, name string) {
 	if is.Step, is.Read = was.Step, was.Read; !reflect.DeepEqual(was, is) {
 		require.Empty(t, cmp.Diff(was, is, cmpopts.EquateEmpty()), name)
 	}
-}
-
-func clone(st jobstate.JobState) jobstate.JobState {
-	st.Active, st.Deferred = slices.Clone(st.Active), slices.Clone(st.Deferred)
-	st.Recent, st.Requests, st.Backfills = slices.Clone(st.Recent), slices.Clone(st.Requests), slices.Clone(st.Backfills)
-	st.Watch = st.Watch.Clone()
-	return st
 }
 
 // end lets the shard decide all due times and checks that they are complete.

@@ -105,6 +105,7 @@ func (rp *reports) applyVerdict(j *store.Job, a *jobstate.Active, v *dispatch.Ve
 		rp.markUnknown(j, a, now)
 	case dispatch.MarkKnown:
 		rp.store.Write(j)
+		a.NoteSuspended(a.Silent, now)
 		a.Silent = time.Time{}
 	}
 }

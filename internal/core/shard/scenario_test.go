@@ -531,7 +531,7 @@ func (p *player) takeOver() {
 func (p *player) requireReplay(states []jobstate.JobState) {
 	next := shard.New(p.cfg, nil)
 	for _, st := range states {
-		next.Restore(new(clone(st)))
+		next.Restore(new(jobstate.Snapshot(st)))
 	}
 	for _, r := range p.log[p.from:] {
 		next.Replay(r)

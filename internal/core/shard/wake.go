@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
@@ -104,6 +105,7 @@ func (s *Shard) checkClock(inputs []Input, now time.Time) {
 	for _, in := range inputs {
 		switch in := in.(type) {
 		case ClockSeen:
+			s.noteSuspended(in.Evidence.Skipped)
 			s.store.ClockSeen, s.store.Outage.SteadySince = in.Evidence, now
 		case Requested:
 			accepted = accepted || acceptsClock(&in.Request, now)
@@ -137,4 +139,18 @@ func (s *Shard) checkClock(inputs []Input, now time.Time) {
 func acceptsClock(r *run.Request, now time.Time) bool {
 	const takes = 5 * time.Minute
 	return r.Type == run.RequestAcceptClock && now.Sub(r.Due).Abs() < takes
+}
+
+// noteSuspended keeps a suspension or a jump of the clock from counting as time that the unfinished runs have taken.
+func (s *Shard) noteSuspended(skipped jobstate.Jump) {
+	if skipped == s.store.ClockSeen.Skipped {
+		return
+	}
+	busy := store.Index{}
+	for name, j := range s.store.All() {
+		busy.Set(j, j.State != nil && !s.store.IsAside(name))
+	}
+	for _, j := range busy.Sorted() {
+		s.store.WriteIf(j, s.store.Health(j).NoteSuspended(skipped))
+	}
 }

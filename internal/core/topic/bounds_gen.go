@@ -4,6 +4,7 @@ package topic
 
 import (
 	"math"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/audit"
@@ -111,6 +112,13 @@ func (b *bounds) checkJobState(v *jobstate.JobState) {
 			b.inside("recent")
 		}
 	}
+	if v.Usual != nil {
+		if b.err == nil {
+			b.checkUsual(v.Usual)
+			b.inside("usual")
+		}
+	}
+	b.instant("continued", v.Continued)
 	if v.Owed != nil {
 		if b.err == nil {
 			b.checkOwed(v.Owed)
@@ -754,6 +762,8 @@ func (b *bounds) checkActive(v *jobstate.Active) {
 	b.text("cancel", string(v.Cancel), maxReason)
 	b.instant("started", v.Started)
 	b.duration("late_ms", v.Late)
+	b.count("suspended_ms", int64(v.Suspended))
+	b.instant("suspended_until", v.SuspendedUntil)
 	b.text("pinned_to", string(v.PinnedTo), maxWho)
 	b.instant("silent", v.Silent)
 	b.text("location", string(v.Location), maxReason)
@@ -815,6 +825,19 @@ func (b *bounds) checkSummary(v *jobstate.Summary) {
 	b.small("attempts", v.Attempts)
 	b.instant("ended_at", v.EndedAt)
 	b.duration("took_ms", v.Took)
+	b.duration("outage_ms", v.Outage)
+}
+
+func (b *bounds) checkUsual(v *jobstate.Usual) {
+	b.instant("week", v.Week)
+	b.length("took_s", len(v.Took), jobstate.UsualWeeks)
+	for i := range v.Took {
+		b.number("took_s", int64(v.Took[i]), 0, int64(job.MaxDuration/time.Second))
+	}
+	b.length("waited_s", len(v.Waited), jobstate.UsualWeeks)
+	for i := range v.Waited {
+		b.number("waited_s", int64(v.Waited[i]), 0, int64(job.MaxDuration/time.Second))
+	}
 }
 
 func (b *bounds) checkOwed(v *jobstate.Owed) {
@@ -891,6 +914,7 @@ func (b *bounds) checkWatch(v *jobstate.Watch) {
 	}
 	b.instant("not_done", v.NotDone)
 	b.instant("no_success", v.NoSuccess)
+	b.instant("corrected", v.Corrected)
 	b.length("recheck", len(v.Recheck), maxNotify)
 	for i := range v.Recheck {
 		b.small("recheck", v.Recheck[i])
@@ -1455,6 +1479,8 @@ func (b *bounds) checkWaiting(v *jobstate.Waiting) {
 	}
 	b.instant("met", v.Met)
 	b.instant("not_before", v.NotBefore)
+	b.text("held", string(v.Held), maxReason)
+	b.instant("stranded", v.Stranded)
 	b.duration("late_ms", v.Late)
 }
 

@@ -18,6 +18,8 @@ type Evidence struct {
 	BackFrom time.Time
 	// Undone says that Ahead has undone the last step back, so that step was the wrong one.
 	Undone bool
+	// Skipped is the latest period in which no command could run: a jump ahead, or a suspension of the machine.
+	Skipped jobstate.Jump
 }
 
 // Watch collects Evidence. The zero value is ready.
@@ -26,6 +28,8 @@ type Watch struct {
 	// origin is when the monotonic clock began, according to the wall clock at the last reading.
 	origin time.Time
 	backBy time.Duration
+	// suspended is how long the machine had been suspended at the last reading.
+	suspended time.Duration
 }
 
 // Observe takes a reading of the wall clock, and of a monotonic clock that goes on while the machine is suspended.
@@ -40,9 +44,18 @@ func (w *Watch) Observe(wall time.Time, elapsed time.Duration) {
 		w.backBy = -by
 	default:
 		w.Ahead = jobstate.Jump{From: wall.Add(-by).UTC(), To: wall.UTC()}
+		w.Skipped = w.Ahead
 		w.Undone = w.backBy > 0 && !w.BackFrom.After(Horizon(wall)) && by < w.backBy+jobstate.ClockSettles
 		w.backBy = 0
 	}
+}
+
+// ObserveSuspended takes how long the machine has been suspended in all. It must come before Observe.
+func (w *Watch) ObserveSuspended(wall time.Time, total time.Duration) {
+	if by := total - w.suspended; by > time.Second && !w.origin.IsZero() {
+		w.Skipped = jobstate.Jump{From: wall.Add(-by).UTC(), To: wall.UTC()}
+	}
+	w.suspended = total
 }
 
 // ObserveAhead takes the time in a heartbeat of a scheduler whose clock is ahead of Kafka's, or is outvoted. That may be an

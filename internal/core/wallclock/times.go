@@ -9,7 +9,10 @@ import (
 
 // latestShown returns the latest time that the shard's clock has shown while it decided about a job.
 func latestShown(st *jobstate.JobState) time.Time {
-	latest := st.Through
+	latest := instant.Latest(st.Through, st.Continued)
+	for i := range st.Held {
+		latest = instant.Latest(latest, st.Held[i].Since)
+	}
 	for i := range st.Recent {
 		latest = instant.Latest(latest, st.Recent[i].EndedAt)
 	}

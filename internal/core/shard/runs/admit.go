@@ -102,6 +102,9 @@ func (rs *Runs) apply(j *store.Job, d *admission.Decision, now time.Time) bool {
 		rs.TakeOut(j, d.Run.ID)
 		return true
 	}
+	if a != nil {
+		rs.noteEndOfOutage(j, a, d, now)
+	}
 	if a == nil {
 		done, changed := rs.applyInactive(j, d, now)
 		if done {
@@ -171,9 +174,12 @@ func (rs *Runs) ExplainAgain(w *jobstate.Waiting) {
 // keepWaiting leaves a run with needs in Links.Waiting, if that can say what it waits for.
 func (rs *Runs) keepWaiting(j *store.Job, w *jobstate.Waiting, d *admission.Decision, now time.Time) bool {
 	var until time.Time
+	var held run.Reason
 	switch {
 	case d.Reason == run.ReasonNeeds, d.Reason == "":
 		return true
+	case d.Reason.Is(run.ReasonHeld): // a backfill can still adopt it, and it then gets the new results of its needs
+		held = d.Reason
 	case d.Reason == d.Run.NoWorker && !rs.store.Snapshotted && !w.Met.IsZero(): // a new owner has no news yet
 		return true
 	case d.Reason.Is(run.ReasonBlackout):
@@ -181,9 +187,12 @@ func (rs *Runs) keepWaiting(j *store.Job, w *jobstate.Waiting, d *admission.Deci
 	case !waitsOutsideActive(d.Reason):
 		return false
 	}
-	if w.Met.IsZero() || !until.Equal(w.NotBefore) || rs.staleReasons[w.ID] {
+	if wasQueued := !w.Met.IsZero() && w.Held == ""; wasQueued && held != "" {
+		w.Stranded = now.UTC()
+	}
+	if w.Met.IsZero() || !until.Equal(w.NotBefore) || held != w.Held || rs.staleReasons[w.ID] {
 		delete(rs.staleReasons, w.ID)
-		w.Met, w.NotBefore = d.Run.Ready, until
+		w.Met, w.NotBefore, w.Held = d.Run.Ready, until, held
 		ev := EventOnWaiting(j, w, nil)
 		ev.Reason, ev.Until, ev.NotBefore = string(d.Reason), time.Time{}, until
 		rs.store.Event(ev, now)

@@ -35,7 +35,7 @@ func (rs *Runs) describe(j *store.Job, now time.Time) (admission.Job, []admissio
 	}
 	outage := j.Count(hitByOutage) > 0
 	if outage {
-		rules.LastRan = lastRan(j)
+		rules.LastRan = lastRan(j, now)
 	}
 
 	// Runs in progress are left out if they can be in nobody's way.
@@ -230,6 +230,9 @@ func (rs *Runs) withNeeds(j *store.Job, w *jobstate.Waiting, facts jobFacts, now
 	if !w.NotBefore.IsZero() {
 		r.Reason = run.ReasonBlackout
 	}
+	if w.Held != "" && p == phase.Waiting {
+		r.Reason, r.Stranded = w.Held, instant.Latest(r.Stranded, w.Stranded)
+	}
 	// The clock of a caught-up run starts at its due time, unless its needs have delayed it.
 	delayed := j.Follows() || r.Ready.Sub(w.Since) > admission.Grace || r.Ready.Sub(w.Due) >= rs.AdmissionJob(j).Window()
 	if r.Origin == admission.CaughtUp && delayed {
@@ -271,11 +274,12 @@ func (rs *Runs) retrySlotsBusy(j *store.Job, a *jobstate.Active) bool {
 	return q.Queue == run.QueueRetries && slots.Workers > 0 && slots.Free == 0 && slots.Unreported == 0
 }
 
-// lastRan returns the newest due time among the last results that has run.
-func lastRan(j *store.Job) (due time.Time) {
+// lastRan returns the newest due time among the last results that has run. One that a wrong clock has run
+// early does not stand in for those before it.
+func lastRan(j *store.Job, now time.Time) (due time.Time) {
 	for _, r := range slices.Backward(j.State.Recent) {
 		ran := r.State == run.StateSucceeded || r.State == run.StateDead
-		if ran && r.Due.After(due) && r.ID == run.NewID(j.Name, r.Due, "") {
+		if ran && r.Due.After(due) && !r.Due.After(wallclock.Horizon(now)) && r.ID == run.NewID(j.Name, r.Due, "") {
 			due = r.Due
 		}
 	}

@@ -26,6 +26,10 @@ func (rs *Runs) Finished(j *store.Job, a *jobstate.Active, ev run.Event, now tim
 		if ev.OtherParams {
 			rs.store.Write(j) // a new owner could not tell that from the worker's report
 		}
+		if !a.Silent.IsZero() { // its host has just woken up
+			rs.store.Write(j)
+			a.NoteSuspended(a.Silent, now)
+		}
 		rs.store.UpdateResults(&ev, now)
 		rs.placer.Forget(a.ID)
 		before, succeeded := j.State.Watch.Clone(), *a

@@ -89,6 +89,10 @@ func (rs *Runs) retry(j *store.Job, a *jobstate.Active, outcome *run.Outcome, at
 	ev.Outcome, ev.NotBefore = outcome, at.UTC()
 	rs.store.Event(ev, now)
 	a.AwaitRetry(a.Attempt+1, at)
+	if outcome.State == run.StateLost {
+		rs.store.Write(j)
+		j.State.Continued = now.UTC()
+	}
 }
 
 // spread returns the attempt's share of the jitter of its backoff.

@@ -36,6 +36,17 @@ func (rs *Runs) wait(j *store.Job, a *jobstate.Active, d *admission.Decision, no
 	return rs.hold(j, a, d, now)
 }
 
+// noteEndOfOutage records that a goes on after a wait that says nothing about the job's usual time.
+func (rs *Runs) noteEndOfOutage(j *store.Job, a *jobstate.Active, d *admission.Decision, now time.Time) {
+	overdue := a.Phase.InShard() && now.Sub(a.NotBefore) > admission.Grace
+	inOutage := a.Reason == "" || a.Reason.Is(run.ReasonMissed, run.ReasonBlackout) || a.Reason.LacksWorker()
+	goesOn := d.Do == admission.Start || d.Reason != a.Reason
+	if overdue && inOutage && goesOn {
+		rs.store.Write(j)
+		j.State.Continued = now.UTC()
+	}
+}
+
 // displace lets a, which is not due yet, give its place to another run.
 func (rs *Runs) displace(j *store.Job, a *jobstate.Active, now time.Time) {
 	if a.Phase == phase.Displaced {

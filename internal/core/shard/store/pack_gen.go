@@ -102,26 +102,32 @@ func (p *packer) packJobState(v *jobstate.JobState) {
 	if len(v.Recent) > 0 {
 		set |= 1 << 10
 	}
-	if v.Owed != nil {
+	if v.Usual != nil {
 		set |= 1 << 11
 	}
-	if v.Stall != nil {
+	if !v.Continued.IsZero() {
 		set |= 1 << 12
 	}
-	if v.Watch != nil {
+	if v.Owed != nil {
 		set |= 1 << 13
 	}
-	if len(v.Seen) > 0 {
+	if v.Stall != nil {
 		set |= 1 << 14
 	}
-	if len(v.Requests) > 0 {
+	if v.Watch != nil {
 		set |= 1 << 15
 	}
-	if v.Step != 0 {
+	if len(v.Seen) > 0 {
 		set |= 1 << 16
 	}
-	if v.Read != 0 {
+	if len(v.Requests) > 0 {
 		set |= 1 << 17
+	}
+	if v.Step != 0 {
+		set |= 1 << 18
+	}
+	if v.Read != 0 {
+		set |= 1 << 19
 	}
 	p.bits(set)
 	if set&(1<<0) != 0 {
@@ -158,30 +164,36 @@ func (p *packer) packJobState(v *jobstate.JobState) {
 		}
 	}
 	if set&(1<<11) != 0 {
-		p.packOwed(v.Owed)
+		p.packUsual(v.Usual)
 	}
 	if set&(1<<12) != 0 {
-		p.packStall(v.Stall)
+		p.time(time.Time(v.Continued))
 	}
 	if set&(1<<13) != 0 {
-		p.packWatch(v.Watch)
+		p.packOwed(v.Owed)
 	}
 	if set&(1<<14) != 0 {
+		p.packStall(v.Stall)
+	}
+	if set&(1<<15) != 0 {
+		p.packWatch(v.Watch)
+	}
+	if set&(1<<16) != 0 {
 		p.int(int64(len(v.Seen)))
 		for i := range v.Seen {
 			p.packSeen(&v.Seen[i])
 		}
 	}
-	if set&(1<<15) != 0 {
+	if set&(1<<17) != 0 {
 		p.int(int64(len(v.Requests)))
 		for i := range v.Requests {
 			p.text(string(v.Requests[i]))
 		}
 	}
-	if set&(1<<16) != 0 {
+	if set&(1<<18) != 0 {
 		p.int(int64(v.Step))
 	}
-	if set&(1<<17) != 0 {
+	if set&(1<<19) != 0 {
 		p.int(int64(v.Read))
 	}
 }
@@ -226,33 +238,40 @@ func (u *unpacker) unpackJobState(v *jobstate.JobState) {
 		}
 	}
 	if set&(1<<11) != 0 {
+		v.Usual = new(jobstate.Usual)
+		u.unpackUsual(v.Usual)
+	}
+	if set&(1<<12) != 0 {
+		v.Continued = time.Time(u.time())
+	}
+	if set&(1<<13) != 0 {
 		v.Owed = new(jobstate.Owed)
 		u.unpackOwed(v.Owed)
 	}
-	if set&(1<<12) != 0 {
+	if set&(1<<14) != 0 {
 		v.Stall = new(jobstate.Stall)
 		u.unpackStall(v.Stall)
 	}
-	if set&(1<<13) != 0 {
+	if set&(1<<15) != 0 {
 		v.Watch = new(jobstate.Watch)
 		u.unpackWatch(v.Watch)
 	}
-	if set&(1<<14) != 0 {
+	if set&(1<<16) != 0 {
 		v.Seen = unpackList[jobstate.Seen](u)
 		for i := range v.Seen {
 			u.unpackSeen(&v.Seen[i])
 		}
 	}
-	if set&(1<<15) != 0 {
+	if set&(1<<17) != 0 {
 		v.Requests = unpackList[string](u)
 		for i := range v.Requests {
 			v.Requests[i] = string(u.text())
 		}
 	}
-	if set&(1<<16) != 0 {
+	if set&(1<<18) != 0 {
 		v.Step = int64(u.int())
 	}
-	if set&(1<<17) != 0 {
+	if set&(1<<19) != 0 {
 		v.Read = int64(u.int())
 	}
 }
@@ -348,11 +367,14 @@ func (p *packer) packSummary(v *jobstate.Summary) {
 	if v.Took != 0 {
 		set |= 1 << 5
 	}
-	if v.OtherParams != false {
+	if v.Outage != 0 {
 		set |= 1 << 6
 	}
-	if v.Repeat != false {
+	if v.OtherParams != false {
 		set |= 1 << 7
+	}
+	if v.Repeat != false {
+		set |= 1 << 8
 	}
 	p.bits(set)
 	if set&(1<<0) != 0 {
@@ -372,6 +394,38 @@ func (p *packer) packSummary(v *jobstate.Summary) {
 	}
 	if set&(1<<5) != 0 {
 		p.duration(time.Duration(v.Took))
+	}
+	if set&(1<<6) != 0 {
+		p.duration(time.Duration(v.Outage))
+	}
+}
+
+func (p *packer) packUsual(v *jobstate.Usual) {
+	var set uint64
+	if !v.Week.IsZero() {
+		set |= 1 << 0
+	}
+	if len(v.Took) > 0 {
+		set |= 1 << 1
+	}
+	if len(v.Waited) > 0 {
+		set |= 1 << 2
+	}
+	p.bits(set)
+	if set&(1<<0) != 0 {
+		p.time(time.Time(v.Week))
+	}
+	if set&(1<<1) != 0 {
+		p.int(int64(len(v.Took)))
+		for i := range v.Took {
+			p.int(int64(v.Took[i]))
+		}
+	}
+	if set&(1<<2) != 0 {
+		p.int(int64(len(v.Waited)))
+		for i := range v.Waited {
+			p.int(int64(v.Waited[i]))
+		}
 	}
 }
 
@@ -433,14 +487,17 @@ func (p *packer) packStall(v *jobstate.Stall) {
 	if v.Running != false {
 		set |= 1 << 5
 	}
-	if v.Reason != "" {
+	if v.Hung != false {
 		set |= 1 << 6
 	}
-	if v.Dependency != "" {
+	if v.Reason != "" {
 		set |= 1 << 7
 	}
-	if v.DependencyRun != "" {
+	if v.Dependency != "" {
 		set |= 1 << 8
+	}
+	if v.DependencyRun != "" {
+		set |= 1 << 9
 	}
 	p.bits(set)
 	if set&(1<<0) != 0 {
@@ -458,13 +515,13 @@ func (p *packer) packStall(v *jobstate.Stall) {
 	if set&(1<<4) != 0 {
 		p.int(int64(v.Attempt))
 	}
-	if set&(1<<6) != 0 {
+	if set&(1<<7) != 0 {
 		p.text(string(v.Reason))
 	}
-	if set&(1<<7) != 0 {
+	if set&(1<<8) != 0 {
 		p.text(string(v.Dependency))
 	}
-	if set&(1<<8) != 0 {
+	if set&(1<<9) != 0 {
 		p.id(run.ID(v.DependencyRun))
 	}
 }
@@ -525,8 +582,11 @@ func (p *packer) packWatch(v *jobstate.Watch) {
 	if !v.NoSuccess.IsZero() {
 		set |= 1 << 17
 	}
-	if v.Unmuted != false {
+	if !v.Corrected.IsZero() {
 		set |= 1 << 18
+	}
+	if v.Unmuted != false {
+		set |= 1 << 19
 	}
 	p.bits(set)
 	if set&(1<<0) != 0 {
@@ -597,6 +657,9 @@ func (p *packer) packWatch(v *jobstate.Watch) {
 	}
 	if set&(1<<17) != 0 {
 		p.time(time.Time(v.NoSuccess))
+	}
+	if set&(1<<18) != 0 {
+		p.time(time.Time(v.Corrected))
 	}
 }
 
@@ -673,10 +736,32 @@ func (u *unpacker) unpackSummary(v *jobstate.Summary) {
 		v.Took = time.Duration(u.duration())
 	}
 	if set&(1<<6) != 0 {
-		v.OtherParams = true
+		v.Outage = time.Duration(u.duration())
 	}
 	if set&(1<<7) != 0 {
+		v.OtherParams = true
+	}
+	if set&(1<<8) != 0 {
 		v.Repeat = true
+	}
+}
+
+func (u *unpacker) unpackUsual(v *jobstate.Usual) {
+	set := u.bits()
+	if set&(1<<0) != 0 {
+		v.Week = time.Time(u.time())
+	}
+	if set&(1<<1) != 0 {
+		v.Took = unpackList[int](u)
+		for i := range v.Took {
+			v.Took[i] = int(u.int())
+		}
+	}
+	if set&(1<<2) != 0 {
+		v.Waited = unpackList[int](u)
+		for i := range v.Waited {
+			v.Waited[i] = int(u.int())
+		}
 	}
 }
 
@@ -723,12 +808,15 @@ func (u *unpacker) unpackStall(v *jobstate.Stall) {
 		v.Running = true
 	}
 	if set&(1<<6) != 0 {
-		v.Reason = string(u.text())
+		v.Hung = true
 	}
 	if set&(1<<7) != 0 {
-		v.Dependency = string(u.text())
+		v.Reason = string(u.text())
 	}
 	if set&(1<<8) != 0 {
+		v.Dependency = string(u.text())
+	}
+	if set&(1<<9) != 0 {
 		v.DependencyRun = run.ID(u.id())
 	}
 }
@@ -805,6 +893,9 @@ func (u *unpacker) unpackWatch(v *jobstate.Watch) {
 		v.NoSuccess = time.Time(u.time())
 	}
 	if set&(1<<18) != 0 {
+		v.Corrected = time.Time(u.time())
+	}
+	if set&(1<<19) != 0 {
 		v.Unmuted = true
 	}
 }

@@ -1,0 +1,114 @@
+package jobstate
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/admission"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
+)
+
+// UsualWeeks bounds the lists of Usual. The first week is not over, so they cover at least five.
+const UsualWeeks = 6
+
+const week = 7 * 24 * time.Hour
+
+// Usual has the longest success and the longest wait of each of the last weeks in which a job has succeeded, newest
+// first, in seconds. The ten last results of a poller cover minutes, and would never show its nightly batch.
+type Usual struct {
+	// Week is when the newest week began.
+	Week   time.Time `json:"week" clock:"limit"`
+	Took   []int     `json:"took_s,omitempty" bound:"jobstate.UsualWeeks,job.MaxDuration/time.Second"`
+	Waited []int     `json:"waited_s,omitempty" bound:"jobstate.UsualWeeks,job.MaxDuration/time.Second"`
+}
+
+// LongestSuccess returns the longest success among the last results and in the last weeks, or zero if none is known.
+func (st *JobState) LongestSuccess() time.Duration {
+	took := longestOf(cmp.Or(st.Usual, &Usual{}).Took)
+	for i := range st.Recent {
+		if r := &st.Recent[i]; r.Succeeded() {
+			took = max(took, r.Took)
+		}
+	}
+	return took
+}
+
+// LongestWait is like LongestSuccess, for the time from a due time to the start of its successful attempt.
+func (st *JobState) LongestWait() time.Duration {
+	waited := longestOf(cmp.Or(st.Usual, &Usual{}).Waited)
+	for i := range st.Recent {
+		if r := &st.Recent[i]; r.Succeeded() && r.ID == run.NewID(st.Job, r.Due, "") {
+			waited = max(waited, r.waited())
+		}
+	}
+	return waited
+}
+
+func longestOf(seconds []int) (longest time.Duration) {
+	for _, s := range seconds {
+		longest = max(longest, time.Duration(s)*time.Second)
+	}
+	return longest
+}
+
+// waited returns how long after its due time the last attempt of r started, apart from outages.
+func (r *Summary) waited() time.Duration {
+	return min(r.EndedAt.Sub(r.Due)-r.Took-r.Outage, job.MaxDuration)
+}
+
+// learnFrom takes outages and suspensions out of the success of a, and adds it to Usual. Otherwise one
+// run that was caught up after a weekend would hide all hangs for five weeks.
+func (st *JobState) learnFrom(a *Active, sum *Summary) {
+	sum.Took = max(sum.Took-a.Suspended, 0)
+	took := sum.Took
+	if took == 0 && a.Running() { // a worker need not report the duration
+		took = min(sum.EndedAt.Sub(a.RunningSince()), job.MaxDuration)
+	}
+	var waited time.Duration
+	if !a.Trigger.Manual() && !a.IsChild() {
+		from := instant.Latest(a.Due, instant.Latest(st.Continued, st.Clock.CaughtUp))
+		waited = min(max(cmp.Or(a.Started, sum.EndedAt.Add(-sum.Took)).Sub(from), 0), job.MaxDuration)
+		if outage := sum.waited() - waited; outage > admission.Grace {
+			sum.Outage = outage.Truncate(time.Millisecond)
+		}
+	}
+	if st.Usual == nil && max(took, waited) < time.Second { // most of a million jobs need no memory for this
+		return
+	}
+	st.Usual = cmp.Or(st.Usual, &Usual{})
+	st.Usual.add(took, waited, sum.EndedAt)
+}
+
+func (u *Usual) add(took, waited time.Duration, at time.Time) {
+	newWeek := at.Sub(u.Week) >= week
+	if newWeek {
+		u.Week = at.Truncate(time.Second).UTC()
+	}
+	with := func(seconds []int, d time.Duration) []int {
+		if newWeek || len(seconds) == 0 {
+			seconds = append([]int{0}, seconds[:min(len(seconds), UsualWeeks-1)]...)
+		}
+		seconds[0] = max(seconds[0], int(d/time.Second))
+		return seconds
+	}
+	u.Took, u.Waited = with(u.Took, took), with(u.Waited, waited)
+}
+
+// RunningSince returns the start of a, moved by the time in which its command could not run.
+func (a *Active) RunningSince() time.Time { return a.Started.Add(a.Suspended) }
+
+// NoteSuspended takes a period in which the command of a could not run. A new owner may learn of it again.
+func (a *Active) NoteSuspended(from, to time.Time) {
+	if !a.Running() || a.Started.After(from) {
+		return
+	}
+	from = instant.Latest(from, a.SuspendedUntil)
+	if to.After(from) {
+		a.Suspended, a.SuspendedUntil = (a.Suspended + min(to.Sub(from), maxSuspended-a.Suspended)).Truncate(time.Millisecond), to.UTC()
+	}
+}
+
+// maxSuspended exceeds the error of a clock that has started in 1970.
+const maxSuspended = 100 * 365 * 24 * time.Hour
