@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -12,7 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/test/sim/check"
 )
 
-// WithHolds returns a world in which operators drain workers, pause jobs for a while, skip due
+// WithHolds returns a world in which operators drain workers, pause or hold jobs for a while, skip due
 // times and mute jobs. Of three seeds, one has needs, and one has each and locks.
 func WithHolds(seed uint64) Config {
 	c := []func(uint64) Config{Small, WithGraph, WithHosts}[seed%3](seed)
@@ -29,13 +30,15 @@ func (p *users) hold() {
 	w.after(time.Second+w.upTo(20*time.Second), p.hold)
 
 	name, soon := pick(w, p.names...), w.real(w.now+time.Second+w.upTo(90*time.Second))
-	switch w.rng.IntN(8) {
+	switch w.rng.IntN(11) {
 	case 0, 1:
 		p.request(run.Request{Type: run.RequestPause, Job: name, Until: soon})
 	case 2:
 		p.request(run.Request{Type: run.RequestMute, Job: name, Until: soon})
 	case 3:
 		p.drain(pick(w, w.workers...))
+	case 4, 5, 6:
+		p.holdJob(name)
 	default:
 		p.skip(name)
 	}
@@ -67,6 +70,20 @@ func (p *users) drain(k *worker) {
 	}
 	request.Undo = true
 	w.after(lasts, func() { p.insist(request) })
+}
+
+// holdJob holds a job for up to a minute. The holds of a job may overlap.
+func (p *users) holdJob(name string) {
+	w := p.w
+	request := run.Request{Type: run.RequestHold, Job: name, Hold: fmt.Sprint("deploy-", w.serial())}
+	lasts := time.Second + w.upTo(min(pick(w, 5*time.Second, time.Minute), w.cfg.Span-w.now))
+	w.recordFault(check.FaultDrain, lasts)
+	if w.coin() {
+		request.Until = w.real(w.now + lasts)
+	} else {
+		w.after(lasts, func() { p.insist(run.Request{Type: run.RequestRelease, Job: name, Hold: request.Hold}) })
+	}
+	p.request(request)
 }
 
 // insist sends a request as soon as Kafka is there.
@@ -109,7 +126,7 @@ func (s *scheduler) drains() (all []member.Drain) {
 type HoldFault struct {
 	Breaks check.Rule
 
-	ForgetSkip, EndlessPause, TellNoWorker bool
+	ForgetSkip, EndlessPause, TellNoWorker, NoRecall bool
 }
 
 // holdMutants returns the planted faults that the simulator must find in the worlds of WithHolds.
@@ -118,6 +135,7 @@ func holdMutants() []Mutant {
 		{Name: "forget-skip", What: "a take-over forgets the due time to skip", Holds: HoldFault{Breaks: check.RuleHeld, ForgetSkip: true}, Trap: skipBeforeTakeOver},
 		{Name: "endless-pause", What: "a take-over forgets the end of a pause", Holds: HoldFault{Breaks: check.RuleExplanation, EndlessPause: true}, Trap: pauseBeforeTakeOver},
 		{Name: "tell-no-worker", What: "a worker is not told of its drain", Holds: HoldFault{Breaks: check.RuleDrained, TellNoWorker: true}, In: withStagedRuns, Trap: drainBusyWorker},
+		{Name: "hold-without-recall", What: "a hold leaves staged runs with their workers", Holds: HoldFault{Breaks: check.RuleHeld, NoRecall: true}, In: withStagedRuns},
 	}
 }
 
@@ -131,6 +149,9 @@ func (f *HoldFault) state(st *jobstate.JobState) {
 }
 
 func (f *HoldFault) effects(e *shard.Effects) {
+	if f.NoRecall {
+		e.Control = slices.DeleteFunc(e.Control, func(c run.Control) bool { return c.Reason == run.ReasonHeld })
+	}
 	if f.TellNoWorker {
 		e.Control = slices.DeleteFunc(e.Control, func(c run.Control) bool { return c.Type == run.ControlDrain })
 	}

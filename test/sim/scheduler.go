@@ -103,6 +103,7 @@ func (s *scheduler) mono() time.Duration { return s.w.now - s.born }
 
 // readClock returns what the scheduler has seen of its clock.
 func (s *scheduler) readClock() wallclock.Evidence {
+	s.clock.ObserveSuspended(s.wall(), s.suspended)
 	s.clock.Observe(s.wall(), s.w.now+s.suspended)
 	return s.clock.Evidence
 }

@@ -169,8 +169,7 @@ func (t *term) load(recs []record, _ int64) {
 	all := make([]jobstate.JobState, 0, len(states))
 	for _, st := range states {
 		// Records from a real log are copies that belong to the core.
-		st.Active, st.Deferred = slices.Clone(st.Active), slices.Clone(st.Deferred)
-		st.Recent, st.Requests, st.Backfills = slices.Clone(st.Recent), slices.Clone(st.Requests), slices.Clone(st.Backfills)
+		st = jobstate.Snapshot(st)
 		all = append(all, t.w.mutant.state(t.w.reread(st), t.s.wall()))
 	}
 	slices.SortFunc(all, func(a, b jobstate.JobState) int { return strings.Compare(a.Job, b.Job) })

@@ -8,7 +8,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// FaultDrain is the name of the Fault that stands for a drain, during which runs can be late.
+// FaultDrain is the name of the Fault that stands for a drain or a named hold, during which runs can be late.
 const FaultDrain = "drain"
 
 const (
@@ -18,13 +18,15 @@ const (
 	heardAtLast = claim.HeartbeatStale + tellsWithin
 )
 
-// judgeHolds requires that no run starts in spite of a skip, a timed pause or a drain.
+// judgeHolds requires that no run starts in spite of a skip, a timed pause, a named hold or a drain.
 func (j *judge) judgeHolds() {
 	for _, h := range j.order {
 		j.judgeHeld(h)
+		j.judgeLostInHold(h)
 		for _, l := range h.lines {
 			if l.Word == WordStart {
 				j.judgeDrained(h, l)
+				j.judgeNamedHolds(h, l)
 			}
 		}
 	}
@@ -70,6 +72,40 @@ func (j *judge) judgeDrained(h *history, l *Line) {
 	r := j.lastRequest(run.WorkerKey(l.Host), l.At, run.RequestDrain)
 	if r != nil && !r.Undo && j.heard(r, l.At) {
 		j.addViolation(RuleDrained, h, l.At, "it started on %s, which was drained at %s", l.Host, stamp(r.Acted))
+	}
+}
+
+// judgeNamedHolds requires that no command starts once the workers have heard of a hold of its job.
+func (j *judge) judgeNamedHolds(h *history, l *Line) {
+	if b := j.jobs[h.job]; b == nil || j.wasDeleted(b) {
+		return
+	}
+	by := l.At.Add(j.e.Limits.Skew)
+	for i := range j.e.Requests {
+		r := &j.e.Requests[i]
+		if r.Type != run.RequestHold || r.Job != h.job || !j.heard(r, l.At) {
+			continue
+		}
+		expired := !r.Until.IsZero() && !r.Until.After(by)
+		released := slices.ContainsFunc(j.e.Requests, func(end Request) bool {
+			return end.Type == run.RequestRelease && end.Hold == r.Hold && !end.At.After(by)
+		})
+		if !expired && !released {
+			j.addViolation(RuleHeld, h, l.At, "it started on %s during the hold %s", l.Host, r.Hold)
+		}
+	}
+}
+
+// judgeLostInHold requires that a hold only costs first attempts of the schedule. A short one costs none, unless it has a start_deadline.
+func (j *judge) judgeLostInHold(h *history) {
+	for _, ev := range h.events {
+		if ev.Type != run.EventEnded || !run.Reason(ev.Reason).Is(run.ReasonHeld) {
+			continue
+		}
+		short := ev.At.Sub(h.due) < grace && ev.MissedBy != run.MissedByStartDeadline
+		if short || ev.Attempt > 1 || ev.Trigger.Manual() {
+			j.addViolation(RuleHeld, h, ev.At, "a hold has ended attempt %d of a %s run", ev.Attempt, ev.Trigger)
+		}
 	}
 }
 

@@ -98,7 +98,8 @@ func (j *judge) dueTimes(b *jobRecord, manual bool) []*dueTime {
 			for _, due := range t.dues {
 				if root := j.timing(b, due); !due.Before(span.Due) && !due.After(span.Through) && (root == nil || root.hasDueTime(due)) {
 					d := at(due)
-					d.doubtful, d.results = root == nil, append(d.results, result{state: run.StateSkipped, at: span.At, superseded: superseded(&span)})
+					d.doubtful = root == nil || run.Reason(span.Reason).Is(run.ReasonUpstreamNotDue)
+					d.results = append(d.results, result{state: run.StateSkipped, at: span.At, superseded: superseded(&span)})
 				}
 			}
 		}
@@ -131,7 +132,7 @@ func superseded(ev *run.Event) bool {
 	}
 	return slices.Contains([]string{
 		run.ReasonMissed, run.ReasonOverlap, run.ReasonReplaced, run.ReasonQueueFull, run.ReasonStartDeadline, run.ReasonNoWorker,
-		run.ReasonNoLabel, run.ReasonDrained, run.ReasonHostsMissed, run.ReasonLock,
+		run.ReasonNoLabel, run.ReasonDrained, run.ReasonHeld, run.ReasonHostsMissed, run.ReasonLock,
 	}, reason)
 }
 

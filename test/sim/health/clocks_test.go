@@ -53,10 +53,15 @@ func (w *world) startBehind(*facts) {
 
 // suspend stops the machine for a while, with its commands.
 func (w *world) suspend(*facts) {
-	long := w.upTo(3*w.period + time.Minute)
+	long := 2*time.Second + w.upTo(3*w.period+time.Minute)
 	w.say("SUSPEND")
 	w.outages.start(w.now, w.now.Add(long))
+	w.suspends.start(w.now, w.now.Add(long))
+	w.clock.ObserveSuspended(w.wall(), w.suspends.within(begin(), w.now))
+	w.clock.Observe(w.wall(), w.now.Sub(begin()))
 	w.now = w.now.Add(long)
+	w.clock.ObserveSuspended(w.wall(), w.suspends.within(begin(), w.now))
+	w.inbox = append(w.inbox, shard.ClockSeen{Evidence: w.clock.Evidence})
 	for _, a := range w.attempts {
 		if a.command != nil {
 			a.next = a.next.Add(long)

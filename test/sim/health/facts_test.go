@@ -19,6 +19,10 @@ type facts struct {
 	healthy bool
 	usually time.Duration
 	mode    mode
+	// sometimes is how long every batchEvery-th command of a healthy job takes, or zero. With each, that is on one host.
+	sometimes time.Duration
+	// takes replaces both, if it is set.
+	takes func(due time.Time) time.Duration
 	// peers are the jobs that it needs, or whose lock it shares.
 	peers []*facts
 
@@ -37,6 +41,9 @@ type facts struct {
 
 	sent []sentNotice
 }
+
+// batchEvery is more than the ten results that a state keeps.
+const batchEvery = 13
 
 type mode int
 
@@ -146,16 +153,22 @@ func (f *facts) owes(due, now time.Time) bool {
 
 // longest returns more than the time that the job usually needs from a due time to its success.
 func (f *facts) longest() time.Duration {
-	var took, waited time.Duration
+	var took time.Duration
 	for _, c := range f.commands {
 		if c.succeeded() {
 			took = max(took, c.ended.Sub(c.started))
 		}
+	}
+	return f.def.Jitter + f.def.ExpectedDuration + 2*(took+f.longestWait()) + time.Minute
+}
+
+func (f *facts) longestWait() (waited time.Duration) {
+	for _, c := range f.commands {
 		if c.succeeded() && !c.Trigger.Manual() {
 			waited = max(waited, c.started.Sub(c.Due))
 		}
 	}
-	return f.def.Jitter + f.def.ExpectedDuration + 2*(took+waited) + time.Minute
+	return waited
 }
 
 // periods are in order. One without an end lasts for centuries.

@@ -26,11 +26,13 @@ func TestMain(m *testing.M) {
 func TestTheJudgeAgrees(t *testing.T) {
 	number := func(name string) uint64 { return flag.Lookup(name).Value.(flag.Getter).Get().(uint64) }
 	sent, judged := map[job.When]bool{}, 0
+	var open, demanded int
 	for seed := number("first"); seed < number("first")+number("seeds"); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := newWorld(t, seed)
 			w.play()
 			judged += len(w.ids)
+			open, demanded = open+w.stalls[may], demanded+w.stalls[must]
 			for _, f := range w.jobs {
 				for _, n := range f.sent {
 					sent[n.When] = true
@@ -39,6 +41,7 @@ func TestTheJudgeAgrees(t *testing.T) {
 		})
 	}
 	t.Logf("figure: the judge agrees with %d histories and their %d notices", number("seeds"), judged)
+	t.Logf("figure: where a stall is not ruled out, the judge demands it %d times and leaves it open %d times", demanded, open)
 	for _, when := range job.Whens() {
 		require.True(t, sent[when] || when == job.WhenRecovered || number("seeds") < 100, "no target has got %s", when)
 	}
@@ -78,7 +81,7 @@ func (w *world) play() {
 		w.turn, w.turn, w.turn, w.turn, w.turn, w.failOver,
 	}
 	if w.sometimes(2) {
-		actions = append(actions, w.outage, w.drain)
+		actions = append(actions, w.outage, w.drain, w.hold)
 	}
 	if w.sometimes(3) {
 		actions = append(actions, w.jumpAhead, w.startBehind, w.suspend)
@@ -109,7 +112,7 @@ func (w *world) addJobs() {
 	a, b, fine, also := w.drawJob("a", false), w.drawJob("b", false), w.drawJob("fine", true), w.drawJob("fine-too", true)
 	w.jobs = []*facts{a, b, fine, also}
 	frequent := w.period <= time.Hour
-	switch choice := w.IntN(3); {
+	switch choice := w.IntN(4); {
 	case frequent && choice == 0:
 		b.def.Needs, b.def.Timers, b.peers = []job.Need{{Job: "a"}}, nil, []*facts{a}
 		b.def.ExceptOn = a.def.ExceptOn
@@ -119,6 +122,12 @@ func (w *world) addJobs() {
 		fine.def.Lock, also.def.Lock = "two", "two"
 		for _, f := range w.jobs {
 			f.def.LockPermits = 1
+		}
+	case frequent && choice == 2: // a poller with a regular batch, and a job that is slow on one host at a time
+		also.def.Each, also.def.Timeout = job.EachWorker, 100*w.period
+		for _, f := range []*facts{fine, also} {
+			f.sometimes, f.def.Overlap = 2*w.period+70*time.Second, job.OverlapSkip
+			f.def.DoneBy, f.def.ExpectSuccessWithin, f.def.ExpectedDuration = "", 0, 0
 		}
 	case frequent: // it overlaps by design
 		fine.usually, fine.def.Overlap = 5*w.period/2, pick(w, job.OverlapSkip, job.OverlapAllow)

@@ -6,7 +6,6 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 type verdict int
@@ -37,6 +36,7 @@ func (w *world) verdicts(f *facts) map[job.When]verdict {
 // judgeShown compares what commands and pages show with the verdicts.
 func (w *world) judgeShown(f *facts, shown *admin.JobState, v map[job.When]verdict) {
 	h := shown.Health()
+	w.stalls[v[job.WhenStalled]]++
 	w.must(v[job.WhenFailing] != must || h.Failing, f, "a failure is hidden")
 	w.must(v[job.WhenFailing] != mustNot || !h.Failing, f, "failing is false")
 	w.must(v[job.WhenStalled] != must || !h.Is("ok"), f, "it does not do its work, and looks fine")
@@ -68,38 +68,8 @@ func (w *world) mayFailUnstarted(f *facts) bool {
 }
 
 // undisturbed reports whether the job always succeeds, and no outage or drain has been in its way.
-func (w *world) undisturbed(f *facts) bool { return f.healthy && len(w.outages)+len(w.drains) == 0 }
-
-// stalled: two due times have passed without a result, and more time than the job needs.
-func (w *world) stalled(f *facts) verdict {
-	result := f.lastEnd(func(c *command) bool { return c.succeeded() || c.state == run.StateFailed && c.last })
-	quiet, patience := latest(result, w.outages.lastEnd(w.now), w.drains.lastEnd(w.now), w.tookOver), time.Duration(0)
-	for _, j := range append([]*facts{f}, f.peers...) {
-		quiet = latest(quiet, j.asked, j.pauses.lastEnd(w.now))
-		patience += j.longest()
-		if j != f { // its dependency may have made progress, or have paused itself
-			quiet = latest(quiet, j.lastStart().Add(time.Minute))
-		}
-		if j != f && j.mayPauseItself() {
-			quiet = w.now
-		}
-	}
-	// The run after a dropped one gets its time too, and a run that has only just started.
-	dues := f.duesAfter(quiet)
-	certain := len(dues) > 2 && w.now.After(latest(dues[2], dues[1].Add(f.def.StartDeadline)).Add(patience+w.period))
-	if len(dues) > 1 {
-		first := f.firstOf(dues[0])
-		if first != nil && first.ended.IsZero() {
-			certain = w.now.After(first.started.Add(patience))
-		}
-	}
-
-	owed := slices.DeleteFunc(slices.Clone(f.duesAfter(f.lastSuccessEverywhere())), func(due time.Time) bool { return !f.mayOwe(due) })
-	possible := len(owed) > 1 && w.now.Sub(owed[0]) >= max(time.Minute, f.def.ExpectedDuration) && !f.pauses.at(w.now)
-	hasShownItsTime := f.any(func(c *command) bool { return c.succeeded() && !c.Trigger.Manual() })
-	timeIsKnown := f.def.ExpectedDuration > 0 || hasShownItsTime
-	mayLoseDueTimes := !f.healthy || len(w.outages) > 0
-	return verdictOf(certain, possible && (mayLoseDueTimes || !timeIsKnown))
+func (w *world) undisturbed(f *facts) bool {
+	return f.healthy && f.sometimes == 0 && len(w.outages)+len(w.drains) == 0
 }
 
 // noSuccess: the limit has passed, without the time of pauses and skips.
@@ -109,6 +79,9 @@ func (w *world) noSuccess(f *facts) verdict {
 		return mustNot
 	}
 	success := f.lastEnd((*command).succeeded)
+	if w.outages.at(success) { // by a clock that was ahead, so Belfry only knows that it came before the correction
+		success = latest(success, f.corrected)
+	}
 	if f.def.Each != "" { // a run on several hosts ends when a scheduler has heard from all
 		success = latest(success, w.outages.lastEnd(w.now))
 	}

@@ -16,6 +16,13 @@ func mutants() []mutant {
 	return []mutant{
 		{"a hung job looks fine", "health/stall.go", "if !c.stalled(c.now) {", "if true {", "looks fine|not told of stalled"},
 		{"a slow job is stalled", "health/stall.go", "usual := j.usual()", "usual := usualTime{}", "stalled is false"},
+		{"a hang on one host looks fine", "health/stall_run.go", "if !a.IsChild() || a.Trigger", "if true || a.Trigger", "looks fine|not told of stalled"},
+		{"expected_duration does not limit a run", "health/stall_run.go", "max(hungExpectedFactor*", "max(1000*", "looks fine|not told of stalled"},
+		{"the usual time does not limit a run", "health/stall_run.go", "case took > 0 &&", "case false &&", "looks fine|not told of stalled"},
+		{"only ten runs are remembered", "jobstate/usual.go", "st.Usual.add(took, waited,", "st.Usual.add(0, waited,", "stalled is false"},
+		{"a suspend counts as running", "shard/wake.go", "s.noteSuspended(in.Evidence.Skipped)", "", "(stalled|long) is false"},
+		{"a hold lets retries start", "admission/rules.go", "&& !r.Takeover", "&& !r.Retry", "starts during a hold"},
+		{"a forgotten hold is not late", "health/hold.go", "HoldForgottenAfter = time.Hour", "HoldForgottenAfter = 1000 * time.Hour", "not told of the hold"},
 		{"an old backfill hides a failure", "jobstate/results.go", "r.Succeeded() && !r.Repeat", "r.Succeeded()", "a failure is hidden"},
 		{"an old requeue resolves a failure", "jobstate/job.go", "sum.Repeat && sum.Succeeded()", "false", "recovered is false|not told of failing"},
 		{"a deadline needs a rule", "health/job.go", " || hasDeadline(def)\n", "\n", "a missed deadline is hidden"},

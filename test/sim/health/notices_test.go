@@ -89,10 +89,13 @@ func (w *world) mayBeTrue(f *facts, n *run.Notice) bool {
 	case job.WhenOutput:
 		return ran(func(c *command) bool { return c.state == run.StateFailed })
 	case job.WhenLate:
+		if w.holds.at(w.now) {
+			return n.Run == "" && w.mayBeForgotten(f)
+		}
 		return !w.now.Before(n.Until) && (n.Host != "" || !ran(func(c *command) bool { return c.started.Before(n.Until) }))
 	case job.WhenLong:
 		return ran(func(c *command) bool {
-			return cmp.Or(c.ended, w.now).Sub(c.started) >= cmp.Or(f.def.ExpectedDuration, f.usually+1)
+			return w.ran(c, time.Time{}) >= cmp.Or(f.def.ExpectedDuration, f.usually+1)
 		})
 	case job.WhenMissed:
 		return !w.undisturbed(f) && (f.def.Each != "" || f.firstOf(n.Due) == nil)
@@ -123,7 +126,10 @@ func (w *world) resolve(f *facts, n *run.Notice) {
 func (w *world) judgeTargets(f *facts, v map[job.When]verdict) {
 	success := f.lastSuccessEverywhere()
 	for _, n := range f.sent {
-		w.must(n.resolved || !n.At.Before(success), f, "the %s of %s is not resolved", n.When, n.target)
+		hungMeanwhile := n.When == job.WhenStalled && f.any(func(c *command) bool {
+			return success.Sub(c.started) >= time.Minute && !cmp.Or(c.ended, w.now).Before(success) && !c.ownSuccess()
+		})
+		w.must(n.resolved || hungMeanwhile || !n.At.Before(success), f, "the %s of %s is not resolved", n.When, n.target)
 	}
 	for i := 0; i < len(f.def.Notify) && !f.mutes.at(w.now); i++ {
 		rule := &f.def.Notify[i]
@@ -155,7 +161,7 @@ func (w *world) judgeConditions(f *facts, rule *job.Notify, v map[job.When]verdi
 func (w *world) judgeRuns(f *facts, rule *job.Notify) {
 	for _, c := range f.commands {
 		justEnded := c.ended.After(w.rested) && c.ended.After(f.mutes.lastEnd(w.now))
-		long := c.ended.IsZero() && f.def.ExpectedDuration > 0 && w.now.Sub(latest(c.started, f.corrected)) > f.def.ExpectedDuration
+		long := c.ended.IsZero() && f.def.ExpectedDuration > 0 && w.ran(c, f.corrected) > f.def.ExpectedDuration
 		if c.Trigger == run.TriggerBackfill || !justEnded && !long {
 			continue
 		}

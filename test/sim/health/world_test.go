@@ -34,24 +34,30 @@ type world struct {
 	t   *testing.T
 	now time.Time
 	// skew is how far the clock of the shard and its workers is ahead of now.
-	skew  time.Duration
-	clock wallclock.Watch
-	trace []string
+	skew     time.Duration
+	clock    wallclock.Watch
+	trace    []string
+	compiler *job.Compiler
 
 	core     *shard.Shard
 	states   map[string]jobstate.JobState
 	timers   map[string][]byte
-	log      []run.Logged
+	log      []*run.Logged // nil before what a new owner has replayed
 	read     int
 	inbox    []shard.Input
 	attempts []*attempt
 
-	jobs            []*facts
-	outages, drains periods
+	jobs []*facts
+	// drains includes the holds of all jobs, and outages the suspends.
+	outages, suspends, drains, holds periods
+	// stalls counts the verdicts on stalls.
+	stalls [3]int
 	// tookOver is when the shard got its owner, and rested when the judge last found it with nothing to do.
 	tookOver, rested time.Time
 	requests         int
 	ids              map[string]bool // of all notices
+	// onNotice replaces the judge and the trace, for a history that is too long for them.
+	onNotice func(*run.Notice)
 }
 
 // attempt is a run that a worker holds.
@@ -66,7 +72,7 @@ type attempt struct {
 
 func newWorld(t *testing.T, seed uint64) *world {
 	w := &world{
-		Rand: rand.New(rand.NewPCG(seed, 1)), t: t, now: begin(), rested: begin(),
+		Rand: rand.New(rand.NewPCG(seed, 1)), t: t, now: begin(), rested: begin(), compiler: job.NewCompiler(),
 		states: map[string]jobstate.JobState{}, timers: map[string][]byte{}, ids: map[string]bool{},
 	}
 	w.takeOver()
@@ -82,7 +88,9 @@ func (w *world) job(name string) *facts {
 func stamp(at time.Time) string { return at.Format("06-01-02 15:04:05.0") }
 
 func (w *world) say(format string, args ...any) {
-	w.trace = append(w.trace, stamp(w.now)+" "+fmt.Sprintf(format, args...))
+	if w.onNotice == nil {
+		w.trace = append(w.trace, stamp(w.now)+" "+fmt.Sprintf(format, args...))
+	}
 }
 
 func (w *world) must(ok bool, j *facts, format string, args ...any) {
@@ -106,8 +114,9 @@ func (w *world) takeOver() {
 		w.core.Restore(&st)
 	}
 	for _, r := range w.log[from:] {
-		w.core.Replay(r)
+		w.core.Replay(*r)
 	}
+	clear(w.log[:from])
 	w.core.EndReplay(int64(w.read), from)
 	for _, j := range w.jobs {
 		w.inbox = append(w.inbox, shard.JobChanged{Name: j.def.Name, Job: new(j.def), Replayed: true})
@@ -123,19 +132,21 @@ func (w *world) takeOver() {
 func (w *world) heartbeats() (in shard.Heartbeats) {
 	for i, name := range hosts() {
 		slots := member.Slots{Free: 1000, Partitions: []int32{int32(i)}}
-		if w.drains.at(w.now) {
+		if w.drained() {
 			slots = member.Slots{}
 		}
 		in.Workers = append(in.Workers, member.Member{Status: member.StatusLive, Heartbeat: member.Heartbeat{
 			ID: name, Incarnation: 1, Role: member.RoleWorker, Cluster: topic.DefaultCluster, Reads: job.NewestVersion,
-			Runs: slots, Retries: slots, Drained: w.drains.at(w.now),
+			Runs: slots, Retries: slots, Drained: w.drained(),
 		}})
 	}
 	return in
 }
 
+func (w *world) drained() bool { return w.drains.at(w.now) && !w.holds.at(w.now) }
+
 func (w *world) append(ev run.Event) {
-	w.log = append(w.log, run.Logged{Event: ev, Offset: int64(len(w.log))})
+	w.log = append(w.log, &run.Logged{Event: ev, Offset: int64(len(w.log))})
 }
 
 // step lets the shard take its inputs, and passes its effects to the judge and the workers.
@@ -143,7 +154,7 @@ func (w *world) step() {
 	inputs, reports := w.inbox, w.log[w.read:]
 	w.inbox, w.read = nil, len(w.log)
 	for _, r := range reports {
-		inputs = append(inputs, shard.Reported(r))
+		inputs = append(inputs, shard.Reported(*r))
 	}
 	f := w.core.Step(append(inputs, shard.EventsRead{Next: int64(w.read)}, shard.TimersRead{AsOf: w.wall()}), w.wall())
 	topic.EncodeTimers(&f, func(key string, value []byte, _ error) { w.timers[key] = value })
@@ -153,8 +164,8 @@ func (w *world) step() {
 	for _, name := range f.Forget {
 		delete(w.states, name)
 	}
-	for _, j := range w.jobs {
-		j.passUntil(w.now)
+	for i := 0; w.onNotice == nil && i < len(w.jobs); i++ {
+		w.jobs[i].passUntil(w.now)
 	}
 	for _, ev := range f.Events {
 		w.append(ev)
@@ -166,6 +177,10 @@ func (w *world) step() {
 	for i := range f.Notices {
 		n := &f.Notices[i]
 		w.say("  NOTICE %s of %s %.4s to %v, muted %v, resolve %v, until %s", n.When, n.Job, n.Run, n.To, n.Muted, n.Resolve, stamp(n.Until))
+		if w.onNotice != nil {
+			w.onNotice(n)
+			continue
+		}
 		w.judgeNotice(w.job(n.Job), n)
 	}
 	for _, c := range f.Control {
@@ -217,7 +232,7 @@ func (w *world) passUntil(until time.Time) {
 			w.step()
 			continue
 		}
-		if w.skew == 0 {
+		if w.skew == 0 && w.onNotice == nil {
 			w.core.States(w.judge)
 		}
 		w.rested = w.now
@@ -239,14 +254,14 @@ func (w *world) judge(st jobstate.JobState) {
 	f.passUntil(w.now)
 	shown := admin.JobState{JobStatus: admin.JobStatus{Job: topic.Job{Job: f.def}, Paused: st.Paused || f.def.Paused}}
 	copied := shown
-	shown.Judge(nil, &st, w.now)
+	shown.Judge(w.compiler, &st, w.now)
 	v := w.verdicts(f)
 	w.judgeShown(f, &shown, v)
 	w.judgeTargets(f, v)
 
 	// Servers take these from the written state, without the later events.
 	written := w.states[st.Job]
-	copied.Judge(nil, &written, w.now)
+	copied.Judge(w.compiler, &written, w.now)
 	w.must(copied.NotInTime == shown.NotInTime && (written.Stall == nil) == (st.Stall == nil), f, "the written state is outdated")
 }
 
@@ -268,7 +283,7 @@ func (w *world) claim(q shard.Enqueue) {
 func (w *world) work() {
 	for _, a := range slices.Clone(w.attempts) {
 		switch {
-		case a.command == nil && w.drains.at(w.now):
+		case a.command == nil && w.drained():
 			w.report(a, run.EventReturned, run.ReasonDraining, nil)
 		case w.now.Before(a.next):
 		case a.command == nil:
@@ -284,12 +299,17 @@ func (w *world) work() {
 // start starts a command. Backfills and requeues mostly work, also while the job is broken.
 func (w *world) start(a *attempt) {
 	f := w.job(a.run.Job)
+	w.must(!w.holds.at(w.now), f, "it starts during a hold")
 	a.command = &command{Run: a.run, started: w.now, last: a.run.Attempt > f.def.Retries}
 	a.result, a.next = run.StateSucceeded, w.now.Add(f.usually)
 	f.commands = append(f.commands, a.command)
 	delete(f.timers, a.run.TimerKey)
 	switch {
 	case !a.command.own() && !w.sometimes(4):
+	case f.takes != nil:
+		a.next = w.now.Add(f.takes(a.run.Due))
+	case f.sometimes > 0 && len(f.commands)%batchEvery == 3:
+		a.next = w.now.Add(f.sometimes)
 	case f.mode == fails:
 		a.result = run.StateFailed
 	case f.mode == hangs:

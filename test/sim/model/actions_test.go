@@ -26,6 +26,8 @@ func (w *world) act() {
 		w.finish()
 	case n < 6 || w.now.Hour() > 8:
 		w.nextDays(pick(w, 1, 1, 1, 1, 1, 3, 5))
+	case w.holds && w.IntN(3) == 0:
+		w.deploy()
 	case w.admission && n < 12:
 		pick(w, w.setTimer, w.repair)(j)
 	case n < 30:

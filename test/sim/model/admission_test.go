@@ -35,6 +35,8 @@ func (w *world) drawLimits(d *job.Job) {
 func (w *world) held(r *modelRun) string {
 	inBlackout := slices.ContainsFunc(r.job.def.Blackouts, func(b job.Blackout) bool { return !w.now.Before(b.From) && w.now.Before(b.To) })
 	switch {
+	case r.job.onHold:
+		return "its job is held"
 	case r.job.paused && (r.isDueTime() || r.timer):
 		return "its job is paused"
 	case inBlackout && (r.isDueTime() || r.timer || r.repair):

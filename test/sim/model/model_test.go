@@ -17,6 +17,7 @@ type modelJob struct {
 	every    int // days; 0 for a job that has the due times of its first need
 	holidays []int
 	paused   bool
+	onHold   bool
 	// results has an entry for each due time that has come and counts.
 	results map[int]*result
 	// owed has the due times that are to get a run and have none yet.

@@ -111,6 +111,8 @@ type features struct {
 	rate             string // of timers
 	// flags adds followers with match: all, done_by, and backfills with all their flags.
 	flags bool
+	// holds adds short deployments.
+	holds bool
 }
 
 func compare(t *testing.T, of func(seed uint64) features) {
@@ -286,6 +288,7 @@ func (w *world) step(o *owner) {
 	topic.EncodeTimers(&f, func(key string, value []byte, _ error) { o.timers[key] = value })
 	given := map[run.ID]map[string]string{}
 	for _, q := range f.Enqueue {
+		w.must(!w.jobs[q.Run.Job].onHold, nil, "%s starts during its hold", q.Run.Job)
 		given[q.Run.ID] = q.Run.Inputs
 	}
 	for _, ev := range f.Events {

@@ -1,0 +1,157 @@
+package health
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// stalled: a command has taken far too long, or two due times have passed without a result, and more time than the job needs.
+func (w *world) stalled(f *facts) verdict {
+	if f.pauses.at(w.now) && !f.mayPauseItself() {
+		return mustNot
+	}
+	least, most := w.longestSuccess(f)
+	watched := w.now.Sub(latest(w.tookOver, f.corrected)) > time.Minute && !f.pauses.at(w.now)
+	certain := watched && (w.hangs(f, most, f.corrected) || w.blocksDueTime(f, most) || w.startsNothing(f, most))
+	return verdictOf(certain || w.makesNoProgress(f), w.hangs(f, least, time.Time{}) || w.mayBeBehind(f, least))
+}
+
+// ran returns how long a command has been running since an instant, without the time in which its machine was suspended.
+func (w *world) ran(c *command, since time.Time) time.Duration {
+	from, to := latest(c.started, since), cmp.Or(c.ended, w.now)
+	return to.Sub(from) - w.suspends.within(from, to)
+}
+
+// longestSuccess returns bounds for the longest success of "about five weeks or ten runs". They are zero if there is none.
+func (w *world) longestSuccess(f *facts) (least, most time.Duration) {
+	const week = 7 * 24 * time.Hour
+	last, newer := f.lastEnd((*command).succeeded), 0
+	for _, c := range slices.Backward(f.commands) {
+		if !c.succeeded() {
+			continue
+		}
+		took := w.ran(c, time.Time{})
+		if last.Sub(c.ended) < 5*week && c.started.After(f.corrected) {
+			least = max(least, took-time.Second)
+		}
+		if f.def.Each != "" { // the run lasts from its first host to its last
+			took = c.ended.Sub(c.Due)
+		}
+		if last.Sub(c.ended) < 8*week || newer < 12 {
+			most = max(most, took+time.Second)
+		}
+		newer++
+	}
+	return least, most
+}
+
+// usualAttempt returns the usual time of a command whose longest success is given.
+func (f *facts) usualAttempt(took time.Duration) time.Duration {
+	return cmp.Or(f.def.ExpectedDuration, took+max(took/2, 30*time.Second))
+}
+
+// hangs reports whether a command has taken far too long since an instant, or keeps its host from the next due time.
+func (w *world) hangs(f *facts, took time.Duration, since time.Time) bool {
+	limit := time.Duration(math.MaxInt64)
+	if expected := f.def.ExpectedDuration; expected > 0 {
+		limit = max(2*expected, expected+time.Minute)
+	} else if f.def.Timeout == 0 && f.any(func(c *command) bool { return c.succeeded() && c.started.After(since) }) {
+		limit = max(5*took, took+time.Hour)
+	}
+	return f.any(func(c *command) bool {
+		if !c.ended.IsZero() {
+			return false
+		}
+		blocksHost := c.Host != "" && f.def.Overlap != job.OverlapAllow && !f.nextDue(c.Due).After(w.now)
+		return w.ran(c, since) >= limit || blocksHost && w.ran(c, since) >= max(time.Minute, f.usualAttempt(took))
+	})
+}
+
+func (c *command) hasResult() bool { return c.succeeded() || c.failed() }
+
+// blocksDueTime reports whether a scheduled run has been running or retrying for too long, and the next one is due.
+func (w *world) blocksDueTime(f *facts, took time.Duration) bool {
+	if f.def.Each != "" {
+		return false
+	}
+	result, patience := f.lastEnd((*command).hasResult), f.patience(took)
+	if len(f.def.Needs) > 0 {
+		patience += 2 * (f.peers[0].longest() + w.period)
+	}
+	return f.any(func(c *command) bool {
+		retries := c.state == run.StateFailed && f.def.Overlap != job.OverlapReplace && f.asked.Before(c.started)
+		if c.Trigger.Manual() || c.Attempt > 1 || !c.Due.After(result) || !c.ended.IsZero() && !retries {
+			return false
+		}
+		stopped := latest(f.corrected, w.drains.lastEnd(w.now), w.outages.lastEnd(w.now))
+		owed := func(due time.Time) bool { return f.owes(due, w.now) && due.After(stopped) }
+		return w.now.Sub(latest(c.started, stopped)) > patience && slices.ContainsFunc(f.duesAfter(c.Due), owed)
+	})
+}
+
+// startsNothing reports whether two due times have had their time, and no command has started for them. A lock
+// or an earlier command may be in their way.
+func (w *world) startsNothing(f *facts, took time.Duration) bool {
+	ended := f.lastEnd((*command).hasResult)
+	dues := f.duesAfter(latest(f.lastStart(), ended, f.asked, f.pauses.lastEnd(w.now), w.outages.lastEnd(w.now), w.drains.lastEnd(w.now)))
+	return len(f.def.Needs) == 0 && len(dues) > 1 && w.now.Sub(dues[1]) > f.def.StartDeadline+f.patience(took)
+}
+
+// patience returns the job's usual time from a due time to its result.
+func (f *facts) patience(took time.Duration) time.Duration {
+	return max(time.Minute, f.def.Jitter+3*f.longestWait()/2+f.usualAttempt(took))
+}
+
+// makesNoProgress reports whether several due times have passed without a result, for whatever reason.
+func (w *world) makesNoProgress(f *facts) bool {
+	quiet, patience := latest(f.lastEnd((*command).hasResult), w.outages.lastEnd(w.now), w.drains.lastEnd(w.now), w.tookOver), time.Duration(0)
+	for _, j := range append([]*facts{f}, f.peers...) {
+		quiet = latest(quiet, j.asked, j.pauses.lastEnd(w.now))
+		patience += j.longest()
+		if j != f { // its dependency may have made progress
+			quiet = latest(quiet, j.lastStart().Add(time.Minute))
+		}
+		if j != f && j.mayPauseItself() {
+			return false
+		}
+	}
+	// The run after a dropped one gets its time too, and a run that has only just started.
+	dues := f.duesAfter(quiet)
+	if len(dues) < 2 {
+		return false
+	}
+	if first := f.firstOf(dues[0]); first != nil && first.ended.IsZero() {
+		return w.now.After(first.started.Add(patience))
+	}
+	return len(dues) > 2 && w.now.After(latest(dues[2], dues[1].Add(f.def.StartDeadline)).Add(patience+w.period))
+}
+
+// mayBeBehind reports whether two due times may be owed for longer than the job needs.
+func (w *world) mayBeBehind(f *facts, took time.Duration) bool {
+	onTime := func(c *command) bool { return c.Due.Before(c.ended.Add(time.Minute)) }
+	result := f.lastEnd(func(c *command) bool { return c.own() && c.hasResult() && onTime(c) && f.endedOnAllHosts(c) })
+	owed := slices.DeleteFunc(slices.Clone(f.duesAfter(result)), func(due time.Time) bool { return !f.mayOwe(due) })
+	if len(owed) < 2 || f.pauses.at(w.now) {
+		return false
+	}
+	if w.drains.covers(owed[0], w.now) && len(f.peers) == 0 && !f.any(func(c *command) bool { return c.ended.IsZero() }) && f.def.Retries == 0 {
+		return false
+	}
+	hasShownItsTime := f.any(func(c *command) bool { return c.succeeded() && !c.Trigger.Manual() })
+	mayLoseDueTimes := !f.healthy || f.sometimes > 0 || len(w.outages) > 0
+	if timeIsKnown := f.def.ExpectedDuration > 0 || hasShownItsTime; timeIsKnown && !mayLoseDueTimes {
+		return false
+	}
+	awake := w.now.Sub(owed[0]) - w.suspends.within(owed[0], w.now)
+	return w.now.Sub(owed[0]) >= time.Minute && awake >= f.usualAttempt(took)
+}
+
+// endedOnAllHosts reports whether the due time of c has had its result everywhere.
+func (f *facts) endedOnAllHosts(c *command) bool {
+	return f.def.Each == "" || f.any(func(other *command) bool { return other.Due.Equal(c.Due) && other.Host != c.Host && other.hasResult() })
+}
