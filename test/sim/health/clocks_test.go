@@ -30,6 +30,7 @@ func (w *world) jumpAhead(*facts) {
 	by, until := w.someJump(), w.now.Add(2*time.Second+w.upTo(10*time.Second))
 	w.say("AHEAD by %s", by)
 	w.outages.start(w.now, until)
+	w.ahead.start(w.now, until)
 	w.setClock(by)
 	passed := run.Range{From: w.wall().Add(-time.Minute)}
 	w.passUntil(until)
@@ -74,4 +75,14 @@ func (w *world) setClock(skew time.Duration) {
 	w.skew = skew
 	w.clock.Observe(w.wall(), w.now.Sub(begin()))
 	w.inbox = append(w.inbox, shard.ClockSeen{Evidence: w.clock.Evidence}, w.heartbeats())
+}
+
+// knownTime returns when Belfry takes something to have happened. Under a clock that was ahead, that is its correction.
+func (w *world) knownTime(at time.Time) time.Time {
+	for _, p := range w.ahead {
+		if !at.Before(p.from) && at.Before(p.to) {
+			return p.to
+		}
+	}
+	return at
 }

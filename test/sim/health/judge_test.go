@@ -78,10 +78,7 @@ func (w *world) noSuccess(f *facts) verdict {
 	if within == 0 {
 		return mustNot
 	}
-	success := f.lastEnd((*command).succeeded)
-	if w.outages.at(success) { // by a clock that was ahead, so Belfry only knows that it came before the correction
-		success = latest(success, f.corrected)
-	}
+	success := w.knownTime(f.lastEnd((*command).succeeded))
 	if f.def.Each != "" { // a run on several hosts ends when a scheduler has heard from all
 		success = latest(success, w.outages.lastEnd(w.now))
 	}

@@ -133,7 +133,7 @@ func (w *world) judgeTargets(f *facts, v map[job.When]verdict) {
 	}
 	for i := 0; i < len(f.def.Notify) && !f.mutes.at(w.now); i++ {
 		rule := &f.def.Notify[i]
-		mayBeThrottled := f.got(rule.To[0], func(n sentNotice) bool { return w.now.Sub(n.At) < rule.Every })
+		mayBeThrottled := f.got(rule.To[0], func(n sentNotice) bool { return w.now.Sub(w.knownTime(n.At)) < rule.Every })
 		if !mayBeThrottled {
 			w.judgeConditions(f, rule, v)
 		}

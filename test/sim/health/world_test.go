@@ -48,8 +48,8 @@ type world struct {
 	attempts []*attempt
 
 	jobs []*facts
-	// drains includes the holds of all jobs, and outages the suspends.
-	outages, suspends, drains, holds periods
+	// drains includes the holds of all jobs, and outages the suspends and the times in which the clock was ahead.
+	outages, suspends, ahead, drains, holds periods
 	// stalls counts the verdicts on stalls.
 	stalls [3]int
 	// tookOver is when the shard got its owner, and rested when the judge last found it with nothing to do.

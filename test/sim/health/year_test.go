@@ -36,7 +36,7 @@ func kinds() []kind {
 		{name: "sync", count: 4, schedule: "0 * * * *", takes: time.Minute, set: locked},
 		{name: "extract", count: 30, schedule: "30 2 * * *", takes: time.Hour, set: func(d *job.Job, _ int) { d.Timezone, d.ExpectSuccessWithin = "Europe/Berlin", 28*time.Hour }},
 		{name: "load", count: 30, takes: 20 * time.Minute, set: func(d *job.Job, n int) { d.Needs, d.DoneBy = []job.Need{{Job: fmt.Sprint("extract", n)}}, "08:00" }},
-		{name: "rotate", count: 19, schedule: "0 0 * * *", takes: 5 * time.Minute, set: func(d *job.Job, _ int) { d.Each, d.MaxParallel = job.EachWorker, 1 }},
+		{name: "rotate", count: 19, schedule: "0 0 * * *", takes: 5 * time.Minute, set: func(d *job.Job, _ int) { d.Each, d.MaxParallel, d.Timeout = job.EachWorker, 1, time.Hour }},
 		{name: "report", count: 40, schedule: "0 9 * * 1-5", takes: 10 * time.Minute, set: func(d *job.Job, _ int) { d.Timezone, d.Jitter = "America/New_York", time.Hour }},
 		{name: "digest", count: 30, schedule: "0 12 * * 5", takes: 30 * time.Second},
 		{name: "invoice", count: 30, schedule: "0 6 1 * *", takes: 5 * time.Hour, set: func(d *job.Job, n int) { d.ExpectedDuration = time.Duration(n%2) * 6 * time.Hour }},
