@@ -20,6 +20,9 @@ import (
 // their own (job.Job.RecordVersion).
 const Version = 1
 
+// newestJobVersion is the newest version that a job or a run can have.
+const newestJobVersion = job.Version9
+
 // DefaultCluster is the cluster of version 0 records, which do not name one.
 const DefaultCluster = "cluster-a"
 
@@ -55,7 +58,7 @@ func DecodeJob(value []byte) (*Job, error) { return DecodeJobWith(nil, value) }
 // DecodeJobWith is like DecodeJob, but faster if many records are read with the same table.
 func DecodeJobWith(table *job.FieldTable, value []byte) (*Job, error) {
 	j := &Job{}
-	if err := decodeUpTo(job.NewestVersion, value, j, &j.V); err != nil {
+	if err := decodeUpTo(newestJobVersion, value, j, &j.V); err != nil {
 		return nil, err
 	}
 	if j.Job.Cluster == "" {
@@ -84,7 +87,7 @@ func EncodeRun(r run.Run) ([]byte, error) {
 // 0 runs get this cluster.
 func DecodeRun(value []byte, cluster string) (run.Run, error) {
 	var r run.Run
-	if err := decodeUpTo(job.NewestVersion, value, &r, &r.V); err != nil {
+	if err := decodeUpTo(newestJobVersion, value, &r, &r.V); err != nil {
 		return run.Run{}, err
 	}
 	if r.Cluster == "" {
