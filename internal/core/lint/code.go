@@ -49,6 +49,7 @@ const (
 	EmptyLimit        Code = "BF040"
 	ImpliedWindow     Code = "BF041"
 	OddPattern        Code = "BF042"
+	ShortDeadline     Code = "BF043"
 )
 
 // FailsStrict reports whether validate --strict fails on the lint. The list is closed, so that a file
@@ -121,6 +122,7 @@ func Lints() []Lint {
 		{EmptyLimit, Warning, "an empty value has no effect"},
 		{ImpliedWindow, Note, "start_deadline also limits catching up"},
 		{OddPattern, Warning, "a body pattern does not mean what it seems to"},
+		{ShortDeadline, Warning, "the schedule cannot meet expect_success_within"},
 	}
 }
 

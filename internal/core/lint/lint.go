@@ -30,7 +30,7 @@ type Finding struct {
 func Check(set jobfile.Set, now time.Time) []Finding {
 	c := &checker{
 		set: set, now: now.UTC().Truncate(time.Second), compiler: job.NewCompiler(),
-		known: map[meaning]*facts{}, ends: map[string]calendarEnd{}, crowds: map[string]crowds{},
+		known: map[meaning]*facts{}, ends: map[string]calendarEnd{}, crowds: map[string]crowds{}, gaps: map[gapSearch]gap{},
 	}
 	if slices.ContainsFunc(set.Jobs, func(j job.Job) bool { return j.Waits() }) {
 		c.graph, c.stale = job.GraphOf(set.Jobs), map[[2]dueTimes]staleness{}
@@ -49,6 +49,7 @@ func Check(set jobfile.Set, now time.Time) []Finding {
 			continue
 		}
 		c.staleInputs(s)
+		c.successDeadline(s)
 		if s.Follows() != "" { // the expression is judged where it is written
 			c.follower(s)
 			continue
@@ -86,6 +87,7 @@ type checker struct {
 	ends     map[string]calendarEnd    // by name
 	graph    *job.Graph                // nil if no job waits
 	stale    map[[2]dueTimes]staleness // by job and need
+	gaps     map[gapSearch]gap
 	findings []Finding
 }
 
