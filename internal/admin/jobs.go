@@ -47,8 +47,9 @@ type JobStatus struct {
 	topic.Job
 	// Next is the next due time that no calendar or blackout excludes, and that is not skipped. It is zero if
 	// the job is paused without an end, set aside, invalid or never due again.
-	Next   time.Time `json:"next,omitzero"`
-	Paused bool      `json:"paused,omitzero"`
+	Next          time.Time `json:"next,omitzero"`
+	Paused        bool      `json:"paused,omitzero"`
+	CalendarEnded string    `json:"calendar_ended,omitempty" doc:"The calendar that has run out, if the job is never due again because of that."`
 	// Pause is nil unless the job is paused.
 	Pause *Pause `json:"pause,omitempty"`
 	// Holds are the end of its pause, the due time to skip and the end of a mute.
@@ -77,7 +78,22 @@ func NewJobStatus(c *job.Compiler, j topic.Job, paused bool, aside string, now t
 		}
 	}
 	s.Next = s.nextWith(c, nil, now)
+	if s.Next.IsZero() {
+		s.CalendarEnded = endedCalendar(c, &j.Job, now)
+	}
 	return s
+}
+
+// endedCalendar returns the calendar that leaves j no further due time, or "".
+func endedCalendar(c *job.Compiler, j *job.Job, now time.Time) string {
+	name, _ := c.CalendarEnd(j)
+	if name == "" {
+		return ""
+	}
+	if _, dueAgain := c.Due(j, now); dueAgain { // it is only paused
+		return ""
+	}
+	return name
 }
 
 // applyHolds adds the holds of the job's state to a result of NewJobStatus. holdsOf returns those of a job that it follows.
@@ -149,7 +165,7 @@ func (j *JobState) Phase(now time.Time) Phase {
 		return PhaseUnknown
 	case j.SlotsTaken() > 0:
 		return PhaseRunning
-	case j.Wait != nil || slices.ContainsFunc(j.Active, func(a jobstate.Active) bool { return !a.NotBefore.After(now) }):
+	case j.Wait != nil || slices.ContainsFunc(j.Active, func(a jobstate.Active) bool { return a.IsRetry() || !a.NotBefore.After(now) }):
 		return PhaseWaiting
 	case len(j.Active) > 0:
 		return PhaseScheduled

@@ -46,6 +46,20 @@ func PhaseOf(state run.State, notBefore, now time.Time) Phase {
 // RunPhase returns the phase of r at now.
 func RunPhase(r *ledger.Run, now time.Time) Phase { return PhaseOf(r.State, r.NotBefore, now) }
 
+// ShownPhase is RunPhase for people; see OfAttempt.
+func ShownPhase(r *ledger.Run, now time.Time) Phase {
+	last, _ := r.Last()
+	return RunPhase(r, now).OfAttempt(last.Number)
+}
+
+// OfAttempt returns the phase to show for an attempt. A retry is waiting, also once it is handed to a worker ahead of its time.
+func (p Phase) OfAttempt(number int) Phase {
+	if p == PhaseScheduled && number > 1 {
+		return PhaseWaiting
+	}
+	return p
+}
+
 // Given returns the phase of a run with the wait w, which may be nil. Only that tells whether a parent is running.
 func (p Phase) Given(w *Wait) Phase {
 	if p == PhaseRunning && w.Unknown() {

@@ -39,6 +39,9 @@ type Status struct {
 	Locks    []Lock        `json:"locks,omitempty" doc:"The locks that are held."`
 	// Drained workers do not change the level.
 	Drained []member.Drain `json:"drained,omitempty" doc:"Workers that do not start runs until they are undrained."`
+	// Expiring and RetryError do not change it either.
+	Expiring   Expiring    `json:"expiring,omitzero" required:"false" doc:"What expires soon or has expired, and then stops work."`
+	RetryError *RetryError `json:"retry_error,omitzero" required:"false" doc:"The most common error of the jobs that wait for a retry."`
 
 	// Actions are those that the remedies of Problems advise.
 	Actions advice.Index `json:"-"`
@@ -55,6 +58,8 @@ type Counts struct {
 	Late        int `json:"late" doc:"Jobs with a run that is more than a minute overdue."`
 	Unmet       int `json:"not_in_time" doc:"Jobs that miss done_by or expect_success_within."`
 	Stalled     int `json:"stalled,omitzero" required:"false" doc:"Jobs that are not doing their work, and have no other condition."`
+	Retrying    int `json:"retrying,omitzero" required:"false" doc:"Jobs with a run that waits for a retry."`
+	Ended       int `json:"calendar_ended,omitzero" required:"false" doc:"Jobs whose calendars have ended."`
 	Paused      int `json:"paused"`
 	Aside       int `json:"set_aside"`
 	Running     int `json:"running" doc:"Runs that have started and not ended."`
@@ -97,9 +102,10 @@ type JobTrouble struct {
 // from running or changing.
 func (c *Counts) Summary(stopped bool) (Level, string) {
 	worse, warn := c.sentences()
+	notes := c.notes()
 	switch {
 	case c.Jobs > 0 && len(worse) > 0:
-		return LevelError, strings.Join(append(worse, warn...), " ")
+		return LevelError, strings.Join(slices.Concat(worse, warn, notes), " ")
 	case stopped:
 		return LevelError, "A problem prevents jobs from running or being updated."
 	case c.Jobs == 0 && c.Hosts+c.Dead > 0:
@@ -107,7 +113,9 @@ func (c *Counts) Summary(stopped bool) (Level, string) {
 	case c.Jobs == 0:
 		return LevelEmpty, "There are no jobs yet."
 	case len(warn) > 0:
-		return LevelWarning, "No jobs are failing. " + strings.Join(warn, " ")
+		return LevelWarning, "No jobs are failing. " + strings.Join(slices.Concat(warn, notes), " ")
+	case len(notes) > 0:
+		return LevelOK, strings.Join(notes, " ")
 	case c.Jobs == 1:
 		return LevelOK, "The job is fine: it is neither failing nor late."
 	}
@@ -158,6 +166,12 @@ func (c *Counts) sentences() (worse, warn []string) {
 	warn = appendCount(warn, c.Dead, "1 failure from the last 24 hours needs attention (belfry dead list).", failures)
 	warn = appendCount(warn, c.Hosts, "The join file of 1 host needs attention.", "The join files of %d hosts need attention.")
 	return worse, warn
+}
+
+// notes returns what does not change the level, although not all jobs are fine.
+func (c *Counts) notes() []string {
+	notes := appendCount(nil, c.Retrying, "1 job is waiting for a retry.", "%d jobs are waiting for a retry.")
+	return appendCount(notes, c.Ended, "1 job will never run again, because its calendar has ended.", "%d jobs will never run again, because their calendars have ended.")
 }
 
 // appendCount appends the sentence for n things, unless n is 0. plural is a format for n.

@@ -106,26 +106,6 @@ func (t *Token) usedAfterRotation(rotatedAt, now time.Time) bool {
 	return sinceRotation && now.Sub(t.LastUsedAt) < recent
 }
 
-// ExpiryWarnings returns a sentence with advice for each of the first tokens that ExpiringTokens has returned.
-func ExpiryWarnings(expiring []Token, now time.Time, when func(time.Time) string) (warnings []string) {
-	const most = 5
-	for _, t := range expiring[:min(len(expiring), most)] {
-		verb := "expires"
-		if t.Expired(now) {
-			verb = "expired"
-		}
-		remedy := fmt.Sprintf(`Replace it with "belfry token rotate %s", or revoke it.`, t.ID)
-		if t.ReplacedBy != "" {
-			remedy = "It was rotated, so give its holder the new token."
-		}
-		warnings = append(warnings, fmt.Sprintf("The token %q is in use and %s at %s. %s", t.Name, verb, when(t.EndsAt), remedy))
-	}
-	if len(expiring) > most {
-		warnings = append(warnings, fmt.Sprintf(`In all, %d tokens in use are near their expiry. "belfry token list" shows them.`, len(expiring)))
-	}
-	return warnings
-}
-
 // ScopeText describes a scope, as in "of web with team=data". It is empty if there is no limit.
 func ScopeText(s access.Scope) string {
 	var parts []string

@@ -3,8 +3,10 @@ package app
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/netip"
@@ -15,6 +17,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/server/api"
 	"github.com/belfry-cron/belfry/internal/server/auth"
 	"github.com/belfry-cron/belfry/internal/server/basepath"
@@ -50,6 +53,9 @@ type HTTPOptions struct {
 	Hooks string
 	// Listen replaces the network in tests.
 	Listen func(network, address string) (net.Listener, error)
+
+	// certificate returns the one to present. It is nil without TLS.
+	certificate func() *tls.Certificate
 }
 
 // Check returns an error if options contradict each other, or if passwords
@@ -123,15 +129,41 @@ func handler(authn *auth.Authenticator, health http.Handler, programs, pages htt
 	return all
 }
 
+// loadCertificate reads the certificate, if there is to be one.
+func (o *HTTPOptions) loadCertificate(log *slog.Logger) (err error) {
+	if o.CertFile == "" {
+		return nil
+	}
+	o.certificate, err = Renewed(log, func() (*tls.Certificate, error) {
+		pair, err := tls.LoadX509KeyPair(o.CertFile, o.KeyOfCert)
+		if err != nil {
+			return nil, fmt.Errorf("reading --http-cert and --http-key: %w", err)
+		}
+		return &pair, nil
+	}, o.CertFile, o.KeyOfCert)
+	return err
+}
+
+// certificateEnd is about the certificate that is presented. After a renewal that went wrong, that is not the one in the file.
+func (o *HTTPOptions) certificateEnd() expiry.End {
+	if o.certificate == nil {
+		return expiry.End{}
+	}
+	var chain []*x509.Certificate
+	for _, der := range o.certificate().Certificate {
+		if c, err := x509.ParseCertificate(der); err == nil {
+			chain = append(chain, c)
+		}
+	}
+	return expiry.OfChain(expiry.HTTPSCertificate, "", chain)
+}
+
 // listen opens the listener and returns its URL. Requests wait until answer is
 // called.
 func (o *HTTPOptions) listen(ctx context.Context) (net.Listener, string, error) {
 	scheme := "http"
 	if o.CertFile != "" {
 		scheme = "https"
-		if _, err := tls.LoadX509KeyPair(o.CertFile, o.KeyOfCert); err != nil {
-			return nil, "", fmt.Errorf("reading --http-cert and --http-key: %w", err)
-		}
 	}
 	listen := o.Listen
 	if listen == nil {
@@ -182,7 +214,11 @@ func (n *process) serveHTTP(ctx context.Context, o HTTPOptions, listener net.Lis
 		context.AfterFunc(ctx, func() { shutDown(server); close(shut) })
 		serve := func() error { return server.Serve(listener) }
 		if o.CertFile != "" {
-			serve = func() error { return server.ServeTLS(listener, o.CertFile, o.KeyOfCert) }
+			server.TLSConfig = &tls.Config{
+				MinVersion:     tls.VersionTLS12,
+				GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return o.certificate(), nil },
+			}
+			serve = func() error { return server.ServeTLS(listener, "", "") }
 		}
 		if err := serve(); !errors.Is(err, http.ErrServerClosed) {
 			return err

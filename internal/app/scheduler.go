@@ -69,6 +69,7 @@ func (n *process) startScheduler(ctx context.Context, o SchedulerOptions) {
 		if len(o.Jobs) > 0 {
 			n.awaitJobFiles(ctx, time.Time{})
 		}
+		so.Kafka.Expiring = watchEnds(ctx, n.kafkaEnds)
 		return scheduler.Run(ctx, so)
 	})
 }

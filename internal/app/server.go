@@ -10,8 +10,10 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -173,12 +175,16 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	if n.metricsMux != nil {
 		n.metricsMux.Handle("GET "+jobMetricsPath, jobMetricsHandler(db, n.Log))
 	}
+	if err := o.loadCertificate(n.Log); err != nil {
+		return "", err
+	}
 	listener, url, err := o.listen(ctx)
 	if err != nil {
 		return "", err
 	}
 	n.stack.push("address", func(context.Context) error { _ = listener.Close(); return nil }) // the HTTP server closes it first
 	notices := n.deliver(ctx, o.notices, withHostName(url), o.data, db)
+	n.reportEnds(ctx, func() []expiry.End { return append(slices.Concat(n.kafkaEnds(), notices.Ends()), o.certificateEnd()) })
 	tokens := auth.NewTokens()
 	newTokenMetrics(n.Registry, tokens)
 	mutator := mutate.New(mutate.Options{

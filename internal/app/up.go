@@ -185,7 +185,8 @@ func (o *UpOptions) runActive(ctx context.Context, n *process, b *broker.Broker,
 			return unlessEnded(ctx, err)
 		}
 	} else {
-		n.deliver(ctx, o.Notices, "", o.serverData(), nil)
+		notices := n.deliver(ctx, o.Notices, "", o.serverData(), nil)
+		n.reportEnds(ctx, notices.Ends)
 	}
 	o.startCleaner(ctx, n, b)
 	return o.wait(ctx, n)

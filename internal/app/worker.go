@@ -9,9 +9,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 	"github.com/belfry-cron/belfry/internal/worker"
+	"github.com/belfry-cron/belfry/internal/worker/secret"
 )
 
 // Commands say what the commands of runs get and may do.
@@ -103,7 +105,14 @@ func (n *process) runWorker(ctx context.Context, o WorkerOptions) (stop func(con
 		},
 	}
 	n.workers.Store(o.Name, struct{}{})
-	end := n.roles.run(ctx, "worker "+o.Name, func(ctx context.Context) error { return worker.Run(ctx, wo) })
+	end := n.roles.run(ctx, "worker "+o.Name, func(ctx context.Context) error {
+		var certificates secret.Certificates
+		wo.OnClientCertificate = certificates.Note
+		wo.Kafka.Expiring = watchEnds(ctx, func() []expiry.End {
+			return append(n.workerEnds(&o.Commands.Rules), certificates.Ends(ctx, &o.Commands.Secrets, time.Now())...)
+		})
+		return worker.Run(ctx, wo)
+	})
 	return func(limit context.Context) error {
 		if o.leftToHosts != nil && o.leftToHosts() { // the process goes on without this worker
 			n.health.end(health)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/text/textfile"
 )
 
@@ -106,6 +107,9 @@ type Options struct {
 	// MetadataClient looks for new partitions and leaders on behalf of all clients, which
 	// saves each of them a connection to every broker. If it is nil, each looks for itself.
 	MetadataClient *kgo.Client `json:"-"`
+
+	// Expiring, if set, returns the certificates and keys of the member that its heartbeats warn of.
+	Expiring func() []expiry.End `json:"-"`
 
 	// Refusals is told by all Writers what Kafka refuses. It may be nil.
 	Refusals *Refusals `json:"-"`

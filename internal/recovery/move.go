@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/clock"
+	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -326,5 +327,6 @@ func (m *move) checkEmpty(ctx context.Context) error {
 
 // isServerReport reports whether a record of the access topic is a server's, and no token.
 func isServerReport(r *kgo.Record) bool {
-	return bytes.HasPrefix(r.Key, []byte(run.DeliveryKeyPrefix)) || bytes.HasPrefix(r.Key, []byte(run.HookReportKeyPrefix))
+	return bytes.HasPrefix(r.Key, []byte(run.DeliveryKeyPrefix)) || bytes.HasPrefix(r.Key, []byte(run.HookReportKeyPrefix)) ||
+		bytes.HasPrefix(r.Key, []byte(expiry.ReportKeyPrefix))
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/claim"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/shim"
@@ -111,7 +112,12 @@ func (w *worker) lookUp(ctx context.Context, r *run.Run) (map[string]string, err
 			return found.secrets, found.missing
 		}
 	}
-	return w.o.Commands.Secrets.Resolve(context.WithoutCancel(ctx), r.SecretNames())
+	names := r.SecretNames()
+	values, err := w.o.Commands.Secrets.Resolve(context.WithoutCancel(ctx), names)
+	if chain := values[job.ClientCertSecret]; chain != "" && w.o.OnClientCertificate != nil {
+		w.o.OnClientCertificate(names[job.ClientCertSecret], chain)
+	}
+	return values, err
 }
 
 // ended tells the loop how a command ended.

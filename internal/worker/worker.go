@@ -104,6 +104,8 @@ type Options struct {
 	// either may be nil.
 	OnEvent func(run.Event, run.Run)
 	Ready   func()
+	// OnClientCertificate, if set, is called with the secret in the client_cert of a run.
+	OnClientCertificate func(name, value string)
 	// Observe, if set, is called once with a function that returns the worker's
 	// present state.
 	Observe func(func() readiness.Worker)

@@ -71,6 +71,11 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 	}
 	afterKafka := min(len(v.Facts.Kafka), len(s.Problems))
 	s.Problems = slices.Insert(s.Problems, afterKafka, aboutAccess...)
+	if v.Ends != nil {
+		s.Expiring = Expiring(v.Ends, &v.Facts, v.Access)
+		s.Counts.Ended = v.Ends.JobsEnded()
+	}
+	s.RetryError = admin.CommonRetryError(v.Retries, v.Facts.Now)
 	s.Level, s.Sentence = s.Counts.Summary(stopped)
 	if v.Facts.StandbyReady() == "" {
 		addStalled(v, &s)
@@ -81,7 +86,7 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 	addLoss(&v.Facts.Members, &s)
 	if ready := v.Facts.StandbyReady(); ready != "" && !stopped {
 		s.Level, s.Sentence = admin.LevelOK, ready
-		s.Jobs, s.Counts = s.Jobs[:0], admin.Counts{} // what a move has left here is out of date
+		s.Jobs, s.Counts, s.RetryError = s.Jobs[:0], admin.Counts{}, nil // what a move has left here is out of date
 	}
 	return s, nil
 }

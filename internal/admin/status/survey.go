@@ -3,6 +3,8 @@ package status
 import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/core/expiry"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
 )
 
 // Survey is what a reader knows about the jobs that the caller may see.
@@ -15,6 +17,11 @@ type Survey struct {
 	Locks []admin.Lock
 	// RunningDeleted is the part of Counts.Running whose jobs were deleted.
 	RunningDeleted int
+	// Ends has those of the jobs. It may be nil.
+	Ends   *expiry.List
+	Access admin.AccessEnds
+	// Retries are the runs that wait for a retry, of the first admin.MaxRetrySample jobs that have any.
+	Retries []ledger.Run
 
 	jobs []admin.JobState
 }

@@ -223,6 +223,8 @@ func activity(j *admin.JobState, now time.Time) any {
 		return "blocked"
 	case len(j.Active) == 0 && j.NotInTime:
 		return render.Wording{Piped: "-", Shown: health.Label("not in time")}
+	case len(j.Active) == 0 && j.CalendarEnded != "":
+		return render.Wording{Piped: "-", Shown: "calendar ended"}
 	case len(j.Active) == 0:
 		return render.Wording{Piped: "-", Shown: render.OrDash(string(phase))}
 	case j.Active[0].FanOut != nil:

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
@@ -171,7 +172,7 @@ func (a *showAnswer) print(s *cmdutil.Session, now time.Time) error {
 		if o := last.Outcome; o != nil && !o.StartedAt.IsZero() {
 			took = render.Span(o.EndedAt.Sub(o.StartedAt))
 		}
-		t.Add(render.RunCell(r.ID), r.Due, string(admin.RunPhase(r, now).Given(a.Runs[i].Wait)), took, cmp.Or(a.Runs[i].Wait.String(), render.WhyCell(r.Reason, last.Outcome)))
+		t.Add(render.RunCell(r.ID), r.Due, string(admin.ShownPhase(r, now).Given(a.Runs[i].Wait)), took, cmp.Or(a.Runs[i].Wait.String(), render.WhyCell(r.Reason, last.Outcome)))
 	}
 	return s.Table(t, "")
 }
@@ -190,6 +191,7 @@ func (a *showAnswer) condition(terminal bool) string {
 		{"late", a.health.Late},
 		{"not in time", a.health.NotInTime},
 		{"stalled", a.health.Stalled},
+		{"calendar ended", a.CalendarEnded != ""},
 		{"running", a.Running > a.unknown},
 		{"unknown", a.unknown > 0},
 		{"waiting", a.Waiting != nil},
@@ -255,6 +257,10 @@ func (a *showAnswer) facts(s *cmdutil.Session) [][2]string {
 	}
 	if !a.Next.IsZero() {
 		add("Next", "%s", render.WhenIn(a.Next, s.ShownZone(zone)))
+	}
+	if a.CalendarEnded != "" {
+		add("Next", "never: %s", admin.CalendarEndedText(a.CalendarEnded))
+		add("", "%s", expiry.CalendarRemedy)
 	}
 	if a.PendingTimers > 0 || def.Timers != nil {
 		add("Timers", "%d pending, of at most %d", a.PendingTimers, def.Timers.Limit())

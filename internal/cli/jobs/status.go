@@ -27,6 +27,7 @@ type StatusCmd struct {
 func (StatusCmd) Help() string {
 	return "Show a summary of job health, any problems that prevent jobs from running, and the jobs that are failing, blocked, late or stalled. " +
 		"The exit code is 7 if a job is failing, is blocked by a dependency or cannot run. It is 8 for warnings: a job is late, overdue or stalled, a host is down, failed runs need attention or a join file is about to expire. Otherwise it is 0. " +
+		"Jobs that wait for a retry, and other things that expire, are printed without changing it. " +
 		"Problems with notices and hooks are printed too, but only \"belfry doctor\" fails for them.\n\n" +
 		"Examples:\n\n    belfry status\n    belfry status --watch\n    belfry status -o json"
 }
@@ -102,7 +103,7 @@ func (c *StatusCmd) watch(ctx context.Context, s *cmdutil.Session, from admin.In
 // fingerprint differs between statuses unless only runs have begun or ended.
 func fingerprint(status *admin.Status) string {
 	var text strings.Builder
-	fmt.Fprint(&text, status.Sentence, status.Problems, status.Counts.Paused, status.Drained)
+	fmt.Fprint(&text, status.Sentence, status.Problems, status.Counts.Paused, status.Drained, status.Expiring)
 	for _, j := range status.Jobs {
 		fmt.Fprintln(&text, j.Job, j.Condition)
 	}
@@ -136,6 +137,9 @@ func printStatus(s *cmdutil.Session, status *admin.Status) error {
 	if n := &status.Counts; n.Jobs > 0 || n.Running > 0 {
 		s.Printf("%s in progress, %s paused.\n", cmdutil.Counted(n.Running, "run"), cmdutil.Counted(n.Paused, "job"))
 	}
+	if status.RetryError != nil {
+		s.Printf("%s\n", render.OneLine(status.RetryError.Text()))
+	}
 	for _, l := range status.Locks {
 		s.Printf("Lock %s is held by %s, with %s waiting.\n", l.Name, l.HeldBy(), cmdutil.Counted(len(l.Waiting), "run"))
 	}
@@ -145,6 +149,7 @@ func printStatus(s *cmdutil.Session, status *admin.Status) error {
 	for _, p := range status.Problems {
 		s.Printf("\nProblem: %s\n     do: %s\n", p.Problem, p.Remedy)
 	}
+	printExpiring(s, &status.Expiring)
 	if len(status.Stalled) > admin.MaxTroubled || status.Counts.Stalled > admin.MaxStalled {
 		s.Printf("\n… and more that are stalled: belfry jobs --health stalled\n")
 	}
@@ -176,4 +181,14 @@ func printStatus(s *cmdutil.Session, status *admin.Status) error {
 		s.Note("\"belfry explain %s\" says what blocks %s, and what to do", render.Short(status.Jobs[i].Run), status.Jobs[i].Job)
 	}
 	return nil
+}
+
+func printExpiring(s *cmdutil.Session, expiring *admin.Expiring) {
+	warnings, more := expiring.ToPrint()
+	for _, w := range warnings {
+		s.Printf("\nWarning: %s\n     do: %s\n", w.Text(render.When), w.Remedy)
+	}
+	if more > 0 {
+		s.Printf("\n… and %d more that expire later\n", more)
+	}
 }

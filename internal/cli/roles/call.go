@@ -3,8 +3,10 @@ package roles
 import (
 	"crypto/x509"
 	"fmt"
+	"log/slog"
 	"os"
 
+	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/egress"
 	"github.com/belfry-cron/belfry/internal/core/text/textfile"
@@ -19,20 +21,20 @@ type callFlags struct {
 }
 
 // configureCalls puts the flags into the settings of the executors.
-func (f *callFlags) configureCalls(s *executor.Settings) (err error) {
+func (f *callFlags) configureCalls(s *executor.Settings, log *slog.Logger) (err error) {
 	s.CallProxy, err = egress.ParseProxy(f.CallProxy, f.CallNoProxy)
 	if err != nil {
 		return cmdutil.UsageError(fmt.Errorf("--call-proxy and --call-no-proxy: %w", err))
 	}
-	s.CallRoots, err = f.callRoots()
+	if f.CallCA != "" {
+		s.CallCA = f.CallCA
+		s.CallRoots, err = app.Renewed(log, f.callRoots, f.CallCA)
+	}
 	return err
 }
 
-// callRoots returns the system's certificates and those of --call-ca, or nil without that flag.
+// callRoots returns the system's certificates and those of --call-ca.
 func (f *callFlags) callRoots() (*x509.CertPool, error) {
-	if f.CallCA == "" {
-		return nil, nil
-	}
 	pem, err := textfile.Load(os.Open, f.CallCA)
 	if err != nil {
 		return nil, cmdutil.UsageError(fmt.Errorf("--call-ca: %w", err))

@@ -178,7 +178,7 @@ func (c *TryCmd) trial(s *cmdutil.Session) (*worker.Trial, error) {
 	}
 	commands.Privileged, commands.Setuid = true, true // as in up
 	settings := executor.Settings{Kubernetes: c.kubernetes()}
-	if err := c.configureCalls(&settings); err != nil {
+	if err := c.configureCalls(&settings, s.QuietLog()); err != nil {
 		return nil, err
 	}
 	if settings.MicroVM, err = c.Machines(); err != nil {

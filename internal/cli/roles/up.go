@@ -89,7 +89,7 @@ func (c *UpCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	node.HistoryRetention = time.Duration(c.HistoryRetention)
-	if err := c.configureCalls(&node.Settings); err != nil {
+	if err := c.configureCalls(&node.Settings, node.Log); err != nil {
 		return err
 	}
 	node.Settings.Kubernetes = c.kubernetes()

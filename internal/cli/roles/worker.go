@@ -67,7 +67,7 @@ func (c *WorkerCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if join != nil {
 		node.Join, node.Kafka = join, node.Kafka.Joined(join)
 	}
-	if err := c.configureCalls(&node.Settings); err != nil {
+	if err := c.configureCalls(&node.Settings, node.Log); err != nil {
 		return err
 	}
 	node.Settings.Kubernetes = c.kubernetes()

@@ -61,7 +61,7 @@ func hostResult(c *admin.WaitingRun) string {
 		return c.Wait.Text
 	}
 	last, _ := c.Last()
-	return strings.TrimSuffix(fmt.Sprintf("%s: %s", admin.RunPhase(&c.Run, time.Now()), run.Why(c.Reason, last.Outcome)), ": ")
+	return strings.TrimSuffix(fmt.Sprintf("%s: %s", admin.ShownPhase(&c.Run, time.Now()), run.Why(c.Reason, last.Outcome)), ": ")
 }
 
 // printHosts prints a line for each child of a run.

@@ -71,7 +71,7 @@ type verdict struct {
 // state returns the exact verdict for a pipe, and its everyday word for people.
 func (v *verdict) state(now time.Time) render.Wording {
 	if v.Entry.Run != nil {
-		return render.Wording{Piped: v.Verdict, Shown: admin.RunPhase(v.Entry.Run, now).Given(v.Wait)}
+		return render.Wording{Piped: v.Verdict, Shown: admin.ShownPhase(v.Entry.Run, now).Given(v.Wait)}
 	}
 	plain := map[string]string{"pending": "scheduled", "undecided": "waiting", "unrecorded": "unknown"}
 	return render.Wording{Piped: v.Verdict, Shown: cmp.Or(plain[v.Verdict], v.Verdict)}

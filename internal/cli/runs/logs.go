@@ -161,7 +161,7 @@ func (c *LogsCmd) lastOfJob(ctx context.Context, s *cmdutil.Session, from admin.
 		}
 		return cmdutil.ByStart(a, b)
 	})
-	s.Note("run %s of %s, due %s: %s", render.Short(r.ID), r.Job, render.When(r.Due), admin.RunPhase(&r, now))
+	s.Note("run %s of %s, due %s: %s", render.Short(r.ID), r.Job, render.When(r.Due), admin.ShownPhase(&r, now))
 	return r, nil
 }
 

@@ -80,7 +80,7 @@ func runsTable(runs []ledger.Run, waits admin.Waits, now time.Time) *render.Tabl
 			took = render.Span(o.EndedAt.Sub(o.StartedAt))
 		}
 		why := cmp.Or(explain.NeedsText(r, render.When), waits[r.ID].String(), render.WhyCell(r.Reason, a.Outcome))
-		t.Add(render.RunCell(r.ID), r.Job, r.Due, render.Wording{Piped: r.State, Shown: admin.RunPhase(r, now).Given(waits[r.ID])}, attempt, render.OrDash(cmp.Or(a.Worker, r.Host, admin.HostsText(len(r.Hosts)))), late, took, render.Exit(a.Outcome), render.OrDash(r.TimerKey), why)
+		t.Add(render.RunCell(r.ID), r.Job, r.Due, render.Wording{Piped: r.State, Shown: admin.ShownPhase(r, now).Given(waits[r.ID])}, attempt, render.OrDash(cmp.Or(a.Worker, r.Host, admin.HostsText(len(r.Hosts)))), late, took, render.Exit(a.Outcome), render.OrDash(r.TimerKey), why)
 	}
 	t.ExtraIfUsed("TIMER")
 	return t

@@ -18,6 +18,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/phase"
@@ -54,7 +55,7 @@ func (DoctorCmd) Help() string {
 	return "Checks Kafka (brokers, disks, topics, a standby), Belfry (schedulers, workers, job files, overdue runs, notifications, webhooks) and this host " +
 		"(clock, certificate, crashes), and says how to fix each problem.\n\nWith --server it also asks servers whether they are ready. On the host " +
 		"of a worker, pass the worker's --limits and --microvm to test resource limits and boot a virtual machine.\n\n" +
-		"Failing and late jobs, and tokens that expire soon, are listed on stderr, but do not count as problems. " +
+		"Failing and late jobs, and calendars, tokens and other things that expire soon, are listed on stderr, but do not count as problems. " +
 		"A terminal shows only the problems; -o wide lists every check. The exit code is 1 if it finds any problem or cannot make a check, and 3 if no broker answers.\n\n" +
 		"Examples:\n\n    belfry doctor\n    belfry doctor -o json\n    belfry doctor --server http://127.0.0.1:8080 --limits required\n    belfry doctor --microvm firecracker --microvm-kernel /boot/vmlinuz-6.1.0-58-cloud-amd64"
 }
@@ -186,9 +187,11 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 	wg.Go(func() { hooks = k.CheckHooks(ctx) })
 	wg.Go(func() { facts.Standby, _ = k.Standby(ctx) }) // without it, the passive mark is still reported
 	now := facts.Now
+	ends := expiry.NewList(now)
 	wg.Go(func() {
 		sample, jobsErr = k.SampleJobs(ctx, func(j *admin.JobState) diagnosis.Job {
 			troubled.add(j)
+			ends.AddJob(&j.Job.Job, j.AppliedAt)
 			return jobFacts(j, now)
 		})
 	})
@@ -218,9 +221,7 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 	for _, note := range troubled.notes(sample.Jobs) {
 		s.Note("%s", note)
 	}
-	for _, warning := range admin.ExpiryWarnings(admin.ExpiringTokens(tokens, facts.Now), facts.Now, render.When) {
-		s.Note("warning: %s", warning)
-	}
+	noteExpiring(s, status.Expiring(ends, &facts, admin.AccessEnds{Tokens: admin.TokenWarnings(tokens, now)}))
 	if note := facts.UncheckedStarts(); note != "" {
 		s.Note("%s", note)
 	}
@@ -228,6 +229,16 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 		s.Note("%s", ready)
 	}
 	return slices.Concat(diagnosis.Check(&facts), findings, hosts, hooks)
+}
+
+func noteExpiring(s *cmdutil.Session, expiring admin.Expiring) {
+	warnings, more := expiring.ToPrint()
+	for _, w := range warnings {
+		s.Note("warning: %s %s", w.Text(render.When), w.Remedy)
+	}
+	if more > 0 {
+		s.Note("… and %d more that expire later", more)
+	}
 }
 
 func jobFacts(s *admin.JobState, now time.Time) diagnosis.Job {
@@ -247,7 +258,7 @@ func (c *DoctorCmd) certificate(now time.Time) topicadmin.Finding {
 	case err != nil:
 		f.Problem, f.Remedy = err.Error(), "correct --tls-cert and --tls-key"
 	case !end.IsZero() && end.Sub(now) < certificateSoon:
-		f.Problem, f.Remedy = "the certificate expires at "+end.UTC().Format(time.RFC3339), "renew it, then restart the schedulers and workers one at a time"
+		f.Problem, f.Remedy = "the certificate expires at "+end.UTC().Format(time.RFC3339), "renew it. No restart is needed"
 	}
 	return f
 }

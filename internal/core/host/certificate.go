@@ -42,7 +42,7 @@ func FingerprintOf(c *x509.Certificate) string {
 
 // Fingerprint is like FingerprintOf for the first certificate in PEM text. It returns "" if there is none.
 func Fingerprint(text string) string {
-	if all := certificates(text); len(all) > 0 {
+	if all := Certificates(text); len(all) > 0 {
 		return FingerprintOf(all[0])
 	}
 	return ""
@@ -51,7 +51,7 @@ func Fingerprint(text string) string {
 // Authorities returns the certificates in PEM text that have not expired, without any key that
 // is among them, and when the first of them expires.
 func Authorities(text string, now time.Time) (valid string, endsAt time.Time) {
-	for _, c := range certificates(text) {
+	for _, c := range Certificates(text) {
 		if c.NotAfter.Before(now) {
 			continue
 		}
@@ -62,7 +62,8 @@ func Authorities(text string, now time.Time) (valid string, endsAt time.Time) {
 	return valid, endsAt
 }
 
-func certificates(text string) (all []*x509.Certificate) {
+// Certificates returns the readable certificates in PEM text.
+func Certificates(text string) (all []*x509.Certificate) {
 	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
 		if c, err := x509.ParseCertificate(block.Bytes); err == nil {
 			all = append(all, c)

@@ -151,7 +151,7 @@ func (r *Registry) Problem(h *Host, now time.Time) (what, remedy string) {
 		return "host " + h.Name + " cannot connect, because nothing listens for hosts", `start "belfry up" with --hosts-listen, or: belfry host remove ` + h.Name
 	case onUp && h.Trusts != Fingerprint(r.Listener.Certificate):
 		return "host " + h.Name + ` cannot connect with its old join file, because the secret in the data folder of "belfry up" has changed`, replace
-	case !h.Expired(now.Add(WarnBefore)):
+	case !h.NearExpiry(now):
 		return "", ""
 	}
 	ends := " expires at "
@@ -159,9 +159,20 @@ func (r *Registry) Problem(h *Host, now time.Time) (what, remedy string) {
 		ends = " expired at "
 	}
 	if ends += h.EndsAt.UTC().Format(time.RFC3339); onUp {
-		return "the join file of host " + h.Name + ends, "belfry host renew " + h.Name
+		return "the join file of host " + h.Name + ends, h.RenewAdvice()
 	}
-	return "a CA certificate in the join file of host " + h.Name + ends, "with the new --tls-ca: " + RotateCommand(h.Name, h.Cluster)
+	return "a CA certificate in the join file of host " + h.Name + ends, h.RenewAdvice()
+}
+
+// NearExpiry reports whether the host's access ends within WarnBefore, or has ended.
+func (h *Host) NearExpiry(now time.Time) bool { return h.Expired(now.Add(WarnBefore)) }
+
+// RenewAdvice says how to extend the host's access.
+func (h *Host) RenewAdvice() string {
+	if onUp := h.Certificate != ""; onUp {
+		return "belfry host renew " + h.Name
+	}
+	return "with the new --tls-ca: " + RotateCommand(h.Name, h.Cluster)
 }
 
 // CheckName returns an error unless a host may have the name. It becomes that of a worker, and a label's value.

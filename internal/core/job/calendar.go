@@ -137,11 +137,15 @@ func (c Calendar) Last() (last time.Time, ends bool) {
 	if err != nil {
 		return time.Time{}, false
 	}
+	return compiled.last()
+}
+
+func (c *calendar) last() (last time.Time, ends bool) {
 	end := dates.Day(math.MinInt32)
-	if n := len(compiled.fixed); n > 0 {
-		end = compiled.fixed[n-1].Last
+	if n := len(c.fixed); n > 0 {
+		end = c.fixed[n-1].Last
 	}
-	for _, r := range compiled.rules {
+	for _, r := range c.rules {
 		if r.Until.Time().Year() == dates.LastYear {
 			return time.Time{}, false
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -67,6 +68,9 @@ type Heartbeat struct {
 	// Lanes is the number of lanes in which the member sends heartbeats: the first partitions of the
 	// topic. 0, in heartbeats of earlier releases, means one.
 	Lanes int `json:"lanes,omitzero" bound:"small"`
+
+	// Expiring has the settings of the member that expire soon or have expired.
+	Expiring []expiry.End `json:"expiring,omitempty" bound:"expiry.MaxReported"`
 
 	// Leaving says that this is the member's last heartbeat.
 	Leaving bool `json:"leaving,omitzero"`

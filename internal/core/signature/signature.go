@@ -40,7 +40,7 @@ func Sign(j *job.Job, key ed25519.PrivateKey, until time.Time) (string, error) {
 // Of returns the signature of j, and an error if j has none that is for what j now
 // says. It does not compare Until with the present time.
 func Of(j *job.Job) (Signature, error) {
-	s, err := parse(j.Signature)
+	s, err := Parse(j.Signature)
 	if err != nil {
 		return s, err
 	}
@@ -66,7 +66,7 @@ func ForRuns(j *job.Job) string {
 
 // ofRun is like Of for a run.
 func ofRun(r *run.Run) (Signature, error) {
-	s, err := parse(r.Signature)
+	s, err := Parse(r.Signature)
 	if err != nil {
 		return s, err
 	}
@@ -104,8 +104,8 @@ func (s *Signature) String() string {
 
 func encode(b []byte) string { return base64.RawURLEncoding.EncodeToString(b) }
 
-// parse reads the signature of a job or a run.
-func parse(text string) (s Signature, err error) {
+// Parse reads the signature of a job or a run, and does not verify it.
+func Parse(text string) (s Signature, err error) {
 	if text == "" {
 		return s, errNone
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -202,6 +203,13 @@ func (b *bounds) checkMemberHeartbeat(v *member.Heartbeat) {
 	b.word("zones", v.Zones)
 	b.small("reads", v.Reads)
 	b.small("lanes", v.Lanes)
+	b.length("expiring", len(v.Expiring), expiry.MaxReported)
+	for i := range v.Expiring {
+		if b.err == nil {
+			b.checkExpiryEnd(&v.Expiring[i])
+			b.inside("expiring")
+		}
+	}
 	b.length("shards", len(v.Shards), maxPartitions)
 	for i := range v.Shards {
 		b.partition("shards", v.Shards[i])
@@ -1058,6 +1066,12 @@ func (b *bounds) checkTimerState(v *jobstate.TimerState) {
 func (b *bounds) checkSeen(v *jobstate.Seen) {
 	b.word("id", v.ID)
 	b.count("at", v.At)
+}
+
+func (b *bounds) checkExpiryEnd(v *expiry.End) {
+	b.word("kind", string(v.Kind))
+	b.text("name", string(v.Name), expiry.MaxName)
+	b.instant("at", v.At)
 }
 
 func (b *bounds) checkMemberClosed(v *member.Closed) {

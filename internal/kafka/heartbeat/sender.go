@@ -83,6 +83,9 @@ func (b *Sender) Run(ctx context.Context) {
 	defer tick.Stop()
 	for {
 		if heartbeat, ok := b.o.Next(); ok {
+			if b.o.Kafka.Expiring != nil {
+				heartbeat.Expiring = b.o.Kafka.Expiring()
+			}
 			b.send(ctx, &heartbeat)
 		}
 		b.awaitNext(ctx, tick.C)

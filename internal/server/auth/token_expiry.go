@@ -19,14 +19,6 @@ func (t *Tokens) Expiring(now time.Time) []admin.Token {
 	return admin.ExpiringTokens(all, now)
 }
 
-// ExpiringTokens is Tokens.Expiring for the pages. g may be nil.
-func (g *Authenticator) ExpiringTokens() []admin.Token {
-	if g == nil || g.o.Tokens == nil {
-		return nil
-	}
-	return g.o.Tokens.Expiring(g.o.Now())
-}
-
 // announceExpiry tells the holder of a bearer token that it will stop working soon.
 func (g *Authenticator) announceExpiry(w http.ResponseWriter, r *http.Request) {
 	text, isBearer := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")

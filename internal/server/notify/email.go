@@ -70,7 +70,7 @@ func parseEmailTarget(name string, f fileTarget, folder string) (Target, error) 
 	if t.email.to, err = parseRecipients(f.To); err != nil {
 		return t, err
 	}
-	if t.roots, err = readRoots(folder, f.CAFile); err != nil {
+	if err = t.readRoots(folder, f.CAFile); err != nil {
 		return t, err
 	}
 	if f.hasOAuth() {

@@ -17,6 +17,8 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/egress"
+	"github.com/belfry-cron/belfry/internal/core/expiry"
+	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/text/textfile"
 	"github.com/belfry-cron/belfry/internal/core/text/yamlfile"
@@ -48,9 +50,10 @@ type Target struct {
 	NotifyHosts *bool
 
 	// roots are the certificates of ca_file. Nil means the system's.
-	roots  *x509.CertPool
-	email  emailSettings
-	custom customRequest
+	roots       *x509.CertPool
+	authorities []*x509.Certificate // the same, because a pool cannot list them
+	email       emailSettings
+	custom      customRequest
 	// digest changes with the settings of the target, its files, the allowed addresses and the proxy.
 	digest string
 }
@@ -231,7 +234,7 @@ func parseTarget(name string, f fileTarget, folder string) (Target, error) {
 	if t.URL.User != nil {
 		return t, errors.New("url must not contain a user name or password; use secret_file to sign requests")
 	}
-	if t.roots, err = readRoots(folder, f.CAFile); err != nil {
+	if err = t.readRoots(folder, f.CAFile); err != nil {
 		return t, err
 	}
 	if t.custom, err = parseCustom(&f, folder); err != nil || secretFile == "" {
@@ -243,20 +246,31 @@ func parseTarget(name string, f fileTarget, folder string) (Target, error) {
 	return t, err
 }
 
-// readRoots returns the certificates of ca_file, or nil if name is empty.
-func readRoots(folder, name string) (*x509.CertPool, error) {
+// readRoots reads the certificates of ca_file, unless name is empty.
+func (t *Target) readRoots(folder, name string) error {
 	if name == "" {
-		return nil, nil
+		return nil
 	}
 	pem, err := readNamed("ca_file", folder, name, maxFile, true)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(pem) {
-		return nil, errors.New("ca_file contains no PEM certificate")
+	t.roots, t.authorities = x509.NewCertPool(), host.Certificates(string(pem))
+	if !t.roots.AppendCertsFromPEM(pem) {
+		return errors.New("ca_file contains no PEM certificate")
 	}
-	return roots, nil
+	return nil
+}
+
+// Ends returns when the ca_file of each target expires. s may be nil.
+func (s *Service) Ends() (ends []expiry.End) {
+	if s == nil {
+		return nil
+	}
+	for name, t := range s.current().Targets {
+		ends = append(ends, expiry.OfAuthorities(expiry.NoticeCA, name, t.authorities))
+	}
+	return ends
 }
 
 // addressOf returns the address, which can be in a separate file, because those

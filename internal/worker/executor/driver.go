@@ -67,8 +67,9 @@ type Settings struct {
 	// MicroVM is nil for a worker without virtual machines.
 	MicroVM   *MicroVMSettings
 	Container ContainerSettings
-	// CallRoots are the certificates that HTTP calls trust. Nil means the system's.
-	CallRoots  *x509.CertPool
+	// CallRoots returns the certificates that HTTP calls trust, which include those in the file CallCA. Nil means the system's.
+	CallRoots  func() *x509.CertPool
+	CallCA     string
 	CallProxy  egress.Proxy
 	Kubernetes KubernetesSettings
 }

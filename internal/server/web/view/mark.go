@@ -52,7 +52,7 @@ func MarkOf(s run.State) Mark { return Mark{ToneOf(s), admin.StateWord(s)} }
 
 // MarkAt is like MarkOf, but a run is scheduled until its start time, and a parent may wait for its hosts.
 func MarkAt(r *history.RunRow, now time.Time) Mark {
-	phase := admin.PhaseOf(r.State, r.NotBefore, now).Given(r.Wait)
+	phase := admin.PhaseOf(r.State, r.NotBefore, now).OfAttempt(r.Attempts).Given(r.Wait)
 	if phase == admin.PhaseWaiting {
 		return Mark{Wait, string(phase)}
 	}

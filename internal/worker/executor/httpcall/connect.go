@@ -20,10 +20,17 @@ import (
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
-// transportOf returns a transport that presents the client certificate of a, if it has one.
+// transportOf returns a transport with the current CA certificates. It presents the client certificate of a, if it has one.
 func (e *Executor) transportOf(a *executor.Attempt) (*http.Transport, error) {
-	if a.HTTP.ClientCert == "" {
+	if a.HTTP.ClientCert == "" && e.roots == nil {
 		return e.transport, nil
+	}
+	own := e.transport.Clone()
+	if e.roots != nil {
+		own.TLSClientConfig.RootCAs = e.roots()
+	}
+	if a.HTTP.ClientCert == "" {
+		return own, nil
 	}
 	chain := a.SecretValues[job.ClientCertSecret]
 	key := cmp.Or(a.SecretValues[job.ClientKeySecret], chain)
@@ -31,7 +38,6 @@ func (e *Executor) transportOf(a *executor.Attempt) (*http.Transport, error) {
 	if err != nil {
 		return nil, fmt.Errorf("client_cert and client_key must be a certificate and its key, as PEM without a password: %w", err)
 	}
-	own := e.transport.Clone()
 	own.TLSClientConfig.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &certificate, nil }
 	own.TLSClientConfig.ClientSessionCache = nil // another job that resumed the session would have this identity
 	return own, nil

@@ -83,7 +83,7 @@ func TestClientCertificateServesOnlyItsJob(t *testing.T) {
 	s := unstarted(t, answers(200, ""))
 	s.TLS = &tls.Config{ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: roots}
 	s.StartTLS()
-	e := open(t, executor.Host{Up: true, Settings: executor.Settings{CallRoots: s.roots()}})
+	e := open(t, executor.Host{Up: true, Settings: executor.Settings{CallRoots: s.roots}})
 	with := func(certificate string) executor.Attempt {
 		a := get(s.URL)
 		a.HTTP.ClientCert, a.SecretValues = "c", map[string]string{job.ClientCertSecret: certificate}

@@ -35,6 +35,7 @@ var errTimeout = errors.New("timed out")
 type Executor struct {
 	rule      egress.Rule
 	transport *http.Transport
+	roots     func() *x509.CertPool // may be nil
 	proxy     egress.Proxy
 	tokens    tokencache.Cache
 	metrics   *metrics
@@ -46,9 +47,9 @@ func Open(_ context.Context, h executor.Host) (executor.Executor, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the policy's addresses: %w", err)
 	}
-	e := &Executor{rule: rule, proxy: h.Settings.CallProxy, metrics: newMetrics(h.Registry)}
+	e := &Executor{rule: rule, roots: h.Settings.CallRoots, proxy: h.Settings.CallProxy, metrics: newMetrics(h.Registry)}
 	tlsConfig := &tls.Config{
-		RootCAs: h.Settings.CallRoots, MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(0),
+		MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(0),
 		// IIS and Apache ask for a client certificate only after they have read the request, also
 		// where it is optional. A connection carries one request, so once is enough.
 		Renegotiation: tls.RenegotiateOnceAsClient,

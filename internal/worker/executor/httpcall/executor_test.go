@@ -264,7 +264,7 @@ func TestRequestIsNotRepeated(t *testing.T) {
 		if secure {
 			s.TLS = &tls.Config{NextProtos: []string{"h2", "http/1.1"}}
 			s.StartTLS()
-			h.Settings.CallRoots = s.roots()
+			h.Settings.CallRoots = s.roots
 		} else {
 			s.Start()
 		}
@@ -300,7 +300,7 @@ func TestFailureBeforeSending(t *testing.T) {
 	untrusted.StartTLS()
 	mutual.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert}
 	mutual.StartTLS()
-	trusting := open(t, executor.Host{Up: true, Settings: executor.Settings{CallRoots: untrusted.roots()}})
+	trusting := open(t, executor.Host{Up: true, Settings: executor.Settings{CallRoots: untrusted.roots}})
 	for _, c := range []struct {
 		e         *Executor
 		url, want string

@@ -59,7 +59,7 @@ func TestAServiceMayAskForTheCertificateAfterTheRequest(t *testing.T) {
 		return ""
 	}
 
-	e := open(t, executor.Host{Up: true, Settings: executor.Settings{CallRoots: identity.roots()}})
+	e := open(t, executor.Host{Up: true, Settings: executor.Settings{CallRoots: identity.roots}})
 	certificate, _ := site.ClientCertificate(t)
 	a := get("https://" + await("ACCEPT "))
 	a.HTTP.ClientCert, a.SecretValues = "c", map[string]string{job.ClientCertSecret: certificate}

@@ -190,6 +190,7 @@ func (s Pages) past(ctx context.Context, rd site.Reader, name string, b *jobBody
 	if err != nil {
 		return fmt.Errorf("reading the runs of %s: %w", name, err)
 	}
+	charted = slices.DeleteFunc(charted, func(r history.RunRow) bool { return view.ToneOf(r.State) == view.Wait && r.StartedAt.IsZero() })
 	slices.Reverse(charted)
 	if len(charted) > 0 {
 		b.Chart = charts.Durations(charted, rd.Clock)

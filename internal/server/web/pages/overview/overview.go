@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -30,7 +31,10 @@ type overviewBody struct {
 	Overview      history.Overview
 	Problems      []forms.ProblemRow // what keeps jobs from running or changing
 	Drained       []forms.Advice
-	Tokens        []string // warnings of their expiry, for admins
+	Expiring      []expiringRow
+	MoreExpiring  int
+	Retrying      int // jobs
+	RetryError    *admin.RetryError
 	Locks         []admin.Lock
 	Fires         charts.Columns
 	Hour          charts.Columns
@@ -51,6 +55,20 @@ type overviewBody struct {
 	MoreRecovered int
 	Unresolved    bool // there are dead letters whose jobs have not recovered
 	Pending       forecast.PendingList
+}
+
+// expiringRow is something that expires soon or has expired.
+type expiringRow struct {
+	Text, Remedy string
+	IsToken      bool
+}
+
+func (b *overviewBody) addExpiring(expiring *admin.Expiring, c view.Clock) {
+	warnings, more := expiring.ToPrint()
+	for _, w := range warnings {
+		b.Expiring = append(b.Expiring, expiringRow{Text: w.Text(c.Short), Remedy: w.Remedy, IsToken: w.Kind == expiry.Token})
+	}
+	b.MoreExpiring = more
 }
 
 // soonRow is a job that is due soon.
@@ -115,13 +133,10 @@ func (s Pages) Overview(ctx context.Context, _ *http.Request, rd site.Reader) (s
 	if err := s.addStatus(ctx, rd, &b); err != nil {
 		return site.Frame{}, err
 	}
-	if rd.Administers() {
-		b.Tokens = admin.ExpiryWarnings(s.Auth.ExpiringTokens(), now, rd.Clock.Short)
-	}
 	if err := s.addDeadLetters(ctx, rd, &b); err != nil {
 		return site.Frame{}, err
 	}
-	if b.Running, err = s.running(ctx, rd); err != nil {
+	if err := s.addRunning(ctx, rd, &b); err != nil {
 		return site.Frame{}, err
 	}
 	ahead, err := s.Forecasts.Current(ctx)
@@ -163,6 +178,8 @@ func (s Pages) addStatus(ctx context.Context, rd site.Reader, b *overviewBody) e
 	b.Tone = map[admin.Level]view.Tone{admin.LevelEmpty: view.Neutral, admin.LevelOK: view.Good, admin.LevelWarning: view.Late, admin.LevelError: view.Bad}[level]
 	b.Sentence, b.Problems, b.Locks = sentence, forms.ProblemRows(s.Env, &status, rd, "/"), status.Locks
 	b.Drained = forms.DrainNotes(s.Env, status.Drained, rd, "/")
+	b.Retrying, b.RetryError = status.Counts.Retrying, status.RetryError
+	b.addExpiring(&status.Expiring, rd.Clock)
 	var errs [4]error
 	b.Failing, errs[0] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionFailing)
 	b.Blocked, errs[1] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionBlocked)
@@ -231,19 +248,23 @@ type runLine struct {
 	Started view.Moment
 }
 
-// running returns the latest runs that have started and not ended.
-func (s Pages) running(ctx context.Context, rd site.Reader) ([]runLine, error) {
+// addRunning adds the latest runs that have started and not ended.
+func (s Pages) addRunning(ctx context.Context, rd site.Reader, b *overviewBody) error {
 	page, err := s.SearchRuns(ctx, history.RunSearch{States: []run.State{run.StateStarted}, Limit: overviewRows})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var lines []runLine
+	// Runs have started and ended since they were counted, and the tile must agree with the list.
+	b.Overview.Running = max(b.Overview.Running, len(page.Runs))
+	if page.Next == "" {
+		b.Overview.Running = len(page.Runs)
+	}
 	for i := range page.Runs {
 		r := &page.Runs[i]
 		if r.Wait != nil { // for its hosts, or unknown
 			continue
 		}
-		lines = append(lines, runLine{ID: r.ID, Job: r.Job, Worker: cmp.Or(r.Worker, admin.HostsText(r.Hosts)), Started: rd.Clock.Moment(r.StartedAt)})
+		b.Running = append(b.Running, runLine{ID: r.ID, Job: r.Job, Worker: cmp.Or(r.Worker, admin.HostsText(r.Hosts)), Started: rd.Clock.Moment(r.StartedAt)})
 	}
-	return lines, nil
+	return nil
 }
