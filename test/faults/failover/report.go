@@ -39,6 +39,7 @@ type judged struct {
 	Dues       int      `json:"due_times"`
 	Starts     int      `json:"starts"`
 	Lost       int      `json:"lost"`
+	Waiting    int      `json:"still_waiting"`
 	Doubled    int      `json:"doubled"`
 	Others     int      `json:"other_violations"`
 	Violations []string `json:"violations,omitempty"`
@@ -77,9 +78,10 @@ func (r *report) leftOut(version, kind string, why error) {
 
 // add adds the strikes of a session and prints a line for each.
 func (r *report) add(s *session, p *plain, e *check.Evidence, j check.Report) error {
+	j, waiting := withoutWaiting(j, e)
 	v := judged{
 		Kafka: s.brokers.Version(), Kind: s.kind.name, Binary: s.binary, Verdict: string(j.Verdict),
-		Dues: j.Dues, Starts: j.Starts, Why: j.Why,
+		Dues: j.Dues, Starts: j.Starts, Why: j.Why, Waiting: waiting,
 	}
 	for _, one := range j.Violations {
 		v.Violations = append(v.Violations, one.String())
@@ -111,7 +113,7 @@ func (r *report) add(s *session, p *plain, e *check.Evidence, j check.Report) er
 			r.Slow = append(r.Slow, text)
 		}
 	}
-	site.Logf("%s: %d due times, %d lost, %d doubled, %d other violations", j.Verdict, j.Dues, v.Lost, v.Doubled, v.Others)
+	site.Logf("%s: %d due times, %d lost, %d still waiting, %d doubled, %d other violations", j.Verdict, j.Dues, v.Lost, v.Waiting, v.Doubled, v.Others)
 	for _, text := range v.Violations[:min(3, len(v.Violations))] {
 		site.Logf("%s", text)
 	}

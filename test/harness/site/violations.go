@@ -6,8 +6,8 @@ import (
 	"github.com/belfry-cron/belfry/test/sim/check"
 )
 
-// neverEnded is what the judge says of a run that was dispatched and then lost.
-const neverEnded = "it never ended"
+// NeverEnded is what the judge says of a run that has no end in the evidence.
+const NeverEnded = "it never ended"
 
 // Doubled reports whether a violation is a run that was dispatched or started once too often.
 func Doubled(v check.Violation) bool {
@@ -19,7 +19,7 @@ func Doubled(v check.Violation) bool {
 func Count(r check.Report) (lost, doubled, others int) {
 	for _, v := range r.Violations {
 		switch {
-		case v.Rule == check.RuleLostDue, v.Rule == check.RuleAcked, v.Detail == neverEnded:
+		case v.Rule == check.RuleLostDue, v.Rule == check.RuleAcked, v.Detail == NeverEnded:
 			lost++
 		case Doubled(v):
 			doubled++
