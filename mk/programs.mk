@@ -58,3 +58,17 @@ test-mail: ## Test e-mail on a real Exim that only queues it (apt: exim4-daemon-
 .PHONY: test-release
 test-release: ## Build the archive, the deb and the rpm, install them and `go install` in temporary folders, and run a job; needs goreleaser (apt: rpm man-db zsh fish).
 	BELFRY_TEST_RELEASE=1 $(GO) test -count=1 -timeout 30m -v ./test/e2e/release/
+
+FIRST_START := BELFRY_TEST_FIRST_START=1 $(GOTEST) -timeout 90m -v ./test/e2e/firststart/
+
+.PHONY: test-first-start
+test-first-start: ## Run the README's commands as an ordinary user, with other umasks, another locale and time zone; needs root (apt: locales tzdata).
+	$(FIRST_START) -run OrdinaryUser
+
+.PHONY: test-first-images
+test-first-images: ## Build the images from a clone with CRLF and umask 077, and start Compose; needs root, Maven and Compose (apt: docker.io debootstrap).
+	BELFRY_TEST_CONTAINERS=docker $(FIRST_START) -run Images
+
+.PHONY: test-arm
+test-arm: ## Run the demo on emulated arm64 and 32-bit ARM; needs root and Linux 6.7 (apt: qemu-user).
+	$(FIRST_START) -run ARM
