@@ -13,7 +13,7 @@
 #   -c CLUSTERS    cluster-a,cluster-b
 #   -r REPLICAS    3
 #   -p PARTITIONS  of each queue: 12
-#   -s SHARDS      8; cannot be changed later
+#   -s SHARDS      8; only a move to other topics changes it
 set -euo pipefail
 
 # shellcheck source=../tools/script-functions

@@ -24,7 +24,7 @@ type TopicsCmd struct {
 type topicsFlags struct {
 	cmdutil.Connection
 	Clusters    []string `placeholder:"NAME" default:"cluster-a,cluster-b" env:"BELFRY_CLUSTERS" help:"Clusters to create topics for."`
-	Shards      int32    `placeholder:"N" env:"BELFRY_SHARDS" help:"Number of groups (shards) into which jobs are split among schedulers. It cannot change later (default 8)."`
+	Shards      int32    `placeholder:"N" env:"BELFRY_SHARDS" help:"Number of groups (shards) into which jobs are split among schedulers. Changing it later takes a move to other topics (default 8)."`
 	Partitions  int32    `placeholder:"N" help:"Partitions of each queue (default 3). If you set this, queues do not grow with their workers."`
 	Replication int16    `placeholder:"N" help:"Number of replicas (default: 3 with three or more brokers, and 2 for the members topic)."`
 	Timers      bool     `help:"Include the two topics that 'belfry timer' and 'belfry run --at' need."`

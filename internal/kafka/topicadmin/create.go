@@ -158,7 +158,8 @@ func (a *Admin) survey(ctx context.Context, clusters []string, shards int32, o E
 	}
 	existing, mismatch := a.commonShards(counts)
 	if existing != 0 && shards != 0 && shards != existing {
-		return inventory{}, fmt.Errorf("the topics have %d shards, not %d; the number cannot change, because a job must keep its shard",
+		return inventory{}, fmt.Errorf("the topics have %d shards, not %d. To change the number, create topics with another --prefix, "+
+			`and move the jobs there with "belfry move" (docs/operating/kafka.md#changing-the-number-of-shards)`,
 			existing, shards)
 	}
 	for _, s := range o.settings(a.names, clusters, cmp.Or(existing, shards, topic.DefaultShards), len(f.brokers)) {

@@ -23,7 +23,7 @@ variable "schedulers" {
 }
 
 variable "shards" {
-  description = "Shards; they never change once the topics are made."
+  description = "Shards; only a move to other topics changes their number."
   type        = number
   default     = 8
 }
