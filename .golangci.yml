@@ -1,6 +1,6 @@
 # The linter settings. `make lint` runs them with the golangci-lint version
 # pinned in mk/check.mk. Exceptions are listed under exclusions below, each
-# with its reason; the code has no nolint comments.
+# with its reason. A nolint comment is only for a single line.
 version: "2"
 
 run:
