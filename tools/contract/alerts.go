@@ -24,8 +24,8 @@ A **page** wakes somebody, because users are affected, or will be after one more
 fires, with 5 s between scrapes and between evaluations. [Tests](../../deploy/prometheus/tests) check this for each alert,
 and ` + "`make test-alerts`" + ` causes [real faults](../../test/e2e/alerts) for some.
 
-| alert | | severity | detect within | summary |
-|---|---|---|---|---|
+| alert | | severity | detect within |
+|---|---|---|---|
 `
 
 // alertsPage returns docs/reference/alerts.md.
@@ -43,29 +43,10 @@ func alertsPage(root string) (string, error) {
 		}
 		if r.file != last {
 			last = r.file
-			fmt.Fprintf(&b, "| **%s** | | | | |\n", strings.TrimSuffix(filepath.Base(r.file), ".yml"))
+			fmt.Fprintf(&b, "| **%s** | | | |\n", strings.TrimSuffix(filepath.Base(r.file), ".yml"))
 		}
-		fmt.Fprintf(&b, "| [%s](../runbooks/%s.md) | %s | %s | %s | %s |\n", r.Alert, r.Alert,
-			r.Labels["notify"], r.Labels["severity"], r.Annotations["detect_within"], plain(r.Annotations["summary"]))
+		fmt.Fprintf(&b, "| [%s](../runbooks/%s.md) | %s | %s | %s |\n", r.Alert, r.Alert,
+			r.Labels["notify"], r.Labels["severity"], r.Annotations["detect_within"])
 	}
 	return b.String(), nil
-}
-
-// plain replaces the templates in a summary with words.
-func plain(summary string) string {
-	var b strings.Builder
-	for {
-		before, rest, ok := strings.Cut(summary, "{{")
-		b.WriteString(before)
-		inside, after, closed := strings.Cut(rest, "}}")
-		if !ok || !closed {
-			return b.String()
-		}
-		// Variables and fields begin with one of these marks; range and end print nothing.
-		word := strings.Fields(inside)[0]
-		if i := strings.LastIndexAny(word, "$."); i >= 0 {
-			b.WriteString("*" + strings.ToLower(word[i+1:]) + "*")
-		}
-		summary = after
-	}
 }
