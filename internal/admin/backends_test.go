@@ -83,7 +83,7 @@ func (b *backends) serve() {
 	b.t.Helper()
 	t, k, now, log := b.t, b.kafka, b.kafka.Now, slog.New(slog.DiscardHandler)
 	var err error
-	b.history, err = history.Open(t.Context(), history.Options{Path: filepath.Join(t.TempDir(), "history.db"), Shards: k.Shards, Now: now, KeepFor: b.keepFor})
+	b.history, err = history.Open(t.Context(), history.Options{Path: filepath.Join(t.TempDir(), "history.db"), Shards: k.Shards, Now: now, KeepFor: b.keepFor, AccessEnds: k.AccessEnds})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, b.history.Close()) })
 	b.who.Store(new(ann()))

@@ -66,9 +66,8 @@ func AwaitsRetry(r *ledger.Run) bool {
 func CommonRetryError(runs []ledger.Run, now time.Time) *RetryError {
 	latest := map[string]failure{}
 	for i := range runs {
-		f, known := lastFailure(&runs[i]), latest[runs[i].Job]
-		isLater := cmp.Or(f.at.Compare(known.at), cmp.Compare(f.run, known.run)) > 0
-		if isLater && now.Sub(f.at) < RetryErrorsFor {
+		f := lastFailure(&runs[i])
+		if f.after(latest[runs[i].Job]) && now.Sub(f.at) < RetryErrorsFor {
 			latest[runs[i].Job] = f
 		}
 	}
@@ -88,6 +87,18 @@ type failure struct {
 	run     run.ID
 	at      time.Time
 	outcome *run.Outcome
+}
+
+func (f failure) after(other failure) bool {
+	return cmp.Or(f.at.Compare(other.at), cmp.Compare(f.run, other.run)) > 0
+}
+
+// FailedLast returns which of two runs of a job CommonRetryError would use. a may be nil.
+func FailedLast(a, b *ledger.Run) *ledger.Run {
+	if a == nil || lastFailure(b).after(lastFailure(a)) {
+		return b
+	}
+	return a
 }
 
 // lastFailure returns the failure that led to the latest retry of r.

@@ -43,8 +43,8 @@ func Metrics(drivers executor.Drivers) ([]Part, error) {
 		{"job files", path, []string{"scheduler", "up"}, newSourceMetrics(reg).maker.Descs()},
 		{"embedded broker", path, []string{"up"}, front.Metrics()},
 		{"server", path, []string{"server", "up"}, append(newServerMetrics(reg, func() ingest.Progress { return ingest.Progress{} }).maker.Descs(), notify.Metrics()...)},
-		{"joined hosts", path, []string{"server", "up"}, newHostMetrics(reg).maker.Descs()},
-		{"tokens", path, []string{"server", "up"}, newTokenMetrics(reg, auth.NewTokens()).Descs()},
+		{"expiry", path, []string{"server", "up"}, slices.Concat(
+			newExpiryMetrics(reg).maker.Descs(), newHostMetrics(reg).maker.Descs(), newTokenMetrics(reg, auth.NewTokens()).Descs())},
 		{"jobs", jobMetricsPath, []string{"server", "up"}, newJobMetrics(reg).maker.Descs()},
 		{"Kafka clients", path, []string{"scheduler", "worker", "server", "up"}, clients},
 		{"process", path, []string{"scheduler", "worker", "server", "up"}, (&process{Node: Node{Registry: reg}, health: &health{}}).registerMetrics()},

@@ -159,7 +159,7 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	db, err := history.Open(ctx, history.Options{
 		Path: filepath.Join(o.data, history.FileName), Names: n.Names, Shards: n.topics.Shards, Log: n.Log,
 		KeepFor: n.HistoryRetention, KafkaProblems: n.topics.KafkaProblems(n.Log), Delivery: n.topics.CachedDelivery(n.Log),
-		Standby: n.topics.CachedStandby(n.Log),
+		Standby: n.topics.CachedStandby(n.Log), AccessEnds: n.topics.CachedAccessEnds(),
 	})
 	if err != nil {
 		return "", err
@@ -172,6 +172,7 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 		return readiness.Server{Name: n.Name, StartedAt: began, Complete: p.Ready, LastError: p.LastError}.Reasons(now)
 	})
 	metrics := newServerMetrics(n.Registry, ingester.Progress)
+	n.exportExpiring(ctx, db, func() bool { return ingester.Progress().Ready })
 	if n.metricsMux != nil {
 		n.metricsMux.Handle("GET "+jobMetricsPath, jobMetricsHandler(db, n.Log))
 	}

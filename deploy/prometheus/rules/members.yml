@@ -344,3 +344,17 @@ groups:
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 1m
           caused_by: 'a token of some minutes'
+      # The three kinds that it leaves out have the alerts above.
+      - alert: ExpiresSoon
+        expr: 'max by (kind) (belfry_expiring{kind!~"kafka_certificate|join_file|token"}) > 0'
+        for: 0s
+        labels:
+          severity: sev3
+          notify: ticket
+          component: kafka
+        annotations:
+          summary: 'something expires soon or has expired, and then stops work ({{ $labels.kind }}). Run belfry status to see what to do'
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ExpiresSoon.md'
+          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          detect_within: 1m
+          caused_by: 'a calendar of some days'

@@ -587,6 +587,26 @@ tests:
       - expr: 'count(count_over_time(ALERTS{alertname="TokenExpires",alertstate="firing"}[1h]))'
         eval_time: 180s
         exp_samples: []
+  - name: ExpiresSoon fires within 1m
+    interval: 5s
+    input_series:
+      - {series: 'belfry_expiring{kind="calendar",instance="s-1"}', values: '0+0x35 1+0x13'}
+      - {series: 'belfry_expiring{kind="token",instance="s-1"}', values: '1+0x49'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="ExpiresSoon",alertstate="firing"}[1h]))'
+        eval_time: 175s
+        exp_samples: []
+      - expr: 'count(ALERTS{alertname="ExpiresSoon",alertstate="firing"})'
+        eval_time: 240s
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: ExpiresSoon at a cold start
+    interval: 5s
+    input_series:
+      - {series: 'belfry_expiring{kind="calendar",instance="s-1"}', values: '_x4 0+0x35'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="ExpiresSoon",alertstate="firing"}[1h]))'
+        eval_time: 180s
+        exp_samples: []
   - name: MemberCrashed fires within 1m
     interval: 5s
     input_series:

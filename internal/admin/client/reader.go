@@ -46,13 +46,14 @@ type jobRow struct {
 	Wait       *admin.Wait        `json:"wait"`
 	Timers     int                `json:"pending_timers"`
 
-	LostCommands admin.LostCommands `json:"lost_commands"`
+	LostCommands  admin.LostCommands `json:"lost_commands"`
+	CalendarEnded string             `json:"calendar_ended"`
 }
 
 func (j *jobRow) status() admin.JobStatus {
 	return admin.JobStatus{
 		Job: j.Definition, Next: j.Next, Paused: j.Paused, Pause: j.Pause, Holds: j.Holds, Aside: j.Aside,
-		Inherited: j.Inherited, Blocked: j.Blocked, Stall: j.Stall, LostCommands: j.LostCommands,
+		Inherited: j.Inherited, Blocked: j.Blocked, Stall: j.Stall, LostCommands: j.LostCommands, CalendarEnded: j.CalendarEnded,
 	}
 }
 

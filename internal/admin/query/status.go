@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/admin/status"
+	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
@@ -18,8 +19,11 @@ import (
 // Status implements admin.Reader.
 func (t *Topics) Status(ctx context.Context) (admin.Status, error) {
 	counter := jobCounter{activeClusters: map[string]bool{}}
+	ends, retrying := expiry.NewList(t.now()), retryingJobs{}
 	sample, err := t.SampleJobs(ctx, func(j *admin.JobState) diagnosis.Job {
 		counter.add(j)
+		retrying.add(j)
+		ends.AddJob(&j.Job.Job, j.AppliedAt)
 		return status.FactsOf(j)
 	})
 	if err != nil {
@@ -43,6 +47,8 @@ func (t *Topics) Status(ctx context.Context) (admin.Status, error) {
 	v.Facts.Delivery, _ = t.Delivery(ctx) // a group without a coordinator must not hide the jobs; doctor reports it
 	v.Facts.Standby, _ = t.Standby(ctx)   // without it, the passive mark is still reported
 	v.Counts.Unserved = counter.unserved(&v.Facts.Members)
+	v.Ends, v.Access, v.Counts.Retrying = ends, t.AccessEnds(ctx), retrying.count
+	v.Retries, _ = t.retriesOf(ctx, retrying.first) // without their errors, the jobs are still counted
 	return status.Of(ctx, t, &v)
 }
 

@@ -182,8 +182,8 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 	var hosts, hooks, offline []topicadmin.Finding
 	wg.Go(func() { offline = k.Admin.CheckQueues(ctx, c.Clusters) })
 	wg.Go(func() { hosts = k.CheckHosts(ctx) })
-	var tokens []admin.Token
-	wg.Go(func() { tokens, _ = k.Tokens(ctx) }) // CheckHosts reports it if their topic cannot be read
+	var access admin.AccessEnds
+	wg.Go(func() { access = k.AccessEnds(ctx) })
 	wg.Go(func() { hooks = k.CheckHooks(ctx) })
 	wg.Go(func() { facts.Standby, _ = k.Standby(ctx) }) // without it, the passive mark is still reported
 	now := facts.Now
@@ -221,7 +221,7 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 	for _, note := range troubled.notes(sample.Jobs) {
 		s.Note("%s", note)
 	}
-	noteExpiring(s, status.Expiring(ends, &facts, admin.AccessEnds{Tokens: admin.TokenWarnings(tokens, now)}))
+	noteExpiring(s, status.Expiring(ends, &facts, access))
 	if note := facts.UncheckedStarts(); note != "" {
 		s.Note("%s", note)
 	}

@@ -31,13 +31,13 @@ func (w *Writer) fitDisk(ctx context.Context) {
 	if low {
 		// If this fails, the transaction may still fit into the WAL.
 		_, _ = w.conn.ExecContext(ctx, "PRAGMA wal_checkpoint(PASSIVE)")
-		var have, size int
+		var have, size int64
 		w.Query("SELECT page_count, page_size FROM pragma_page_count, pragma_page_size").First(&have, &size)
 		if w.Failed() {
 			return
 		}
 		free, _ = freeSpace(w.o.Path)
-		most = have + int(max(0, free-pruneSpace))/2/size
+		most = have + max(0, free-pruneSpace)/2/size
 	}
 	w.limited = low
 	_, err := w.conn.ExecContext(ctx, fmt.Sprintf("PRAGMA max_page_count(%d)", most))

@@ -5,18 +5,24 @@ import (
 	"hash/fnv"
 
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/server/history/model"
 )
 
 func (w *Writer) storeTraits(row *definitionRow) {
 	j := row.job
+	w.Exec("DELETE FROM ends WHERE job = ?", row.name)
 	if j.Name == "" {
 		w.Exec("DELETE FROM traits WHERE name = ?", row.name)
 		return
 	}
 	w.Exec("REPLACE INTO traits VALUES (?, ?, ?, ?, ?)", row.name, row.digest, len(j.Needs) > 0, j.Each != "", demandOf(j))
+	for _, e := range expiry.OfJob(w.times, j) {
+		w.Exec("INSERT INTO ends VALUES (?, ?, ?, ?)", row.name, string(e.Kind), e.Name, model.Micros(e.At))
+	}
 }
 
 // demandOf returns a hash of the diagnosis.Group of a job that not every worker can run, that every

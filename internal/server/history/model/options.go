@@ -33,6 +33,8 @@ type Options struct {
 	Log *slog.Logger // nil discards messages
 	// KafkaProblems, if set, tells Status what keeps Kafka from taking records.
 	KafkaProblems func(context.Context) []admin.Problem
+	// AccessEnds, if set, tells Status which tokens, join files and settings of servers expire.
+	AccessEnds func(context.Context) admin.AccessEnds
 	// Delivery answers for DB.Delivery. It may be nil.
 	Delivery func(context.Context) *diagnosis.Delivery
 	// Standby describes a passive Kafka. It may be nil, or return nil.

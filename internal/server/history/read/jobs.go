@@ -94,6 +94,8 @@ type JobRow struct {
 	// Next is the next due time that no calendar or blackout excludes. It is zero
 	// if the job is never due again, is paused or has an invalid definition.
 	Next time.Time `json:"next,omitzero"`
+	// CalendarEnded is as in admin.JobStatus.
+	CalendarEnded string `json:"calendar_ended,omitempty"`
 	// Inherited is the schedule and zone of a job that has the due times of another, or nil.
 	Inherited *job.Timing `json:"inherited,omitzero"`
 	// Held is as in admin.JobStatus.
@@ -105,7 +107,7 @@ func (r *JobRow) state() admin.JobState {
 	return admin.JobState{
 		JobStatus: admin.JobStatus{
 			Job: r.Job, Next: r.Next, Paused: r.Paused, Pause: r.Pause, Holds: r.Holds, Aside: r.Aside,
-			Inherited: r.Inherited, Blocked: r.Blocked, Stall: r.Stall, LostCommands: r.LostCommands,
+			Inherited: r.Inherited, Blocked: r.Blocked, Stall: r.Stall, LostCommands: r.LostCommands, CalendarEnded: r.CalendarEnded,
 		},
 		Wait: r.Wait, Failed: new(r.FailuresInRow > 0), Late: r.Late, NotInTime: r.NotInTime, Deadline: r.Deadline,
 	}
@@ -293,7 +295,7 @@ func (s *jobSet) rows(limit int, now time.Time) iter.Seq[JobRow] {
 func (r *JobRow) addStatus(builder *admin.JobBuilder) {
 	s := builder.Status(r.Job, &jobstate.JobState{Paused: r.Paused, Aside: r.Aside, Holds: r.Holds})
 	r.Paused, r.Pause, r.Holds, r.Held = s.Paused, s.Pause, s.Holds, s.Held
-	r.Next, r.Inherited = s.Next, s.Inherited
+	r.Next, r.Inherited, r.CalendarEnded = s.Next, s.Inherited, s.CalendarEnded
 }
 
 // jobBuilder returns a builder whose errors fail the snapshot.

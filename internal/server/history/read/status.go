@@ -54,6 +54,7 @@ func (d *Reader) StatusOf(ctx context.Context, o *Overview, now time.Time) (admi
 	if d.o.Standby != nil {
 		v.Facts.Standby = d.o.Standby(ctx)
 	}
+	v.Access = d.accessEnds(ctx)
 	members, membersErr := d.Members(ctx, admin.MemberFilter{})
 	surveyErr := d.view(ctx, func(q *snapshot) {
 		v.Facts.Graph, v.Facts.Members = q.links().Graph, members
@@ -61,6 +62,8 @@ func (d *Reader) StatusOf(ctx context.Context, o *Overview, now time.Time) (admi
 		q.surveyDemanding(&v)
 		v.Facts.Jobs = append(v.Facts.Jobs, q.hostFacts()...)
 		v.Locks = q.locks()
+		v.Ends = q.endsOfJobs(&v.Facts)
+		v.Counts.Retrying, v.Retries = q.retrying()
 	})
 	if err := cmp.Or(membersErr, surveyErr); err != nil {
 		return admin.Status{}, fmt.Errorf("reading the status: %w", err)

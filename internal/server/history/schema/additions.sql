@@ -59,3 +59,10 @@ CREATE TABLE IF NOT EXISTS traits (
 ) WITHOUT ROWID;
 CREATE INDEX IF NOT EXISTS traits_needs ON traits (name) WHERE has_needs;
 CREATE INDEX IF NOT EXISTS traits_demand ON traits (demand) WHERE demand IS NOT NULL;
+
+-- The results of expiry.OfJob, which are written together with the traits.
+CREATE TABLE IF NOT EXISTS ends (
+  job TEXT NOT NULL, kind TEXT NOT NULL, name TEXT NOT NULL, at INTEGER NOT NULL,
+  PRIMARY KEY (job, kind)
+) WITHOUT ROWID;
+CREATE INDEX IF NOT EXISTS ends_at ON ends (at);

@@ -60,7 +60,7 @@ func OpenForWriting(ctx context.Context, path string) (*sql.DB, error) {
 }
 
 // MaxPages is SQLite's own limit for the size of a file.
-const MaxPages = 1<<32 - 2
+const MaxPages int64 = 1<<32 - 2
 
 // The number of concurrent queries is that of the processors, within these bounds; others wait. Each has
 // a cache of 8 MiB, and a container without a CPU limit sees all processors of its host.

@@ -68,6 +68,9 @@ func HealthOf(j *history.JobRow) Mark {
 	if word == "running" && j.Wait.Unknown() {
 		return Mark{Late, string(admin.PhaseUnknown)}
 	}
+	if word == "ok" && j.CalendarEnded != "" {
+		return Mark{Late, "calendar ended"}
+	}
 	if word == "ok" && j.LastSuccess.IsZero() && j.LastEnd.IsZero() {
 		return Mark{Neutral, "no runs yet"}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 	"github.com/belfry-cron/belfry/internal/core/plan"
@@ -48,6 +49,8 @@ type jobBody struct {
 	Pause    string // who paused it, when and why
 	Holds    []forms.Advice
 	Aside    string
+	Ended    string // why it never runs again
+	Waiting  int    // runs that are due and have not started
 	Unmet    string // why it does not succeed in time
 	Stalled  string // what is in its way
 	Remedy   forms.Advice
@@ -109,6 +112,12 @@ func (s Pages) Job(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 	b.Holds = s.holdNotes(name, row.Holds, rd)
 	if row.Aside != "" {
 		b.Aside = run.Words(row.Aside)
+	}
+	if row.CalendarEnded != "" {
+		b.Ended = admin.CalendarEndedText(row.CalendarEnded) + ". " + expiry.CalendarRemedy
+	}
+	if b.Waiting, err = s.History.CountUnstarted(ctx, name, rd.Clock.Now); err != nil {
+		return site.Frame{}, err
 	}
 	if row.Stall != nil {
 		b.Stalled = "since " + rd.Clock.Short(row.Stall.Since) + ": " + admin.StallText(row.Stall)

@@ -33,6 +33,7 @@ type overviewBody struct {
 	Drained       []forms.Advice
 	Expiring      []expiringRow
 	MoreExpiring  int
+	NotStarted    int // runs that are due
 	Retrying      int // jobs
 	RetryError    *admin.RetryError
 	Locks         []admin.Lock
@@ -137,6 +138,9 @@ func (s Pages) Overview(ctx context.Context, _ *http.Request, rd site.Reader) (s
 		return site.Frame{}, err
 	}
 	if err := s.addRunning(ctx, rd, &b); err != nil {
+		return site.Frame{}, err
+	}
+	if b.NotStarted, err = s.History.CountUnstarted(ctx, "", now); err != nil {
 		return site.Frame{}, err
 	}
 	ahead, err := s.Forecasts.Current(ctx)
