@@ -128,13 +128,21 @@ func noJobFile(folder string) error {
 
 // Locate makes the sources of jobs absolute. Two projects may both have a jobs.yaml, and
 // removing the jobs of one must not touch those of the other.
-func Locate(jobs []job.Job) error {
+func Locate(jobs []job.Job) error { return MapSources(jobs, filepath.Abs) }
+
+// MapSources replaces the source of each job. It calls sourceOf once for each file.
+func MapSources(jobs []job.Job, sourceOf func(file string) (string, error)) error {
+	sources := map[string]string{}
 	for i := range jobs {
-		source, err := filepath.Abs(jobs[i].Source)
-		if err != nil {
-			return fmt.Errorf("locating %s: %w", jobs[i].Source, err)
+		file := jobs[i].Source
+		if _, known := sources[file]; !known {
+			source, err := sourceOf(file)
+			if err != nil {
+				return fmt.Errorf("locating %s: %w", file, err)
+			}
+			sources[file] = source
 		}
-		jobs[i].Source = source
+		jobs[i].Source = sources[file]
 	}
 	return nil
 }

@@ -38,14 +38,14 @@ func Changes(have map[string]topic.Job, want []job.Job, prune func(job.Job) bool
 			changes = append(changes, admin.Change{Kind: admin.Added, Name: j.Name, Job: j})
 		case !same(before.Job, j):
 			changes = append(changes, admin.Change{
-				Kind: admin.Changed, Name: j.Name, Fields: differing(before.Job, j), Job: j, Before: &before.Job,
+				Kind: admin.Changed, Name: j.Name, Fields: differing(before.Job, j), Job: j, Before: new(before.Job),
 				KeepsLegacyWindow: j.HasLegacyWindow() && admin.StoredWithLegacyWindow(&before, &j),
 			})
 		}
 	}
 	for name, j := range have {
 		if !wanted[name] && prune(j.Job) {
-			changes = append(changes, admin.Change{Kind: admin.Removed, Name: name, Job: j.Job, Before: &j.Job})
+			changes = append(changes, admin.Change{Kind: admin.Removed, Name: name, Job: j.Job, Before: new(j.Job)})
 		}
 	}
 	slices.SortFunc(changes, func(a, b admin.Change) int { return strings.Compare(a.Name, b.Name) })
@@ -252,11 +252,14 @@ func withSignature(before *job.Job, j job.Job) job.Job {
 
 // same reports whether two jobs have the same record.
 func same(a, b job.Job) bool {
+	if len(a.Command)+len(b.Command) == 0 { // a call has nil in its file, and an empty list in its record
+		a.Command = b.Command
+	}
 	if reflect.DeepEqual(&a, &b) { // much faster, and most jobs of a plan are unchanged
 		return true
 	}
-	left, errLeft := topic.Marshal(a)
-	right, errRight := topic.Marshal(b)
+	left, errLeft := topic.Marshal(&a)
+	right, errRight := topic.Marshal(&b)
 	return errLeft == nil && errRight == nil && bytes.Equal(left, right)
 }
 

@@ -58,8 +58,8 @@ func (f *jobSetFlags) read(ctx context.Context, s *cmdutil.Session) (admin.JobSe
 	case f.Prune:
 		set.Prune = f.Depth().Owned(owned)
 	}
-	for i := 0; i < len(set.Jobs) && err == nil; i++ {
-		set.Jobs[i].Source, err = f.sourceOf(set.Jobs[i].Source)
+	if err == nil {
+		err = app.MapSources(set.Jobs, f.sourceOf)
 	}
 	return set, found.Read, err
 }

@@ -38,7 +38,7 @@ type Layout struct {
 type textColumn struct {
 	column
 	cells   []string    // the heading, then a cell for each row
-	times   []time.Time // the time of each cell, in its zone, or zero
+	times   []time.Time // the time of each cell, in its zone, or zero; it ends with the last time
 	natural int         // the width of the widest cell
 	width   int
 }
@@ -59,7 +59,7 @@ func (t *Table) text(f form) []*textColumn {
 		if f == forPipe && c.extra || f == forTerminal && c.wideOnly {
 			continue
 		}
-		text := &textColumn{column: c}
+		text := &textColumn{column: c, cells: make([]string, 0, 1+len(t.rows))}
 		text.add(Wording{c.head, c.title}, f)
 		for _, row := range t.rows {
 			text.add(row[i], f)
@@ -91,10 +91,16 @@ func (c *textColumn) add(cell any, f form) {
 		at = v.Local()
 	case InZone:
 		at = v.At.In(v.Zone)
+	case string:
+		text = OneLine(v)
 	default:
 		text = OneLine(fmt.Sprint(v))
 	}
-	c.cells, c.times = append(c.cells, text), append(c.times, at)
+	if !at.IsZero() {
+		c.times = append(c.times, make([]time.Time, len(c.cells)-len(c.times))...)
+		c.times = append(c.times, at)
+	}
+	c.cells = append(c.cells, text)
 }
 
 // format writes the times with a layout, and measures the column.
@@ -104,7 +110,9 @@ func (c *textColumn) format(pattern string) {
 		if !at.IsZero() {
 			c.cells[i] = at.Format(pattern)
 		}
-		c.natural = max(c.natural, TextWidth(c.cells[i]))
+	}
+	for _, cell := range c.cells {
+		c.natural = max(c.natural, TextWidth(cell))
 	}
 	c.width = c.natural
 }

@@ -110,11 +110,12 @@ func (c *Compiler) Followed(j *Job) []*Job {
 
 // followed returns the jobs above j as far as they exist, and at most one more than MaxFollowers.
 func followed(j *Job, find func(name string) *Job) (chain []*Job) {
-	for len(chain) <= MaxFollowers && j.Follows() != "" {
-		if j = find(j.Follows()); j == nil {
+	for name := j.Follows(); name != "" && len(chain) <= MaxFollowers; {
+		above := find(name) // assigning it to j would move the job of every caller to the heap
+		if above == nil {
 			break
 		}
-		chain = append(chain, j)
+		chain, name = append(chain, above), above.Follows()
 	}
 	return chain
 }

@@ -30,15 +30,24 @@ type draft struct {
 }
 
 // Fields declares the fields of the job, and those that only its file has.
-func (d *draft) Fields(yield func(job.Field) bool) {
+func (d *draft) Fields(yield func(job.Field) bool) { slices.Values(d.declared())(yield) }
+
+func (d *draft) declared() []job.Field {
 	if d.fields == nil {
 		d.fields = slices.Collect(d.declare)
 	}
-	for i := range d.fields {
-		if !yield(d.fields[i]) {
-			return
+	return d.fields
+}
+
+// lookup is like the function of that name, but does not copy each field that it passes.
+func (d *draft) lookup(name string) (job.Field, bool) {
+	fields := d.declared()
+	for i := range fields {
+		if fields[i].Name == name {
+			return fields[i], !fields[i].RecordOnly
 		}
 	}
+	return job.Field{}, false
 }
 
 func (d *draft) declare(yield func(job.Field) bool) {
@@ -59,7 +68,7 @@ func (d *draft) child(at span) *draft {
 func (d *draft) startFrom(base *draft, at span) {
 	*d = draft{
 		job: base.job, source: base.source, at: at, ignored: base.ignored, defaults: base.places, localTimes: base.localTimes,
-		places: slices.Clone(base.places), broken: maps.Clone(base.broken), doubts: slices.Clone(base.doubts),
+		places: append(d.places[:0], base.places...), broken: maps.Clone(base.broken), doubts: slices.Clone(base.doubts),
 		fields: d.fields,
 	}
 	cloneMaps(d)

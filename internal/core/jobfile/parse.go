@@ -254,7 +254,7 @@ func (p *parse) add(d *draft) {
 			p.set.invalid[name] = true
 			return // the job is not what its author meant
 		}
-		p.set.marks[name] = mark{file: d.source.name, at: d.at, places: d.places, defaults: d.defaults, ignored: d.ignored}
+		p.set.marks[name] = mark{file: d.source.name, at: d.at, places: slices.Clone(d.places), defaults: d.defaults, ignored: d.ignored}
 	}
 	if len(d.doubts) > 0 {
 		if p.set.doubts == nil {

@@ -52,7 +52,7 @@ func (r *reader) readJob(d *draft, n *node) bool {
 
 func (r *reader) readDefaults(d *draft, n *node) {
 	for _, kv := range n.Pairs {
-		if f, _ := lookup(d, kv.Key.Text); !f.PerJob {
+		if f, _ := d.lookup(kv.Key.Text); !f.PerJob {
 			r.readPair(d, kv, true)
 		} else if !kv.Merged {
 			r.fail(d, r.source.at(kv.Key), kv.Key.Text, "belongs to one job and cannot be a default", "")
@@ -62,7 +62,7 @@ func (r *reader) readDefaults(d *draft, n *node) {
 }
 
 func (r *reader) readPair(d *draft, kv pair, inDefaults bool) {
-	f, known := lookup(d, kv.Key.Text)
+	f, known := d.lookup(kv.Key.Text)
 	if !known {
 		if !isExtension(kv.Key.Text) && len(r.problems) <= job.MaxProblems {
 			r.fail(d, r.source.at(kv.Key), pathOf(kv, ""), "unknown field", suggest.DidYouMeanOr(kv.Key.Text, keysOf(d, inDefaults), "docs/reference/jobs.md lists the fields of a job"))

@@ -104,7 +104,7 @@ func (t token) sub(i, j int) token { return token{t.text[i:j], t.pos + i} }
 
 // split splits an expression at blanks and tabs, as cron does.
 func split(expr string) []token {
-	var out []token
+	out := make([]token, 0, 6) // five fields and seconds
 	for i := 0; i < len(expr); {
 		if expr[i] == ' ' || expr[i] == '\t' {
 			i++

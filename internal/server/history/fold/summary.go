@@ -129,7 +129,7 @@ func (w *Writer) refresh(jobID int64, s *model.Summary) {
 	if s.WaitsMayHaveChanged {
 		s.WaitsMayHaveChanged, s.Oldest = false, 0
 		if s.Queued+s.Running > 0 {
-			s.Oldest = w.Query("SELECT min(waits) FROM runs WHERE job = ? AND waits IS NOT NULL", jobID).Int()
+			s.Oldest = w.Query("SELECT min(waits) FROM runs INDEXED BY runs_waits WHERE job = ? AND waits IS NOT NULL", jobID).Int()
 		}
 	}
 	s.Latest = jobstate.Summary{}

@@ -19,7 +19,7 @@ func (w *Writer) storeTraits(row *definitionRow) {
 		w.Exec("DELETE FROM traits WHERE name = ?", row.name)
 		return
 	}
-	w.Exec("REPLACE INTO traits VALUES (?, ?, ?, ?, ?)", row.name, row.digest, len(j.Needs) > 0, j.Each != "", demandOf(j))
+	w.Exec("REPLACE INTO traits VALUES (?, ?, ?, ?, ?)", row.name, row.digest, len(j.Needs) > 0, j.Each != "", w.demandOf(j))
 	for _, e := range expiry.OfJob(w.times, j) {
 		w.Exec("INSERT INTO ends VALUES (?, ?, ?, ?)", row.name, string(e.Kind), e.Name, model.Micros(e.At))
 	}
@@ -27,15 +27,18 @@ func (w *Writer) storeTraits(row *definitionRow) {
 
 // demandOf returns a hash of the diagnosis.Group of a job that not every worker can run, that every
 // worker must run, or that needs targets. It returns nil for other jobs.
-func demandOf(j *job.Job) any {
+func (w *Writer) demandOf(j *job.Job) any {
 	facts := diagnosis.JobOf(j, false)
 	plain := facts.Need == member.Need{Kind: job.KindExec} && !facts.Each && len(j.Notify) == 0
 	if plain {
 		return nil
 	}
-	h := fnv.New64a()
-	_, _ = fmt.Fprintf(h, "%#v", facts.Group())
-	return int64(h.Sum64() >> 1)
+	if group := facts.Group(); group != w.lastGroup {
+		h := fnv.New64a()
+		_, _ = fmt.Fprintf(h, "%#v", group)
+		w.lastGroup, w.lastDemand = group, int64(h.Sum64()>>1)
+	}
+	return w.lastDemand
 }
 
 // updateTraits corrects the traits of the jobs that an earlier release has changed.

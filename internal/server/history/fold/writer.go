@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
@@ -25,6 +26,9 @@ type Writer struct {
 	o       model.Options
 	members *model.Members
 	times   *job.Compiler
+	// lastDemand is the hash of lastGroup. Most jobs of a large apply have the same one.
+	lastGroup  diagnosis.Group
+	lastDemand int64
 
 	limited bool // whether fitDisk has limited the size of the file
 	// upgraded says that upgrade has succeeded.

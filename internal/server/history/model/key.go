@@ -11,6 +11,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
+// uuidText is the length of a UUID as text.
+const uuidText = 36
+
 // Key is a run ID as stored and sorted in the file. UUIDs are stored as 16
 // bytes, and come after all other IDs, which are stored as text.
 type Key struct {
@@ -21,7 +24,8 @@ type Key struct {
 // KeyOf returns the key of a run.
 func KeyOf(id run.ID) Key {
 	parsed, err := uuid.Parse(string(id))
-	if err != nil || parsed.String() != string(id) { // Parse also accepts capitals and braces
+	canonical := len(id) == uuidText && !strings.ContainsAny(string(id), "ABCDEF") // Parse also accepts other forms
+	if err != nil || !canonical {
 		return Key{Text: string(id)}
 	}
 	return Key{Uuid: parsed}
