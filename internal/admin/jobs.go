@@ -20,6 +20,10 @@ type JobFilter struct {
 	Names []string
 	// WithLinked adds at least the jobs that have needs or are needed to Names.
 	WithLinked bool
+	// Among and Mention only save work, so the caller must still check each job. Without Names, a reader may
+	// leave out the jobs that Among does not select, and those whose definitions lack the text Mention.
+	Among   Selector
+	Mention string
 }
 
 // Matcher returns a function that reports whether Names and WithLinked allow the job of a name.
@@ -36,8 +40,8 @@ func (f JobFilter) Matcher() func(name string) bool {
 
 // Filter returns a filter for the jobs that s may select.
 func (s Selector) Filter() JobFilter {
-	if slices.ContainsFunc(s.Names, IsPattern) {
-		return JobFilter{}
+	if len(s.Names) == 0 || slices.ContainsFunc(s.Names, IsPattern) {
+		return JobFilter{Among: s}
 	}
 	return JobFilter{Names: s.Names}
 }

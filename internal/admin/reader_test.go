@@ -406,3 +406,27 @@ func TestStatusOfManyLateJobs(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, sample.Jobs, 2*admin.MaxTroubled+2, "the first late and paused ones of east, and those of west")
 }
+
+func TestReaderJobsOfASelector(t *testing.T) {
+	b := newBackends(t)
+	for _, c := range [][2]string{{"etl/a", `"data"`}, {"etl/moved", `"data"`}, {"etl/moved", "web"}, {"site", "web"}, {"site", `"data"`}} {
+		j := hourly(c[0], "east")
+		j.Labels = map[string]string{"team": c[1]}
+		b.define(j)
+	}
+	selected := func(s admin.Selector) []string {
+		return answer(b, func(r admin.Reader) (names []string, err error) {
+			jobs, err := r.Jobs(t.Context(), s.Filter())
+			for i := range jobs {
+				if j := &jobs[i].Job.Job; s.Match(j) {
+					names = append(names, j.Name)
+				}
+			}
+			return names, err
+		})
+	}
+	require.Equal(t, []string{"etl/a", "site"}, selected(admin.Selector{Labels: map[string]string{"team": `"data"`}}))
+	require.Equal(t, []string{"etl/moved"}, selected(admin.Selector{Labels: map[string]string{"team": "web"}}))
+	require.Equal(t, []string{"etl/a", "etl/moved"}, selected(admin.Selector{Names: []string{"etl/*"}}))
+	require.Empty(t, selected(admin.Selector{Names: []string{"none/*"}}))
+}

@@ -21,7 +21,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
@@ -152,7 +151,7 @@ func (o *UpOptions) runActive(ctx context.Context, n *process, b *broker.Broker,
 	if err != nil {
 		return unlessEnded(ctx, err)
 	}
-	used, err := clustersWithJobs(ctx, n.topics)
+	used, err := n.topics.Clusters(ctx)
 	if err != nil {
 		return unlessEnded(ctx, err)
 	}
@@ -321,19 +320,6 @@ func (o *UpOptions) firstClusters(ctx context.Context) []string {
 	return job.DefaultClusters()
 }
 
-// clustersWithJobs returns the clusters of existing jobs.
-func clustersWithJobs(ctx context.Context, t *query.Topics) ([]string, error) {
-	jobs, err := t.Definitions(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var clusters []string
-	for _, j := range jobs {
-		clusters = append(clusters, j.Job.Cluster)
-	}
-	return slices.Compact(slices.Sorted(slices.Values(clusters))), nil
-}
-
 // upWorkers contains the workers of an Up, one per cluster.
 type upWorkers struct {
 	n *process
@@ -423,15 +409,15 @@ func (w *upWorkers) follow(ctx context.Context, after map[int32]int64) error {
 }
 
 func (w *upWorkers) followJobs(ctx context.Context, after map[int32]int64) error {
-	var fields job.FieldTable
+	checked := map[string]bool{} // the clusters that a readable job has named
 	return fetch.Follow(ctx, w.n.Kafka, w.n.Names.Jobs(), after, fetch.ReadCommitted, func(r *kgo.Record) error {
 		if r.Value == nil {
 			return nil // the job was deleted
 		}
-		j, err := topic.DecodeJobWith(&fields, r.Value)
+		cluster, err := query.ClusterOf(r.Value, checked)
 		if err == nil {
-			w.warnExcluded(j.Job.Cluster)
-			err = w.ensure(ctx, []string{j.Job.Cluster})
+			w.warnExcluded(cluster)
+			err = w.ensure(ctx, []string{cluster})
 		}
 		if kafka.Classify(err) != kafka.ClassOther {
 			return err // nil, or worth another try

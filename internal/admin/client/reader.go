@@ -66,7 +66,13 @@ func (c *Client) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus
 		}
 	}
 	all, wanted := []admin.JobStatus{}, f.Matcher()
-	_, err := pages(ctx, c, "/jobs", given("cluster", f.Cluster), "", math.MaxInt, func(p *struct {
+	q := given("cluster", f.Cluster)
+	if len(f.Among.Labels) <= maxLabels && !f.WithLinked {
+		for name, value := range f.Among.Labels {
+			q.Add("label", name+"="+value)
+		}
+	}
+	_, err := pages(ctx, c, "/jobs", q, "", math.MaxInt, func(p *struct {
 		Jobs []jobRow `json:"jobs"`
 		Next string   `json:"next"`
 	},
@@ -80,6 +86,9 @@ func (c *Client) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus
 	})
 	return all, err
 }
+
+// maxLabels is how many labels the API accepts in a filter.
+const maxLabels = 20
 
 // maxNamedJobs is for how many jobs the client asks by name. For more, it reads all.
 const maxNamedJobs = 20

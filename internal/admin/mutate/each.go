@@ -25,16 +25,17 @@ func (s *Mutator) RemoveHost(ctx context.Context, who access.Principal, host str
 	if err := who.May(access.Admin); err != nil {
 		return nil, err
 	}
-	all, errJobs := s.topics.Definitions(ctx)
-	states, errStates := s.topics.States(ctx, "")
+	expecting, errStates := s.topics.StatesWhere(ctx, func(st *jobstate.JobState) bool {
+		pinned := slices.ContainsFunc(st.Active, func(a jobstate.Active) bool { return a.PinnedTo == host })
+		return pinned || slices.Contains(st.Roster.Expected(), host)
+	})
+	all, errJobs := s.topics.DefinitionsOf(ctx, slices.Collect(maps.Keys(expecting.Jobs)))
 	if err := cmp.Or(errJobs, errStates); err != nil {
 		return nil, err
 	}
 	var drafts []draft
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		j, st := all[name].Job, states.Jobs[name]
-		pinned := slices.ContainsFunc(st.Active, func(a jobstate.Active) bool { return a.PinnedTo == host })
-		if expects := pinned || slices.Contains(st.Roster.Expected(), host); expects && who.Scope.Covers(j.Cluster, j.Labels) {
+		if j := all[name].Job; who.Scope.Covers(j.Cluster, j.Labels) {
 			jobs, drafts = append(jobs, name), append(drafts, draft{action: audit.JobRemoveHost, request: run.Request{
 				Type: run.RequestRemoveHost, ID: uuid.NewString(), Job: name, Hosts: []string{host}, At: s.instant(), By: who.Name,
 			}})

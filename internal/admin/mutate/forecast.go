@@ -22,7 +22,8 @@ func (s *writer) Plan(ctx context.Context, set admin.JobSet, w plan.Window) (adm
 	if err != nil {
 		return admin.Forecast{}, err
 	}
-	states, errStates := admin.AdvisoryRead(ctx, s.topics.States, "")
+	needsRuns := slices.ContainsFunc(changes, mayStrand)
+	states, errStates := admin.AdvisoryRead(ctx, s.topics.StatesWhere, func(st *jobstate.JobState) bool { return needsRuns || st.Paused })
 	if errStates != nil && !errors.Is(errStates, admin.ErrAdvisoryTimeout) {
 		return admin.Forecast{}, errStates
 	}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/go-json-experiment/json"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -37,13 +38,7 @@ func (t *Topics) DefinitionsOf(ctx context.Context, names []string) (map[string]
 
 func (t *Topics) definitionsOf(ctx context.Context, partitions []int32, wanted func(string) bool) (map[string]topic.Job, error) {
 	stored, err := t.latestDefinitions(ctx, partitions, wanted)
-	jobs := make(map[string]topic.Job, len(stored.records))
-	for name := range stored.records {
-		if j := stored.take(name); j != nil {
-			jobs[name] = *j
-		}
-	}
-	return jobs, err
+	return stored.takeAll(), err
 }
 
 // storedDefinitions has the last record of some jobs. A decoded definition takes five times the memory.
@@ -54,18 +49,34 @@ type storedDefinitions struct {
 }
 
 func (t *Topics) latestDefinitions(ctx context.Context, partitions []int32, wanted func(string) bool) (*storedDefinitions, error) {
+	return t.latestDefinitionsIf(ctx, partitions, func(name string, _ []byte) bool { return wanted(name) })
+}
+
+// latestDefinitionsIf keeps the jobs whose last record is wanted.
+func (t *Topics) latestDefinitionsIf(ctx context.Context, partitions []int32, wanted func(name string, value []byte) bool) (*storedDefinitions, error) {
 	s := &storedDefinitions{t: t, records: map[string][]byte{}}
 	return s, t.readAll(ctx, t.Names.Jobs(), partitions, func(r *kgo.Record) error {
 		name := string(r.Key)
 		switch {
-		case !wanted(name) || r.Partition != topic.Partition(name, t.Shards):
-		case r.Value == nil:
+		case r.Partition != topic.Partition(name, t.Shards):
+		case r.Value == nil || !wanted(name, r.Value):
 			delete(s.records, name)
 		default:
 			s.records[name] = append(s.records[name][:0], r.Value...) // the value would keep its whole batch in memory
 		}
 		return nil
 	})
+}
+
+// takeAll decodes the readable records.
+func (s *storedDefinitions) takeAll() map[string]topic.Job {
+	jobs := make(map[string]topic.Job, len(s.records))
+	for name := range s.records {
+		if j := s.take(name); j != nil {
+			jobs[name] = *j
+		}
+	}
+	return jobs
 }
 
 // take decodes the record of a job and removes it. It returns nil if that is missing or unreadable.
@@ -126,6 +137,14 @@ func (t *Topics) JobStates(ctx context.Context, f admin.JobFilter) (admin.JobSta
 
 // listJobs returns a row for each job of a filter, by name.
 func listJobs[T any](ctx context.Context, t *Topics, f admin.JobFilter, rowOf func(*scannedJob) T) ([]T, *jobScan, error) {
+	hinted := len(f.Among.Names)+len(f.Among.Labels) > 0 || f.Mention != ""
+	if hinted && len(f.Names) == 0 {
+		names, err := t.candidates(ctx, &f)
+		if err != nil || len(names) == 0 {
+			return []T{}, t.newJobScan(ctx, nil), err
+		}
+		f.Names = names
+	}
 	if f.WithLinked && len(f.Names) > 0 {
 		linked, err := t.linkedDefinitions(ctx, f.Names)
 		if err != nil {
@@ -161,4 +180,53 @@ func listJobs[T any](ctx context.Context, t *Topics, f admin.JobFilter, rowOf fu
 		}
 	}
 	return kept, scan, nil
+}
+
+// candidates returns the names of the jobs that may match Among and Mention of a filter. It decodes nothing.
+func (t *Topics) candidates(ctx context.Context, f *admin.JobFilter) ([]string, error) {
+	texts := []string{f.Mention}
+	for name, value := range f.Among.Labels {
+		texts = append(texts, name, value)
+	}
+	stored, err := t.latestDefinitionsIf(ctx, nil, func(name string, value []byte) bool {
+		lacks := func(text string) bool { return !topic.MayContain(value, text) }
+		return f.Among.MatchesName(name) && !slices.ContainsFunc(texts, lacks)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("reading the jobs: %w", err)
+	}
+	return slices.Collect(maps.Keys(stored.records)), nil
+}
+
+// Clusters returns the clusters that have jobs, in order.
+func (t *Topics) Clusters(ctx context.Context) ([]string, error) {
+	stored, err := t.latestDefinitions(ctx, nil, anyJob)
+	if err != nil {
+		return nil, fmt.Errorf("reading the jobs: %w", err)
+	}
+	clusters := map[string]bool{}
+	for _, value := range stored.records {
+		_, _ = ClusterOf(value, clusters) // as in Definitions, an unreadable record is ignored
+	}
+	return slices.Sorted(maps.Keys(clusters)), nil
+}
+
+// ClusterOf returns the cluster of a record of the jobs topic, and adds it to known. Only for a new cluster
+// does it check the whole record, which takes several times as long.
+func ClusterOf(value []byte, known map[string]bool) (string, error) {
+	var record struct {
+		Job struct {
+			Cluster string `json:"cluster"`
+		} `json:"job"`
+	}
+	err := json.Unmarshal(value, &record)
+	if err == nil && known[record.Job.Cluster] {
+		return record.Job.Cluster, nil
+	}
+	j, err := topic.DecodeJob(value)
+	if err != nil {
+		return "", err
+	}
+	known[j.Job.Cluster] = true
+	return j.Job.Cluster, nil
 }

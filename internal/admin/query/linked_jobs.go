@@ -3,8 +3,9 @@ package query
 import (
 	"context"
 	"fmt"
-	"slices"
+	"maps"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -21,26 +22,23 @@ func (t *Topics) LinkedDefinitions(ctx context.Context, j *job.Job) (map[string]
 
 // linkedDefinitions returns the named jobs, and those that have needs or are needed.
 func (t *Topics) linkedDefinitions(ctx context.Context, names []string) (map[string]topic.Job, error) {
-	stored, err := t.latestDefinitions(ctx, nil, anyJob)
+	named := admin.JobFilter{Names: names}.Matcher()
+	stored, err := t.latestDefinitionsIf(ctx, nil, func(name string, value []byte) bool {
+		return named(name) || topic.MayContain(value, "needs")
+	})
 	if err != nil {
 		return nil, fmt.Errorf("reading the jobs: %w", err)
 	}
-	wanted := slices.Clone(names)
-	for name, value := range stored.records {
-		if topic.MayContain(value, "needs") {
-			wanted = append(wanted, name)
-		}
-	}
-	jobs := map[string]topic.Job{}
-	for i := 0; i < len(wanted); i++ {
-		j := stored.take(wanted[i])
-		if j == nil {
-			continue
-		}
-		jobs[wanted[i]] = *j
+	jobs := stored.takeAll()
+	var missing []string
+	for _, j := range jobs {
 		for _, need := range j.Job.Needs {
-			wanted = append(wanted, need.Job)
+			if _, has := jobs[need.Job]; !has {
+				missing = append(missing, need.Job)
+			}
 		}
 	}
-	return jobs, nil
+	needed, err := t.DefinitionsOf(ctx, missing)
+	maps.Copy(jobs, needed)
+	return jobs, err
 }

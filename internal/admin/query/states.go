@@ -54,6 +54,18 @@ func (t *Topics) Locks(ctx context.Context) ([]admin.Lock, error) {
 	return states.Locks, err
 }
 
+// StatesWhere is like States for all jobs, but only keeps the states that keep accepts.
+func (t *Topics) StatesWhere(ctx context.Context, keep func(*jobstate.JobState) bool) (States, error) {
+	jobs := map[string]jobstate.JobState{}
+	states, err := t.eachState(ctx, nil, anyJob, func(st *jobstate.JobState) {
+		if keep(st) {
+			jobs[st.Job] = *st
+		}
+	})
+	states.Jobs = jobs
+	return states, err
+}
+
 func (t *Topics) statesOf(ctx context.Context, partitions []int32, wanted func(string) bool) (States, error) {
 	jobs := map[string]jobstate.JobState{}
 	states, err := t.eachState(ctx, partitions, wanted, func(st *jobstate.JobState) { jobs[st.Job] = *st })

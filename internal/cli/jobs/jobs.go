@@ -56,8 +56,10 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	defer k.Close()
 	s.Progress.Say("reading the jobs")
-	found, err := k.JobStates(ctx, admin.JobFilter{Cluster: c.Cluster, Names: selector.Filter().Names})
-	if err == nil && len(found.Jobs) == 0 && len(c.Names) > 0 { // the note says whether there are other jobs
+	filter := selector.Filter()
+	filter.Cluster = c.Cluster
+	found, err := k.JobStates(ctx, filter)
+	if err == nil && len(found.Jobs) == 0 && selector.String() != "" { // the note says whether there are other jobs
 		found, err = k.JobStates(ctx, admin.JobFilter{Cluster: c.Cluster})
 	}
 	if err != nil {

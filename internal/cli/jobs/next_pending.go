@@ -44,8 +44,11 @@ func (c *NextCmd) readLive(ctx context.Context, from admin.Inspector, jobs, know
 	only := "" // all jobs
 	if len(jobs) == 1 {
 		only = jobs[0].Name
-		filter.Names = []string{only}
-		for _, upstream := range job.NewCompiler().Among(job.GraphOf(known).Job).Followed(&jobs[0]) {
+	}
+	compiler := job.NewCompiler().Among(job.GraphOf(known).Job)
+	for i := range jobs {
+		filter.Names = append(filter.Names, jobs[i].Name)
+		for _, upstream := range compiler.Followed(&jobs[i]) {
 			filter.Names = append(filter.Names, upstream.Name)
 		}
 	}

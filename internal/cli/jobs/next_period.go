@@ -102,7 +102,7 @@ func (c *NextCmd) selected(ctx context.Context, s *cmdutil.Session) (jobs, known
 	return slices.DeleteFunc(slices.Clone(jobs), func(j job.Job) bool { return !selector.Match(&j) }), known, err
 }
 
-// installed returns the jobs of the installation that the argument and --job select, and all its jobs.
+// installed returns the jobs of the installation that the argument and --job select, and at least those that they follow.
 func (c *NextCmd) installed(ctx context.Context, s *cmdutil.Session) (jobs, all []job.Job, err error) {
 	selector, err := c.Selector(slices.DeleteFunc(append([]string{c.What}, c.Job...), func(name string) bool { return name == "" })...)
 	if err != nil {
@@ -114,7 +114,9 @@ func (c *NextCmd) installed(ctx context.Context, s *cmdutil.Session) (jobs, all 
 	}
 	defer k.Close()
 	s.Progress.Say("reading the jobs")
-	found, err := k.Jobs(ctx, admin.JobFilter{})
+	filter := selector.Filter()
+	filter.WithLinked = true
+	found, err := k.Jobs(ctx, filter)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -114,11 +114,11 @@ func (c *deadRuns) chooseBy(ctx context.Context, s *cmdutil.Session, from admin.
 func (c *deadRuns) candidates(ctx context.Context, s *cmdutil.Session, from admin.Inspector) ([]admin.DeadRequest, error) {
 	labelled := map[string]bool{}
 	if len(c.Label) > 0 {
-		all, _, err := cmdutil.ListForChange(ctx, s, from, admin.JobFilter{})
+		sel, _ := c.Selector() // Validate has checked it
+		all, _, err := cmdutil.ListForChange(ctx, s, from, sel.Filter())
 		if err != nil {
 			return nil, err
 		}
-		sel, _ := c.Selector() // Validate has checked it
 		jobs, err := cmdutil.Select(all, sel)
 		if err != nil {
 			return nil, err

@@ -229,7 +229,7 @@ func (c *hostRemoveCmd) nameJobs(ctx context.Context, s *cmdutil.Session, k *cmd
 	if len(expecting) > 0 {
 		s.Note("these jobs no longer run on %s: %s", c.Name, strings.Join(expecting, ", "))
 	}
-	all, err := k.Jobs(ctx, admin.JobFilter{})
+	all, err := k.Jobs(ctx, admin.JobFilter{Mention: c.Name})
 	var naming []string
 	for _, j := range all {
 		if (&admin.JobState{JobStatus: j}).BoundTo(c.Name) {

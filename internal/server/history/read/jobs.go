@@ -138,7 +138,7 @@ func (d *Reader) Job(ctx context.Context, name string) (topic.Job, error) {
 func (d *Reader) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus, error) {
 	search, now := JobSearch{Cluster: f.Cluster}, d.o.Now()
 	if !f.WithLinked {
-		search.Names = f.Names
+		search.Names, search.Labels = f.Names, f.Among.Labels
 	}
 	return view(ctx, d, func(q *snapshot) []admin.JobStatus {
 		all := []admin.JobStatus{}
