@@ -9,7 +9,8 @@ import (
 
 // From largeHeap bytes in use, the heap may grow by largeHeapGrowth percent between two collections.
 // With Go's default of 100, a burst of 50,000 runs takes 800 MB although it uses a third of that.
-// A small heap keeps the default, because it would be collected many times a second.
+// A small heap keeps the default, because it would be collected many times a second. In between, the growth
+// falls in steps, or a heap just below largeHeap would peak far higher than one just above it.
 const (
 	largeHeap       = 128 << 20
 	largeHeapGrowth = 50
@@ -29,15 +30,18 @@ func TuneCollector(gogc string) {
 func adjustHeapGrowth(current int) {
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(live)
-	wanted := defaultGrowth
-	if live[0].Value.Uint64() >= largeHeap {
-		wanted = largeHeapGrowth
-	}
+	wanted := heapGrowth(live[0].Value.Uint64())
 	if wanted != current { // a change stops all goroutines for a moment
 		debug.SetGCPercent(wanted)
 	}
 	garbage := new(*byte) // the cleanup of a small object without pointers may never run
 	runtime.AddCleanup(garbage, adjustHeapGrowth, wanted)
+}
+
+// heapGrowth returns by how many percent a heap with so many live bytes may grow.
+func heapGrowth(live uint64) int {
+	percent := largeHeapGrowth * largeHeap / max(live, 1)
+	return int(min(max(percent/10*10, largeHeapGrowth), defaultGrowth))
 }
 
 // outsideHeap is the memory that Go does not manage: the program itself, and in a server the caches of SQLite.

@@ -34,3 +34,9 @@ func TestLargeHeapGrowsLessBetweenCollections(t *testing.T) {
 	runtime.KeepAlive(large)
 	awaitGrowth(defaultGrowth)
 }
+
+func TestHeapGrowth(t *testing.T) {
+	for mebibytes, want := range map[uint64]int{0: 100, 64: 100, 80: 80, 127: 50, 4096: 50} {
+		require.Equal(t, want, heapGrowth(mebibytes<<20), "%d MiB", mebibytes)
+	}
+}
