@@ -158,6 +158,7 @@ type JobTargets struct {
 	BulkFlags
 
 	withState bool
+	few       bool // Choose has found fewer than minBatch jobs
 	batch     *admin.Batch
 	recalls   admin.Recalls
 }
@@ -193,6 +194,7 @@ func (c *JobTargets) Choose(ctx context.Context, s *Session, from admin.Inspecto
 	}
 	c.withState = withState
 	jobs, err := Select(all, sel)
+	c.few = len(jobs) < minBatch
 	if err != nil || len(c.Jobs) > 0 && !slices.ContainsFunc(c.Jobs, admin.IsPattern) { // the user has named each one
 		return jobs, err
 	}
@@ -254,9 +256,13 @@ func noteStopped(s *Session, r *JobResult, will string) {
 	}
 }
 
+// minBatch is from how many jobs their requests share reads. A shared read decodes a whole shard,
+// and a few jobs rarely have the same one.
+const minBatch = 5
+
 // SendOptions returns the options for the requests of Each and Act. With --dry-run, they only make their checks.
 func (c *JobTargets) SendOptions() admin.SendOptions {
-	if c.batch == nil && !c.Single() {
+	if c.batch == nil && !c.Single() && !c.few {
 		c.batch = admin.NewBatch()
 	}
 	return admin.SendOptions{DryRun: c.DryRun, Batch: c.batch, Recalls: &c.recalls}
