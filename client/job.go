@@ -89,6 +89,25 @@ func (c *Client) ResumeJob(ctx context.Context, name string) error {
 	return c.retry(ctx, request{method: http.MethodPost, path: jobPath(name) + "/resume", header: key}, nil)
 }
 
+// Hold keeps all commands of a job from starting. Unlike a pause, it does not skip their work.
+type Hold struct {
+	// Name tells it from the job's other holds.
+	Name   string `json:"name"`
+	Reason string `json:"reason,omitempty"`
+	// Until is when it ends by itself. It may be nil.
+	Until *time.Time `json:"until,omitempty"`
+}
+
+// HoldJob holds a job until ReleaseJob. Running commands finish. The token needs the role operator.
+func (c *Client) HoldJob(ctx context.Context, name string, hold Hold) error {
+	return c.do(ctx, jobPath(name)+"/hold", rand.Text(), hold, nil)
+}
+
+// ReleaseJob ends the job's hold of that name, if it has one. The token needs the role operator.
+func (c *Client) ReleaseJob(ctx context.Context, name, hold string) error {
+	return c.do(ctx, jobPath(name)+"/release", rand.Text(), Hold{Name: hold}, nil)
+}
+
 // DeleteJob deletes a job. Runs that have started continue. The token needs the role editor.
 // If the job does not exist, the error has the status 404. That is also so if the response to an earlier try was lost.
 func (c *Client) DeleteJob(ctx context.Context, name string) error {

@@ -20,6 +20,10 @@ func AuditWords(r *audit.Record) string {
 		return "paused"
 	case audit.JobResume:
 		return "resumed"
+	case audit.JobHold:
+		return "held"
+	case audit.JobRelease:
+		return "ended a hold"
 	case audit.JobSkip:
 		return "skipped the next due time"
 	case audit.JobUnskip:

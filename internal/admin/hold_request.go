@@ -11,6 +11,9 @@ const (
 	HoldPause HoldVerb = "pause"
 	// HoldResume ends a requested pause, or one after failures.
 	HoldResume HoldVerb = "resume"
+	// HoldNamed keeps all commands of a job from starting, and HoldRelease ends that.
+	HoldNamed   HoldVerb = "hold"
+	HoldRelease HoldVerb = "release"
 	// HoldSkip skips the job's next due time. Its receipt has that time, and so has that of HoldUnskip.
 	HoldSkip   HoldVerb = "skip"
 	HoldUnskip HoldVerb = "unskip"
@@ -23,6 +26,8 @@ const (
 type HoldRequest struct {
 	Verb HoldVerb
 	Job  string
+	// Name is that of a named hold.
+	Name string
 	// Reason goes into the audit record of a pause. A resume with a reason ends only a pause that has it.
 	Reason string
 	// Until is the end of a pause or a mute. A pause may have none.

@@ -55,7 +55,8 @@ type JobStatus struct {
 	Paused        bool      `json:"paused,omitzero"`
 	CalendarEnded string    `json:"calendar_ended,omitempty" doc:"The calendar that has run out, if the job is never due again because of that."`
 	// Pause is nil unless the job is paused.
-	Pause *Pause `json:"pause,omitempty"`
+	Pause      *Pause               `json:"pause,omitempty"`
+	NamedHolds []jobstate.NamedHold `json:"held,omitempty" doc:"The holds that keep its commands from starting."`
 	// Holds are the end of its pause, the due time to skip and the end of a mute.
 	Holds jobstate.Holds `json:"holds,omitzero"`
 	// Held has the timed pauses and the skips that cost the job due times, also those of the jobs that it follows.
@@ -139,10 +140,12 @@ type JobState struct {
 	Hosts   []jobstate.Host   `json:"hosts,omitempty" doc:"The hosts of a job that runs on every worker (each: worker)."`
 	Starved bool              `json:"starved,omitzero" doc:"A run has ended while it waited for the lock, and none has run since."`
 
-	PendingTimers   int `json:"pending_timers,omitzero"`
-	UnstartedTimers int `json:"unstarted_timers,omitzero" doc:"Timers that have fired, and whose runs wait for an attempt."`
-	QueuedRuns      int `json:"queued_runs,omitzero" doc:"Runs that wait for earlier runs or for dependencies, and are not listed in active."`
-	QueuedRetries   int `json:"queued_retries,omitzero" doc:"Retries of timers that are not listed in active."`
+	PendingTimers   int  `json:"pending_timers,omitzero"`
+	UnstartedTimers int  `json:"unstarted_timers,omitzero" doc:"Timers that have fired, and whose runs wait for an attempt."`
+	QueuedRuns      int  `json:"queued_runs,omitzero" doc:"Runs that wait for earlier runs or for dependencies, and are not listed in active."`
+	QueuedRequests  int  `json:"queued_requests,omitzero" doc:"Those of queued_runs that continue during a pause."`
+	Backfilling     bool `json:"backfilling,omitzero" doc:"A backfill is running, even if it is between two runs."`
+	QueuedRetries   int  `json:"queued_retries,omitzero" doc:"Retries of timers that are not listed in active."`
 	// Wait is that of its started runs if all are unknown, or else of its earliest run whose phase is waiting, or of its due timers, or nil.
 	Wait *Wait `json:"wait,omitempty"`
 
@@ -297,7 +300,7 @@ type Forecast struct {
 func (f *Forecast) Findings() int {
 	n := len(f.Warnings) - len(f.Unchecked)
 	for i := range f.Jobs {
-		if f.Jobs[i].Warning != "" {
+		if !slices.Contains([]string{"", DeletesPause, DeletesHold}, f.Jobs[i].Warning) {
 			n++
 		}
 		if p := f.Jobs[i].Placement; p != nil && p.Warning != "" {

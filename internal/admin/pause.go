@@ -13,9 +13,9 @@ import (
 )
 
 // MaxPauseReason is the maximum length of the reason for a pause, in bytes.
-const MaxPauseReason = 500
+const MaxPauseReason = run.MaxPauseReason
 
-// Pause says who paused a job, when and why. It is zero if the audit log no longer has that.
+// Pause says who paused a job, when and why. For a pause of release 0.9 or earlier, that expires with the audit log.
 type Pause struct {
 	By           string    `json:"by,omitempty" doc:"Missing if the audit log no longer has the pause."`
 	At           time.Time `json:"at,omitzero"`
@@ -27,7 +27,7 @@ type Pause struct {
 }
 
 // pauseOf returns the Pause of a paused job. lastPause is as in JobSources.
-func pauseOf(j *topic.Job, holds jobstate.Holds, lastPause func(name string) audit.Record) *Pause {
+func pauseOf(j *topic.Job, holds jobstate.Holds, stored *jobstate.Pause, lastPause func(name string) audit.Record) *Pause {
 	if j.Job.Paused {
 		return &Pause{By: j.AppliedBy, At: j.AppliedAt.UTC().Truncate(time.Microsecond), InDefinition: true}
 	}
@@ -35,6 +35,10 @@ func pauseOf(j *topic.Job, holds jobstate.Holds, lastPause func(name string) aud
 		return &Pause{At: holds.PausedAt, AfterFailures: holds.PausedAfterFailures}
 	}
 	last := lastPause(j.Job.Name)
+	// The audit log comes first, because older schedulers and commands do not store a reason.
+	if last.Action != audit.JobPause && stored != nil {
+		return &Pause{By: stored.By, At: stored.At, Reason: stored.Reason, Until: holds.PausedUntil}
+	}
 	if last.Action != audit.JobPause {
 		return &Pause{Until: holds.PausedUntil}
 	}

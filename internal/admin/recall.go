@@ -26,6 +26,7 @@ type RecallCause string
 // The causes. Warnings use these words.
 const (
 	ByPause    RecallCause = "pause"
+	ByHold     RecallCause = "hold"
 	BySkip     RecallCause = "skip"
 	ByCancel   RecallCause = "cancellation"
 	ByEdit     RecallCause = "edit"
@@ -63,11 +64,9 @@ func (c *Recall) concerns(r *ledger.Run) bool {
 		return first && duringPause && obeysPause
 	case BySkip:
 		return first && bySchedule && r.Due.Equal(c.At)
-	case ByEdit:
-		return first
 	case ByCancel:
 		return slices.Contains(c.Runs, r.ID)
-	case ByDeletion:
+	case ByEdit, ByHold, ByDeletion:
 	}
 	return true
 }

@@ -41,12 +41,13 @@ func (s JobSources) Builder(now time.Time, failed *error) *JobBuilder {
 	}
 }
 
-// Status says whether and when a job runs. It only uses Paused, Aside and Holds of st.
+// Status says whether and when a job runs. It only uses Paused, Pause, Aside, Holds and Held of st.
 func (b *JobBuilder) Status(j topic.Job, st *jobstate.JobState) JobStatus {
 	s := NewJobStatus(b.compiler, j, st.Paused, st.Aside, b.now)
 	s.applyHolds(b.compiler, st.Holds, b.holds, b.now)
+	s.NamedHolds = st.Held
 	if s.Paused {
-		s.Pause = pauseOf(&j, s.Holds, b.lastPause)
+		s.Pause = pauseOf(&j, s.Holds, st.Pause, b.lastPause)
 	}
 	return s
 }

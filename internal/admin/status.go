@@ -39,7 +39,8 @@ type Status struct {
 	Locks    []Lock        `json:"locks,omitempty" doc:"The locks that are held."`
 	// Drained workers do not change the level.
 	Drained []member.Drain `json:"drained,omitempty" doc:"Workers that do not start runs until they are undrained."`
-	// Expiring and RetryError do not change it either.
+	// Held, Expiring and RetryError do not change it either.
+	Held       []HeldJobs  `json:"held,omitempty" doc:"The holds of jobs, the forgotten ones first."`
 	Expiring   Expiring    `json:"expiring,omitzero" required:"false" doc:"What expires soon or has expired, and then stops work."`
 	RetryError *RetryError `json:"retry_error,omitzero" required:"false" doc:"The most common error of the jobs that wait for a retry."`
 
@@ -58,6 +59,7 @@ type Counts struct {
 	Late        int `json:"late" doc:"Jobs with a run that is more than a minute overdue."`
 	Unmet       int `json:"not_in_time" doc:"Jobs that miss done_by or expect_success_within."`
 	Stalled     int `json:"stalled,omitzero" required:"false" doc:"Jobs that are not doing their work, and have no other condition."`
+	Held        int `json:"held,omitzero" required:"false" doc:"Jobs with a hold."`
 	Retrying    int `json:"retrying,omitzero" required:"false" doc:"Jobs with a run that waits for a retry."`
 	Ended       int `json:"calendar_ended,omitzero" required:"false" doc:"Jobs whose calendars have ended."`
 	Paused      int `json:"paused"`
@@ -171,6 +173,7 @@ func (c *Counts) sentences() (worse, warn []string) {
 // notes returns what does not change the level, although not all jobs are fine.
 func (c *Counts) notes() []string {
 	notes := appendCount(nil, c.Retrying, "1 job is waiting for a retry.", "%d jobs are waiting for a retry.")
+	notes = appendCount(notes, c.Held, "1 job is held.", "%d jobs are held.")
 	return appendCount(notes, c.Ended, "1 job will never run again, because its calendar has ended.", "%d jobs will never run again, because their calendars have ended.")
 }
 

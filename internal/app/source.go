@@ -318,7 +318,7 @@ func (s *source) apply(ctx context.Context, set jobfile.Set, skipped []Skipped, 
 		changes = withoutBrokenNeeds(have, changes, refused)
 		s.postpone(origins, wanted, changes)
 	}
-	timers := s.mutator().TimerWarnings(ctx, changes...)
+	timers := s.mutator().StateWarnings(ctx, changes...)
 	if err := s.mutator().Write(ctx, s.principal(), changes); err != nil {
 		return nil, err
 	}

@@ -55,9 +55,9 @@ func widenedByEmpty(parsed *kong.Context) []string {
 	deletes := slices.ContainsFunc(parsed.Flags(), func(f *kong.Flag) bool { return f.Name == "delete" && f.IsBool() && f.Target.Bool() })
 	switch {
 	case is("pause", "skip", "mute", "run", "repair"):
-		return []string{"label", "host", "since"}
+		return []string{"label", "host", "since", "hold"}
 	case is("resume", "dead requeue", "dead discard"):
-		return []string{"label", "job", "reason", "timer-key"}
+		return []string{"label", "job", "reason", "timer-key", "hold"}
 	case is("logs") && deletes:
 		return []string{"host"}
 	case is("token"):

@@ -11,6 +11,7 @@ import (
 
 // holdBody is the body of a pause or a mute.
 type holdBody struct {
+	Name   string    `json:"name,omitempty"`
 	Reason string    `json:"reason,omitempty"`
 	Until  time.Time `json:"until,omitzero"`
 }
@@ -21,14 +22,16 @@ func (c *Client) Hold(ctx context.Context, h admin.HoldRequest) (admin.Receipt, 
 	switch {
 	case h.Verb == admin.HoldResume && h.Reason != "": // an older server refuses the query, but may ignore a body
 		p.path += "?reason=" + url.QueryEscape(h.Reason)
-	case h.Reason != "", !h.Until.IsZero(), h.Verb == admin.HoldMute: // the first releases take no body
-		p.body = holdBody{Reason: h.Reason, Until: h.Until.UTC()}
+	case h.Name != "", h.Reason != "", !h.Until.IsZero(), h.Verb == admin.HoldMute: // the first releases take no body
+		p.body = holdBody{Name: h.Name, Reason: h.Reason, Until: h.Until.UTC()}
 	}
 	sent, err := c.postJob(ctx, h.Job, p)
 	switch {
 	case err != nil, sent.Unchanged:
 	case h.Verb == admin.HoldPause:
 		h.Recalls.Add(c.dispatchedRuns, admin.Recall{Job: h.Job, Cause: admin.ByPause, At: h.Until})
+	case h.Verb == admin.HoldNamed:
+		h.Recalls.Add(c.dispatchedRuns, admin.Recall{Job: h.Job, Cause: admin.ByHold})
 	case h.Verb == admin.HoldSkip:
 		h.Recalls.Add(c.dispatchedRuns, admin.Recall{Job: h.Job, Cause: admin.BySkip, At: sent.Skip})
 	}

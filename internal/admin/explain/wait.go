@@ -218,6 +218,8 @@ func waitForReason(reason run.Reason, host string) *admin.Wait {
 	switch {
 	case info.Wait == "":
 		return nil
+	case info.Wait == run.WaitHold:
+		return waitingFor(info.Wait, "the end of the hold "+reason.Detail())
 	case info.WaitsFor == "":
 		return waitingFor(info.Wait, "a worker: "+run.Words(string(reason)))
 	}

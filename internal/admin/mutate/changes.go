@@ -69,7 +69,7 @@ func (s *writer) Apply(ctx context.Context, set admin.JobSet, dryRun bool) ([]ad
 	for i, warning := range s.leftBehind(have, set, changes) {
 		changes[i].Warning = joinWarnings(changes[i].Warning, warning)
 	}
-	timers := s.TimerWarnings(ctx, changes...)
+	timers := s.StateWarnings(ctx, changes...)
 	machines := s.readMachines(ctx, changes, false)
 	for i := range changes {
 		c := &changes[i]

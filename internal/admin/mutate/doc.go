@@ -21,7 +21,7 @@
 //     them.
 //   - A named set is only a form of a job's source (job.SetFolder). review adds values, owners and
 //     warnings to a plan.
-//   - Every way of editing a job calls TimerWarnings, which holds the edit against the job's timers.
+//   - Every way of editing a job calls StateWarnings, which holds the edit against the job's timers.
 //   - Adding a host writes its record to the topic access. On a Kafka it also makes a user with
 //     kafka.HostRights. In "belfry up", app's upHosts follows the records and makes those users.
 package mutate

@@ -39,7 +39,7 @@ func (s *writer) Plan(ctx context.Context, set admin.JobSet, w plan.Window) (adm
 	}
 	why, err := s.unreadable(ctx, s.inScope(changes))
 	stranded := strandedRuns(have, states.Jobs, changes, s.now())
-	timers := s.TimerWarnings(ctx, changes...)
+	timers := s.StateWarnings(ctx, changes...)
 	for i := range f.Jobs {
 		f.Jobs[i].Warning = joinWarnings(f.Jobs[i].Warning, timers[f.Jobs[i].Job])
 		if p := &f.Jobs[i]; stranded[p.Job] != "" {

@@ -31,6 +31,8 @@ func (s *writer) Hold(ctx context.Context, h admin.HoldRequest) (admin.Receipt, 
 		return s.pause(ctx, &h)
 	case admin.HoldResume:
 		return s.send(ctx, holdDraft(&h, audit.JobResume, run.RequestResume))
+	case admin.HoldNamed, admin.HoldRelease:
+		return s.namedHold(ctx, &h)
 	case admin.HoldSkip:
 		return s.skip(ctx, &h)
 	case admin.HoldUnskip:
@@ -51,14 +53,25 @@ func (s *writer) pause(ctx context.Context, h *admin.HoldRequest) (admin.Receipt
 	q := holdDraft(h, audit.JobPause, run.RequestPause)
 	q.request.Until = h.Until.UTC()
 	q.request.KeepLonger = h.Bulk && !h.Until.IsZero()
+	return s.sendWithReason(ctx, q)
+}
+
+// sendWithReason checks the reason and the end of a pause or a named hold, and sends it.
+func (s *writer) sendWithReason(ctx context.Context, q draft) (admin.Receipt, error) {
+	h := q.hold
 	if len(h.Reason) > admin.MaxPauseReason {
 		return admin.Receipt{}, invalid("", "reason", fmt.Sprintf("has %d bytes", len(h.Reason)), fmt.Sprintf("at most %d", admin.MaxPauseReason))
 	}
-	q.fields = admin.PauseNote{Reason: h.Reason}.Fields()
+	q.setNote(admin.PauseNote{Reason: h.Reason})
 	if err := s.checkUntil(h.Until); err != nil && !h.Until.IsZero() {
 		return admin.Receipt{}, err
 	}
 	return s.send(ctx, q)
+}
+
+// setNote gives the same note to the audit log and to the job's state.
+func (q *draft) setNote(n admin.PauseNote) {
+	q.fields, q.request.Note = n.Fields(), run.PauseNote{By: n.PausedBy, At: n.PausedAt, Reason: n.Reason}
 }
 
 // describePause adds to the receipt of a pause how many waiting runs it stops, and which pause it replaces.
@@ -109,7 +122,7 @@ func (s *writer) describeHold(ctx context.Context, h *admin.HoldRequest, j *job.
 		sent.Unchanged = !st.Holds.Skip.After(s.now())
 	case admin.HoldUnmute:
 		sent.Unchanged = !st.Holds.MutedUntil.After(s.now())
-	case admin.HoldSkip, admin.HoldMute:
+	case admin.HoldSkip, admin.HoldMute, admin.HoldNamed, admin.HoldRelease:
 	}
 }
 
@@ -193,10 +206,9 @@ func (s *writer) mute(ctx context.Context, h *admin.HoldRequest) (admin.Receipt,
 func (s *writer) holdWarnings(ctx context.Context, r *run.Request, j *job.Job) (warnings []string) {
 	timedPause := r.Type == run.RequestPause && !r.Until.IsZero()
 	skip := r.Type == run.RequestSkip && !r.Due.IsZero()
-	isHold := slices.Contains([]run.RequestType{run.RequestPause, run.RequestResume, run.RequestSkip, run.RequestMute}, r.Type)
 	switch {
 	case timedPause, skip:
-	case isHold:
+	case r.IsHold():
 		return s.pendingWarnings(ctx, r)
 	default:
 		return nil

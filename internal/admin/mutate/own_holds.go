@@ -1,6 +1,7 @@
 package mutate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -18,6 +20,10 @@ import (
 func (s *writer) keepOwnHold(ctx context.Context, q *draft, j *job.Job, sent *admin.Receipt) (needed bool, err error) {
 	switch h := q.hold; {
 	case h == nil:
+	case h.Verb == admin.HoldNamed:
+		return true, s.checkRoomForHold(ctx, h, sent)
+	case h.Verb == admin.HoldRelease:
+		s.describeRelease(ctx, h, sent)
 	case h.Verb == admin.HoldPause && h.Bulk:
 		return s.keepPause(ctx, q, j, sent), nil
 	case h.Verb == admin.HoldResume && h.Reason != "":
@@ -44,7 +50,7 @@ func (s *writer) keepPause(ctx context.Context, q *draft, j *job.Job, sent *admi
 		return true
 	}
 	note := own.PauseNote
-	if own.unconfirmed {
+	if own.unconfirmed && own.Reason == "" {
 		sent.Warnings = append(sent.Warnings, "the audit log could not be read, so the pause of "+j.Name+" does not keep its earlier reason")
 	} else if own.Reason != q.hold.Reason {
 		sent.Warnings = append(sent.Warnings, keptReason(j.Name, own.Reason, q.hold.Reason))
@@ -60,7 +66,7 @@ func (s *writer) keepPause(ctx context.Context, q *draft, j *job.Job, sent *admi
 	case own.OwnUntil.IsZero():
 		note.ExtendedFor, note.OwnUntil = q.hold.Reason, own.Until
 	}
-	q.fields = note.Fields()
+	q.setNote(note)
 	return !sent.Unchanged || own.pending
 }
 
@@ -93,7 +99,8 @@ func (s *writer) resumeOnly(ctx context.Context, q *draft, j *job.Job, sent *adm
 	case own.Reason == q.hold.Reason:
 	case own.OwnUntil.After(s.now()):
 		restored := admin.PauseNote{Reason: own.Reason, PausedBy: own.PausedBy, PausedAt: own.PausedAt}
-		q.action, q.fields = audit.JobPause, restored.Fields()
+		q.action = audit.JobPause
+		q.setNote(restored)
 		q.request.Type, q.request.Until = run.RequestPause, own.OwnUntil
 		sent.Until = own.OwnUntil
 	}
@@ -120,14 +127,16 @@ func (p *knownPause) lastsThrough(until time.Time) bool {
 }
 
 // currentPause returns the pause that a job has once its shard has read all requests, or nil.
-// Only the audit log has the reason, and the requests that still wait for a scheduler.
+// Only the audit log has the requests that still wait for a scheduler.
 func (s *writer) currentPause(ctx context.Context, name string) (*knownPause, error) {
 	st, errState := s.stateInTime(ctx, name)
 	last, err := admin.AdvisoryRead(ctx, s.topics.LastPause, name)
 	afterFailures := st.Holds.PausedAfterFailures > 0 && st.Holds.PausedAt.After(last.At)
 	switch {
 	case afterFailures, st.Paused && last.Action == "":
-		return &knownPause{PauseNote: admin.PauseNote{Until: st.Holds.PausedUntil}, unconfirmed: err != nil}, err
+		stored := cmp.Or(st.Pause, &jobstate.Pause{})
+		note := admin.PauseNote{Reason: stored.Reason, PausedBy: stored.By, PausedAt: stored.At, Until: st.Holds.PausedUntil}
+		return &knownPause{PauseNote: note, unconfirmed: err != nil}, err
 	case last.Action != audit.JobPause:
 		return nil, err
 	}

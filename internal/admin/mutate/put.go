@@ -54,7 +54,7 @@ func (s *writer) PutJob(ctx context.Context, j job.Job, seen string) (admin.Put,
 			c.Kind, c.Fields, c.Before = admin.Changed, differing(have.Job, c.Job), &have.Job
 		}
 		put = admin.Put{Version: c.Job.Digest(), Created: have == nil, Fields: c.Fields, Warning: TimingWarning(c, s.now())}
-		put.Warning = joinWarnings(put.Warning, s.TimerWarnings(ctx, *c)[j.Name])
+		put.Warning = joinWarnings(put.Warning, s.StateWarnings(ctx, *c)[j.Name])
 		made = *c
 		return c
 	})

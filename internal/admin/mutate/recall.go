@@ -19,6 +19,8 @@ import (
 // recallsOfRequest returns which dispatched runs a request should stop.
 func recallsOfRequest(r *run.Request) []admin.Recall {
 	switch {
+	case r.Type == run.RequestHold:
+		return []admin.Recall{{Job: r.Job, Cause: admin.ByHold}}
 	case r.Type == run.RequestPause:
 		return []admin.Recall{{Job: r.Job, Cause: admin.ByPause, At: r.Until}}
 	case r.Type == run.RequestSkip && !r.Due.IsZero():

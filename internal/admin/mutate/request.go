@@ -113,6 +113,9 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 	if pauses {
 		s.describePause(ctx, &q, &sent)
 	}
+	if needed && r.Type == run.RequestResume {
+		s.describeResume(ctx, &j, &sent)
+	}
 	switch {
 	case !needed && s.sending.DryRun:
 		return sent.Unsent(), admin.ErrWouldSend
@@ -188,7 +191,7 @@ func asksTheSame(a, b *run.Request) bool {
 	samePeriod := a.From.Equal(b.From) && a.To.Equal(b.To) && a.OnlyMissed == b.OnlyMissed && a.Parallel == b.Parallel
 	sameHosts := a.Type != run.RequestRun || slices.Equal(a.Hosts, b.Hosts) // the ledger chooses those of a rerun
 	bothEnd := a.Until.IsZero() == b.Until.IsZero()                         // a repeated "for 2h" has a later end
-	return sameValues && samePeriod && sameHosts && bothEnd && (a.Chain == nil) == (b.Chain == nil)
+	return sameValues && samePeriod && sameHosts && bothEnd && a.Hold == b.Hold && (a.Chain == nil) == (b.Chain == nil)
 }
 
 // addKnown tells a request for a new run of j what the ledger knows of its needs, and returns warnings
@@ -298,6 +301,9 @@ func (q *draft) audited(r *run.Request) map[string]any {
 	maps.Copy(fields, q.fields)
 	if !r.Until.IsZero() {
 		fields["until"] = r.Until
+	}
+	if r.Hold != "" {
+		fields["hold"] = r.Hold
 	}
 	if len(r.Env) > 0 {
 		fields["env"] = envNames(r.Env)

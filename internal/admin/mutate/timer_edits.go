@@ -26,8 +26,8 @@ func concernsTimers(c admin.Change) bool {
 	return c.Kind == admin.Removed || c.Kind == admin.Changed && (slices.Contains(c.Fields, "params") || slices.Contains(c.Fields, "timers"))
 }
 
-// TimerWarnings says, by job, what changes do to pending timers. Every way of editing a job calls it.
-func (s *Mutator) TimerWarnings(ctx context.Context, changes ...admin.Change) map[string]string {
+// StateWarnings says, by job, what changes do to pending timers, pauses and holds. Every way of editing a job calls it.
+func (s *Mutator) StateWarnings(ctx context.Context, changes ...admin.Change) map[string]string {
 	changes = slices.DeleteFunc(slices.Clone(changes), func(c admin.Change) bool { return !concernsTimers(c) })
 	if len(changes) == 0 {
 		return nil
@@ -46,6 +46,9 @@ func (s *Mutator) TimerWarnings(ctx context.Context, changes ...admin.Change) ma
 		if unread || errors.Is(err, admin.ErrAdvisoryTimeout) {
 			warning = "its pending timers were not checked: " + err.Error()
 		}
+		if c.Kind == admin.Removed {
+			warning = joinWarnings(warning, deletionWarning(new(states.Jobs[c.Name])))
+		}
 		if warning != "" {
 			warnings[c.Name] = warning
 		}
@@ -53,10 +56,10 @@ func (s *Mutator) TimerWarnings(ctx context.Context, changes ...admin.Change) ma
 	return warnings
 }
 
-// TimerWarningOf is like TimerWarnings for the edit of one job.
+// TimerWarningOf is like StateWarnings for the edit of one job.
 func (s *Mutator) TimerWarningOf(ctx context.Context, before, after job.Job) string {
 	c := admin.Change{Kind: admin.Changed, Name: before.Name, Fields: differing(before, after), Before: &before, Job: after}
-	return s.TimerWarnings(ctx, c)[c.Name]
+	return s.StateWarnings(ctx, c)[c.Name]
 }
 
 func (s *Mutator) timerWarning(ctx context.Context, c *admin.Change, state *jobstate.JobState) (warning string, err error) {

@@ -23,6 +23,7 @@ func (t *Topics) Status(ctx context.Context) (admin.Status, error) {
 	sample, err := t.SampleJobs(ctx, func(j *admin.JobState) diagnosis.Job {
 		counter.add(j)
 		retrying.add(j)
+		counter.held.Add(j.Job.Job.Name, j.NamedHolds, t.now())
 		ends.AddJob(&j.Job.Job, j.AppliedAt)
 		return status.FactsOf(j)
 	})
@@ -37,7 +38,7 @@ func (t *Topics) Status(ctx context.Context) (admin.Status, error) {
 	}
 	v.Counts.Aside += sample.Unlisted
 	v.Counts.Running += sample.RunningDeleted
-	v.Counts.Dead = letters.Total
+	v.Counts.Dead, v.Held = letters.Total, counter.held
 	if v.Facts.Members, err = t.Members(ctx, admin.MemberFilter{Listen: true}); err != nil {
 		return admin.Status{}, err
 	}
@@ -55,6 +56,7 @@ func (t *Topics) Status(ctx context.Context) (admin.Status, error) {
 // jobCounter counts jobs by their conditions.
 type jobCounter struct {
 	admin.Counts
+	held           admin.HoldCounter
 	activeClusters map[string]bool // those with a job that is not paused
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/advice"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
@@ -18,16 +19,18 @@ const StalledCheck = "stalled jobs"
 
 // stalls finds what the first stalled jobs are waiting behind.
 type stalls struct {
+	defs  map[string]*job.Job
 	byJob map[string]*jobstate.Stall
 	locks []admin.Lock
 }
 
 // addStalled groups the stalled jobs by their causes, and adds a problem for each of the first causes.
 func addStalled(v *Survey, s *admin.Status) {
-	all := stalls{byJob: map[string]*jobstate.Stall{}, locks: v.Locks}
+	all := stalls{defs: map[string]*job.Job{}, byJob: map[string]*jobstate.Stall{}, locks: v.Locks}
 	for i := range v.jobs {
 		if j := &v.jobs[i]; j.Stall != nil && len(all.byJob) < admin.MaxStalled {
 			all.byJob[j.Job.Job.Name] = j.Stall
+			all.defs[j.Job.Job.Name] = &j.Job.Job
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(all.byJob)) {
@@ -85,9 +88,9 @@ func (all stalls) describe(g *admin.StalledJobs) (problem string, remedy advice.
 	own, id := all.byJob[g.Cause], string(g.Run)
 	switch {
 	case own != nil && len(behind) == 0:
-		return fmt.Sprintf("%s is stalled: %s", g.Cause, admin.StallText(own)), admin.StallRemedy(g.Cause, own)
+		return fmt.Sprintf("%s is stalled: %s", g.Cause, admin.StallText(own)), admin.StallRemedy(all.defs[g.Cause], own)
 	case own != nil:
-		return fmt.Sprintf("%s is stalled: %s. %s behind it", g.Cause, admin.StallText(own), areStalled), admin.StallRemedy(g.Cause, own)
+		return fmt.Sprintf("%s is stalled: %s. %s behind it", g.Cause, admin.StallText(own), areStalled), admin.StallRemedy(all.defs[g.Cause], own)
 	case id == "":
 		return fmt.Sprintf("%s because of the dependency %s", areStalled, g.Cause), advice.Format(`see what happened with "belfry explain %s"`, g.Cause)
 	}

@@ -75,6 +75,7 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 		s.Expiring = Expiring(v.Ends, &v.Facts, v.Access)
 		s.Counts.Ended = v.Ends.JobsEnded()
 	}
+	s.Held, s.Counts.Held = v.Held.Groups(), v.Held.Jobs
 	s.RetryError = admin.CommonRetryError(v.Retries, v.Facts.Now)
 	s.Level, s.Sentence = s.Counts.Summary(stopped)
 	if v.Facts.StandbyReady() == "" {
@@ -87,6 +88,7 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 	if ready := v.Facts.StandbyReady(); ready != "" && !stopped {
 		s.Level, s.Sentence = admin.LevelOK, ready
 		s.Jobs, s.Counts, s.RetryError = s.Jobs[:0], admin.Counts{}, nil // what a move has left here is out of date
+		s.Held = nil
 	}
 	return s, nil
 }

@@ -22,6 +22,7 @@ type Survey struct {
 	Access admin.AccessEnds
 	// Retries are the runs that wait for a retry, of the first admin.MaxRetrySample jobs that have any.
 	Retries []ledger.Run
+	Held    admin.HoldCounter
 
 	jobs []admin.JobState
 }

@@ -129,18 +129,21 @@ func (f *BulkFlags) Approve(ctx context.Context, s *Session, verb, noun string, 
 // JobResult is what a command has done with one job.
 type JobResult struct {
 	Job string `json:"job"`
-	// Result is paused, resumed, skipped, unskipped, muted, unmuted, requested, unchanged, failed, or selected for a dry run.
-	Result     string             `json:"result"`
-	Would      string             `json:"would,omitempty"` // in a dry run, the Result of the real command
-	Run        run.ID             `json:"run,omitempty"`
-	Timer      *admin.TimerResult `json:"timer,omitzero"`
-	Downstream []admin.Receipt    `json:"downstream,omitempty"`
-	Chain      string             `json:"chain,omitempty"`
-	Warnings   []string           `json:"warnings,omitempty"`
-	Stopped    int                `json:"stopped,omitzero"` // waiting runs
-	Until      time.Time          `json:"until,omitzero"`   // the end of a pause or a mute
-	Due        time.Time          `json:"due,omitzero"`     // of a skip
-	Error      string             `json:"error,omitempty"`
+	// Result is paused, resumed, held, released, skipped, unskipped, muted, unmuted, requested, unchanged, failed, or selected for a dry run.
+	Result     string                 `json:"result"`
+	Would      string                 `json:"would,omitempty"` // in a dry run, the Result of the real command
+	Run        run.ID                 `json:"run,omitempty"`
+	Timer      *admin.TimerResult     `json:"timer,omitzero"`
+	Downstream []admin.Receipt        `json:"downstream,omitempty"`
+	Chain      string                 `json:"chain,omitempty"`
+	Warnings   []string               `json:"warnings,omitempty"`
+	Stopped    int                    `json:"stopped,omitzero"` // waiting runs
+	Until      time.Time              `json:"until,omitzero"`   // the end of a pause or a mute
+	Due        time.Time              `json:"due,omitzero"`     // of a skip
+	Held       []string               `json:"held,omitempty"`   // the holds that remain
+	Waiting    int                    `json:"waiting,omitzero"` // runs that have waited for a hold
+	Skipped    *admin.SkippedDueTimes `json:"skipped,omitzero"` // by the pause or the hold that ends
+	Error      string                 `json:"error,omitempty"`
 
 	Text string // the line for people
 	// RunSkipped means in a dry run that the request would be sent, but the overlap policy would skip its run.

@@ -113,13 +113,16 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	return nil
 }
 
-// noteConditions names the muted and the stalled jobs, because a pipe or a narrow terminal has no column for that.
+// noteConditions names the muted, held and stalled jobs, because a pipe or a narrow terminal has no column for that.
 func noteConditions(s *cmdutil.Session, jobs []jobAnswer) {
-	var muted, stalled []string
+	var muted, held, stalled []string
 	for i := range jobs {
 		j := &jobs[i]
 		if j.Holds.Muted() {
 			muted = append(muted, j.Job.Job.Name)
+		}
+		if len(j.NamedHolds) > 0 {
+			held = append(held, j.Job.Job.Name)
 		}
 		if j.Stall != nil && !s.OutTTY {
 			stalled = append(stalled, j.Job.Job.Name)
@@ -127,6 +130,9 @@ func noteConditions(s *cmdutil.Session, jobs []jobAnswer) {
 	}
 	if len(muted) > 0 {
 		s.Note("notices are muted for %s", run.JobList(muted))
+	}
+	if len(held) > 0 {
+		s.Note("held: %s. \"belfry status\" says why", run.JobList(held))
 	}
 	if len(stalled) > 0 {
 		s.Note("stalled: %s. \"belfry status\" says why", run.JobList(stalled))

@@ -4,34 +4,28 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
-	"github.com/belfry-cron/belfry/internal/clock"
-	"github.com/belfry-cron/belfry/internal/core/jobstate"
-	"github.com/belfry-cron/belfry/internal/core/run"
 )
-
-// runsPollEvery is how often --wait-for-runs reads the states of the jobs.
-const runsPollEvery = time.Second
 
 // PauseCmd is "belfry pause".
 type PauseCmd struct {
 	cmdutil.JobTargets
+	Hold   string `placeholder:"NAME" help:"Hold the jobs under this name instead: start nothing, and continue their work afterwards."`
 	Reason string `placeholder:"TEXT" help:"Reason for the pause, shown by \"belfry show\" and on the job's page."`
 	untilFlags
-	WaitForRuns bool `help:"Wait until the jobs' running commands and their retries have finished."`
+	WaitForRuns bool `help:"Wait until no command of the jobs is running or can start."`
 }
 
 func (PauseCmd) Help() string {
 	return "The due times of a paused job are skipped, including those that are waiting to start. " +
 		"Started runs, their retries, requested runs and backfills continue. " +
+		"With --hold, nothing starts and nothing is skipped, unless catch_up or a deadline says so. " +
 		"With --until or --for, the job resumes by itself. A pattern or a label does not shorten a pause, and keeps its reason. " + cmdutil.BulkHelp + "\n\n" +
-		"Examples:\n\n    belfry pause backup --reason 'disk swap'\n    belfry pause backup --until monday\n    belfry pause 'reports/*' --dry-run\n    belfry pause --label team=data --reason deploy --wait-for-runs"
+		"Examples:\n\n    belfry pause backup --reason 'disk swap'\n    belfry pause backup --until monday\n    belfry pause 'reports/*' --dry-run\n    belfry pause --label team=data --hold deploy-4711 --wait-for-runs"
 }
 
 // Run sends the requests.
@@ -40,20 +34,27 @@ func (c *PauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return err
 	}
+	verb, send := "pause", c.pause
+	if c.Hold != "" {
+		verb, send = "hold", c.hold
+		if err := admin.CheckHoldName(c.Hold); err != nil {
+			return err
+		}
+	}
 	k, err := c.Open(ctx, s)
 	if err != nil {
 		return err
 	}
 	defer k.Close()
-	jobs, err := c.Choose(ctx, s, k, "pause")
+	jobs, err := c.Choose(ctx, s, k, verb)
 	if err != nil {
 		return err
 	}
-	err = c.Each(ctx, s, "pause", jobs, func(j *admin.JobStatus) (cmdutil.JobResult, error) { return c.pause(ctx, s, k, j, until) })
+	err = c.Each(ctx, s, verb, jobs, func(j *admin.JobStatus) (cmdutil.JobResult, error) { return send(ctx, s, k, j, until) })
 	if err != nil || c.DryRun || !c.WaitForRuns {
 		return err
 	}
-	return awaitRuns(ctx, s, k, jobs)
+	return awaitRuns(ctx, s, k, jobs, stop{verb: verb, hold: c.Hold})
 }
 
 func (c *PauseCmd) pause(ctx context.Context, s *cmdutil.Session, to admin.Writer, j *admin.JobStatus, until time.Time) (cmdutil.JobResult, error) {
@@ -81,70 +82,16 @@ func (c *PauseCmd) pause(ctx context.Context, s *cmdutil.Session, to admin.Write
 	return r, err
 }
 
-// awaitRuns waits until the jobs are paused and idle. It outlasts errors, because the wait may take hours.
-func awaitRuns(ctx context.Context, s *cmdutil.Session, from admin.Inspector, jobs []admin.JobStatus) error {
-	s.Progress.Stop()
-	wasPaused := map[string]bool{} // has the jobs to wait for
-	for i := range jobs {
-		wasPaused[jobs[i].Job.Job.Name] = false
+func (c *PauseCmd) hold(ctx context.Context, s *cmdutil.Session, to admin.Writer, j *admin.JobStatus, until time.Time) (cmdutil.JobResult, error) {
+	h := c.HoldRequest(admin.HoldNamed, j.Job.Job.Name)
+	h.Name, h.Reason, h.Until = c.Hold, c.Reason, until
+	sent, err := to.Hold(ctx, h)
+	s.NoteAll(sent.Warnings)
+	r := cmdutil.JobResult{Result: "held", Until: until.UTC(), Warnings: sent.Warnings, Text: h.Job + " is held for " + h.Name}
+	if !until.IsZero() {
+		r.Text += " until " + render.When(until)
+	} else if c.Single() {
+		r.Text += fmt.Sprintf(`. To end the hold, run "%s"`, admin.ReleaseCommand(h.Job, h.Name))
 	}
-	told := map[string]run.WaitKind{}
-	for last, again := "", true; again; again = clock.Sleep(ctx, runsPollEvery) {
-		states, err := from.JobStates(ctx, admin.JobFilter{Names: slices.Collect(maps.Keys(wasPaused))})
-		var unpaused, busy, causes []string
-		for i := range states.Jobs {
-			j := &states.Jobs[i]
-			name := j.Job.Job.Name
-			before, selected := wasPaused[name]
-			switch {
-			case !selected:
-				continue
-			case before && !j.Paused:
-				return fmt.Errorf("the pause of %s ended before the runs had finished", name)
-			case !j.Paused:
-				unpaused = append(unpaused, name)
-			case j.QueuedRetries > 0, slices.ContainsFunc(j.Active, continuesInPause):
-				busy = append(busy, name)
-				causes = append(causes, newCause(j, told)...)
-			}
-			wasPaused[name] = j.Paused
-		}
-		var waitsFor string
-		switch {
-		case err != nil:
-			waitsFor = "an answer: " + cmdutil.Explain(err).Error()
-		case len(unpaused) > 0:
-			waitsFor = "a scheduler to pause " + run.JobList(unpaused)
-		case len(busy) > 0:
-			waitsFor = "the runs of " + run.JobList(busy) + " to finish"
-		default:
-			return nil
-		}
-		if waitsFor != last && ctx.Err() == nil {
-			s.Note("waiting for %s", waitsFor)
-		}
-		for _, cause := range causes {
-			s.Note("%s", cause)
-		}
-		last = waitsFor
-	}
-	return ctx.Err()
+	return r, err
 }
-
-// newCause says why a run of j does not proceed, unless told already has that kind of wait for the job.
-// It adds the kind to told. The text of a wait has counts, which may change every second.
-func newCause(j *admin.JobState, told map[string]run.WaitKind) []string {
-	name, wait := j.Job.Job.Name, j.Wait
-	if wait == nil || wait.For == run.WaitPause || wait.For == told[name] {
-		return nil
-	}
-	told[name] = wait.For
-	text := fmt.Sprintf("a run of %s: %s", name, wait.Text)
-	if !wait.Until.IsZero() {
-		text += ", until " + render.When(wait.Until)
-	}
-	return []string{text}
-}
-
-// continuesInPause reports whether a run of a paused job is running or can start. Timers wait for the end of the pause.
-func continuesInPause(a jobstate.Active) bool { return a.Reason != run.ReasonPaused }

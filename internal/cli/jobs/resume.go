@@ -14,17 +14,21 @@ import (
 // ResumeCmd is "belfry resume".
 type ResumeCmd struct {
 	cmdutil.JobTargets
-	Reason string `placeholder:"TEXT" help:"Only end the pauses that have this reason."`
+	Reason string `placeholder:"TEXT" xor:"what" help:"Only end the pauses that have this reason."`
+	Hold   string `placeholder:"NAME" xor:"what" help:"End the hold of this name, and leave pauses as they are."`
 }
 
 func (ResumeCmd) Help() string {
 	return "If a job is paused in its definition, change the job file instead. " + cmdutil.BulkHelp + "\n\n" +
-		"Examples:\n\n    belfry resume backup\n    belfry resume 'reports/*'\n    belfry resume --label team=data --reason deploy"
+		"Examples:\n\n    belfry resume backup\n    belfry resume 'reports/*'\n    belfry resume --label team=data --hold deploy-4711"
 }
 
 // Run sends the requests.
 func (c *ResumeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	return c.Act(ctx, s, "resume", func(k admin.Backend, j *admin.JobStatus) (_ cmdutil.JobResult, err error) {
+		if c.Hold != "" {
+			return c.release(ctx, s, k, j.Job.Job.Name)
+		}
 		withState := c.KnowsState()
 		if c.Single() {
 			*j, withState, err = statusInTime(ctx, k, c.Jobs[0])
@@ -37,7 +41,7 @@ func (c *ResumeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		h.Reason = c.Reason
 		sent, err := k.Hold(ctx, h)
 		s.NoteAll(sent.Warnings)
-		r := cmdutil.JobResult{Result: "unchanged", Until: sent.Until, Warnings: sent.Warnings}
+		r := cmdutil.JobResult{Result: "unchanged", Until: sent.Until, Warnings: sent.Warnings, Held: sent.Held, Skipped: sent.Skipped}
 		def := &j.Job.Job
 		switch {
 		case def.Paused:
@@ -58,6 +62,25 @@ func (c *ResumeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		}
 		return r, err
 	})
+}
+
+func (c *ResumeCmd) release(ctx context.Context, s *cmdutil.Session, to admin.Writer, name string) (cmdutil.JobResult, error) {
+	h := c.HoldRequest(admin.HoldRelease, name)
+	h.Name = c.Hold
+	sent, err := to.Hold(ctx, h)
+	s.NoteAll(sent.Warnings)
+	r := cmdutil.JobResult{Result: "released", Warnings: sent.Warnings, Held: sent.Held, Waiting: sent.Waiting, Skipped: sent.Skipped}
+	r.Text = name + " is no longer held for " + c.Hold
+	switch {
+	case sent.Unchanged:
+		r.Result, r.Text = "unchanged", name+" was not held for "+c.Hold
+	case len(sent.Held) > 0, sent.Waiting == 0:
+	case sent.Waiting == 1:
+		r.Text += ". 1 waiting run continues now"
+	default:
+		r.Text += fmt.Sprintf(". %d waiting runs continue now", sent.Waiting)
+	}
+	return r, err
 }
 
 // statusInTime returns only the definition of a job if its state takes too long to read.

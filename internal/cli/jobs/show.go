@@ -218,6 +218,9 @@ func (a *showAnswer) facts(s *cmdutil.Session) [][2]string {
 	if a.Pause != nil {
 		add("Paused", "%s", strings.TrimPrefix(a.Pause.Text(render.When), "paused "))
 	}
+	for i := range a.NamedHolds {
+		add("Held", "%s", strings.TrimPrefix(admin.HoldText(&a.NamedHolds[i], time.Now(), render.When), "held "))
+	}
 	if a.Holds.Muted() {
 		add("Muted", "until %s", render.When(a.Holds.MutedUntil))
 	}
@@ -241,7 +244,7 @@ func (a *showAnswer) facts(s *cmdutil.Session) [][2]string {
 	}
 	if a.Stall != nil {
 		add("Stalled", "since %s: %s", render.When(a.Stall.Since), admin.StallText(a.Stall))
-		add("", "%s", admin.StallRemedy(def.Name, a.Stall).Text)
+		add("", "%s", admin.StallRemedy(&a.Job.Job, a.Stall).Text)
 	}
 	if a.health.NotInTime {
 		add("Overdue", "no run has succeeded by the job's deadline (expect_success_within or done_by); \"belfry explain\" shows why")

@@ -103,7 +103,7 @@ func (c *StatusCmd) watch(ctx context.Context, s *cmdutil.Session, from admin.In
 // fingerprint differs between statuses unless only runs have begun or ended.
 func fingerprint(status *admin.Status) string {
 	var text strings.Builder
-	fmt.Fprint(&text, status.Sentence, status.Problems, status.Counts.Paused, status.Drained, status.Expiring)
+	fmt.Fprint(&text, status.Sentence, status.Problems, status.Counts.Paused, status.Drained, status.Expiring, status.Held)
 	for _, j := range status.Jobs {
 		fmt.Fprintln(&text, j.Job, j.Condition)
 	}
@@ -149,6 +149,7 @@ func printStatus(s *cmdutil.Session, status *admin.Status) error {
 	for _, p := range status.Problems {
 		s.Printf("\nProblem: %s\n     do: %s\n", p.Problem, p.Remedy)
 	}
+	printHeld(s, status.Held)
 	printExpiring(s, &status.Expiring)
 	if len(status.Stalled) > admin.MaxTroubled || status.Counts.Stalled > admin.MaxStalled {
 		s.Printf("\n… and more that are stalled: belfry jobs --health stalled\n")
@@ -190,5 +191,17 @@ func printExpiring(s *cmdutil.Session, expiring *admin.Expiring) {
 	}
 	if more > 0 {
 		s.Printf("\n… and %d more that expire later\n", more)
+	}
+}
+
+func printHeld(s *cmdutil.Session, held []admin.HeldJobs) {
+	for i := range held {
+		g := &held[i]
+		text := g.Text(time.Now(), render.When)
+		if g.Forgotten {
+			s.Printf("\nWarning: %s\n     do: if it is over, run \"%s\"\n", text, g.Command())
+		} else {
+			s.Printf("\n%s\n", text)
+		}
 	}
 }

@@ -211,6 +211,9 @@ func (c *ExplainCmd) explainRun(ctx context.Context, s *cmdutil.Session, k admin
 	}
 	noteAction(s, &x)
 	noteLostCommands(ctx, s, k, &x)
+	if err := notePause(ctx, s, k, &x, s.ShownZone(zone)); err != nil {
+		return err
+	}
 	return c.explainOne(ctx, s, k, &x, f.Due.In(s.ShownZone(zone)))
 }
 
@@ -238,17 +241,25 @@ func noteEarlierBlocked(ctx context.Context, s *cmdutil.Session, from admin.Read
 	return err
 }
 
-// notePause says who paused the job, if that made it skip one of the due times and it is still paused.
+// notePause says who paused or held the job, if that has kept one of the due times from running and still applies.
 func notePause(ctx context.Context, s *cmdutil.Session, from admin.Reader, x *admin.Explained, zone *time.Location) error {
-	if x.Definition == nil || !slices.ContainsFunc(x.Verdicts, func(v admin.Verdict) bool {
-		return v.Skip != nil && v.Skip.Reason == run.ReasonPaused || v.Entry.Run != nil && v.Entry.Run.Reason == run.ReasonPaused
-	}) {
+	stopped := func(v admin.Verdict) bool {
+		if r := v.Entry.Run; r != nil {
+			return r.Reason == run.ReasonPaused || run.Reason(r.Reason).Is(run.ReasonHeld)
+		}
+		return v.Skip != nil && v.Skip.Reason == run.ReasonPaused
+	}
+	if x.Definition == nil || !slices.ContainsFunc(x.Verdicts, stopped) {
 		return nil
 	}
+	when := func(at time.Time) string { return render.WhenIn(at, zone) }
 	jobs, err := from.Jobs(ctx, admin.JobFilter{Names: []string{x.Job}})
 	for i := range jobs {
 		if j := &jobs[i]; j.Pause != nil {
-			s.Note("%s is %s", x.Job, j.Pause.Text(func(at time.Time) string { return render.WhenIn(at, zone) }))
+			s.Note("%s is %s", x.Job, j.Pause.Text(when))
+		}
+		for _, h := range jobs[i].NamedHolds {
+			s.Note("%s is %s", x.Job, admin.HoldText(&h, time.Now(), when))
 		}
 	}
 	return err

@@ -40,6 +40,8 @@ const (
 	JobUnskip     Action = "job.unskip"
 	JobMute       Action = "job.mute"
 	JobUnmute     Action = "job.unmute"
+	JobHold       Action = "job.hold"
+	JobRelease    Action = "job.release"
 	WorkerDrain   Action = "worker.drain"
 	WorkerUndrain Action = "worker.undrain"
 	ClockAccept   Action = "clock.accept"

@@ -12,9 +12,9 @@ import (
 // HoldForgottenAfter is longer than a deployment takes.
 const HoldForgottenAfter = time.Hour
 
-// ForgottenAt returns from when a hold is a warning: after HoldForgottenAfter, or once it has cost a due time. It
+// forgottenAt returns from when a hold is a warning: after HoldForgottenAfter, or once it has cost a due time. It
 // returns zero for a hold that ends by itself.
-func ForgottenAt(h *jobstate.NamedHold) time.Time {
+func forgottenAt(h *jobstate.NamedHold) time.Time {
 	switch {
 	case !h.Until.IsZero():
 		return time.Time{}
@@ -22,6 +22,12 @@ func ForgottenAt(h *jobstate.NamedHold) time.Time {
 		return h.Since
 	}
 	return h.Since.Add(HoldForgottenAfter)
+}
+
+// Forgotten reports whether a hold is a warning.
+func Forgotten(h *jobstate.NamedHold, now time.Time) bool {
+	at := forgottenAt(h)
+	return !at.IsZero() && !now.Before(at)
 }
 
 // NoteLostInHold counts the due times that ev gives up while the job is held.
@@ -47,7 +53,7 @@ func (j Job) NoteLostInHold(ev *run.Event) (stateChanged bool) {
 func (j Job) nextHoldLateAt() (next time.Time) {
 	for i := range j.State.Held {
 		h := &j.State.Held[i]
-		forgotten, after := ForgottenAt(h), j.nextLateAfter(h.Late)
+		forgotten, after := forgottenAt(h), j.nextLateAfter(h.Late)
 		if !forgotten.IsZero() && after != 0 {
 			next = instant.Sooner(next, instant.Latest(forgotten, h.Since.Add(after)))
 		}
@@ -59,7 +65,7 @@ func (j Job) nextHoldLateAt() (next time.Time) {
 func (c *check) checkHolds() {
 	for i := range c.State.Held {
 		h := &c.State.Held[i]
-		if !c.reached(ForgottenAt(h)) {
+		if !Forgotten(h, c.now) {
 			continue
 		}
 		for after := range c.exceededSince(h.Since) {

@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
 )
 
@@ -23,6 +24,8 @@ type Job struct {
 
 	// Workers explain why a run is late.
 	Workers member.Workers
+	// LockHolders explain, by job, why a run waits for its lock.
+	LockHolders map[string]*run.Ticket
 	// Timer is the first timer that is due and cannot fire, or nil.
 	Timer *WaitingTimer
 	// LoadedAt is when the shard got its present owner.

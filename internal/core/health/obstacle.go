@@ -17,6 +17,9 @@ func (j Job) obstacle(now time.Time) jobstate.Stall {
 		if stall.Running && owed.Reason == run.ReasonReplaced {
 			stall.Reason = owed.Reason
 		}
+		if holder := j.LockHolders[st.Job]; holder != nil && a.Reason.Is(run.ReasonLock) {
+			stall.Dependency, stall.DependencyRun = holder.Job, holder.Run
+		}
 		return stall
 	}
 	w := st.Links.FirstWaiting(func(w *jobstate.Waiting) bool { return !w.Trigger.Manual() && w.Due.After(st.SettledThrough()) })

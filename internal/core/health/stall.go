@@ -225,7 +225,9 @@ func StallOf(st *jobstate.JobState) *jobstate.Stall {
 
 func (j Job) stallNotice(s *jobstate.Stall) run.Notice {
 	n := run.Notice{When: job.WhenStalled, Since: s.Since, Run: s.Run, Due: s.Due, Host: s.Host, Attempt: s.Attempt, Reason: s.Reason}
-	if s.Dependency != "" {
+	if _, awaitsLock := s.Lock(); awaitsLock {
+		n.LockHolder = s.Dependency
+	} else if s.Dependency != "" {
 		n.Reason = run.Detailed(s.Reason, s.Dependency)
 	}
 	if a := j.State.Find(s.Run); a != nil { // notices name the run on all hosts, not its part on one

@@ -115,3 +115,15 @@ func (st *JobState) HasWaiting() bool {
 	}
 	return waits
 }
+
+// QueuedRequests counts the runs outside Active that can start while the job is paused.
+func (st *JobState) QueuedRequests() (n int) {
+	for _, d := range st.Deferred {
+		if st.Origin(d.Trigger, d.Override, "").Rights().Pause == admission.Start {
+			n++
+		}
+	}
+	return n + st.Links.CountWaiting(func(w *Waiting) bool {
+		return st.Origin(w.Trigger, w.Override, w.Backfill).Rights().Pause == admission.Start && !st.FindBackfill(w.Backfill).Paused()
+	})
+}

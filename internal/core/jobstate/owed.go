@@ -46,7 +46,7 @@ type Stall struct {
 	Hung    bool      `json:"hung,omitzero" doc:"That run has taken far longer than it should. Later runs may succeed."`
 
 	Reason        string `json:"reason,omitempty" bound:"maxReason" doc:"What that run waits for. Otherwise, why the last due time was skipped or replaced."`
-	Dependency    string `json:"dependency,omitempty" bound:"job.MaxName" doc:"The job that this one waits for."`
+	Dependency    string `json:"dependency,omitempty" bound:"job.MaxName" doc:"The job that this one waits for, or that holds its lock."`
 	DependencyRun run.ID `json:"dependency_run,omitempty" doc:"The unfinished run of that job, if it is known."`
 }
 

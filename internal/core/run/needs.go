@@ -154,6 +154,8 @@ type Signal struct {
 
 	// Tickets are those of lock_wants and lock_grants.
 	Tickets []Ticket `json:"tickets,omitempty" bound:"lock.MaxTickets"`
+	// Holder tells a job that has to wait for a lock which run is in its way.
+	Holder *Ticket `json:"holder,omitzero"`
 }
 
 // Inherited is a schedule with the followers that have passed it on, which reveal a cycle.

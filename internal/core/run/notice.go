@@ -68,6 +68,8 @@ type Notice struct {
 	// another job that this one waits for.
 	HoldsUp []string `json:"holds_up,omitempty" bound:"job.MaxDependants,job.MaxName"`
 	Failure *Failure `json:"failure,omitempty"`
+	// LockHolder is the job that holds the lock for which a stalled job waits.
+	LockHolder string `json:"lock_holder,omitempty" bound:"job.MaxName"`
 
 	// Count is the number of failures or skipped due times in a row. Since is
 	// when the condition began: the first failure, the last success or the

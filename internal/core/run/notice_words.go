@@ -240,6 +240,8 @@ func stalled(n *Notice, clock func(time.Time) string) string {
 		text += " on " + n.Host
 	}
 	switch {
+	case n.LockHolder != "":
+		return text + " is waiting for the lock " + Reason(n.Reason).Detail() + ", which " + n.LockHolder + " holds"
 	case n.Attempt > 1:
 		return text + fmt.Sprintf(" is still being retried (attempt %d)", n.Attempt)
 	case n.State == StateStarted && n.Reason == ReasonReplaced:

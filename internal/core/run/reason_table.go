@@ -26,7 +26,7 @@ func ReasonTable() []ReasonGroup {
 			{
 				Word:     ReasonOverlap,
 				Sentence: "an earlier run of the job had not finished",
-				Remedy:   "Cancel the earlier run if it hangs, and give the job a `timeout`.",
+				Remedy:   "Cancel the earlier run if it hangs, and give the job a `timeout` if it has none.",
 				Wait:     WaitEarlierRun,
 				WaitsFor: "an earlier run of the job to end",
 				Lateness: Late,
@@ -457,7 +457,7 @@ func ReasonTable() []ReasonGroup {
 			{
 				Word:     ReasonHostBusy,
 				Sentence: "an earlier run on the host had not finished",
-				Remedy:   "Cancel the earlier run if it hangs, and give the job a `timeout`.",
+				Remedy:   "Cancel the earlier run if it hangs, and give the job a `timeout` if it has none.",
 				Wait:     WaitEarlierRun,
 				WaitsFor: "an earlier run on HOST to end",
 				Lateness: Late,

@@ -81,6 +81,8 @@ func (ls *locks) publishWants(j *store.Job, now time.Time) (changed bool) {
 	}
 	if j.State.Lock = nil; wanted != nil {
 		j.State.Lock = &jobstate.LockState{Wanted: wanted, RepeatAt: now.Add(runs.RetryEvery).UTC()}
+	} else {
+		ls.noteHolder(j, nil)
 	}
 	ls.store.Write(j)
 	return true
@@ -94,6 +96,7 @@ func (ls *locks) receiveGrants(to string, sig *run.Signal, now time.Time) {
 		return
 	}
 	j := cmp.Or(ls.store.Job(to), &store.Job{Name: to, State: &jobstate.JobState{}})
+	ls.noteHolder(j, sig.Holder)
 	stale := false
 	for _, t := range sig.Tickets {
 		switch a := j.State.Find(t.Run); {
@@ -115,6 +118,18 @@ func (ls *locks) receiveGrants(to string, sig *run.Signal, now time.Time) {
 	ls.store.Signal(j, sig.From, run.Signal{Kind: run.SignalLockWants, Tickets: tickets}, now)
 }
 
+// noteHolder remembers who is in the way of j, or that nobody is.
+func (ls *locks) noteHolder(j *store.Job, holder *run.Ticket) {
+	if holder == nil || j.State.Lock == nil {
+		delete(ls.store.LockHolders, j.Name)
+		return
+	}
+	ls.store.LockHolders[j.Name] = holder
+	if j.State.Stall != nil && ls.store.Decides(j) {
+		ls.store.Touch(j)
+	}
+}
+
 // receiveWants replaces the tickets of a job in the queue of a lock.
 func (ls *locks) receiveWants(key string, sig *run.Signal, now time.Time) {
 	if _, isLock := run.LockOf(key); !isLock || ls.store.IsAside(key) {
@@ -125,6 +140,10 @@ func (ls *locks) receiveWants(key string, sig *run.Signal, now time.Time) {
 	state.Queue = state.Queue.Replace(sig.From, sig.Tickets)
 	l.State.Lock, l.State.Through = &state, instant.Latest(l.State.Through, now).UTC() // it keeps its fence as long as a deleted job
 	ls.store.Write(l)
+	holders := state.Queue.Holders()
+	if len(holders) > 0 && len(sig.Tickets) > 0 && len(holders.Of(sig.From)) == 0 {
+		ls.store.Signal(l, sig.From, run.Signal{Kind: run.SignalLockGrants, Holder: new(holders[0])}, now)
+	}
 }
 
 // publishGrants grants the free permits of the lock l, and tells the jobs.

@@ -84,7 +84,8 @@ func (s *Shard) receive(in Reported, now time.Time) {
 func (s *Shard) urgent(r Reported) bool {
 	if sig := r.Event.Signal; sig != nil {
 		meetsNeed := sig.Answer != nil && sig.Answer.Status.Verdict == run.VerdictMet
-		return sig.Query != nil || meetsNeed || sig.Kind == run.SignalLockWants || sig.Kind == run.SignalLockGrants
+		grants := sig.Kind == run.SignalLockGrants && sig.Holder == nil
+		return sig.Query != nil || meetsNeed || sig.Kind == run.SignalLockWants || grants
 	}
 	if r.Event.Type != run.EventFinished {
 		return false

@@ -593,6 +593,7 @@ func (b *bounds) checkRunNotice(v *run.Notice) {
 			b.inside("failure")
 		}
 	}
+	b.text("lock_holder", string(v.LockHolder), job.MaxName)
 	b.count("count", int64(v.Count))
 	b.instant("since", v.Since)
 	b.instant("until", v.Until)
@@ -1275,6 +1276,12 @@ func (b *bounds) checkRunSignal(v *run.Signal) {
 		if b.err == nil {
 			b.checkRunTicket(&v.Tickets[i])
 			b.inside("tickets")
+		}
+	}
+	if v.Holder != nil {
+		if b.err == nil {
+			b.checkRunTicket(v.Holder)
+			b.inside("holder")
 		}
 	}
 }

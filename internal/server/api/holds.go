@@ -157,4 +157,5 @@ func (s *server) holds() {
 		return receiptResponse(s.Writer(who).Hold(ctx, h))
 	})
 	withoutBody(admin.HoldUnmute, "Unmute a job")
+	s.namedHolds()
 }

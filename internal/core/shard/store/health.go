@@ -14,7 +14,7 @@ import (
 func (s *Store) Health(j *Job) health.Job {
 	return health.Job{
 		Def: j.Def, State: j.State, Schedule: j.Schedule, Exclusions: j.Exclusions,
-		Workers: s.Workers, LoadedAt: s.LoadedAt,
+		Workers: s.Workers, LoadedAt: s.LoadedAt, LockHolders: s.LockHolders,
 	}
 }
 

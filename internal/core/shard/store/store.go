@@ -51,6 +51,9 @@ type Store struct {
 	ClockSeen       wallclock.Evidence
 	ClockAcceptedAt time.Time
 
+	// LockHolders has the run in the way of each job that waits for a lock. The lock repeats that each minute.
+	LockHolders map[string]*run.Ticket
+
 	Wakes  WakeHeap
 	Active ActiveJobs
 	// Out has the effects of this Step so far.
@@ -86,14 +89,15 @@ type Owner struct{ *Store }
 func New(cfg Config) Owner {
 	cfg.Limits = cmp.Or(cfg.Limits, needs.DefaultLimits())
 	return Owner{&Store{
-		Config:   cfg,
-		Compiler: job.NewCompiler(),
-		Active:   ActiveJobs{index: map[*Job]int{}},
-		jobs:     map[string]*Job{},
-		deleted:  Index{},
-		aside:    map[string]string{},
-		rules:    map[string]*job.Job{},
-		sweeps:   sweeps{revisit: map[*Job]bool{}},
+		Config:      cfg,
+		Compiler:    job.NewCompiler(),
+		Active:      ActiveJobs{index: map[*Job]int{}},
+		jobs:        map[string]*Job{},
+		deleted:     Index{},
+		LockHolders: map[string]*run.Ticket{},
+		aside:       map[string]string{},
+		rules:       map[string]*job.Job{},
+		sweeps:      sweeps{revisit: map[*Job]bool{}},
 	}}
 }
 

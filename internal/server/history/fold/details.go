@@ -29,6 +29,8 @@ func detailTables() []detailTable {
 		{"blocked", "name", ", body", true, func(s *jobstate.JobState) []any {
 			return bodyIf(s.Links.Blocked() != nil, s.Links.Blocked())
 		}},
+		{"held", "name", ", body", true, func(s *jobstate.JobState) []any { return bodyIf(s.IsHeld(), s.Held) }},
+		{"pauses", "name", ", body", true, func(s *jobstate.JobState) []any { return bodyIf(s.Pause != nil, s.Pause) }},
 		{"not_in_time", "name", "", true, func(s *jobstate.JobState) []any {
 			_, overdue := health.Overdue(s)
 			return rowIf(overdue)

@@ -60,8 +60,9 @@ type JobRow struct {
 
 	// Pause is nil unless the job is paused. Wait is that of its earliest run whose phase is
 	// waiting, or nil.
-	Pause *admin.Pause `json:"pause,omitempty"`
-	Wait  *admin.Wait  `json:"wait,omitempty"`
+	Pause      *admin.Pause         `json:"pause,omitempty"`
+	Wait       *admin.Wait          `json:"wait,omitempty"`
+	NamedHolds []jobstate.NamedHold `json:"held,omitempty" doc:"The holds that keep its commands from starting."`
 	// Holds is as in admin.JobStatus.
 	Holds jobstate.Holds `json:"holds,omitzero"`
 
@@ -106,7 +107,7 @@ type JobRow struct {
 func (r *JobRow) state() admin.JobState {
 	return admin.JobState{
 		JobStatus: admin.JobStatus{
-			Job: r.Job, Next: r.Next, Paused: r.Paused, Pause: r.Pause, Holds: r.Holds, Aside: r.Aside,
+			Job: r.Job, Next: r.Next, Paused: r.Paused, Pause: r.Pause, Holds: r.Holds, NamedHolds: r.NamedHolds, Aside: r.Aside,
 			Inherited: r.Inherited, Blocked: r.Blocked, Stall: r.Stall, LostCommands: r.LostCommands, CalendarEnded: r.CalendarEnded,
 		},
 		Wait: r.Wait, Failed: new(r.FailuresInRow > 0), Late: r.Late, NotInTime: r.NotInTime, Deadline: r.Deadline,
@@ -260,15 +261,16 @@ func (s *jobSet) rows(limit int, now time.Time) iter.Seq[JobRow] {
 	const columns = healthColumns + `, j.digest, j.aside, j.applied, coalesce((SELECT by FROM definitions WHERE job = j.id ORDER BY offset DESC LIMIT 1), ''),
 		(SELECT body FROM contents WHERE digest = j.digest), s.strip, s.running, s.queued, coalesce(s.last_success, 0), coalesce(s.last_end, 0),
 		(SELECT body FROM blocked WHERE name = j.name), (SELECT body FROM rosters WHERE name = j.name),
-		(SELECT body FROM verdicts WHERE name = j.name), coalesce((SELECT pending FROM timers WHERE timers.job = j.name), 0)`
+		(SELECT body FROM verdicts WHERE name = j.name), coalesce((SELECT pending FROM timers WHERE timers.job = j.name), 0),
+		(SELECT body FROM held WHERE name = j.name), (SELECT body FROM pauses WHERE name = j.name)`
 	q, builder := s.q, s.q.jobBuilder(now)
 	return func(yield func(JobRow) bool) {
 		var stored JobRow
 		var facts healthFacts
 		var applied, lastSuccess, lastEnd int64
-		var body, strip, blocked, roster, verdict []byte
+		var body, strip, blocked, roster, verdict, held, pause []byte
 		into := facts.columns(&stored.Version, &stored.Aside, &applied, &stored.Job.AppliedBy, &body, &strip,
-			&stored.Running, &stored.Queued, &lastSuccess, &lastEnd, &blocked, &roster, &verdict, &stored.PendingTimers)
+			&stored.Running, &stored.Queued, &lastSuccess, &lastEnd, &blocked, &roster, &verdict, &stored.PendingTimers, &held, &pause)
 		for range s.query(columns, "ORDER BY j.name LIMIT ?", limit).Rows(into...) {
 			r := stored
 			r.Job = *q.DefinitionOf(body)
@@ -283,7 +285,8 @@ func (s *jobSet) rows(limit int, now time.Time) iter.Seq[JobRow] {
 			r.FailuresInRow, r.Late, r.NotInTime = facts.failures, h.Late, h.NotInTime
 			q.readBlocked(&r, blocked)
 			q.readVerdict(&r, verdict)
-			r.addStatus(builder)
+			r.NamedHolds = decoded[[]jobstate.NamedHold](q, held)
+			r.addStatus(builder, q.visiblePause(r.Job.Job.Name, pause))
 			if !yield(r) {
 				return
 			}
@@ -292,8 +295,8 @@ func (s *jobSet) rows(limit int, now time.Time) iter.Seq[JobRow] {
 }
 
 // addStatus completes the row with its admin.JobStatus.
-func (r *JobRow) addStatus(builder *admin.JobBuilder) {
-	s := builder.Status(r.Job, &jobstate.JobState{Paused: r.Paused, Aside: r.Aside, Holds: r.Holds})
+func (r *JobRow) addStatus(builder *admin.JobBuilder, pause *jobstate.Pause) {
+	s := builder.Status(r.Job, &jobstate.JobState{Paused: r.Paused, Aside: r.Aside, Holds: r.Holds, Pause: pause})
 	r.Paused, r.Pause, r.Holds, r.Held = s.Paused, s.Pause, s.Holds, s.Held
 	r.Next, r.Inherited, r.CalendarEnded = s.Next, s.Inherited, s.CalendarEnded
 }

@@ -62,6 +62,11 @@ func (d *Reader) StatusOf(ctx context.Context, o *Overview, now time.Time) (admi
 		q.surveyDemanding(&v)
 		v.Facts.Jobs = append(v.Facts.Jobs, q.hostFacts()...)
 		v.Locks = q.locks()
+		for name, holds := range bodiesByName[[]jobstate.NamedHold](q, "SELECT name, body FROM held") {
+			if q.visibility.Job(name) {
+				v.Held.Add(name, holds, v.Facts.Now)
+			}
+		}
 		v.Ends = q.endsOfJobs(&v.Facts)
 		v.Counts.Retrying, v.Retries = q.retrying()
 	})

@@ -7,6 +7,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -84,4 +85,12 @@ func (q *snapshot) lastPause(name string) audit.Record {
 		return a
 	}
 	return audit.Record{}
+}
+
+// visiblePause decodes the pause in a job's state, unless its audit record would be hidden.
+func (q *snapshot) visiblePause(name string, body []byte) *jobstate.Pause {
+	if p := decoded[*jobstate.Pause](q, body); p != nil && q.visibility.At(name, p.At) {
+		return p
+	}
+	return nil
 }

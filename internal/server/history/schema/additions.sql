@@ -4,6 +4,8 @@
 -- Parts of the states of jobs, for the jobs that have them. Bodies are JSON.
 CREATE TABLE IF NOT EXISTS blocked (name TEXT PRIMARY KEY, body TEXT NOT NULL) WITHOUT ROWID; -- jobstate.Blocked
 CREATE TABLE IF NOT EXISTS holds (name TEXT PRIMARY KEY, body BLOB NOT NULL) WITHOUT ROWID;   -- jobstate.Holds
+CREATE TABLE IF NOT EXISTS held (name TEXT PRIMARY KEY, body TEXT NOT NULL) WITHOUT ROWID;    -- []jobstate.NamedHold
+CREATE TABLE IF NOT EXISTS pauses (name TEXT PRIMARY KEY, body TEXT NOT NULL) WITHOUT ROWID;  -- jobstate.Pause
 CREATE TABLE IF NOT EXISTS rosters (name TEXT PRIMARY KEY, body TEXT NOT NULL) WITHOUT ROWID; -- model.Roster
 CREATE TABLE IF NOT EXISTS verdicts (name TEXT PRIMARY KEY, since INTEGER, body TEXT NOT NULL) WITHOUT ROWID; -- model.Verdict
 CREATE TABLE IF NOT EXISTS timers (job TEXT PRIMARY KEY, pending INTEGER NOT NULL, next INTEGER) WITHOUT ROWID;

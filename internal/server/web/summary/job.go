@@ -26,7 +26,7 @@ type Job struct {
 	Zone              string
 	Needs             string // empty for a follower with one need, which Words names
 	Notifies          string // the targets of its notices
-	Muted             bool
+	Muted, Held       bool
 	Mark              view.Mark
 	Note              string // more about the mark
 	Wait              string // what an overdue run waits for
@@ -45,7 +45,7 @@ func JobOf(j *history.JobRow, c view.Clock) Job {
 		Name: def.Name, Description: def.Description, Cluster: def.Cluster, Schedule: def.Schedule, Zone: def.Timezone,
 		Mark: view.HealthOf(j), Strip: charts.StripOf(j.Strip, c), Next: c.Moment(j.Next), LastSuccess: c.Moment(j.LastSuccess), Paused: j.Paused,
 		InFile: def.Paused, Asks: len(def.Params) > 0, Wait: j.Wait.String(), Blocked: admin.BlockedText(j.Blocked), Notifies: run.JobList(def.Targets()),
-		Muted: j.Holds.Muted(),
+		Muted: j.Holds.Muted(), Held: len(j.NamedHolds) > 0,
 	}
 	for _, key := range slices.Sorted(maps.Keys(def.Labels)) {
 		l.Labels = append(l.Labels, key+"="+def.Labels[key])

@@ -36,6 +36,7 @@ type form struct {
 	confirm int       // the number that the reader confirmed; -1 if not asked yet
 	seen    string    // the version that was seen, or the key of the form
 	reason  string    // of a pause
+	hold    string    // its name
 	until   time.Time // of a pause or a mute
 	next    string    // where to go on
 	stopped int       // the waiting runs that the action has stopped
@@ -57,7 +58,7 @@ type confirmBody struct {
 	Field             string // of the targets
 	Values            []string
 	Seen, Next        string
-	Reason            string // of a pause
+	Reason, Hold      string // of a pause
 	Until, Zone       string // of a pause or a mute
 }
 
@@ -88,8 +89,8 @@ func (s Pages) Act(w http.ResponseWriter, r *http.Request) {
 	}
 	at, failures := s.do(r.Context(), rd, &f)
 	nothingDone := len(failures) > 0 && len(failures) == len(f.targets)
-	if nothingDone && forms.MistakesOf(failures[0], "until", "reason") != nil {
-		forms.ShowAgain(s.Env, w, r, rd, failures[0], s.confirmPage(r, rd, &f), "until", "reason")
+	if nothingDone && forms.MistakesOf(failures[0], "until", "reason", "hold") != nil {
+		forms.ShowAgain(s.Env, w, r, rd, failures[0], s.confirmPage(r, rd, &f), "until", "reason", "hold")
 		return
 	}
 	site.SetFlash(w, site.WithWarnings(outcomeOf(&f, failures), f.warnings))
@@ -122,7 +123,7 @@ func (s Pages) lostTimers(ctx context.Context, f *form) (text string) {
 // form reads the posted fields and looks up the jobs or runs that they name.
 func (s Pages) form(r *http.Request, rd site.Reader) (form, error) {
 	v := r.PostForm
-	f := form{confirm: -1, seen: v.Get("seen"), reason: v.Get("reason"), next: view.LocalPath(v.Get("next"))}
+	f := form{confirm: -1, seen: v.Get("seen"), reason: v.Get("reason"), hold: strings.TrimSpace(v.Get("hold")), next: view.LocalPath(v.Get("next"))}
 	i := slices.IndexFunc(All(), func(a Action) bool { return a.Name == v.Get("action") })
 	if s.Writer == nil {
 		return f, site.NotFound("This server is read-only.")
@@ -131,6 +132,9 @@ func (s Pages) form(r *http.Request, rd site.Reader) (form, error) {
 		return f, site.BadRequest(fmt.Sprintf("There is no action %q.", v.Get("action")))
 	}
 	f.action = All()[i]
+	if f.action.Name == "pause" && f.hold != "" {
+		f.action.done, f.action.do = "Held", hold(admin.HoldNamed)
+	}
 	if err := rd.Who.For(f.action.Role).May(f.action.Role); err != nil {
 		return f, err
 	}
@@ -298,7 +302,7 @@ func confirmOf(f *form) confirmBody {
 	b := confirmBody{
 		Title: fmt.Sprintf("%s %s?", f.action.verb, view.Counted(n, f.action.Noun)), Verb: fmt.Sprintf("%s %s", f.action.verb, view.Counted(n, f.action.Noun)),
 		Note: f.action.note, Danger: f.action.danger, Count: n, Changed: f.confirm >= 0 && f.confirm != n, Action: f.action.Name,
-		Field: f.action.Noun, Seen: f.seen, Reason: f.reason, Next: f.next, More: max(0, n-namedTargets),
+		Field: f.action.Noun, Seen: f.seen, Reason: f.reason, Hold: f.hold, Next: f.next, More: max(0, n-namedTargets),
 	}
 	if n == 1 {
 		b.Title = fmt.Sprintf("%s %s?", f.action.verb, f.targets[0].Name())
@@ -360,7 +364,7 @@ func (s Pages) send(ctx context.Context, w admin.Writer, f *form, sending admin.
 		seen = admin.AnyVersion
 	}
 	for i, t := range f.targets {
-		t.reason, t.until = f.reason, f.until
+		t.reason, t.hold, t.until = f.reason, f.hold, f.until
 		t.bulk, t.sending = len(f.targets) > 1, sending
 		if f.action.Noun == "run" && t.find.ID == "" {
 			results[i].Err = errors.New("it has no run")

@@ -37,6 +37,7 @@ func (a *Action) label() string { return strings.TrimSuffix(a.verb, " of") }
 type target struct {
 	job, worker string
 	reason      string    // of a pause
+	hold        string    // its name
 	until       time.Time // of a pause or a mute
 	find        admin.RunRef
 	letter      admin.DeadLetter // if it was looked up
@@ -71,6 +72,11 @@ func jobActions() []Action {
 			Name: "resume", verb: "Resume", done: "Resumed", Noun: "job", Role: access.Operator,
 			note: "Runs that were skipped during the pause are not caught up.",
 			do:   hold(admin.HoldResume),
+		},
+		{
+			Name: "release", verb: "End the hold of", done: "Ended the hold of", Noun: "job", Role: access.Operator,
+			note: "The work that has waited starts, unless the job has another hold.",
+			do:   hold(admin.HoldRelease),
 		},
 		{
 			Name: "run", verb: "Run", done: "Requested a run of", Noun: "job", Role: access.Operator,

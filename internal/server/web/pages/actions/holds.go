@@ -53,7 +53,7 @@ func holdActions() []Action {
 // hold returns the function of an action that sends an admin.HoldRequest.
 func hold(verb admin.HoldVerb) func(context.Context, admin.Writer, target, string) (admin.Receipt, error) {
 	return func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
-		return w.Hold(ctx, admin.HoldRequest{Verb: verb, Job: t.job, Reason: t.reason, Until: t.until, Bulk: t.bulk, SendOptions: t.sending})
+		return w.Hold(ctx, admin.HoldRequest{Verb: verb, Job: t.job, Name: t.hold, Reason: t.reason, Until: t.until, Bulk: t.bulk, SendOptions: t.sending})
 	}
 }
 

@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
@@ -16,6 +17,19 @@ func (s Pages) holdNotes(name string, h jobstate.Holds, rd site.Reader) (notes [
 	if h.Muted() {
 		text := "This job is muted until " + rd.Clock.Moment(h.MutedUntil).Full + ". Its notices are not sent."
 		notes = append(notes, forms.Advice{Text: text, Buttons: forms.ActionButton(s.Env, rd, "Unmute", "unmute", "job", name, view.JobPath(name))})
+	}
+	return notes
+}
+
+// namedHoldNotes says who holds a job.
+func (s Pages) namedHoldNotes(name string, holds []jobstate.NamedHold, rd site.Reader) (notes []forms.Advice) {
+	for i := range holds {
+		h := &holds[i]
+		buttons := forms.ActionButton(s.Env, rd, "End the hold", "release", "job", name, view.JobPath(name))
+		for _, b := range buttons {
+			b.Form.Set("hold", h.Name)
+		}
+		notes = append(notes, forms.Advice{Text: "No run starts, because this job is " + admin.HoldText(h, rd.Clock.Now, rd.Clock.Short), Buttons: buttons})
 	}
 	return notes
 }

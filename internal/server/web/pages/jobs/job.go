@@ -109,7 +109,7 @@ func (s Pages) Job(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 	if row.Pause != nil {
 		b.Pause = row.Pause.Text(rd.Clock.Short)
 	}
-	b.Holds = s.holdNotes(name, row.Holds, rd)
+	b.Holds = append(s.namedHoldNotes(name, row.NamedHolds, rd), s.holdNotes(name, row.Holds, rd)...)
 	if row.Aside != "" {
 		b.Aside = run.Words(row.Aside)
 	}
@@ -121,7 +121,7 @@ func (s Pages) Job(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 	}
 	if row.Stall != nil {
 		b.Stalled = "since " + rd.Clock.Short(row.Stall.Since) + ": " + admin.StallText(row.Stall)
-		b.Remedy = forms.AdviceOf(s.Env, admin.StallRemedy(name, row.Stall), rd, view.JobPath(name))
+		b.Remedy = forms.AdviceOf(s.Env, admin.StallRemedy(&row.Job.Job, row.Stall), rd, view.JobPath(name))
 	}
 	if err := s.past(ctx, rd, name, &b); err != nil {
 		return site.Frame{}, err

@@ -33,6 +33,7 @@ type overviewBody struct {
 	Drained       []forms.Advice
 	Expiring      []expiringRow
 	MoreExpiring  int
+	Held          []heldRow
 	NotStarted    int // runs that are due
 	Retrying      int // jobs
 	RetryError    *admin.RetryError
@@ -184,6 +185,10 @@ func (s Pages) addStatus(ctx context.Context, rd site.Reader, b *overviewBody) e
 	b.Drained = forms.DrainNotes(s.Env, status.Drained, rd, "/")
 	b.Retrying, b.RetryError = status.Counts.Retrying, status.RetryError
 	b.addExpiring(&status.Expiring, rd.Clock)
+	for i := range status.Held {
+		g := &status.Held[i]
+		b.Held = append(b.Held, heldRow{Text: g.Text(rd.Clock.Now, rd.Clock.Short), Command: g.Command(), Forgotten: g.Forgotten})
+	}
 	var errs [4]error
 	b.Failing, errs[0] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionFailing)
 	b.Blocked, errs[1] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionBlocked)
@@ -271,4 +276,9 @@ func (s Pages) addRunning(ctx context.Context, rd site.Reader, b *overviewBody) 
 		b.Running = append(b.Running, runLine{ID: r.ID, Job: r.Job, Worker: cmp.Or(r.Worker, admin.HostsText(r.Hosts)), Started: rd.Clock.Moment(r.StartedAt)})
 	}
 	return nil
+}
+
+type heldRow struct {
+	Text, Command string
+	Forgotten     bool
 }
