@@ -56,6 +56,8 @@ func New(t testing.TB, jobs map[string]Job) *Fake {
 	f.route("GET /api/v1/jobs/{job}", f.getJob)
 	f.route("DELETE /api/v1/jobs/{job}", f.deleteJob)
 	f.route("POST /api/v1/jobs/{job}/pause", f.pauseJob)
+	f.route("POST /api/v1/jobs/{job}/hold", f.holdJob)
+	f.route("POST /api/v1/jobs/{job}/release", f.releaseJob)
 	f.route("POST /api/v1/jobs/{job}/resume", f.resumeJob)
 	f.route("POST /api/v1/jobs/{job}/run", f.startRun)
 	f.route("POST /api/v1/jobs/{job}/timers", f.changeTimers)

@@ -28,6 +28,9 @@ type storedJob struct {
 	definition client.Job
 	// pause is nil unless a request has paused the job.
 	pause *pause
+	// holds has the names of its holds. waiting starts the runs that were requested meanwhile.
+	holds   []string
+	waiting []func()
 }
 
 type pause struct {
@@ -178,10 +181,15 @@ func (f *Fake) resumeJob(r *http.Request) (any, *client.Error) {
 		return nil, refusal
 	}
 	f.jobs[name].pause = nil
+	f.fireDue(name)
+	return object{}, nil
+}
+
+// fireDue fires the timers of a job that have waited for the end of a pause or a hold.
+func (f *Fake) fireDue(name string) {
 	for id, t := range f.timers {
 		if id.job == name && f.isDue(t) {
 			f.fire(t)
 		}
 	}
-	return object{}, nil
 }

@@ -1,6 +1,7 @@
 package belfrytest_test
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"strings"
@@ -105,6 +106,15 @@ func timersOfAChangedJob(t *testing.T, belfry *client.Client) {
 		timer = must(belfry.Timer(ctx, job.Name, "a"))
 	}
 	equal(t, "its run", must(belfry.WaitRun(ctx, timer.Run)).State, "succeeded")
+
+	equal(t, "holding", belfry.HoldJob(ctx, job.Name, client.Hold{Name: "deploy"}), nil)
+	held := must(belfry.StartRun(ctx, job.Name, client.RunOptions{}))
+	briefly, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_, err := belfry.WaitRun(briefly, held)
+	equal(t, "a held run goes on waiting", errors.Is(err, context.DeadlineExceeded), true)
+	equal(t, "releasing", belfry.ReleaseJob(ctx, job.Name, "deploy"), nil)
+	equal(t, "the held run", must(belfry.WaitRun(ctx, held)).State, "succeeded")
 	equal(t, "deleting", belfry.DeleteJob(ctx, job.Name), nil)
 	equal(t, "a timer of the deleted job", statusOf(belfry.SetTimer(ctx, job.Name, "b", time.Now(), nil)), http.StatusNotFound)
 }

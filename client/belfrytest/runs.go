@@ -33,11 +33,21 @@ func (f *Fake) startRun(r *http.Request) (any, *client.Error) {
 	return map[string]string{"run": f.requested[key]}, nil
 }
 
-// begin starts a run. It must be called with the lock held.
+// begin starts a run, unless its job is held. It must be called with the lock held.
 func (f *Fake) begin(call client.Firing) *run {
 	r := &run{id: fmt.Sprintf("00000000-0000-5000-8000-%012d", len(f.runs)+1), ended: make(chan struct{})}
-	r.result.Job, r.result.State = call.Job, "started"
+	r.result.Job, r.result.State = call.Job, "waiting"
 	f.runs[r.id] = r
+	if j := f.jobs[call.Job]; len(j.holds) > 0 {
+		j.waiting = append(j.waiting, func() { f.launch(r, call) })
+	} else {
+		f.launch(r, call)
+	}
+	return r
+}
+
+func (f *Fake) launch(r *run, call client.Firing) {
+	r.result.State = "started"
 
 	j := f.jobs[call.Job].Job // an edit does not change a run that has started
 	params := maps.Clone(j.Params)
@@ -50,7 +60,6 @@ func (f *Fake) begin(call client.Firing) *run {
 		defer f.mu.Unlock()
 		r.result, r.result.EndedAt = result, f.now()
 	}()
-	return r
 }
 
 // attempts calls the job's action until it succeeds, or has no retry left.
@@ -84,11 +93,11 @@ func (f *Fake) getRun(r *http.Request) (any, *client.Error) {
 	return object{"row": found.result, "ledger": ledger}, nil
 }
 
-// awaitRuns waits for all runs, also for those that their actions start.
+// awaitRuns waits for all runs that are not held, also for those that their actions start.
 func (f *Fake) awaitRuns() {
 	for awaited := 0; ; {
 		f.mu.Lock()
-		all := slices.Collect(maps.Values(f.runs))
+		all := slices.DeleteFunc(slices.Collect(maps.Values(f.runs)), func(r *run) bool { return r.result.State == "waiting" })
 		f.mu.Unlock()
 		if len(all) == awaited {
 			return

@@ -108,7 +108,7 @@ func (t *timer) resultOf(r client.TimerRequest) string {
 
 // isDue reports whether t can fire now. It must be called with the lock held.
 func (f *Fake) isDue(t *timer) bool {
-	return t.State == "pending" && !t.At.After(f.now()) && !f.jobs[t.job].isPaused()
+	return t.State == "pending" && !t.At.After(f.now()) && !f.jobs[t.job].isPaused() && len(f.jobs[t.job].holds) == 0
 }
 
 // fire must be called with the lock held.

@@ -102,6 +102,9 @@ func (p *player) printNotice(n run.Notice) {
 			add("%s=%s", at.name, p.stamp(at.at))
 		}
 	}
+	if n.LockHolder != "" {
+		add("holder=%s", n.LockHolder)
+	}
 	if len(n.HoldsUp) > 0 {
 		add("holds up %s", strings.Join(n.HoldsUp, ","))
 	}

@@ -95,6 +95,8 @@ func variants(now time.Time) map[string][]string {
 		"POST /api/v1/jobs/{job}/backfills":   {bodies()["backfill-job"]},
 		"PUT /api/v1/jobs/{job}/timers/{key}": {`{"in":"1h"}`},
 		"POST /api/v1/jobs/{job}/timers":      {`{"requests":[{"type":"cancel","key":"k"}]}`},
+		"POST /api/v1/jobs/{job}/hold":        {`{"name":"deploy"}`},
+		"POST /api/v1/jobs/{job}/release":     {`{"name":"deploy"}`},
 		"POST /api/v1/jobs/{job}/mute":        {`{"until":"` + now.Add(time.Hour).Format(time.RFC3339) + `"}`},
 		"POST /api/v1/chains":                 {`{"kind":"repair","jobs":["{job}"],"dry_run":true}`},
 		"POST /api/v1/plan":                   {`{"jobs":[` + definition + `],"prune":["a.yaml"],"hours":1}`},

@@ -21,12 +21,20 @@ func TestUp(t *testing.T) {
 	broker, web := freeAddress(t), freeAddress(t)
 	s := newSite(t, "BELFRY_BROKERS="+broker)
 	targets, received := serveHook(t)
-	up, err := s.Up("--dir", filepath.Join(s.Dir, "data"), "--listen", broker, "--http", web, "--hosts-listen", freeAddress(t), "--notices", targets)
+	flags := []string{"--dir", filepath.Join(s.Dir, "data"), "--listen", broker, "--http", web, "--hosts-listen", freeAddress(t), "--notices", targets}
+	up, err := s.Up(flags...)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, up.Leave(patience)) })
 	awaitMember(t, s, "up-cluster-a")
 	joinHosts(t, s)
 	installation{s, received, "http://" + web, s}.accept(t)
+	t.Run("deployment", func(t *testing.T) {
+		deployUnderLoad(t, s, func() {
+			up.Kill()
+			up, err = s.Up(flags...)
+			require.NoError(t, err)
+		})
+	})
 }
 
 // TestLeastRights follows "Permissions" in docs/operating/kafka.md, on a Kafka that refuses what was not granted.
@@ -42,12 +50,18 @@ func TestLeastRights(t *testing.T) {
 		belfry(t, admin, "acls", role, "--principal", "User:"+role, "--apply")
 	}
 	targets, received := serveHook(t)
-	start(t, as("scheduler"), "scheduler", "scheduler")
+	scheduler, err := as("scheduler").Start("scheduler", "scheduler")
+	require.NoError(t, err)
+	t.Cleanup(scheduler.Kill)
 	web := freeAddress(t)
 	start(t, as("server"), "server", "server", "--http", web, "--data", t.TempDir(), "--notices", targets)
 	t.Run("token rotation", func(t *testing.T) { rotation(t, admin, web) })
 	joinHosts(t, admin)
 	installation{as("operator"), received, "http://" + web, admin}.accept(t)
+	deployUnderLoad(t, as("operator"), func() {
+		scheduler.Kill()
+		start(t, as("scheduler"), "successor", "scheduler")
+	})
 }
 
 // joinHosts starts workers that have nothing but their join files.
