@@ -149,7 +149,7 @@ func peakOf(usage *syscall.Rusage) int64 {
 	if usage.Maxrss <= own.Maxrss+own.Maxrss/4+slack {
 		return 0
 	}
-	return int64(usage.Maxrss) << 10
+	return int64(usage.Maxrss) << 10 //nolint:unconvert // it is an int32 on 32-bit ARM
 }
 
 func errnoOf(err error) syscall.Errno {

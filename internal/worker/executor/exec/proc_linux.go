@@ -62,7 +62,7 @@ func peakOf(state *os.ProcessState) int64 {
 	if usage.Maxrss <= own.Maxrss+own.Maxrss/4+slack {
 		return 0
 	}
-	return int64(usage.Maxrss) << 10
+	return int64(usage.Maxrss) << 10 //nolint:unconvert // it is an int32 on 32-bit ARM
 }
 
 // peakResident is the greatest resident set, in bytes, that a living process
