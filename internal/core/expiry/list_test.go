@@ -41,6 +41,7 @@ calendars: {old: [2026-01-01], paydays: [2027-03-19], mondays: [{rrule: "FREQ=WE
 jobs:
 - {name: pay, command: x, schedule: "@daily", timezone: Europe/Berlin, only_on: [old, paydays]}
 - {name: follower, command: x, needs: [pay]}
+- {name: paused-follower, command: x, needs: [pay], paused: true}
 - {name: endless, command: x, schedule: "@daily", only_on: [paydays, mondays]}
 - {name: except, command: x, schedule: "@daily", except_on: paydays}
 - {name: paused, command: x, schedule: "@daily", only_on: paydays, paused: true}
