@@ -73,10 +73,18 @@ func (t *Topics) statesOf(ctx context.Context, partitions []int32, wanted func(s
 	return states, err
 }
 
-// eachStateOfAll is eachState for all jobs.
+// eachStateOfAll is eachState for all jobs. It reads a few shards at a time.
 func (t *Topics) eachStateOfAll(ctx context.Context, each func(*jobstate.JobState)) error {
-	_, err := t.eachState(ctx, nil, anyJob, each)
-	return err
+	passes, err := t.passes(ctx)
+	if err != nil {
+		return fmt.Errorf("reading the jobs: %w", err)
+	}
+	for _, partitions := range passes {
+		if _, err := t.eachState(ctx, partitions, anyJob, each); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func anyJob(string) bool { return true }
