@@ -52,7 +52,7 @@ func readTargets(t *testing.T) map[string]string {
 }
 
 func TestEachTestTargetIsInARow(t *testing.T) {
-	noSuites := []string{"test-all", "test-changed", "promises", "mutation", "fmt", "screenshots", "diagrams", "chaos-heal"}
+	noSuites := []string{"test-all", "test-changed", "promises", "mutation", "fmt", "generate", "screenshots", "diagrams", "chaos-heal"}
 	isTestHeading := regexp.MustCompile(`^(Test|Check|Simulate)`).MatchString
 	rows := readRows(t)
 	for target, heading := range readTargets(t) {

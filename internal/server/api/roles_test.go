@@ -26,6 +26,7 @@ func needs() map[string]access.Role {
 
 		"pause-job": access.Operator, "resume-job": access.Operator, "run-job": access.Operator, "cancel-backlog": access.Operator,
 		"skip-job": access.Operator, "unskip-job": access.Operator, "mute-job": access.Operator, "unmute-job": access.Operator,
+		"hold-job": access.Operator, "release-job": access.Operator,
 		"accept-clock": access.Operator, "drain-worker": access.Operator, "undrain-worker": access.Operator,
 		"backfill-job": access.Operator, "steer-backfill": access.Operator,
 		"start-chain": access.Operator, "change-chain": access.Operator, "get-chain": access.Viewer,
