@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -272,5 +273,25 @@ func (p *planner) outlookOnRequest(q *query) outlook {
 			return o
 		}
 	}
+	if p.onlyOnRequest(q.need.Job) && last.run == nil {
+		if expired := p.expiredSuccess(q.need, q.Due); expired != nil {
+			return outlook{known: true, lastRun: expired}
+		}
+	}
 	return outlook{why: noDueTimes}
+}
+
+// expiredSuccess returns the last run of a dependency if it meets the need, and only the job's state still has it.
+// The state lacks its outputs, so a job that declares some must run again.
+func (p *planner) expiredSuccess(need job.Need, by time.Time) *ledger.Run {
+	recent := p.States[need.Job].Recent
+	wantsSuccess := need.Result() == job.OnSuccess || need.Result() == job.OnAlways
+	if len(recent) == 0 || !wantsSuccess || len(p.Graph.Job(need.Job).Outputs) > 0 {
+		return nil
+	}
+	last := slices.MaxFunc(recent, func(a, b jobstate.Summary) int { return cmp.Or(a.Due.Compare(b.Due), a.EndedAt.Compare(b.EndedAt)) })
+	if !last.Succeeded() || last.Due.After(by) {
+		return nil
+	}
+	return &ledger.Run{ID: last.ID, Job: need.Job, Due: last.Due, State: last.State}
 }

@@ -79,6 +79,8 @@ func exampleBodies() map[string]object {
 	return map[string]object{
 		"put-job":       exampleJob(),
 		"mute-job":      {"for": "2h"},
+		"hold-job":      {"name": "deploy-4711"},
+		"release-job":   {"name": "deploy-4711"},
 		"plan-jobs":     {"jobs": jobs, "hours": 48},
 		"apply-jobs":    {"jobs": jobs, "dry_run": true},
 		"run-job":       {"env": object{"MODE": "full"}},

@@ -51,6 +51,8 @@ func bodies() map[string]string {
 	return map[string]string{
 		"backfill-job": `{"from":"2026-11-01T00:00:00Z","to":"2026-11-02T00:00:00Z","dry_run":true}`,
 		"mute-job":     `{"until":"2026-12-01T00:00:00Z"}`,
+		"hold-job":     `{"name":"deploy"}`,
+		"release-job":  `{"name":"deploy"}`,
 		"start-chain":  `{"kind":"repair","jobs":["absent"]}`,
 		"requeue-dead": `{"job":"absent","dry_run":true}`,
 		"discard-dead": `{"job":"absent","dry_run":true}`,

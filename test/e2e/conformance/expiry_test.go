@@ -28,6 +28,7 @@ jobs:
   - {name: timed, timers: {}, command: 'echo timer $BELFRY_TIMER_KEY >>$JOURNAL'}
   - {name: first, schedule: '@at $SOON', command: 'echo first >>$JOURNAL'}
   - {name: second, command: 'echo second >>$JOURNAL', needs: [first]}
+  - {name: third, command: 'true', needs: [done]}
   - {name: elsewhere, cluster: cluster-b, command: 'echo elsewhere >>$JOURNAL'}
 `
 
@@ -71,7 +72,7 @@ func (w *world) workAndStop() {
 	w.belfry("drain", "w2", "--wait")
 	soon := time.Now().Add(5 * time.Second).UTC().Format(time.RFC3339)
 	w.apply(strings.NewReplacer("$JOURNAL", w.journalPath(), "$SOON", soon).Replace(jobsAcrossAStop))
-	w.belfry("pause", "paused")
+	w.belfry("pause", "paused", "--reason", "it deletes the wrong rows")
 	w.belfry("mute", "muted", "--for", "1h")
 	w.belfry("timer", "set", "timed", "fired", "--in", "1s")
 	w.belfry("timer", "set", "timed", "pending", "--in", "1h")
@@ -94,6 +95,7 @@ func (w *world) startAgain() afterStop {
 	w.belfry("timer", "set", "timed", "later", "--in", "1s")
 	w.belfry("run", "failing", "--follow")
 	w.belfry("run", "second", "--follow")
+	w.belfry("run", "third", "--follow")
 	w.await("all runs to end", func() bool {
 		seen.Status = w.status()
 		return len(w.commands()) >= 11 && seen.Status.Counts.Running+seen.Status.Counts.Late == 0
@@ -110,7 +112,7 @@ func (w *world) startAgain() afterStop {
 // still joining, and the details from the ledger and the audit log, which are meant to expire.
 func (w *world) describe(name string) string {
 	head, _, _ := strings.Cut(w.belfry("show", name), "Definition")
-	head = regexp.MustCompile(`(Workers|Failed|Paused) .*| +"belfry logs .*\n`).ReplaceAllString(head, "$1")
+	head = regexp.MustCompile(`(Workers|Failed) .*| +"belfry logs .*\n`).ReplaceAllString(head, "$1")
 	return withoutTimes(strings.ReplaceAll(head, w.dir, ""))
 }
 

@@ -86,3 +86,18 @@ func (w *world) knownTime(at time.Time) time.Time {
 	}
 	return at
 }
+
+// expire stops the scheduler cleanly while no worker has a run, and deletes all events. Nothing may change by that.
+func (w *world) expire(*facts) {
+	if len(w.attempts) > 0 {
+		return
+	}
+	w.say("EXPIRE")
+	for w.inbox = append(w.inbox, shard.Stopping{}); len(w.inbox) > 0 || !w.core.Saved(); {
+		w.step()
+	}
+	for i := range w.log[:w.read] {
+		w.log[i] = &run.Logged{Offset: int64(i)}
+	}
+	w.outage(nil)
+}
