@@ -10,9 +10,10 @@ import (
 
 // LostCommand is a command that may still be running, although its run has ended as lost. It can be cancelled.
 type LostCommand struct {
-	Run     run.ID `json:"run"`
-	Worker  string `json:"worker"`
-	Running bool   `json:"running,omitzero" required:"false" doc:"The worker is back and still runs the command, which counts for overlap and max_parallel."`
+	Run       run.ID `json:"run"`
+	Worker    string `json:"worker"`
+	Running   bool   `json:"running,omitzero" required:"false" doc:"The worker is back and still runs the command, which counts for overlap and max_parallel."`
+	Cancelled bool   `json:"cancelled,omitzero" required:"false" doc:"The worker was told to end it."`
 }
 
 // LostCommands are those of a job, oldest first.
@@ -21,7 +22,7 @@ type LostCommands []LostCommand
 // LostCommandsOf returns the lost commands in the state of a job.
 func LostCommandsOf(st *jobstate.JobState) (all LostCommands) {
 	for _, c := range st.LostCommands {
-		all = append(all, LostCommand{Run: c.ID, Worker: c.Holder, Running: c.Running})
+		all = append(all, LostCommand{Run: c.ID, Worker: c.Holder, Running: c.Running, Cancelled: c.Cancelled})
 	}
 	return all
 }

@@ -132,7 +132,7 @@ func (d SkippedDueTimes) Text(name, cause string) string {
 	if d.More {
 		count = "more than " + count
 	}
-	return fmt.Sprintf(`%s skipped %s during the %s. To catch up, run "belfry backfill %[1]s --from %[4]s --to %[5]s"`,
+	return fmt.Sprintf(`%s skipped %s during the %s. To catch up, run "belfry backfill %[1]s --from %[4]s --to %[5]s --only-missed"`,
 		name, count, cause, d.From.UTC().Format(time.RFC3339), d.To.UTC().Format(time.RFC3339))
 }
 

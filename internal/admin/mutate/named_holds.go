@@ -26,7 +26,7 @@ func (s *writer) namedHold(ctx context.Context, h *admin.HoldRequest) (admin.Rec
 		return s.send(ctx, q)
 	}
 	q := holdDraft(h, audit.JobHold, run.RequestHold)
-	q.request.Hold, q.request.Until = h.Name, h.Until.UTC()
+	q.request.Hold, q.request.Until, q.request.KeepLonger = h.Name, h.Until.UTC(), h.Bulk
 	return s.sendWithReason(ctx, q)
 }
 
@@ -38,6 +38,9 @@ func (s *writer) checkRoomForHold(ctx context.Context, h *admin.HoldRequest, sen
 	}
 	if old := st.FindHold(h.Name); old != nil {
 		sent.Warnings = append(sent.Warnings, h.Job+" was already "+s.holdText(old)+". One resume ends both requests")
+		if h.Bulk && old.Outlasts(h.Until) {
+			sent.Unchanged, sent.Until = true, old.Until
+		}
 	}
 	return nil
 }

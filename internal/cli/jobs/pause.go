@@ -88,9 +88,12 @@ func (c *PauseCmd) hold(ctx context.Context, s *cmdutil.Session, to admin.Writer
 	sent, err := to.Hold(ctx, h)
 	s.NoteAll(sent.Warnings)
 	r := cmdutil.JobResult{Result: "held", Until: until.UTC(), Warnings: sent.Warnings, Text: h.Job + " is held for " + h.Name}
-	if !until.IsZero() {
+	switch {
+	case sent.Unchanged:
+		r.Result, r.Until, r.Text = "unchanged", sent.Until, h.Job+" keeps its longer hold "+h.Name
+	case !until.IsZero():
 		r.Text += " until " + render.When(until)
-	} else if c.Single() {
+	case c.Single():
 		r.Text += fmt.Sprintf(`. To end the hold, run "%s"`, admin.ReleaseCommand(h.Job, h.Name))
 	}
 	return r, err

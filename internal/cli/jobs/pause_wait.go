@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/clock"
+	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -31,6 +32,9 @@ func (st stop) applies(j *admin.JobState) bool {
 
 // leavesRuns reports whether a command of j is running or can start.
 func (st stop) leavesRuns(j *admin.JobState) bool {
+	if slices.ContainsFunc(j.LostCommands, st.awaitsLost) {
+		return true
+	}
 	if st.hold == "" {
 		return j.QueuedRetries+j.QueuedRequests > 0 || slices.ContainsFunc(j.Active, continuesInPause)
 	}
@@ -40,6 +44,24 @@ func (st stop) leavesRuns(j *admin.JobState) bool {
 	})
 }
 
+// awaitsLost reports whether to wait for a command that may have outlived its run. A deployment must not begin beside
+// one whose worker is only cut off. Scripts of earlier releases expect a pause to return if a worker has died.
+func (st stop) awaitsLost(c admin.LostCommand) bool {
+	mayRun := st.hold != "" && !c.Cancelled
+	return c.Running || mayRun
+}
+
+// noteLost names the lost commands of j that told does not have yet, and adds them.
+func noteLost(s *cmdutil.Session, j *admin.JobState, told map[run.ID]bool) {
+	for _, c := range j.LostCommands {
+		if !told[c.Run] && !c.Cancelled {
+			s.Note(`run %.8s of %s was lost, but its command may still be running on %s. To give it up, run "%s"`,
+				c.Run, j.Job.Job.Name, c.Worker, advice.Cancel{Run: string(c.Run)}.Command())
+		}
+		told[c.Run] = true
+	}
+}
+
 // awaitRuns waits until the jobs are paused or held, and idle. It outlasts errors, because the wait may take hours.
 func awaitRuns(ctx context.Context, s *cmdutil.Session, from admin.Inspector, jobs []admin.JobStatus, st stop) error {
 	s.Progress.Stop()
@@ -47,7 +69,7 @@ func awaitRuns(ctx context.Context, s *cmdutil.Session, from admin.Inspector, jo
 	for i := range jobs {
 		wasPaused[jobs[i].Job.Job.Name] = false
 	}
-	told := map[string]run.WaitKind{}
+	told, toldLost := map[string]run.WaitKind{}, map[run.ID]bool{}
 	for last, again := "", true; again; again = clock.Sleep(ctx, runsPollEvery) {
 		states, err := from.JobStates(ctx, admin.JobFilter{Names: slices.Collect(maps.Keys(wasPaused))})
 		var unpaused, busy, backfilling, causes []string
@@ -72,6 +94,7 @@ func awaitRuns(ctx context.Context, s *cmdutil.Session, from admin.Inspector, jo
 				causes = append(causes, newCause(j, told)...)
 			}
 			wasPaused[name] = st.applies(j)
+			noteLost(s, j, toldLost)
 		}
 		var waitsFor string
 		switch {

@@ -101,9 +101,11 @@ func (p *pass) whyTooLate(r *Run) run.Reason {
 		return ""
 	case !expired && !p.superseded(r):
 		return ""
+	case r.Reason.Is(run.ReasonHeld):
+		return r.Reason
 	case !stillWaits:
 		return run.ReasonMissed
-	case r.Child, r.Reason.Is(run.ReasonHeld), len(r.host.runs) > p.maxUnfinished(false):
+	case r.Child, len(r.host.runs) > p.maxUnfinished(false):
 		return r.Reason
 	case p.hold(r).Do == Wait: // a blackout would replace its reason, and it would run after that
 		return r.Reason

@@ -94,6 +94,9 @@ func (p *pass) turn(r *Run) Decision {
 	// A run with a lock is not staged. For the last seconds of its jitter, it must not hold up a retry that has a worker.
 	startsSoon := r.Due.Before(p.now) && !p.now.Before(p.stageAt(r.Planned))
 	needsWorker := !early || startsSoon
+	if waitsForHold && r.ahead(p.now) { // the due time before it is lost when this one comes
+		return waitUntil(p.Held, r.Due)
+	}
 	if r.NoWorker != "" && needsWorker {
 		return wait(r.NoWorker)
 	}

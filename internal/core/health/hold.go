@@ -37,7 +37,8 @@ func (j Job) NoteLostInHold(ev *run.Event) (stateChanged bool) {
 	}
 	cause := jobstate.FirstCause(ev)
 	skippedAnyway := jobstate.OccasionOfSkip(string(cause)) == "" || cause.Is(run.ReasonOverlap, run.ReasonUpstreamFailed)
-	if skippedAnyway {
+	heldUntilPause := ev.Reason == run.ReasonPaused && ev.Due.Before(j.State.PausedSince())
+	if skippedAnyway && !heldUntilPause {
 		return false
 	}
 	for i := range j.State.Held {

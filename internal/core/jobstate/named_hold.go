@@ -37,6 +37,12 @@ func (st *JobState) WhyHeld() run.Reason {
 // Why returns the reason of a run that waits for h.
 func (h *NamedHold) Why() run.Reason { return run.Reason(run.Detailed(run.ReasonHeld, h.Name)) }
 
+// Outlasts reports whether h ends later than a hold with that end, which may be zero.
+func (h *NamedHold) Outlasts(until time.Time) bool {
+	endsLater := h.Until.IsZero() || h.Until.After(until)
+	return endsLater && !until.IsZero()
+}
+
 // FindHold returns the hold of that name, or nil.
 func (st *JobState) FindHold(name string) *NamedHold {
 	for i := range st.Held {
@@ -55,7 +61,10 @@ func (st *JobState) HasRoomForHold(name string) bool {
 // addHold begins a hold. A deployment that is repeated only changes the end and the reason of the hold that it has left.
 func (st *JobState) addHold(r *run.Request) {
 	if h := st.FindHold(r.Hold); h != nil {
-		h.Until, h.Reason = r.Until.UTC(), cmp.Or(r.Note.Reason, h.Reason)
+		h.Reason = cmp.Or(r.Note.Reason, h.Reason)
+		if !r.KeepLonger || !h.Outlasts(r.Until) {
+			h.Until = r.Until.UTC()
+		}
 	} else if st.HasRoomForHold(r.Hold) {
 		st.Held = append(st.Held, NamedHold{Name: r.Hold, By: r.By, Reason: r.Note.Reason, Since: r.At.UTC(), Until: r.Until.UTC()})
 	}

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
@@ -44,6 +45,7 @@ func (s *server) namedHolds() {
 		}
 		h := admin.HoldRequest{Verb: admin.HoldNamed, Job: in.Job, Name: in.Body.Name, Key: in.Key, SendOptions: s.sendOptions(in.Checked)}
 		h.Reason, h.Until, h.Recalls = in.Body.Reason, until, in.recalls()
+		h.Bulk = strings.Contains(in.Prefer, admin.PreferKeepLonger)
 		return receiptResponse(s.Writer(who).Hold(ctx, h))
 	})
 	route(s, holdOperation("release", "End a hold of a job", ""), func(ctx context.Context, who access.Principal, in *releaseInput) (*receiptOutput, error) {

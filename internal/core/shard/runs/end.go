@@ -145,9 +145,6 @@ func (rs *Runs) End(j *store.Job, a *jobstate.Active, fin run.Event, now time.Ti
 		if ev.Reason == run.ReasonMissed && a.Reason.Is(run.ReasonDrained) {
 			ev.Reason = run.Detailed(run.ReasonMissed, "its worker was drained")
 		}
-		if ev.Reason == run.ReasonMissed && a.Reason.Is(run.ReasonHeld) {
-			ev.Reason = string(a.Reason)
-		}
 		rs.store.NotifySkipped(j, &ev, now)
 	}
 	j.State.Remove(a.ID)
