@@ -56,7 +56,8 @@ func (s *sender) send(c health.Condition) {
 func (s *sender) addressNew(rule int, n *health.Condition) {
 	r := &s.Def.Notify[rule]
 	targets := without(r.To, s.toldOfCause(n))
-	if n.When == job.WhenNotDone && !s.State.Watch.Corrected.IsZero() { // a clock that was ahead may have reported it early
+	isDeadline := n.When == job.WhenNotDone || n.When == job.WhenNoSuccess
+	if isDeadline && !s.State.Watch.Corrected.IsZero() { // a clock that was ahead may have reported it early
 		targets = without(targets, s.toldOf(n))
 	}
 	limit := inARow(r, n.When)
