@@ -82,6 +82,9 @@ func pauses(t *testing.T, belfry *client.Client) {
 	equal(t, "that pause", pause(), []any{true, ""})
 	equal(t, "deleting", belfry.DeleteJob(ctx, job.Name), nil)
 	equal(t, "creating it again", belfry.PutJob(ctx, job), nil)
+	for tries := 0; tries < 3000 && pause()[0] == true; tries++ { // the pause ends when a scheduler has read the deletion
+		<-time.After(20 * time.Millisecond)
+	}
 	equal(t, "the new job", pause(), []any{false, ""})
 }
 

@@ -71,12 +71,7 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 	}
 	afterKafka := min(len(v.Facts.Kafka), len(s.Problems))
 	s.Problems = slices.Insert(s.Problems, afterKafka, aboutAccess...)
-	if v.Ends != nil {
-		s.Expiring = Expiring(v.Ends, &v.Facts, v.Access)
-		s.Counts.Ended = v.Ends.JobsEnded()
-	}
-	s.Held, s.Counts.Held = v.Held.Groups(), v.Held.Jobs
-	s.RetryError = admin.CommonRetryError(v.Retries, v.Facts.Now)
+	addNotes(v, &s)
 	s.Level, s.Sentence = s.Counts.Summary(stopped)
 	if v.Facts.StandbyReady() == "" {
 		addStalled(v, &s)
@@ -145,4 +140,14 @@ func blameKafkaIfLate(jobs []admin.JobTrouble) {
 			jobs[i].Why = "no start is recorded, and Kafka does not answer"
 		}
 	}
+}
+
+// addNotes adds what does not change the level: expiry, holds and retries.
+func addNotes(v *Survey, s *admin.Status) {
+	if v.Ends != nil {
+		s.Expiring = Expiring(v.Ends, &v.Facts, v.Access)
+		s.Counts.Ended = v.Ends.JobsEnded()
+	}
+	s.Held, s.Counts.Held = v.Held.Groups(), v.Held.Jobs
+	s.RetryError = admin.CommonRetryError(v.Retries, v.Facts.Now)
 }

@@ -62,7 +62,7 @@ func (b *bounds) values(field string, all map[string]string, entries, name, byte
 	}
 }
 
-func (b *bounds) outputs(field string, all map[string]string) {
+func (b *bounds) outputs(field string, all map[string]string) { //nolint:unparam // the generator passes each bound its field
 	b.values(field, all, job.MaxOutputs, maxWord, job.MaxOutputBytes)
 }
 

@@ -20,7 +20,7 @@ func deployUnderLoad(t *testing.T, user *site.Site, killScheduler func()) {
 	const jobs, every = 11, 2 * time.Second
 	dir := t.TempDir()
 	journal, file := filepath.Join(dir, "journal"), filepath.Join(dir, "jobs.yaml")
-	shared := fmt.Sprintf(`labels: {team: shop}, catch_up: all, command: 'sleep 0.2; echo $BELFRY_JOB $BELFRY_DUE >>"%s"'`, journal)
+	shared := fmt.Sprintf(`labels: {team: shop}, catch_up: {policy: all}, command: 'sleep 0.2; echo $BELFRY_JOB $BELFRY_DUE >>"%s"'`, journal)
 	lines := []string{"jobs:", "  - {name: shop-0, needs: shop-1, " + shared + "}"}
 	for n := 1; n < jobs; n++ {
 		lines = append(lines, fmt.Sprintf("  - {name: shop-%d, schedule: '*/2 * * * * *', seconds: true, %s}", n, shared))

@@ -99,14 +99,14 @@ func fill(t *rapid.T, v reflect.Value, leaveOut func(reflect.StructField) bool) 
 		fill(t, part, leaveOut)
 		return part
 	}
-	switch kind := v.Kind(); {
-	case kind == reflect.Pointer:
+	switch v.Kind() { //nolint:exhaustive // drawLeaf has taken all others but structs
+	case reflect.Pointer:
 		v.Set(draw(v.Type().Elem()).Addr())
-	case kind == reflect.Slice:
+	case reflect.Slice:
 		for range rapid.IntRange(1, 2).Draw(t, "length") {
 			v.Set(reflect.Append(v, draw(v.Type().Elem())))
 		}
-	case kind == reflect.Map:
+	case reflect.Map:
 		v.Set(reflect.MakeMap(v.Type()))
 		v.SetMapIndex(draw(v.Type().Key()), draw(v.Type().Elem()))
 	default:
