@@ -51,9 +51,11 @@ func generate(overlay map[string][]byte) (map[string][]byte, error) {
 		f := &file{packages: byName, pkg: target.pkg, declared: map[string]bool{}}
 		target.write(f)
 		path := filepath.Join(byName[target.pkg].Dir, target.name)
-		if files[path], err = f.finish(path); err != nil {
-			return nil, err
-		}
+		text, failed := f.finish(path)
+		files[path], err = text, errors.Join(err, failed)
+	}
+	if err != nil {
+		return nil, err
 	}
 	return files, nil
 }

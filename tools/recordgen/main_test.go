@@ -26,13 +26,9 @@ func TestAFieldWithoutTagsIsRefused(t *testing.T) {
 	require.NoError(t, err)
 	source, err := os.ReadFile(path)
 	require.NoError(t, err)
-	for declaration, says := range map[string]string{
-		`string`: `JobState.Trial has no bound. Add a tag such as bound:"word"`,
-		`bool`:   `JobState.Trial has no tag reset. Add reset:"keep"`,
-		"time.Time `reset:\"keep\" delete:\"keep\"`": `JobState.Trial has no tag clock`,
-	} {
-		changed := strings.Replace(string(source), head, head+"\nTrial "+declaration, 1)
-		_, err := generate(map[string][]byte{path: []byte(changed)})
-		require.ErrorContains(t, err, says)
-	}
+	fields := "\nText string\nTime time.Time `reset:\"keep\" delete:\"keep\"`"
+	_, err = generate(map[string][]byte{path: []byte(strings.Replace(string(source), head, head+fields, 1))})
+	require.ErrorContains(t, err, `JobState.Text has no bound. Add a tag such as bound:"word"`)
+	require.ErrorContains(t, err, `JobState.Text has no tag reset. Add reset:"keep"`)
+	require.ErrorContains(t, err, `JobState.Time has no tag clock`)
 }

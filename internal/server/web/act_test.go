@@ -42,11 +42,14 @@ func TestWhichRoleMayDoWhat(t *testing.T) {
 		for _, a := range actions.All() {
 			may := role.Includes(a.Role)
 			// The job is not paused, skipped or muted, has no notices, and has lost no due time.
-			applies := !slices.Contains([]string{"resume", "unskip", "mute", "unmute", "dismiss"}, a.Name)
+			applies := !slices.Contains([]string{"resume", "release", "unskip", "mute", "unmute", "dismiss"}, a.Name)
 			if a.Noun == "job" && applies {
 				require.Equal(t, may, len(page.all("button[name=action][value="+a.Name+"]")) == 1, "%s has a button for %s", role, a.Name)
 			}
 			values := url.Values{"action": {a.Name}, "job": {"etl/partners"}, "run": {dead}, "worker": {"w"}, "next": {"/jobs"}}
+			if a.Name == "release" {
+				values.Set("hold", "deploy")
+			}
 			answer := post(t, h, "/act", values)
 			switch {
 			case !may:
