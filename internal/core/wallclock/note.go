@@ -75,7 +75,8 @@ func (j Job) NoteSkip(ev *run.Event, now time.Time) (noted bool) {
 	// A dependant may only get its answers after a restart with the right time, which is before CaughtUp.
 	inCatchUp := !p.From.After(st.Clock.CaughtUp) && now.Sub(st.Clock.CaughtUp) < jobstate.ClockSettles
 	stagedInVain := run.Reason(ev.Reason).Is(run.ReasonMissed, run.ReasonStartDeadline) && now.Sub(p.To) > jobstate.ClockTolerance
-	passedOver := inCatchUp || stagedInVain
+	pausedInJump := ev.Reason == run.ReasonPaused && p.From.After(j.Seen.Ahead.From) && p.To.Before(j.Seen.Ahead.To) // it was waiting already
+	passedOver := inCatchUp || stagedInVain || pausedInJump
 	chosen := ev.State == run.StateCancelled || ev.Reason == run.ReasonSkipRequested || ev.Reason == run.ReasonCancelled
 	if !passedOver || chosen || j.mayHaveRun(ev, p) {
 		return false
@@ -93,6 +94,11 @@ func (j Job) NoteSkip(ev *run.Event, now time.Time) (noted bool) {
 // NoteRecreated is called when a deleted job is created again. If a clock was ahead, its predecessor has passed over
 // future periods without a record, because it did not exist in them. They now have due times, which the caller must record as skipped.
 func (j Job) NoteRecreated(since, now time.Time) (skipped []run.Range) {
+	reopened := slices.Clone(j.State.Clock.Reopened)
+	for i := range reopened { // the job exists in them now, so Undo must not pass over them
+		reopened[i].Skipped = true
+	}
+	j.State.Clock.Reopened = reopened
 	for _, p := range j.State.Clock.Unstarted {
 		unrecorded := !p.Skipped && p.Cause == jobstate.CauseMissed && p.To.After(Horizon(now))
 		if j.Schedule == nil || !unrecorded || j.reopens(p, now) {
