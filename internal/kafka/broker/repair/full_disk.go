@@ -55,7 +55,9 @@ func withoutPartialEntries(idx []byte) []byte {
 	whole := make([]byte, 0, len(idx))
 	for at := 0; at < len(idx); {
 		blockEnd := at + Sector - at%Sector
-		if blockEnd < at+size && !validAt(at) && validAt(blockEnd) {
+		// The checksum has one byte, so a part and the bytes after it match it once in 256 times.
+		aligned := validAt(at) && validAt(at+size)
+		if blockEnd < at+size && !aligned && validAt(blockEnd) {
 			at = blockEnd
 			continue
 		}
