@@ -99,7 +99,7 @@ func fill(t *rapid.T, v reflect.Value, leaveOut func(reflect.StructField) bool) 
 		fill(t, part, leaveOut)
 		return part
 	}
-	switch v.Kind() { //nolint:exhaustive // drawLeaf has taken all others but structs
+	switch v.Kind() { // drawLeaf has taken all others but structs
 	case reflect.Pointer:
 		v.Set(draw(v.Type().Elem()).Addr())
 	case reflect.Slice:
