@@ -124,6 +124,7 @@ func (s *Shard) checkClock(inputs []Input, now time.Time) {
 	if !setBack && !accepted {
 		return
 	}
+	s.store.Out.Checkpoint = true // the next owner must not find a time from the wrong future in the shard's record
 	s.runs.ResetRates()
 	for _, name := range s.store.Names() {
 		if !s.store.IsAside(name) {

@@ -91,6 +91,10 @@ func (j Job) Correct(now time.Time) (open []jobstate.Period) {
 	st.Clock.Unstarted = without(notes, func(p jobstate.Period) bool { return p.To.Before(p.From) })
 	rewind(st, now)
 	st.ForgetWrongTimes(now)
+	jumpedAgain := now.Sub(j.Seen.Ahead.To).Abs() < jobstate.ClockSettles && !j.Seen.Undone && !j.accepted(now)
+	if jumpedAgain { // this clock may be ahead too, only by less
+		st.Clock.Jump = j.Seen.Ahead
+	}
 	return open
 }
 

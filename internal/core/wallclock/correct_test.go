@@ -41,3 +41,25 @@ func TestSkipsAreJoinedAfterAnEditInAWrongFuture(t *testing.T) {
 	require.Len(t, st.Clock.Unstarted, 1)
 	require.Equal(t, 58*time.Minute, st.Clock.Unstarted[0].Length())
 }
+
+func TestWrongStepBackIsUndoneAfterAnEarlierCorrection(t *testing.T) {
+	noon := time.Date(2026, 6, 10, 12, 0, 0, 0, time.UTC)
+	var w wallclock.Watch
+
+	for i, offBy := range []time.Duration{0, time.Hour, 0, -1000 * time.Hour, 0} {
+		elapsed := time.Duration(i) * time.Minute
+		w.Observe(noon.Add(elapsed+offBy), elapsed)
+	}
+
+	require.True(t, w.Undone)
+}
+
+func TestCorrectionKeepsTheJumpOfAClockThatIsAheadAgain(t *testing.T) {
+	noon := time.Date(2026, 6, 10, 12, 0, 0, 0, time.UTC)
+	first, second := jobstate.Jump{From: noon, To: noon.Add(8 * time.Hour)}, jobstate.Jump{From: noon, To: noon.Add(time.Hour)}
+	st := &jobstate.JobState{Through: first.To, Clock: jobstate.Clock{Jump: first}}
+
+	wallclock.Job{State: st, Seen: &wallclock.Evidence{BackFrom: first.To, Ahead: second}}.Correct(second.To)
+
+	require.Equal(t, second, st.Clock.Jump)
+}

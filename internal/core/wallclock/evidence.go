@@ -27,7 +27,9 @@ type Watch struct {
 	Evidence
 	// origin is when the monotonic clock began, according to the wall clock at the last reading.
 	origin time.Time
-	backBy time.Duration
+	// The last step back went by backBy from lastFrom. BackFrom may be that of an earlier step.
+	backBy   time.Duration
+	lastFrom time.Time
 	// suspended is how long the machine had been suspended at the last reading.
 	suspended time.Duration
 }
@@ -41,11 +43,11 @@ func (w *Watch) Observe(wall time.Time, elapsed time.Duration) {
 	case last.IsZero(), by.Abs() < jobstate.ClockTolerance:
 	case by < 0:
 		w.Evidence = Evidence{BackFrom: instant.Latest(w.BackFrom, wall.Add(-by).UTC())}
-		w.backBy = -by
+		w.backBy, w.lastFrom = -by, wall.Add(-by)
 	default:
 		w.Ahead = jobstate.Jump{From: wall.Add(-by).UTC(), To: wall.UTC()}
 		w.Skipped = w.Ahead
-		w.Undone = w.backBy > 0 && !w.BackFrom.After(Horizon(wall)) && by < w.backBy+jobstate.ClockSettles
+		w.Undone = w.backBy > 0 && !w.lastFrom.After(Horizon(wall)) && by < w.backBy+jobstate.ClockSettles
 		w.backBy = 0
 	}
 }
