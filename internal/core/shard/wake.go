@@ -129,6 +129,9 @@ func (s *Shard) checkClock(inputs []Input, now time.Time) {
 	for _, name := range s.store.Names() {
 		if !s.store.IsAside(name) {
 			j := s.store.Job(name)
+			if j.Def == nil {
+				s.store.WriteIf(j, s.store.Clock(j).NoteStepBack(now))
+			}
 			s.due.shortenWaits(j, now)
 			s.scheduleWake(j, now)
 			s.store.CloseOpened()

@@ -63,3 +63,16 @@ func TestCorrectionKeepsTheJumpOfAClockThatIsAheadAgain(t *testing.T) {
 
 	require.Equal(t, second, st.Clock.Jump)
 }
+
+func TestDeletedJobIsCorrectedAfterARestart(t *testing.T) {
+	noon := time.Date(2026, 6, 10, 12, 0, 0, 0, time.UTC)
+	wrong := noon.AddDate(10, 0, 0)
+	missed := jobstate.Period{From: noon, To: wrong, At: wrong, Skipped: true, Cause: jobstate.CauseMissed}
+	st := &jobstate.JobState{Through: wrong, Clock: jobstate.Clock{Unstarted: []jobstate.Period{missed}}}
+	restarted := wallclock.Job{State: st, Seen: &wallclock.Evidence{}}
+	require.False(t, restarted.NeedsCorrection(noon))
+
+	wallclock.Job{State: st, Seen: &wallclock.Evidence{BackFrom: wrong}}.NoteStepBack(noon)
+
+	require.Len(t, restarted.Correct(noon.Add(time.Hour)), 1)
+}

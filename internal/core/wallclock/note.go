@@ -115,6 +115,17 @@ func (j Job) NoteRecreated(since, now time.Time) (skipped []run.Range) {
 	return skipped
 }
 
+// NoteStepBack keeps the evidence of a step back for a deleted job, and reports whether it needs it. The job is only
+// corrected when it is created again, perhaps by a scheduler that has seen nothing.
+func (j Job) NoteStepBack(now time.Time) (noted bool) {
+	seen := j.Seen.BackFrom.After(Horizon(now))
+	if !seen || len(j.State.Clock.Unstarted) == 0 || j.returned(now) || !j.NeedsCorrection(now) {
+		return false
+	}
+	j.State.Clock.Jump = jobstate.Jump{From: now.UTC(), To: j.Seen.BackFrom}
+	return true
+}
+
 // NoteResume is called when the job is resumed. If a clock that was ahead has ended its timed pause, the skips
 // of that pause are no longer wanted.
 func (j Job) NoteResume() {
