@@ -135,7 +135,7 @@ func holdMutants() []Mutant {
 		{Name: "forget-skip", What: "a take-over forgets the due time to skip", Holds: HoldFault{Breaks: check.RuleHeld, ForgetSkip: true}, Trap: skipBeforeTakeOver},
 		{Name: "endless-pause", What: "a take-over forgets the end of a pause", Holds: HoldFault{Breaks: check.RuleExplanation, EndlessPause: true}, Trap: pauseBeforeTakeOver},
 		{Name: "tell-no-worker", What: "a worker is not told of its drain", Holds: HoldFault{Breaks: check.RuleDrained, TellNoWorker: true}, In: withStagedRuns, Trap: drainBusyWorker},
-		{Name: "hold-without-recall", What: "a hold leaves staged runs with their workers", Holds: HoldFault{Breaks: check.RuleHeld, NoRecall: true}, In: withStagedRuns},
+		{Name: "hold-without-recall", What: "a hold leaves staged runs with their workers", Holds: HoldFault{Breaks: check.RuleHeld, NoRecall: true}, In: withStagedRuns, Trap: holdStagedJobs},
 	}
 }
 

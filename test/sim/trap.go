@@ -180,6 +180,18 @@ func drainBusyWorker(m *Mutant, _ *shard.Effects) time.Duration {
 	return w.cfg.Span
 }
 
+// holdStagedJobs holds each job while the workers have its next runs.
+func holdStagedJobs(m *Mutant, _ *shard.Effects) time.Duration {
+	w := m.w
+	if w.now <= recovery { // as in drainBusyWorker
+		return 0
+	}
+	for _, name := range w.users.names {
+		w.users.holdJob(name)
+	}
+	return w.cfg.Span
+}
+
 // delayEvents keeps the shards from reading that runs have ended, while heartbeats no longer list those.
 func delayEvents(m *Mutant, _ *shard.Effects) time.Duration {
 	const long = 20 * time.Second
