@@ -105,7 +105,7 @@ func labels(all []metric.Label) string {
 		switch {
 		case len(l.Values) == 0:
 			words = append(words, fmt.Sprintf("`%s` (at most %d)", l.Name, l.MaxValues))
-		case len(l.Values) > 12:
+		case len(l.Values) > 16:
 			words = append(words, fmt.Sprintf("`%s` (%d: %s, …)", l.Name, len(l.Values), strings.Join(l.Values[:4], ", ")))
 		default:
 			words = append(words, fmt.Sprintf("`%s` (%s)", l.Name, strings.Join(l.Values, ", ")))
