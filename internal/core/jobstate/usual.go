@@ -81,6 +81,22 @@ func (st *JobState) learnFrom(a *Active, sum *Summary) {
 	st.Usual.add(took, waited, sum.EndedAt)
 }
 
+// unlearnJump is called when a clock that was ahead has come back. A run that was staged before the jump
+// seems to have waited for all of it, which would hide hangs for five weeks.
+func (st *JobState) unlearnJump(now time.Time) {
+	ahead := min(st.Clock.Reached.Sub(now), job.MaxDuration)
+	if st.Usual == nil || ahead <= ClockTolerance {
+		return
+	}
+	withoutJump := func(seconds []int) []int {
+		if len(seconds) == 0 || (longestOf(seconds[:1])-ahead).Abs() > min(ahead/2, 2*ClockTolerance) {
+			return seconds
+		}
+		return append([]int{0}, seconds[1:]...)
+	}
+	st.Usual = &Usual{Week: st.Usual.Week, Took: withoutJump(st.Usual.Took), Waited: withoutJump(st.Usual.Waited)}
+}
+
 func (u *Usual) add(took, waited time.Duration, at time.Time) {
 	newWeek := at.Sub(u.Week) >= week
 	if newWeek {
