@@ -96,7 +96,7 @@ func basicMutants() []Mutant {
 		{Name: "other-life", What: "a shard reads the rows of a worker's earlier incarnation", OtherIncarnation: true, Trap: dieAfterAnnouncing},
 		{Name: "reuse-numbers", What: "the number of a claim comes back after eight others", ReuseNumbers: true, Trap: dieAfterAnnouncing},
 		{Name: "judge-one-lane", What: "a worker is silent that is so in the first lane", JudgeOneLane: true, Trap: leaveOneLane},
-		{Name: "judge-stale", What: "what was read of a lane is taken for all there is", JudgeStale: true, Trap: hideWorker},
+		{Name: "judge-stale", What: "what was read of a lane is taken for all there is", JudgeStale: true, Trap: hideAnnouncements},
 		{Name: "ignore-announced", What: "a shard does not heed what beats announce", IgnoreAnnounced: true, Trap: dieAfterAnnouncing},
 		{Name: "bury-alive", What: "a dead worker's keeper says goodbye while commands go on", BuryAlive: true, Trap: killBusyWorker},
 		{Name: "bury-announced", What: "a dead worker's last beat lacks the starts that only beats have announced", BuryAnnounced: true, Trap: dieUnread},

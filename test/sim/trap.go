@@ -22,19 +22,12 @@ func (m *Mutant) spring(f *shard.Effects) {
 	}
 }
 
-// hideWorker lets a worker miss a few heartbeats. Its next ones reach only lanes that the schedulers
-// cannot read.
-func hideWorker(m *Mutant, _ *shard.Effects) time.Duration {
-	const silent, hidden = 2 * time.Second, 15 * time.Second
-	w := m.w
-	w.workers[0].mute = w.now + silent
-	w.recordFault("mute", silent)
-	w.after(silent, func() {
-		leaveOneLane(m, nil)
-		w.stallReaders("members", hidden)
-		w.partition("members", 0).unread = 0
-	})
-	return 2 * hidden
+// hideAnnouncements is like wakeDuringRecall, but the schedulers cannot read the heartbeats that the worker sends
+// after its pause. A shorter silence would not do: no run is taken from a worker until each lane has a gap.
+func hideAnnouncements(m *Mutant, f *shard.Effects) time.Duration {
+	const hidden = 15 * time.Second
+	m.w.after(pausedForRecall, func() { m.w.stallReaders("members", hidden) })
+	return wakeDuringRecall(m, f)
 }
 
 // stallReaders lets the fetches from a topic hang. Writes go on.
@@ -88,15 +81,17 @@ func leaveOneLane(m *Mutant, _ *shard.Effects) time.Duration {
 	return 2 * long
 }
 
+// pausedForRecall is long enough for a shard to find a worker silent, and to begin the recall of its runs.
+const pausedForRecall = 8 * time.Second
+
 // wakeDuringRecall pauses a worker until its shard is committing the recalls. The worker then announces its
 // overdue runs in a heartbeat, finds no recall, and starts them.
 func wakeDuringRecall(m *Mutant, _ *shard.Effects) time.Duration {
-	const paused = 8 * time.Second
 	w, k := m.w, m.w.workers[0]
-	k.pause(paused)
-	k.eventsLost, w.recallStall = w.now+2*paused, 5*time.Second
-	w.after(3*paused, func() { w.recallStall = 0 })
-	return 4 * paused
+	k.pause(pausedForRecall)
+	k.eventsLost, w.recallStall = w.now+2*pausedForRecall, 5*time.Second
+	w.after(3*pausedForRecall, func() { w.recallStall = 0 })
+	return 4 * pausedForRecall
 }
 
 // pauseBeforeCommit pauses a worker that has begun to send a message, until the attempt is lost and sent again.
