@@ -34,7 +34,9 @@ const (
 	maxValues = 8_000_000
 	// maxRows limits each list in it: an apply can remove jobfile.MaxJobs and add as many.
 	maxRows = 2 * jobfile.MaxJobs
-	// allJobsFactor multiplies the limits of responses that list all jobs without pages, so
+	// maxWait is how long the server may take to begin a response.
+	maxWait = time.Minute
+	// allJobsFactor multiplies these limits for responses that list all jobs without pages, so
 	// that a million fit.
 	allJobsFactor = 16
 	// maxHeader is the maximum size of its header in bytes.
@@ -71,6 +73,8 @@ type Client struct {
 	base string
 	o    Options
 	http *http.Client
+	// allJobs waits longer, because a server reads all jobs before it begins such a response.
+	allJobs *http.Client
 
 	expiryNoted sync.Once
 }
@@ -88,7 +92,7 @@ func New(o Options) (*Client, error) {
 		return nil, errors.New("the token contains invalid characters")
 	}
 	transport := &http.Transport{
-		Proxy: http.ProxyFromEnvironment, ResponseHeaderTimeout: time.Minute, ForceAttemptHTTP2: true, MaxResponseHeaderBytes: maxHeader,
+		Proxy: http.ProxyFromEnvironment, ResponseHeaderTimeout: maxWait, ForceAttemptHTTP2: true, MaxResponseHeaderBytes: maxHeader,
 		TLSHandshakeTimeout: o.Wait, DialContext: dialer(o.Wait), TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12},
 	}
 	if o.CAFile != "" {
@@ -101,16 +105,25 @@ func New(o Options) (*Client, error) {
 			return nil, fmt.Errorf("--server-ca: %s contains no PEM certificate", o.CAFile)
 		}
 	}
-	return &Client{base: strings.TrimSuffix(o.URL, "/") + prefix, o: o, http: &http.Client{
+	patient := transport.Clone()
+	patient.ResponseHeaderTimeout *= allJobsFactor
+	return &Client{base: strings.TrimSuffix(o.URL, "/") + prefix, o: o, http: withoutRedirects(transport), allJobs: withoutRedirects(patient)}, nil
+}
+
+func withoutRedirects(transport *http.Transport) *http.Client {
+	return &http.Client{
 		Transport: transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error {
 			return http.ErrUseLastResponse // the token is only for this server
 		},
-	}}, nil
+	}
 }
 
 // Close closes the idle connections.
-func (c *Client) Close() { c.http.CloseIdleConnections() }
+func (c *Client) Close() {
+	c.http.CloseIdleConnections()
+	c.allJobs.CloseIdleConnections()
+}
 
 // ProblemError is a problem document (RFC 9457) from the server.
 type ProblemError struct {
@@ -184,7 +197,7 @@ func (c *Client) do(ctx context.Context, method, path string, header http.Header
 	if into == nil {
 		return nil
 	}
-	if err := topic.Unmarshal(bytes.Join(chunks, nil), into); err != nil {
+	if err := topic.UnmarshalRead(&chunks, into); err != nil {
 		return fmt.Errorf("reading the response of %s: %w", c.o.URL, err)
 	}
 	return nil
@@ -200,13 +213,17 @@ func (p *ProblemError) asksToRepeat(method string) bool {
 
 // sendPatiently sends a request, and repeats it while the server asks for that.
 func (c *Client) sendPatiently(ctx context.Context, method, path string, header http.Header, body any) (*http.Response, error) {
+	via := c.http
+	if listsAllJobs(path) {
+		via = c.allJobs
+	}
 	for try := 1; ; try++ {
 		r, err := c.request(ctx, method, path, body)
 		if err != nil {
 			return nil, err
 		}
 		maps.Copy(r.Header, header)
-		answer, err := c.send(r)
+		answer, err := c.send(via, r)
 		p, ok := errors.AsType[*ProblemError](err)
 		if !ok || !p.asksToRepeat(method) || try == maxTries {
 			return answer, err
@@ -243,8 +260,8 @@ func (c *Client) request(ctx context.Context, method, path string, body any) (*h
 }
 
 // send returns a successful response. For all others it returns an error.
-func (c *Client) send(r *http.Request) (*http.Response, error) {
-	answer, err := c.http.Do(r)
+func (c *Client) send(via *http.Client, r *http.Request) (*http.Response, error) {
+	answer, err := via.Do(r)
 	if err != nil {
 		if r.Context().Err() != nil {
 			return nil, r.Context().Err()
@@ -278,10 +295,16 @@ func ifMissing(err, missing error) error {
 	return err
 }
 
+// listsAllJobs reports whether the response of a route can have a row for each job.
+func listsAllJobs(path string) bool {
+	route, _, _ := strings.Cut(path, "?")
+	return route == "/states" || route == "/report" || route == "/plan" || route == "/apply"
+}
+
 // limitsOf returns the limits of the response of a route.
 func limitsOf(path string) jsonlimit.Limits {
 	n := 1
-	if route, _, _ := strings.Cut(path, "?"); route == "/states" || route == "/report" || route == "/plan" || route == "/apply" {
+	if listsAllJobs(path) {
 		n = allJobsFactor
 	}
 	return jsonlimit.Limits{Bytes: n * maxAnswer, ItemBytes: maxRow, Items: n * maxRows, Values: n * maxValues}

@@ -115,7 +115,7 @@ func (f *following) once(ctx context.Context) error {
 	if f.last != "" {
 		r.Header.Set("Last-Event-ID", f.last)
 	}
-	answer, err := f.c.send(r)
+	answer, err := f.c.send(f.c.http, r)
 	if err != nil {
 		return err
 	}

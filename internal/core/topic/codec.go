@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"time"
 
@@ -309,6 +310,12 @@ func DecodeHeartbeat(value []byte) (member.Heartbeat, error) {
 // Marshal encodes v with the options of all records: durations become whole
 // milliseconds.
 func Marshal(v any) ([]byte, error) { return encode(v) }
+
+// MarshalWrite is like Marshal, but never has the whole text in memory.
+func MarshalWrite(w io.Writer, v any) error { return json.MarshalWrite(w, v, writing) }
+
+// UnmarshalRead is like Unmarshal, but never has the whole text in memory.
+func UnmarshalRead(r io.Reader, into any) error { return json.UnmarshalRead(r, into, reading) }
 
 // Unmarshal reads what Marshal has written.
 func Unmarshal(value []byte, into any) error { return json.Unmarshal(value, into, reading) }

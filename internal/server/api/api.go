@@ -118,10 +118,10 @@ func config(version string) huma.Config {
 			if body, streams := v.(ledgerBody); streams {
 				return body.writeTo(w)
 			}
-			value, err := topic.Marshal(v)
-			if err == nil {
-				_, err = w.Write(append(value, '\n'))
+			if err := topic.MarshalWrite(w, v); err != nil { // the states of all jobs can be hundreds of megabytes
+				return err
 			}
+			_, err := io.WriteString(w, "\n")
 			return err
 		},
 		Unmarshal: decodeBody,
