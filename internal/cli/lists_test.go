@@ -113,6 +113,7 @@ func TestListFilters(t *testing.T) {
 		"jobs --health ok":                          {rows: americas + " " + europe},
 		"jobs --health late,running,suspended":      {says: "no job matches"},
 		"jobs absent*":                              {says: "no job matches the filter (checked 4 jobs)"},
+		"jobs -l team=UTC":                          {says: "no job matches the filter (checked 4 jobs)"},
 		"next --between 17:00-18:00 --timezone=UTC": {rows: "cleanup " + americas, says: "2 jobs due from"},
 		"next reports/* -n 1":                       {rows: americas + " " + europe},
 		"runs backup":                               {rows: "3c4d5e6f"},

@@ -59,12 +59,11 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	filter := selector.Filter()
 	filter.Cluster = c.Cluster
 	found, err := k.JobStates(ctx, filter)
-	if err == nil && len(found.Jobs) == 0 && selector.String() != "" { // the note says whether there are other jobs
-		found, err = k.JobStates(ctx, admin.JobFilter{Cluster: c.Cluster})
-	}
 	if err != nil {
 		return err
 	}
+	// Which other jobs a backend returns with the selected ones depends on how it searches.
+	found.Jobs = slices.DeleteFunc(found.Jobs, func(j admin.JobState) bool { return !selector.Match(&j.Job.Job) })
 	onHost, err := newHostFilter(ctx, k, c.Host, c.All)
 	if err != nil {
 		return err
@@ -73,7 +72,7 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	jobs := make([]jobAnswer, 0, len(found.Jobs))
 	for i := range found.Jobs {
 		j := &found.Jobs[i]
-		if !selector.Match(&j.Job.Job) || !c.matches(j) {
+		if !c.matches(j) {
 			continue
 		}
 		onHost.count(j)
@@ -89,12 +88,20 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if c.Output == "json" {
 		return s.PrintJSON(jobs)
 	}
+	checked := len(found.Jobs)
+	if checked == 0 && selector.String() != "" { // the note says whether there are other jobs
+		all, err := k.Jobs(ctx, admin.JobFilter{Cluster: c.Cluster})
+		if err != nil {
+			return err
+		}
+		checked = len(all)
+	}
 	none := "there are no jobs. Add some with \"belfry apply -f FILE\""
 	switch {
 	case onHost.unbound > 0:
 		none = "no job is restricted to the host " + c.Host
-	case len(found.Jobs) > 0:
-		none = "no job matches the filter (checked " + cmdutil.Counted(len(found.Jobs), "job") + ")"
+	case checked > 0:
+		none = "no job matches the filter (checked " + cmdutil.Counted(checked, "job") + ")"
 	case c.Cluster != "":
 		none = "there are no jobs in cluster " + c.Cluster
 	}
