@@ -149,7 +149,7 @@ func (m *jobMetrics) find(ctx context.Context, db *history.DB, patterns []string
 	shown := map[string]bool{}
 	for _, pattern := range patterns {
 		prefix, open := strings.CutSuffix(pattern, "*")
-		f := history.JobSearch{Text: prefix, Cluster: cluster, Limit: 500}
+		f := history.JobSearch{Text: prefix, Cluster: cluster, Limit: 500, CountOnce: true}
 		for {
 			page, err := db.SearchJobs(ctx, f, now)
 			if err != nil {

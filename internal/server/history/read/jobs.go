@@ -49,6 +49,9 @@ type JobSearch struct {
 	Health  Health
 	After   string // JobPage.Next of the previous page
 	Limit   int    // at most 500; default: 100
+	// CountOnce makes later pages repeat the Total of the first, if that is more than fewMatches. Counting
+	// for each page would go through 500,000 jobs a thousand times.
+	CountOnce bool
 }
 
 // JobRow is a job and its current state.
@@ -126,7 +129,7 @@ func (r *JobRow) Health() health.Summary {
 type JobPage struct {
 	Jobs  []JobRow `json:"jobs"`
 	Next  string   `json:"next,omitempty"`
-	Total int      `json:"total"`
+	Total int      `json:"total" doc:"The number of matching jobs. Above 1,000, later pages repeat that of the first."`
 }
 
 // Job implements admin.Reader.
@@ -161,23 +164,38 @@ func (d *Reader) SearchJobs(ctx context.Context, f JobSearch, now time.Time) (Jo
 }
 
 func (q *snapshot) searchJobs(f *JobSearch, now time.Time) (page JobPage) {
-	var after, ids string
-	if f.After != "" {
-		q.Check(model.ParseCursor(f.After, &after))
-	}
+	after, counted, err := parseJobCursor(f.After)
+	q.Check(err)
 	jobs, limit := q.matching(f, now), limited(f.Limit)
-	jobs.query("count(*), json_group_array(j.id)", "").First(&page.Total, &ids)
-	if page.Total <= fewMatches {
-		jobs.where.and("j.id IN (SELECT value FROM json_each(?))", ids)
+	page.Total = int(counted)
+	if counted == 0 {
+		var ids string
+		jobs.query("count(*), json_group_array(j.id)", "").First(&page.Total, &ids)
+		if page.Total <= fewMatches {
+			jobs.where.and("j.id IN (SELECT value FROM json_each(?))", ids)
+		}
 	}
 	jobs.where.and("j.name > ?", after)
 	page.Jobs = slices.AppendSeq([]JobRow{}, jobs.rows(limit+1, now))
 	if len(page.Jobs) > limit {
 		page.Jobs = page.Jobs[:limit]
-		page.Next = model.Cursor(page.Jobs[limit-1].Job.Job.Name)
+		next := []any{page.Jobs[limit-1].Job.Job.Name}
+		if f.CountOnce && page.Total > fewMatches {
+			next = append(next, int64(page.Total))
+		}
+		page.Next = model.Cursor(next...)
 	}
 	q.addWaits(page.Jobs, now)
 	return page
+}
+
+// parseJobCursor returns the last name of the previous page, and its Total or 0.
+func parseJobCursor(text string) (after string, total int64, err error) {
+	if text == "" || model.ParseCursor(text, &after) == nil {
+		return after, 0, nil
+	}
+	err = model.ParseCursor(text, &after, &total)
+	return after, total, err
 }
 
 // JobRow is like Job, with a summary of the job's runs.
@@ -234,7 +252,8 @@ func (q *snapshot) matching(f *JobSearch, now time.Time) *jobSet {
 		return jobs
 	}
 	if f.Health == HealthRunning {
-		jobs.where.and(isRunning, model.StateColumn(run.StateStarted))
+		jobs.where.and("s.running > 0")
+		jobs.where.and("j.name NOT IN (SELECT value FROM json_each(?))", model.JSONText(jobs.awaitingHosts(now)))
 		return jobs
 	}
 	names, operator := []string{}, "IN"
@@ -250,11 +269,20 @@ func (q *snapshot) matching(f *JobSearch, now time.Time) *jobSet {
 	return jobs
 }
 
-// isRunning is the condition that a job has a run in progress. Its argument is the state started.
-// With each, a parent has started even while all its hosts wait, so a run must have a worker. As in addWaits,
-// that only applies to such jobs: a run of another lacks a worker if a start was reported for an earlier attempt.
-const isRunning = `s.running > 0 AND (j.id IN (SELECT job FROM runs WHERE state = ? AND state <> 5 AND worker <> '')
-	OR NOT EXISTS (SELECT 1 FROM traits WHERE name = j.name AND has_each))`
+// awaitingHosts returns the jobs with each that are not running. Their parent runs have started even while all hosts wait.
+func (s *jobSet) awaitingHosts(now time.Time) []string {
+	withEach := &jobSet{s.q, s.stands, condition(s.where.String(), slices.Clone(s.where.args)...)}
+	withEach.where.and("(SELECT has_each FROM traits WHERE name = j.name)")
+	rows := slices.Collect(withEach.rows(math.MaxInt, now))
+	s.q.addWaits(rows, now)
+	names := []string{}
+	for i := range rows {
+		if !rows[i].Health().Running {
+			names = append(names, rows[i].Job.Job.Name)
+		}
+	}
+	return names
+}
 
 // rows yields the first jobs in the order of their names, without their Wait.
 func (s *jobSet) rows(limit int, now time.Time) iter.Seq[JobRow] {
