@@ -87,7 +87,7 @@ func (b *backends) serve() {
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, b.history.Close()) })
 	b.who.Store(new(ann()))
-	b.served = mutate.New(mutate.Options{Topics: k, History: b.history.RanBy})
+	b.served = mutate.New(mutate.Options{Topics: k.WithHistory(b.history), History: b.history.RanBy})
 	follower := ingest.New(ingest.Options{Kafka: k.Kafka, Names: k.Names, History: b.history, Log: log})
 	done := make(chan struct{})
 	go func() { _ = follower.Run(t.Context()); close(done) }()

@@ -189,7 +189,8 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	tokens := auth.NewTokens()
 	newTokenMetrics(n.Registry, tokens)
 	mutator := mutate.New(mutate.Options{
-		Topics: n.topics, Ensure: o.ensure, Job: jobFrom(db, n.topics, ingester), History: db.RanBy, HiddenSkip: db.HiddenSkip, Letters: lettersFrom(db, ingester),
+		Topics: n.topics.WithHistory(db), Ensure: o.ensure, Job: jobFrom(db, n.topics, ingester),
+		History: db.RanBy, HiddenSkip: db.HiddenSkip, Letters: lettersFrom(db, ingester),
 		MaxPlanned: maxPlanned, Targets: notices.Names, OnWritten: n.readOwnWrites(ingester, tokens), Moved: n.hasMoved(),
 	})
 	authn, err := n.authenticator(ctx, o, listener, tokens)

@@ -177,17 +177,38 @@ func (s *writer) planChain(ctx context.Context, o *admin.ChainOptions) (f *chain
 	if err := s.checkMembers(ctx, f, &spec); err != nil {
 		return nil, plan, err
 	}
-	if err = s.topics.ReadFacts(ctx, f, spec.Reads(f)); errors.Is(err, query.ErrTooManyRuns) {
+	reads := spec.Reads(f)
+	if err = s.topics.ReadFacts(ctx, f, reads); errors.Is(err, query.ErrTooManyRuns) {
 		return nil, plan, invalid("", "from", query.ErrTooManyRuns.Error(), "choose a later time")
 	} else if err != nil {
+		return nil, plan, err
+	}
+	if err := s.addExpiredRuns(ctx, f, &spec, reads); err != nil {
 		return nil, plan, err
 	}
 	plan, err = chain.Make(f, spec)
 	return f, plan, asInvalid(err)
 }
 
-// checkMembers returns an error unless the principal may operate all jobs of a chain, and the ledger
-// says what it has missed.
+// addExpiredRuns completes the facts for a backfill of what was missed. It returns an error if a due time
+// may have succeeded although neither Kafka nor the history says so.
+func (s *writer) addExpiredRuns(ctx context.Context, f *chain.Facts, spec *chain.Spec, reads chain.Reads) error {
+	if spec.Kind != chain.Backfill || !spec.OnlyMissed {
+		return nil
+	}
+	for _, name := range spec.Members(f.Graph) {
+		complete, err := s.topics.CompletePeriod(ctx, f.Ledger, name, run.Range{From: spec.From, To: reads[name].To})
+		if err != nil {
+			return err
+		}
+		if !complete && !spec.IncludeUnknown {
+			return invalid("", "from", "is older than the retained history, so it is not known what has run", "choose a later time, or run all due times")
+		}
+	}
+	return nil
+}
+
+// checkMembers returns an error unless the principal may operate all jobs of a chain.
 func (s *writer) checkMembers(ctx context.Context, f *chain.Facts, spec *chain.Spec) error {
 	for _, name := range spec.Jobs {
 		if j := f.Graph.Job(name); j == nil || f.Hidden(j) {
@@ -201,12 +222,6 @@ func (s *writer) checkMembers(ctx context.Context, f *chain.Facts, spec *chain.S
 	}
 	if n := len(members) - 1; n > admin.MaxDownstream {
 		return invalid("", "downstream", fmt.Sprintf("has %d jobs", n), fmt.Sprintf("at most %d: begin further down the chain", admin.MaxDownstream))
-	}
-	needsLedger := spec.Kind == chain.Backfill && spec.OnlyMissed && !spec.IncludeUnknown
-	for i := 0; needsLedger && i < len(members); i++ {
-		if reaches, err := s.topics.LedgerReaches(ctx, members[i], spec.From); err != nil || !reaches {
-			return cmp.Or(err, invalid("", "from", "is older than the retained history, so it is not known what has run", "choose a later time, or run all due times"))
-		}
 	}
 	return nil
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 // History supplies the runs and the output that Kafka has deleted. What Kafka still has is read from Kafka,
@@ -26,6 +28,8 @@ type HistoryReader interface {
 	admin.Reader
 	// Skips returns the due times of a job that were skipped together, if one of them is between from and to.
 	Skips(ctx context.Context, job string, from, to time.Time) ([]ledger.Skip, error)
+	// RunsBefore is like Runs for one job. complete says that the answer reflects all its events before a position.
+	RunsBefore(ctx context.Context, f admin.RunFilter, before topic.Position) (list admin.RunList, complete bool, err error)
 	// OutputTail returns the end of a run's output. CutBytes of the first chunk includes all that came before it.
 	OutputTail(ctx context.Context, id run.ID) ([]run.Output, error)
 }
@@ -113,6 +117,32 @@ func (t *Topics) completeSpan(ctx context.Context, l *ledger.Ledger, name string
 	}
 	skips = slices.DeleteFunc(skips, func(skip ledger.Skip) bool { return inKafka[skip.Due.UnixMicro()] })
 	return skips, t.addKeptRuns(ctx, l, kept.Runs)
+}
+
+// CompletePeriod adds the history's runs of a job that are due in a period to l, if Kafka has deleted events
+// since it began. complete is false if runs may still be missing.
+func (t *Topics) CompletePeriod(ctx context.Context, l *ledger.Ledger, name string, period run.Range) (complete bool, err error) {
+	if inKafka, err := t.LedgerReaches(ctx, name, period.From); inKafka || err != nil {
+		return inKafka, err
+	}
+	first := topic.Position{Topic: t.Names.Events(), Partition: topic.Partition(name, t.Shards)}
+	starts, err := fetch.AwaitOffsets(ctx, t.Client, first.Topic, fetch.Start(), first.Partition)
+	if err != nil {
+		return false, fmt.Errorf("looking for the beginning of the ledger: %w", err)
+	}
+	first.Offset = starts[first.Partition]
+	f := admin.RunFilter{Job: name, Host: admin.AllHosts, DueFrom: period.From, DueBefore: period.To.Add(time.Microsecond), Limit: admin.MaxRunsPerJob}
+	var kept admin.RunList
+	err = t.History.read(ctx, func(h HistoryReader) (err error) {
+		kept, complete, err = h.RunsBefore(ctx, f, first)
+		return err
+	})
+	if err != nil {
+		return false, err
+	}
+	cut := len(kept.Runs) == f.Limit || kept.Dropped > 0
+	slices.SortStableFunc(kept.Runs, func(a, b ledger.Run) int { return a.EnqueuedAt.Compare(b.EnqueuedAt) })
+	return complete && !cut, t.addKeptRuns(ctx, l, kept.Runs)
 }
 
 // completeList adds the history's runs to Kafka's answer to a filter.

@@ -66,7 +66,7 @@ const maxShown = 10
 
 // Run requests the backfill, or shows what it would run.
 func (c *backfillStartCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	k, err := c.Open(ctx, s)
+	k, err := c.OpenWithHistory(ctx, s)
 	if err != nil {
 		return err
 	}

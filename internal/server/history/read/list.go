@@ -41,6 +41,23 @@ func (d *Reader) RunsIfKept(ctx context.Context, f admin.RunFilter) (list admin.
 	return list, complete, err
 }
 
+// RunsBefore implements query.HistoryReader.
+func (d *Reader) RunsBefore(ctx context.Context, f admin.RunFilter, before topic.Position) (admin.RunList, bool, error) {
+	knowsEvents, err := view(ctx, d, func(q *snapshot) bool {
+		next := q.Query("SELECT next FROM offsets WHERE topic = ? AND partition = ?", before.Topic, before.Partition).Int()
+		unread := &gapList{from: f.DueFrom, to: d.o.Now()} // a due time may have been repeated long after
+		q.storedGaps(unread, func(_ string, _ time.Time, reason string) bool {
+			return reason == model.GapUnread || reason == model.GapUncounted
+		})
+		return next >= before.Offset && len(unread.all) == 0 && q.visibility.seesAllDueAt(f.Job, model.Micros(f.DueFrom))
+	})
+	if err != nil {
+		return admin.RunList{}, false, err
+	}
+	list, kept, err := d.RunsIfKept(ctx, f)
+	return list, knowsEvents && kept && err == nil, err
+}
+
 // runLister passes the candidates for a list to its selection.
 type runLister struct {
 	*snapshot
