@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -195,19 +197,38 @@ func (c *Client) Definitions(ctx context.Context) (map[string]topic.Job, error) 
 
 // JobStates implements admin.Inspector.
 func (c *Client) JobStates(ctx context.Context, f admin.JobFilter) (admin.JobStates, error) {
-	var all admin.JobStates
 	if asksByName(f) {
 		q := given("cluster", f.Cluster)
 		q["job"] = f.Names
-		err := c.get(ctx, "/states", q, &all)
+		named, err := c.states(ctx, q)
 		if !isInvalid(err) { // a server of release 0.9 or earlier refuses the parameter
-			return all, err
+			return named, err
 		}
 	}
-	err := c.get(ctx, "/states", given("cluster", f.Cluster), &all)
+	all, err := c.states(ctx, given("cluster", f.Cluster))
 	wanted := f.Matcher()
 	all.Jobs = slices.DeleteFunc(all.Jobs, func(j admin.JobState) bool { return !wanted(j.Job.Job.Name) })
 	return all, err
+}
+
+// states counts the jobs before it decodes them. A decoded one takes three times the memory of its text,
+// and a growing list of them would be copied many times.
+func (c *Client) states(ctx context.Context, q url.Values) (admin.JobStates, error) {
+	var encoded struct {
+		Jobs     []jsontext.Value `json:"jobs"`
+		Unlisted int              `json:"unlisted"`
+	}
+	if err := c.get(ctx, "/states", q, &encoded); err != nil {
+		return admin.JobStates{}, err
+	}
+	all := admin.JobStates{Jobs: make([]admin.JobState, len(encoded.Jobs)), Unlisted: encoded.Unlisted}
+	for i := range all.Jobs {
+		if err := topic.Unmarshal(encoded.Jobs[i], &all.Jobs[i]); err != nil {
+			return admin.JobStates{}, fmt.Errorf("reading the response of %s: %w", c.o.URL, err)
+		}
+		encoded.Jobs[i] = nil
+	}
+	return all, nil
 }
 
 // Explain implements admin.Inspector.
