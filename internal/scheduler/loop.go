@@ -196,6 +196,8 @@ func (t *term) steps(ctx context.Context) error {
 	defer stopTimers()
 	defer t.resetGauges()
 	defer t.turns.leave(t)
+	t.saveRounds.join()
+	defer t.saveRounds.leave()
 	retryLocks := time.After(tryClosedAgain)
 	for {
 		select {

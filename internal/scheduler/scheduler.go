@@ -96,8 +96,9 @@ type scheduler struct {
 	// owned contains the loaded shards for the next heartbeat.
 	owned atomic.Pointer[[]int32]
 	// loadSlots has an element for each large shard that is being loaded.
-	loadSlots chan struct{}
-	turns     turns
+	loadSlots  chan struct{}
+	turns      turns
+	saveRounds saveRounds
 	// fieldTables has a *job.FieldTable for each goroutine that decodes definitions.
 	fieldTables sync.Pool
 	// acceptedDrift is the drift of the clock that the watcher has accepted last.

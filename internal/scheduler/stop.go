@@ -26,11 +26,8 @@ func (t *term) save(ctx context.Context, inputs []shard.Input, batches <-chan ba
 	if err := t.readUpTo(ctx, end, batches); err != nil {
 		return err
 	}
-	for saves, more := 0, true; more && saves < shard.MaxSaves; saves++ {
-		if err := t.saveStates(ctx, inputs); err != nil {
-			return err
-		}
-		inputs, more = nil, t.readFurther(ctx, batches)
+	if err := t.saveInRounds(ctx, inputs, batches); err != nil {
+		return err
 	}
 	if !t.core.Saved() {
 		return nil
@@ -42,6 +39,26 @@ func (t *term) save(ctx context.Context, inputs []shard.Input, batches <-chan ba
 		return err
 	}
 	return t.transact(ctx, &x)
+}
+
+// saveInRounds saves the states until no shard of this scheduler has new events.
+func (t *term) saveInRounds(ctx context.Context, inputs []shard.Input, batches <-chan batch) error {
+	waiting, cancel := context.WithTimeout(ctx, saveTimeout/2) // a shard with an offline partition must not use up the time
+	defer cancel()
+	hasNews := true
+	for range shard.MaxSaves {
+		if hasNews {
+			if err := t.saveStates(ctx, inputs); err != nil {
+				return err
+			}
+		}
+		anyWrote := t.saveRounds.finish(waiting, hasNews)
+		if !anyWrote {
+			break
+		}
+		inputs, hasNews = nil, t.readFurther(ctx, batches)
+	}
+	return nil
 }
 
 // saveStates handles the inputs and what the intake has, and writes all states.

@@ -142,11 +142,7 @@ func (s *scheduler) close() {
 func (s *scheduler) leave() {
 	const saveTakes = 900 * time.Millisecond
 	s.stopping = true
-	for _, p := range s.owned() {
-		if t := s.loops[p].term; t != nil {
-			t.save()
-		}
-	}
+	s.saveRound(0, s.w.now)
 	s.after(saveTakes, func() {
 		for _, p := range s.owned() {
 			s.loops[p].stop()
@@ -157,6 +153,34 @@ func (s *scheduler) leave() {
 		s.send(b)
 	})
 	s.after(time.Second, s.crash)
+}
+
+// saveRound waits for the steps and events that are under way, and then saves each shard that has news. If none has, they all stop.
+func (s *scheduler) saveRound(round int, began time.Duration) {
+	const readsFor = 300 * time.Millisecond
+	var open []*term
+	for _, p := range s.owned() {
+		if t := s.loops[p].term; t != nil && !t.closed {
+			open = append(open, t)
+		}
+	}
+	committing := slices.ContainsFunc(open, func(t *term) bool { return t.busy })
+	reading := s.w.now-began < readsFor && slices.ContainsFunc(open, (*term).awaitsEvents)
+	if committing || reading {
+		s.after(10*time.Millisecond, func() { s.saveRound(round, began) })
+		return
+	}
+	withNews := slices.DeleteFunc(slices.Clone(open), func(t *term) bool { return round > 0 && !t.hasUnreadEvents() })
+	if len(withNews) == 0 || round == shard.MaxSaves {
+		for _, t := range open {
+			t.recordStop()
+		}
+		return
+	}
+	for _, t := range withNews {
+		t.save()
+	}
+	s.saveRound(round+1, s.w.now)
 }
 
 func (s *scheduler) self() member.Heartbeat {

@@ -82,9 +82,6 @@ func (l *loop) retry(err error) {
 
 // term is the time from a take-over to the next error or owner.
 type term struct {
-	// saves counts the steps of a clean stop.
-	saves int
-
 	*loop
 	w     *world
 	epoch int
@@ -230,26 +227,27 @@ func (t *term) record() topic.ShardRecord {
 	}
 }
 
-// save writes all states, and then stops the loop. It waits for a step that is under way.
-func (t *term) save() {
-	if t.busy && !t.closed {
-		t.s.after(10*time.Millisecond, t.save)
-		return
-	}
-	if t.closed {
-		return
-	}
-	t.saves++
-	t.step(append(t.intake.Next(t.w.now), shard.Stopping{}), func() {
-		if t.intake.Read.Events < t.w.partition("events", t.shard).end && t.saves < shard.MaxSaves {
-			t.s.after(30*time.Millisecond, t.save)
-			return
-		}
-		t.stop()
-		stopped := t.record()
-		stopped.Stopped = t.core.Saved()
-		t.transact([]batchOf{{t.w.partition("state", t.shard), []record{{key: topic.ShardKey, value: stopped}}}}, func(error) {})
-	})
+// hasUnreadEvents reports whether the shard must save again before it stops.
+func (t *term) hasUnreadEvents() bool {
+	return t.intake.Read.Events < t.w.partition("events", t.shard).end
+}
+
+// awaitsEvents reports whether events are on their way to the intake.
+func (t *term) awaitsEvents() bool {
+	events := t.w.partition("events", t.shard)
+	return slices.ContainsFunc(t.readers, func(r *reader) bool { return r.p == events && r.next < events.end })
+}
+
+// save writes all states.
+func (t *term) save() { t.step(append(t.intake.Next(t.w.now), shard.Stopping{}), func() {}) }
+
+// recordStop stops the loop, and writes whether it has saved everything.
+func (t *term) recordStop() {
+	t.stop()
+	stopped := t.record()
+	stopped.Stopped = t.core.Saved()
+	t.w.trace(t.s.name, "", "", "stops shard %d: saved %t, unread events %t", t.shard, stopped.Stopped, t.hasUnreadEvents())
+	t.transact([]batchOf{{t.w.partition("state", t.shard), []record{{key: topic.ShardKey, value: stopped}}}}, func(error) {})
 }
 
 // feed follows the topics of the shard from the positions in its record.
