@@ -53,6 +53,8 @@ func (j *Job) Missed(due time.Time, newer bool, now time.Time) bool {
 
 // expiry returns when r is skipped if it goes on waiting for this reason, or zero.
 func (p *pass) expiry(r *Run, reason run.Reason) time.Time {
+	// A machine that starts in 1970 must not give up its waiting runs when its clock is corrected.
+	resumed := instant.Latest(p.Released, p.Jumped)
 	switch deadline := p.Deadline(r); {
 	case !r.Phase.Ready() || !r.Phase.InShard():
 		return time.Time{}
@@ -61,11 +63,11 @@ func (p *pass) expiry(r *Run, reason run.Reason) time.Time {
 	case reason.Is(run.ReasonHeld) && !r.expires():
 		return time.Time{}
 	case reason.LacksWorker() && !r.expires(): // the deployment behind a hold may also have restarted the workers
-		return instant.Latest(instant.Latest(r.Planned, r.Stranded), p.Released).Add(p.workerWait(r))
+		return instant.Latest(instant.Latest(r.Planned, r.Stranded), resumed).Add(p.workerWait(r))
 	case reason.LacksWorker():
 		return instant.Latest(r.Planned, r.Stranded).Add(p.workerWait(r))
 	case reason.AwaitsTurn():
-		return instant.Latest(instant.Latest(r.Planned, r.LockAsked), p.Released).Add(longestWait)
+		return instant.Latest(instant.Latest(r.Planned, r.LockAsked), resumed).Add(longestWait)
 	}
 	return time.Time{}
 }

@@ -37,6 +37,8 @@ type Job struct {
 	// Held is the reason of the job's holds, or empty. Released is when the last one has ended, or zero.
 	Held     run.Reason
 	Released time.Time
+	// Jumped is when the clock has last jumped ahead or the machine has woken up, or zero.
+	Jumped time.Time
 	// Active is how many of job.MaxUnfinished its runs have taken.
 	Active int
 	// LastRan is the newest due time that has run to its end. It matters only while a run has no worker.

@@ -40,10 +40,7 @@ func (l *Links) Reset(now time.Time) {
 }
 
 // ForgetWrongTimes removes the times of a clock that was ahead. They would hide the job's problems until then.
-func (st *JobState) ForgetWrongTimes(now time.Time) {
-	st.unlearnJump(now)
-	clockInJobState(st, now.UTC())
-}
+func (st *JobState) ForgetWrongTimes(now time.Time) { clockInJobState(st, now.UTC()) }
 
 // Delete removes what a new job of the same name must not inherit.
 func (st *JobState) Delete(now time.Time) { deleteInJobState(st, now) }

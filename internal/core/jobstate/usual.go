@@ -63,8 +63,16 @@ func (r *Summary) waited() time.Duration {
 func (st *JobState) learnFrom(a *Active, sum *Summary) {
 	sum.Took = max(sum.Took-a.Suspended, 0)
 	took := sum.Took
-	if took == 0 && a.Running() { // a worker need not report the duration
-		took = min(sum.EndedAt.Sub(a.RunningSince()), job.MaxDuration)
+	if a.Running() {
+		observed := min(max(sum.EndedAt.Sub(a.RunningSince()), 0), job.MaxDuration)
+		// The shard does not know the real start after a takeover, or if it has corrected both reports in one step.
+		knowsStart := a.Takeovers == 0 && observed > 0
+		// The outcome has the times of the worker's clock, which may have been set while the command ran.
+		includesJump := knowsStart && took-observed > ClockTolerance
+		if includesJump {
+			sum.Took = observed.Truncate(time.Millisecond)
+		}
+		took = cmp.Or(sum.Took, observed) // a worker need not report the duration
 	}
 	var waited time.Duration
 	if !a.Trigger.Manual() && !a.IsChild() {
@@ -79,22 +87,6 @@ func (st *JobState) learnFrom(a *Active, sum *Summary) {
 	}
 	st.Usual = cmp.Or(st.Usual, &Usual{})
 	st.Usual.add(took, waited, sum.EndedAt)
-}
-
-// unlearnJump is called when a clock that was ahead has come back. A run that was staged before the jump
-// seems to have waited for all of it, which would hide hangs for five weeks.
-func (st *JobState) unlearnJump(now time.Time) {
-	ahead := min(st.Clock.Reached.Sub(now), job.MaxDuration)
-	if st.Usual == nil || ahead <= ClockTolerance {
-		return
-	}
-	withoutJump := func(seconds []int) []int {
-		if len(seconds) == 0 || (longestOf(seconds[:1])-ahead).Abs() > min(ahead/2, 2*ClockTolerance) {
-			return seconds
-		}
-		return append([]int{0}, seconds[1:]...)
-	}
-	st.Usual = &Usual{Week: st.Usual.Week, Took: withoutJump(st.Usual.Took), Waited: withoutJump(st.Usual.Waited)}
 }
 
 func (u *Usual) add(took, waited time.Duration, at time.Time) {

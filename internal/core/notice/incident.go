@@ -162,7 +162,7 @@ func (s *sender) closeEarlyIncidents() {
 	w := s.State.Watch
 	var early, others []jobstate.Incident
 	for _, open := range w.Open {
-		openedAhead := s.State.Rewound() && open.Since.Sub(s.now) > jobstate.ClockTolerance
+		openedAhead := !w.Corrected.IsZero() && open.Since.Sub(s.now) > jobstate.ClockTolerance
 		if openedAhead && isDeadline(open.When) && w.FindOverdue(open.When) == nil {
 			early = append(early, open)
 		} else {

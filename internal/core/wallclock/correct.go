@@ -1,6 +1,7 @@
 package wallclock
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -20,8 +21,8 @@ func (j Job) returned(now time.Time) bool {
 
 // steppedBackExactly reports whether the clock has just stepped back by as much as it had jumped ahead.
 func (j Job) steppedBackExactly(now time.Time) bool {
-	jump := j.State.Clock.Jump
-	return j.returned(now) && (j.Seen.BackFrom.Sub(now)-jump.To.Sub(jump.From)).Abs() <= jobstate.ClockTolerance
+	back := jobstate.Jump{From: cmp.Or(j.Seen.Back.From, j.Seen.BackFrom), To: now}
+	return j.returned(now) && reverses(back, j.State.Clock.Jump)
 }
 
 // wasAhead is the first rule. It reports whether a clock that has shown a time is known to have been ahead.
@@ -158,6 +159,8 @@ func (j Job) Undo() (undone bool) {
 		}
 	}
 	st.Clock.Reopened = without(st.Clock.Reopened, func(p jobstate.Period) bool { return !p.Skipped })
-	restoreDeadlines(st.Watch, j.Seen)
+	if !j.Seen.Repeats { // a clock that is ahead again and again must not postpone the deadlines each time
+		restoreDeadlines(st.Watch, j.Seen)
+	}
 	return true
 }

@@ -12,12 +12,14 @@ func Horizon(now time.Time) time.Time { return now.Add(jobstate.ClockTolerance) 
 
 // Evidence is what a scheduler has seen of its clock since it started.
 type Evidence struct {
-	// Ahead is the latest jump ahead, unless a step back has followed it.
-	Ahead jobstate.Jump
+	// Ahead is the latest jump ahead, unless a step back has followed it. Back is the latest step back, unless a jump has followed it.
+	Ahead, Back jobstate.Jump
 	// BackFrom is the latest time from which the clock has stepped back, or that a wrong clock of another scheduler has shown.
 	BackFrom time.Time
 	// Undone says that Ahead has undone the last step back, so that step was the wrong one.
 	Undone bool
+	// Repeats says that Ahead repeats an earlier jump, which has lasted less long than the return from it. So it is probably wrong again.
+	Repeats bool
 	// Skipped is the latest period in which no command could run: a jump ahead, or a suspension of the machine.
 	Skipped jobstate.Jump
 }
@@ -27,9 +29,8 @@ type Watch struct {
 	Evidence
 	// origin is when the monotonic clock began, according to the wall clock at the last reading.
 	origin time.Time
-	// The last step back went by backBy from lastFrom. BackFrom may be that of an earlier step.
-	backBy   time.Duration
-	lastFrom time.Time
+	// aheadFor is how long the jump has lasted that Back has reversed, or zero.
+	aheadFor time.Duration
 	// suspended is how long the machine had been suspended at the last reading.
 	suspended time.Duration
 }
@@ -39,17 +40,26 @@ func (w *Watch) Observe(wall time.Time, elapsed time.Duration) {
 	last := w.origin
 	w.origin = wall.Add(-elapsed)
 	by := w.origin.Sub(last)
+	step := jobstate.Jump{From: wall.Add(-by).UTC(), To: wall.UTC()}
 	switch {
 	case last.IsZero(), by.Abs() < jobstate.ClockTolerance:
 	case by < 0:
-		w.Evidence = Evidence{BackFrom: instant.Latest(w.BackFrom, wall.Add(-by).UTC())}
-		w.backBy, w.lastFrom = -by, wall.Add(-by)
+		w.aheadFor = 0
+		if reverses(step, w.Ahead) {
+			w.aheadFor = step.From.Sub(w.Ahead.To)
+		}
+		w.Evidence = Evidence{Back: step, BackFrom: instant.Latest(w.BackFrom, step.From)}
 	default:
-		w.Ahead = jobstate.Jump{From: wall.Add(-by).UTC(), To: wall.UTC()}
-		w.Skipped = w.Ahead
-		w.Undone = w.backBy > 0 && !w.lastFrom.After(Horizon(wall)) && by < w.backBy+jobstate.ClockSettles
-		w.backBy = 0
+		returns := !w.Back.From.After(Horizon(wall)) && by < w.Back.From.Sub(w.Back.To)+jobstate.ClockSettles
+		w.Undone = !w.Back.To.IsZero() && returns
+		w.Repeats = w.aheadFor > 0 && w.aheadFor < step.From.Sub(w.Back.To)
+		w.Ahead, w.Skipped, w.Back = step, step, jobstate.Jump{}
 	}
+}
+
+// reverses reports whether a clock has stepped back by as much as it had jumped ahead.
+func reverses(back, ahead jobstate.Jump) bool {
+	return (back.From.Sub(back.To) - ahead.To.Sub(ahead.From)).Abs() <= jobstate.ClockTolerance
 }
 
 // ObserveSuspended takes how long the machine has been suspended in all. It must come before Observe.

@@ -74,13 +74,15 @@ func (j Job) NoteSkip(ev *run.Event, now time.Time) (noted bool) {
 	p := jobstate.Period{From: ev.Due.UTC(), To: instant.Latest(ev.Due, ev.Through).UTC(), At: now.UTC(), Skipped: true}
 	// A dependant may only get its answers after a restart with the right time, which is before CaughtUp.
 	inCatchUp := !p.From.After(st.Clock.CaughtUp) && now.Sub(st.Clock.CaughtUp) < jobstate.ClockSettles
-	stagedInVain := run.Reason(ev.Reason).Is(run.ReasonMissed, run.ReasonStartDeadline) && now.Sub(p.To) > jobstate.ClockTolerance
-	pausedInJump := ev.Reason == run.ReasonPaused && p.From.After(j.Seen.Ahead.From) && p.To.Before(j.Seen.Ahead.To) // it was waiting already
-	passedOver := inCatchUp || stagedInVain || pausedInJump
+	stagedInVain := run.Reason(ev.Reason).Is(run.ReasonMissed, run.ReasonStartDeadline, run.ReasonPaused) && now.Sub(p.To) > jobstate.ClockTolerance
+	// A clock that was ahead has made the run, and the job may be created again before its due time.
+	deletedEarly := ev.Reason == run.ReasonDeleted && ev.Run != "" && p.To.After(Horizon(now))
+	passedOver := inCatchUp || stagedInVain || deletedEarly
 	chosen := ev.State == run.StateCancelled || ev.Reason == run.ReasonSkipRequested || ev.Reason == run.ReasonCancelled
 	if !passedOver || chosen || j.mayHaveRun(ev, p) {
 		return false
 	}
+	p.At = instant.Latest(p.At, p.To)
 	switch {
 	case ev.Due.Before(j.PausedUntil):
 		p.Cause = jobstate.CauseTimedPause

@@ -19,7 +19,7 @@ import (
 func (rs *Runs) AdmissionJob(j *store.Job) *admission.Job {
 	return &admission.Job{
 		Def: j.Def, Except: j.Exclusions, Paused: j.Paused(), PausedUntil: j.PausedUntil(), Skip: j.State.Holds.Skip,
-		Held: j.State.WhyHeld(), Released: j.State.Released,
+		Held: j.State.WhyHeld(), Released: j.State.Released, Jumped: rs.store.ClockSeen.Skipped.To,
 		Lead: rs.store.Config.Lead, BatchWindow: rs.store.Config.BatchWindow,
 	}
 }
