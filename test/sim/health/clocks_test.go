@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/wallclock"
@@ -32,9 +33,9 @@ func (w *world) jumpAhead(*facts) {
 	w.outages.start(w.now, until)
 	w.ahead.start(w.now, until)
 	w.setClock(by)
-	passed := run.Range{From: w.wall().Add(-time.Minute)}
+	passed := run.Range{From: w.wall().Add(-admission.Grace)} // the earlier due times are only missed
 	w.passUntil(until)
-	passed.To = w.wall().Add(lead)
+	passed.To = w.wall()
 	for _, f := range w.jobs {
 		f.passedEarly, f.corrected = append(f.passedEarly, passed), w.now
 	}
@@ -42,14 +43,29 @@ func (w *world) jumpAhead(*facts) {
 	w.setClock(0)
 }
 
-// startBehind restarts the scheduler with a clock that is behind for a moment. Nothing may change by that.
+// startBehind restarts the scheduler with a clock that is behind for a moment. Its correction looks like the end
+// of a virtual machine's suspension, so the unfinished runs may get their time again. Nothing else may change.
 func (w *world) startBehind(*facts) {
 	w.say("BEHIND")
 	w.skew, w.clock = -w.someJump(), wallclock.Watch{}
 	w.failOver(nil)
 	w.passUntil(w.now)
 	w.say("CORRECTED")
+	for _, f := range w.jobs {
+		f.corrected = w.now
+	}
 	w.setClock(0)
+}
+
+// correctWorkers lets the workers' clocks be behind for the attempts that they have, and corrects them before those end.
+// The scheduler sees no jump. Nothing may change by that.
+func (w *world) correctWorkers(*facts) {
+	by := w.someJump()
+	w.say("WORKERS BEHIND by %s", by)
+	w.passUntil(w.jobs[0].nextDue(w.now).Add(-time.Second))
+	for _, a := range w.attempts {
+		a.behind = by
+	}
 }
 
 // suspend stops the machine for a while, with its commands.

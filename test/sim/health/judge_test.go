@@ -119,7 +119,8 @@ func (w *world) notDone(f *facts) verdict {
 	}
 	var done time.Time
 	for _, c := range f.commands {
-		if c.ownSuccess() && f.def.Each == "" {
+		fromWrongFuture := c.Due.After(c.started.Add(time.Minute))
+		if c.ownSuccess() && f.def.Each == "" && !fromWrongFuture {
 			done = latest(done, c.doesWorkUntil())
 		}
 	}

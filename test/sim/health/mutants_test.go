@@ -21,6 +21,7 @@ func mutants() []mutant {
 		{"the usual time does not limit a run", "health/stall_run.go", "case took > 0 &&", "case false &&", "looks fine|not told of stalled"},
 		{"only ten runs are remembered", "jobstate/usual.go", "st.Usual.add(took, waited,", "st.Usual.add(0, waited,", "stalled is false"},
 		{"a suspend counts as running", "shard/wake.go", "s.noteSuspended(in.Evidence.Skipped)", "", "(stalled|long) is false"},
+		{"a jump counts as running", "jobstate/usual.go", "if includesJump {", "if includesJump && false {", "looks fine|not told of stalled"},
 		{"a hold lets retries start", "admission/rules.go", "&& !r.Takeover", "&& !r.Retry", "starts during a hold"},
 		{"a forgotten hold is not late", "health/hold.go", "HoldForgottenAfter = time.Hour", "HoldForgottenAfter = 1000 * time.Hour", "not told of the hold"},
 		{"an old backfill hides a failure", "jobstate/results.go", "r.Succeeded() && !r.Repeat", "r.Succeeded()", "a failure is hidden"},

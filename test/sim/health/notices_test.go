@@ -14,7 +14,7 @@ type sentNotice struct {
 	*run.Notice
 	target   string
 	resolved bool
-	// takenBack says that it is about due times that a wrong clock has skipped. They can be missed again.
+	// takenBack says that it is about due times that a wrong clock has skipped or queued. They can be missed or late again.
 	takenBack bool
 }
 
@@ -55,7 +55,9 @@ func (w *world) judgeNotice(f *facts, n *run.Notice) {
 		w.must(!floods, f, "%s gets several not_done at once", target)
 		w.must(!knows || w.mayRepeat(f, rule, n), f, "%s knows of this %s already", target, n.When)
 		w.must(!tooSoon || n.When == run.WhenPaused || w.skew > 0, f, "%s gets %s too soon", target, n.When)
-		f.sent = append(f.sent, sentNotice{Notice: n, target: target, resolved: n.Incident == "", takenBack: w.skew > 0 && n.When == job.WhenMissed})
+		aboutDueTime := n.When == job.WhenMissed || n.When == job.WhenLate && n.Due.After(w.now)
+		takenBack := w.skew > 0 && aboutDueTime
+		f.sent = append(f.sent, sentNotice{Notice: n, target: target, resolved: n.Incident == "", takenBack: takenBack})
 	}
 }
 

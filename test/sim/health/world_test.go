@@ -68,6 +68,8 @@ type attempt struct {
 	command *command
 	result  run.State
 	next    time.Time // when it starts or ends
+	// behind is how far its worker's clock was behind when it started.
+	behind time.Duration
 }
 
 func newWorld(t *testing.T, seed uint64) *world {
@@ -319,7 +321,7 @@ func (w *world) start(a *attempt) {
 }
 
 func (w *world) finish(a *attempt, o run.Outcome) {
-	o.StartedAt, o.EndedAt = a.command.started.Add(w.skew), w.wall()
+	o.StartedAt, o.EndedAt = a.command.started.Add(w.skew-a.behind), w.wall()
 	a.command.ended, a.command.state = w.now, o.State
 	w.report(a, run.EventFinished, "", &o)
 }
