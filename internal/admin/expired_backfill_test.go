@@ -48,7 +48,8 @@ func TestOnlyMissedUsesTheHistory(t *testing.T) {
 	b.readers()
 	b.expireEvents()
 
-	for _, o.IncludeUnknown = range []bool{false, true} {
+	for _, includeUnknown := range []bool{false, true} {
+		o.IncludeUnknown = includeUnknown
 		planned, err := b.client.Backfill(t.Context(), "a", o)
 		require.NoError(t, err)
 		require.Len(t, planned.First, 1)

@@ -22,7 +22,7 @@ func answeredAfter(t *testing.T, delay time.Duration) *Client {
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	answer := func(server net.Conn) {
-		defer server.Close()
+		defer func() { _ = server.Close() }() // a pipe cannot fail to close
 		if _, err := http.ReadRequest(bufio.NewReader(server)); err != nil {
 			return
 		}
