@@ -324,7 +324,9 @@ func (b *Broker) Close() error {
 			b.checkpoint()
 			b.restoreSizes()
 		}
-		b.cluster.Close()
+		for !b.tryCloseCluster() {
+			time.Sleep(time.Millisecond)
+		}
 		if b.o.Dir != "" {
 			err = b.failure.check(b.markClean())
 		}

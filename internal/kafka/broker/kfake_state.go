@@ -7,6 +7,7 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"sync"
 
 	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
 	"github.com/belfry-cron/belfry/internal/kafka/broker/repair"
@@ -48,6 +49,42 @@ func (b *Broker) unlessStopped(do func(cluster reflect.Value)) {
 		<-done
 	case <-b.front.Done():
 	}
+}
+
+// tryCloseCluster closes kfake, unless one of the guards is looking at a request. kfake would save its
+// snapshots meanwhile and then still write that request, and the next start would find the folder damaged.
+func (b *Broker) tryCloseCluster() (closed bool) {
+	b.exclusive(func(cluster reflect.Value) {
+		if inGuard(cluster) {
+			return
+		}
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			b.cluster.Close()
+		}()
+		// Close saves on this goroutine. Returning before that would let the next request in.
+		admin := field(cluster, "adminCh").Interface().(chan func())
+		for !closed {
+			select {
+			case do := <-admin:
+				do()
+			case <-done:
+				closed = true
+			}
+		}
+	})
+	return closed
+}
+
+// inGuard reports whether kfake waits for a control function. It holds the lock from the function's end until it has the result.
+func inGuard(cluster reflect.Value) bool {
+	lock := field(cluster, "controlMu").Addr().Interface().(*sync.Mutex)
+	if !lock.TryLock() {
+		return true
+	}
+	defer lock.Unlock()
+	return !field(cluster, "currentControl").IsNil()
 }
 
 // eachPartition calls see with every partData.
