@@ -151,7 +151,7 @@ func TestCommandInAnotherContainer(t *testing.T) {
 	s.write(override, s.block("group_add", "999", group, "/var/run/docker.sock:", socket+":")+`
   shop:
     image: belfry/worker:dev
-    healthcheck: {disable: true}
+    healthcheck: {test: [CMD, "true"]} # with a disabled one, "up --wait" fails in Compose 2.33
     entrypoint: [sleep, infinity]
     volumes: ["./cleanup.sh:/home/belfry/cleanup.sh"]
 `)
@@ -184,7 +184,7 @@ func TestPingOfOutsideMonitor(t *testing.T) {
 	s.write(override, `services:
   monitor:
     image: belfry/worker:dev
-    healthcheck: {disable: true}
+    healthcheck: {test: [CMD, "true"]}
     entrypoint: [perl, /monitor.pl]
     volumes: ["./monitor.pl:/monitor.pl"]
 `)
