@@ -243,6 +243,9 @@ func (f *timeFaults) evidence(e check.Evidence) check.TimeEvidence {
 				dispatches[v.Key()] = check.Start{Run: v, Dispatched: r.written}
 			case run.Event:
 				noteDeferred(deferred, &v, r.written)
+				if run.Reason(v.Reason).Is(run.ReasonPaused, run.ReasonSkipRequested, run.ReasonCancelled) {
+					out.Choices = append(out.Choices, check.Choice{Event: v, Written: r.written})
+				}
 			case topic.ShardRecord:
 				gaps[p.id] = v.Gaps
 			}

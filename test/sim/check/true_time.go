@@ -16,6 +16,8 @@ type TimeEvidence struct {
 	Starts []Start
 	// Events has all committed events, including those that Kafka has deleted since.
 	Events []run.Event
+	// Choices has those of them that say that a due time was paused, skipped or cancelled.
+	Choices []Choice
 	// Gaps has the periods of which the shard of a job says that it has lost the events.
 	Gaps map[string]run.Gaps
 
@@ -46,6 +48,12 @@ type Pause struct {
 	Sent time.Time
 	// Request is the request of a pause without an end, and nil for other pauses.
 	Request *Request
+}
+
+// Choice is an event with the true time at which it was written.
+type Choice struct {
+	run.Event
+	Written time.Time
 }
 
 // Start is the start of a command.
@@ -170,16 +178,16 @@ func (job *TimedJob) pausedAt(due, now time.Time) bool {
 }
 
 // judgeChoices requires that a due time does not start after it was recorded as paused, skipped or cancelled.
-// Only a clock that was ahead can record a pause that the true time never has.
+// Only a clock that was ahead can record a pause that the true time never has. A later pause has not made that record.
 func (j *timeJudge) judgeChoices(job *TimedJob) {
 	starts := j.scheduledStarts(job.Name)
-	for i := range j.Events {
-		ev := &j.Events[i]
-		if ev.Job != job.Name || !run.Reason(ev.Reason).Is(run.ReasonPaused, run.ReasonSkipRequested, run.ReasonCancelled) {
+	for i := range j.Choices {
+		ev, written := &j.Choices[i].Event, j.Choices[i].Written
+		if ev.Job != job.Name {
 			continue
 		}
 		for _, s := range starts {
-			pauseApplies := job.pausedAt(s.Run.Due, s.Dispatched) && !within(j.Misled, s.Run.Due) // a clock that is behind has not come to it
+			pauseApplies := job.pausedAt(s.Run.Due, written) && !within(j.Misled, s.Run.Due) // a clock that is behind has not come to it
 			chosen := ev.Reason != run.ReasonPaused || pauseApplies
 			if chosen && endsUnstarted(ev, s.Run.Due) && s.Run.Fence > ev.Fence {
 				j.fail(RuleRevived, job.Name, s.Run.Due, s.At, "it was recorded as %s", ev.Reason)
