@@ -493,9 +493,9 @@ linters:
         text: message should be
         path: internal/kafka/broker/broker\.go # forwards messages of the broker library
 
-      # These list everything that a backend can do.
+      # These list everything that a backend or a history can do.
       - linters: [interfacebloat]
-        path: internal/admin/admin\.go
+        path: internal/admin/(admin|query/history)\.go
       # The context is only used within the call of Do that has set it.
       - linters: [containedctx]
         path: internal/server/history/schema/statements\.go

@@ -174,7 +174,7 @@ func (s *writer) planChain(ctx context.Context, o *admin.ChainOptions) (f *chain
 	if spec.To.After(f.Now) && !spec.From.After(f.Now) { // or each shard would end it by its own clock
 		spec.To = f.Now
 	}
-	if err := s.checkMembers(ctx, f, &spec); err != nil {
+	if err := s.checkMembers(f, &spec); err != nil {
 		return nil, plan, err
 	}
 	reads := spec.Reads(f)
@@ -209,7 +209,7 @@ func (s *writer) addExpiredRuns(ctx context.Context, f *chain.Facts, spec *chain
 }
 
 // checkMembers returns an error unless the principal may operate all jobs of a chain.
-func (s *writer) checkMembers(ctx context.Context, f *chain.Facts, spec *chain.Spec) error {
+func (s *writer) checkMembers(f *chain.Facts, spec *chain.Spec) error {
 	for _, name := range spec.Jobs {
 		if j := f.Graph.Job(name); j == nil || f.Hidden(j) {
 			return &admin.NoJobError{Job: name}

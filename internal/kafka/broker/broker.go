@@ -325,7 +325,7 @@ func (b *Broker) Close() error {
 			b.restoreSizes()
 		}
 		for !b.tryCloseCluster() {
-			time.Sleep(time.Millisecond)
+			clock.Sleep(context.Background(), time.Millisecond)
 		}
 		if b.o.Dir != "" {
 			err = b.failure.check(b.markClean())
