@@ -110,7 +110,8 @@ func (j Job) knowsWhoWasTold(c *health.Condition) bool {
 	if !c.Partial {
 		return true
 	}
-	return c.Run != "" && c.Due.After(j.State.Watch.Success) && !j.mayHaveForgotten(c.When)
+	startedEarly := c.Due.Sub(c.Began) > jobstate.ClockTolerance // a clock was ahead, so each success seems older than it
+	return c.Run != "" && c.Due.After(j.State.Watch.Success) && !startedEarly && !j.mayHaveForgotten(c.When)
 }
 
 func (j Job) mayHaveForgotten(when job.When) bool {
