@@ -171,9 +171,7 @@ func (s *Mutator) Write(ctx context.Context, who access.Principal, changes []adm
 	records := make([]*kgo.Record, 0, 2*len(changes))
 	at := s.instant()
 	for i := range changes {
-		if s.onProgress != nil && len(changes) > 1 {
-			s.onProgress(i, len(changes))
-		}
+		s.reportProgress(i, len(changes))
 		both, err := s.checkedRecords(who, at, &changes[i])
 		if err != nil {
 			return err
@@ -183,7 +181,14 @@ func (s *Mutator) Write(ctx context.Context, who access.Principal, changes []adm
 	if err := s.refuseUnreadable(ctx, changes); err != nil {
 		return err
 	}
+	s.reportProgress(len(changes), len(changes))
 	return s.write(ctx, records...)
+}
+
+func (s *Mutator) reportProgress(prepared, all int) {
+	if s.onProgress != nil && all > 1 {
+		s.onProgress(prepared, all)
+	}
 }
 
 // checkedRecords returns the records of a change that the principal may make.

@@ -89,8 +89,8 @@ type Options struct {
 	Targets func() []string
 	// OnStall is called when a change waits for Kafka. It may be nil.
 	OnStall func(cause string)
-	// OnProgress reports the progress of a change to several jobs. It may be nil.
-	OnProgress func(done, all int)
+	// OnProgress reports how many jobs of a change are prepared. None is written before all are. It may be nil.
+	OnProgress func(prepared, all int)
 	// OnPassive is called after the first change if the Kafka is passive. If it is nil, the results of
 	// requests, PutJob and Apply have the warning.
 	OnPassive func(warning string)

@@ -45,7 +45,13 @@ func (c *BackendFlags) OpenWith(ctx context.Context, s *Session, connect func(co
 			return nil, err
 		}
 		stalled := func(cause string) { s.Note("waiting up to %s for Kafka: %s", txn.MaxStall, cause) }
-		writing := func(done, all int) { s.Progress.Step("writing jobs", done, all) }
+		writing := func(prepared, all int) {
+			if prepared < all {
+				s.Progress.Step("preparing jobs", prepared, all)
+			} else {
+				s.Progress.Step("writing "+Counted(all, "job"), 0, 0)
+			}
+		}
 		b := &kafkaBackend{Topics: &k.Topics, listed: map[string]topic.Job{}}
 		b.Writer = mutate.New(mutate.Options{
 			Topics: b.Topics, Job: b.listedJob, OnStall: stalled, OnProgress: writing, OnPassive: s.Warn, Moved: b.CachedFolderMoved(),
