@@ -1,8 +1,10 @@
 package sim_test
 
 import (
+	"fmt"
 	"os/exec"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -41,11 +43,20 @@ func TestWrongTimeBugsAreFound(t *testing.T) {
 	} {
 		t.Run(bug.name, func(t *testing.T) {
 			overlay := repo.PlantBug(t, "internal/core/"+bug.file, bug.right, bug.wrong)
-			run := exec.CommandContext(t.Context(), "go", "run", "-trimpath", "-overlay", overlay, "./run", "-clocks", "-first", strconv.Itoa(bug.firstSeed), "-seeds", "200")
-			out, err := run.CombinedOutput()
-			require.Error(t, err, "the judge has not noticed")
-			require.Contains(t, string(out), string(bug.breaks))
-			t.Logf("%.200s", out)
+			last := bug.firstSeed + 200
+			// A bug may also break other rules, so the search goes on after such a seed.
+			for seed := bug.firstSeed; ; seed++ {
+				run := exec.CommandContext(t.Context(), "go", "run", "-trimpath", "-overlay", overlay, "./run", "-clocks", "-first", strconv.Itoa(seed), "-seeds", strconv.Itoa(last-seed))
+				out, err := run.CombinedOutput()
+				require.Error(t, err, "the judge has not found: %s", bug.breaks)
+				t.Logf("%.200s", out)
+				if strings.Contains(string(out), string(bug.breaks)) {
+					return
+				}
+				_, report, _ := strings.Cut(string(out), "\nseed ")
+				_, err = fmt.Sscan(report, &seed)
+				require.NoError(t, err)
+			}
 		})
 	}
 }
