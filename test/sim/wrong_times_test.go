@@ -43,7 +43,7 @@ func TestWrongTimeBugsAreFound(t *testing.T) {
 	} {
 		t.Run(bug.name, func(t *testing.T) {
 			overlay := repo.PlantBug(t, "internal/core/"+bug.file, bug.right, bug.wrong)
-			last := bug.firstSeed + 200
+			last := bug.firstSeed + 1000 // the rarest bug breaks its rule in about one of a hundred seeds
 			// A bug may also break other rules, so the search goes on after such a seed.
 			for seed := bug.firstSeed; ; seed++ {
 				run := exec.CommandContext(t.Context(), "go", "run", "-trimpath", "-overlay", overlay, "./run", "-clocks", "-first", strconv.Itoa(seed), "-seeds", strconv.Itoa(last-seed))
