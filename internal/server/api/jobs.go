@@ -143,7 +143,6 @@ func (s *server) listJobs(ctx context.Context, who access.Principal, in *jobsInp
 	}
 	f := history.JobSearch{
 		Text: in.Text, Cluster: in.Cluster, Labels: labels, Health: history.Health(in.Health), After: in.After, Limit: in.Limit,
-		CountOnce: true,
 	}
 	page, err := s.History.SearchJobs(ctx, f, s.Now())
 	for i := range page.Jobs {

@@ -129,7 +129,7 @@ func (r *JobRow) Health() health.Summary {
 type JobPage struct {
 	Jobs  []JobRow `json:"jobs"`
 	Next  string   `json:"next,omitempty"`
-	Total int      `json:"total" doc:"The number of matching jobs. Above 1,000, later pages repeat that of the first."`
+	Total int      `json:"total"`
 }
 
 // Job implements admin.Reader.
