@@ -145,6 +145,9 @@ func (dt *dueTimes) settleMissed(j *store.Job, missed []time.Time, first int, no
 	for i, due := range missed {
 		reason, single := whyMissed(j, due, i >= first || dt.excused(j, due, now))
 		known := anyKnown && j.State.Knows(run.NewID(j.State.Job, due, ""))
+		if single && row.count > 0 { // if the clock comes back, an edit may put due times between the skips and this run
+			dt.store.Clock(j).NoteNotDue(due.Add(-jobstate.Tick), now)
+		}
 		if reason != why || single || known || interrupts(j, row, due) {
 			dt.skip(j, row, why, now)
 			row, why = span{}, reason

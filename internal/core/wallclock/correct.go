@@ -153,12 +153,14 @@ func (j Job) Undo() (undone bool) {
 	if !j.Seen.Undone || j.Schedule == nil || !st.Rewound() || st.Through.After(Horizon(j.Seen.Ahead.From)) {
 		return false
 	}
+	// A period that still lies ahead was reopened after another jump.
+	passed := func(p jobstate.Period) bool { return !p.Skipped && !p.From.After(Horizon(j.Seen.Ahead.To)) }
 	for _, p := range undecided(st) {
-		if !p.Skipped {
+		if passed(p) {
 			j.note(p)
 		}
 	}
-	st.Clock.Reopened = without(st.Clock.Reopened, func(p jobstate.Period) bool { return !p.Skipped })
+	st.Clock.Reopened = without(st.Clock.Reopened, passed)
 	if !j.Seen.Repeats { // a clock that is ahead again and again must not postpone the deadlines each time
 		restoreDeadlines(st.Watch, j.Seen)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/wallclock"
 )
@@ -75,4 +76,34 @@ func TestDeletedJobIsCorrectedAfterARestart(t *testing.T) {
 	wallclock.Job{State: st, Seen: &wallclock.Evidence{BackFrom: wrong}}.NoteStepBack(noon)
 
 	require.Len(t, restarted.Correct(noon.Add(time.Hour)), 1)
+}
+
+// The schedule under which the runs were made is no longer known, so their skips cannot be joined.
+func TestSkipsOfAllWaitingRunsAreReopenedAfterAnEdit(t *testing.T) {
+	noon := time.Date(2026, 6, 10, 12, 0, 0, 0, time.UTC)
+	wrong, waiting := noon.Add(8*time.Hour), needs.DefaultLimits().Waiting
+	st := &jobstate.JobState{Through: wrong, Rescheduled: wrong, Clock: jobstate.Clock{CaughtUp: wrong}}
+	j := wallclock.Job{State: st, Seen: &wallclock.Evidence{BackFrom: wrong}}
+	for i := range waiting {
+		due := noon.Add(time.Duration(i+1) * time.Minute)
+		j.NoteSkip(&run.Event{Run: run.NewID("a", due, ""), Due: due, Reason: run.ReasonUpstreamSkipped}, wrong)
+	}
+
+	require.Len(t, j.Correct(noon), waiting)
+}
+
+// A machine that is suspended after a correction looks as if it undid that correction.
+func TestUndoKeepsWhatAnEarlierCorrectionHasReopenedInTheFuture(t *testing.T) {
+	noon := time.Date(2026, 6, 10, 12, 0, 0, 0, time.UTC)
+	now, reached := noon.Add(time.Hour), noon.Add(8*time.Hour)
+	times, _, err := job.NewCompiler().DueTimes(&job.Job{Name: "a", Schedule: "* * * * *"})
+	require.NoError(t, err)
+	future := []jobstate.Period{{From: reached.Add(-time.Minute), To: reached, At: reached, Cause: jobstate.CauseMissed}}
+	st := &jobstate.JobState{Through: noon, Clock: jobstate.Clock{Reached: reached, Reopened: future}}
+	j := wallclock.Job{State: st, Schedule: times, Seen: &wallclock.Evidence{Undone: true, Ahead: jobstate.Jump{From: noon, To: now}}}
+
+	require.True(t, j.Undo())
+
+	require.Equal(t, future, st.Clock.Reopened)
+	require.Zero(t, j.WaitsUntil(now))
 }
