@@ -79,6 +79,17 @@ func (j Job) NoteDecidedEarly(due time.Time) {
 	}
 }
 
+// NotePassedOver is called for due times whose events are lost. A paused job owes no run for them.
+func (j Job) NotePassedOver(dues run.Range) (stateChanged bool) {
+	if j.Pause() != PausedOnRequest {
+		return false
+	}
+	if end := j.State.Holds.PausedUntil; !j.Def.Paused {
+		dues.To = instant.Sooner(dues.To, end)
+	}
+	return j.excuse(dues)
+}
+
 func (j Job) missDoneBy(d doneBy) {
 	w := j.State.Watch
 	w.NotDone = d.by
@@ -181,6 +192,10 @@ func (j Job) DueTimesChanged(since time.Time, to *schedule.Schedule) (stateChang
 		if job.TimingOf(j.Schedule) != job.TimingOf(to) { // the new schedule may have a due time that has passed since
 			j.excuse(run.Range{From: d.due.Add(time.Millisecond).UTC(), To: since.UTC()})
 		}
+	}
+	// A jump ahead replaces a missed deadline. After its correction, the job must find that one again.
+	if missed := w.FindOverdue(job.WhenNotDone); missed != nil && missed.Until.Before(settled) {
+		return j.excuse(run.Range{From: missed.Until, To: settled.UTC()})
 	}
 	w.NothingOwed = instant.Latest(w.NothingOwed, settled).UTC()
 	return true

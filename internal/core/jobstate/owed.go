@@ -106,7 +106,8 @@ func (st *JobState) NoteOwed(ev *run.Event) {
 		st.Owed = nil // the job only runs after a failure, so this is its usual result
 	}
 	excused := st.Owed != nil && !st.Owed.Excused.IsZero()
-	if excused || !st.Drops(ev) {
+	madeEarly := ev.Due.Sub(ev.At) > ClockTolerance // a clock was ahead, and the due time does not come again
+	if excused || madeEarly || !st.Drops(ev) {
 		return
 	}
 	st.forgetSettled() // after a rollback, an earlier release has kept the field as it was
@@ -119,8 +120,12 @@ func (st *JobState) NoteOwed(ev *run.Event) {
 		o.Resumed = ev.At.UTC()
 	}
 	at := ev.At
-	if run.Reason(ev.Reason).Is(run.ReasonReplaced) {
+	replaced := run.Reason(ev.Reason).Is(run.ReasonReplaced)
+	if replaced {
 		at = time.Time{}
+	}
+	if replaced && ev.Trigger == run.TriggerCatchUp { // an outage has delayed it, even if no due time was missed
+		o.Resumed = instant.Latest(o.Resumed, ev.Due.Add(Tick).UTC())
 	}
 	o.add(ev.Due, at)
 	o.add(instant.Latest(ev.Due, ev.Through), at)

@@ -94,14 +94,7 @@ func (w *world) setClock(skew time.Duration) {
 }
 
 // knownTime returns when Belfry takes something to have happened. Under a clock that was ahead, that is its correction.
-func (w *world) knownTime(at time.Time) time.Time {
-	for _, p := range w.ahead {
-		if !at.Before(p.from) && at.Before(p.to) {
-			return p.to
-		}
-	}
-	return at
-}
+func (w *world) knownTime(at time.Time) time.Time { return w.ahead.endOf(at) }
 
 // expire stops the scheduler cleanly while no worker has a run, and deletes all events. Nothing may change by that.
 func (w *world) expire(*facts) {
@@ -112,8 +105,29 @@ func (w *world) expire(*facts) {
 	for w.inbox = append(w.inbox, shard.Stopping{}); len(w.inbox) > 0 || !w.core.Saved(); {
 		w.step()
 	}
+	w.deleteEvents()
+	w.outage(nil)
+}
+
+// crashAndExpire is like expire, but the scheduler crashes when all states happen to be saved. Its successor cannot know that.
+// It gives up the unfinished runs, and passes over the due times of the outage.
+func (w *world) crashAndExpire(*facts) {
+	if len(w.attempts) > 0 || !w.core.Saved() {
+		return
+	}
+	w.say("CRASH AND EXPIRE")
+	crashed := w.now
+	w.deleteEvents()
+	w.outage(nil)
+	w.core.LoseEvents(shard.LostEvents{Start: int64(w.read), SavedAt: crashed}, w.now)
+	w.lostEvents = w.now
+	for _, f := range w.jobs { // as if people had cancelled their runs
+		f.asked = latest(f.asked, w.now)
+	}
+}
+
+func (w *world) deleteEvents() {
 	for i := range w.log[:w.read] {
 		w.log[i] = &run.Logged{Offset: int64(i)}
 	}
-	w.outage(nil)
 }

@@ -199,6 +199,16 @@ func (p periods) lastEnd(now time.Time) time.Time {
 	return instant.Earliest(p[len(p)-1].to, now)
 }
 
+// endOf returns the end of the period that an instant is in, or else that instant.
+func (p periods) endOf(at time.Time) time.Time {
+	for _, one := range p {
+		if !at.Before(one.from) && at.Before(one.to) {
+			return one.to
+		}
+	}
+	return at
+}
+
 // within returns how much of the time between two instants they take.
 func (p periods) within(from, to time.Time) (sum time.Duration) {
 	for _, one := range p {

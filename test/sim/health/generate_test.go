@@ -84,7 +84,7 @@ func (w *world) play() {
 		actions = append(actions, w.outage, w.drain, w.hold)
 	}
 	if w.sometimes(3) {
-		actions = append(actions, w.jumpAhead, w.startBehind, w.suspend, w.expire, w.correctWorkers)
+		actions = append(actions, w.jumpAhead, w.startBehind, w.suspend, w.expire, w.crashAndExpire, w.correctWorkers)
 	}
 	for w.now.Before(begin().Add(time.Duration(w.periods) * w.period)) {
 		// People often act soon after a due time, but never at the same instant as something else.

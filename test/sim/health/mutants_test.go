@@ -22,6 +22,8 @@ func mutants() []mutant {
 		{"only ten runs are remembered", "jobstate/usual.go", "st.Usual.add(took, waited,", "st.Usual.add(0, waited,", "stalled is false"},
 		{"a suspend counts as running", "shard/wake.go", "s.noteSuspended(in.Evidence.Skipped)", "", "(stalled|long) is false"},
 		{"a jump counts as running", "jobstate/usual.go", "if includesJump {", "if includesJump && false {", "looks fine|not told of stalled"},
+		{"a paused job owes what lost events hide", "shard/load.go", "s.excusePaused()", "", "(not_done|overdue) is false"},
+		{"a delayed run that is replaced stalls its job", "jobstate/owed.go", "if replaced && ev.Trigger", "if false && ev.Trigger", "stalled is false"},
 		{"a hold lets retries start", "admission/rules.go", "&& !r.Takeover", "&& !r.Retry", "starts during a hold"},
 		{"a forgotten hold is not late", "health/hold.go", "HoldForgottenAfter = time.Hour", "HoldForgottenAfter = 1000 * time.Hour", "not told of the hold"},
 		{"an old backfill hides a failure", "jobstate/results.go", "r.Succeeded() && !r.Repeat", "r.Succeeded()", "a failure is hidden"},

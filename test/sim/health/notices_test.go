@@ -46,7 +46,7 @@ func (w *world) judgeNotice(f *facts, n *run.Notice) {
 		wantsFailures := aboutFailure(n.When) && slices.ContainsFunc(rule.When, aboutFailure)
 		w.must(wants(rule, n.When) || wantsFailures, f, "%s does not want %s", target, n.When)
 
-		change := latest(f.edited, f.mutes.lastEnd(w.now), w.tookOver)
+		change := latest(f.edited, w.suspends.endOf(f.mutes.lastEnd(w.now)), w.tookOver)
 		knows := f.got(target, func(old sentNotice) bool { return !old.resolved && !old.takenBack && sameSubject(old.Notice, n) })
 		tooSoon := f.got(target, func(old sentNotice) bool {
 			return old.When == n.When && old.At.After(change) && w.now.Sub(old.At) < rule.Every
@@ -197,7 +197,7 @@ func (w *world) judgeWaits(f *facts, rule *job.Notify) {
 		expect(job.WhenSkipped, f.def.Overlap == job.OverlapSkip && len(f.duesAfter(latest(dues[0], f.edited))) >= 3, begin())
 	}
 	// The shard has just come back, and catch_up gives up what no worker had been given.
-	for _, due := range f.duesAfter(w.rested.Add(lead)) {
+	for _, due := range f.duesAfter(latest(w.rested.Add(lead), w.lostEvents)) {
 		lost := w.now.Sub(due) > time.Minute && f.def.CatchUp.Policy == job.CatchUpNone && f.owes(due, w.now)
 		expect(job.WhenMissed, lost && w.tookOver.Equal(w.now), w.now)
 	}

@@ -98,7 +98,7 @@ func (w *world) blocksDueTime(f *facts, took time.Duration) bool {
 // or an earlier command may be in their way.
 func (w *world) startsNothing(f *facts, took time.Duration) bool {
 	ended := f.lastEnd((*command).hasResult)
-	dues := f.duesAfter(latest(f.lastStart(), ended, f.asked, f.pauses.lastEnd(w.now), w.outages.lastEnd(w.now), w.drains.lastEnd(w.now)))
+	dues := f.duesAfter(latest(f.lastStart(), ended, f.asked, f.corrected, f.pauses.lastEnd(w.now), w.outages.lastEnd(w.now), w.drains.lastEnd(w.now)))
 	return len(f.def.Needs) == 0 && len(dues) > 1 && w.now.Sub(dues[1]) > f.def.StartDeadline+f.patience(took)
 }
 

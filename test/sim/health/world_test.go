@@ -54,8 +54,10 @@ type world struct {
 	stalls [3]int
 	// tookOver is when the shard got its owner, and rested when the judge last found it with nothing to do.
 	tookOver, rested time.Time
-	requests         int
-	ids              map[string]bool // of all notices
+	// lostEvents is when an owner last found that events were gone. Nobody knows whether the due times before were missed.
+	lostEvents time.Time
+	requests   int
+	ids        map[string]bool // of all notices
 	// onNotice replaces the judge and the trace, for a history that is too long for them.
 	onNotice func(*run.Notice)
 }

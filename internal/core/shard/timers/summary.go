@@ -103,7 +103,7 @@ func (ts *Timers) timerSummary(j *store.Job, now time.Time) jobstate.TimerState 
 	st.Pending, st.Parked = ts.tableOf(j).Pending(), ts.parked[j.Name].Len()
 	st.Next = ts.firstTimerDue(j).UTC()
 	old := j.State.Timers
-	stillLate := old.Late > 0 && st.Pending == old.Pending && !st.Next.After(old.Next) // even if the clock is behind now
+	stillLate := old.Late > 0 && st.Pending <= old.Pending && !st.Next.After(old.Next) // even if the clock is behind now
 	isDue := stillLate || !st.Next.After(now)
 	if st.Pending > 0 && isDue {
 		st.Waits = cmp.Or(ts.waits[j.Name], st.Waits)
