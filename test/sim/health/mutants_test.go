@@ -14,7 +14,7 @@ type mutant struct{ name, file, right, wrong, complaint string }
 
 func mutants() []mutant {
 	return []mutant{
-		{"a hung job looks fine", "health/stall.go", "if !c.stalled(c.now) {", "if true {", "looks fine|not told of stalled"},
+		{"a hung job looks fine", "health/stall.go", "if j.Pause() != NotPaused {", "if true {", "looks fine|not told of stalled"},
 		{"a slow job is stalled", "health/stall.go", "usual := j.usual()", "usual := usualTime{}", "stalled is false"},
 		{"a hang on one host looks fine", "health/stall_run.go", "if !a.IsChild() || a.Trigger", "if true || a.Trigger", "looks fine|not told of stalled"},
 		{"expected_duration does not limit a run", "health/stall_run.go", "max(hungExpectedFactor*", "max(1000*", "looks fine|not told of stalled"},
