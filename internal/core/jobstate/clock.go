@@ -52,10 +52,9 @@ const (
 )
 
 // The bounds of Clock, which is part of the one record that holds a job's state. Beyond MaxUnstartedPeriods, the shortest
-// period stays skipped. It has room for all runs that may wait for a dependency, because their skips are not joined
-// after an edit of the schedule. Beyond MaxReopenedPeriods, further runs wait for their time on their queue.
+// period stays skipped. Beyond MaxReopenedPeriods, further runs wait for their time on their queue.
 const (
-	MaxUnstartedPeriods = 128
+	MaxUnstartedPeriods = 16
 	MaxReopenedPeriods  = 200
 )
 
