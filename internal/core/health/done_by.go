@@ -87,6 +87,9 @@ func (j Job) NotePassedOver(dues run.Range) (stateChanged bool) {
 	if end := j.State.Holds.PausedUntil; !j.Def.Paused {
 		dues.To = instant.Sooner(dues.To, end)
 	}
+	if dues.To.Before(dues.From) {
+		return false
+	}
 	return j.excuse(dues)
 }
 

@@ -52,7 +52,7 @@ const (
 )
 
 // The bounds of Clock, which is part of the one record that holds a job's state. Beyond MaxUnstartedPeriods, the shortest
-// period stays skipped. Beyond MaxReopenedPeriods, further runs wait for their time on their queue.
+// period stays skipped. Beyond MaxReopenedPeriods, further runs wait for their time on their queue. Release 0.9 refuses more of either.
 const (
 	MaxUnstartedPeriods = 16
 	MaxReopenedPeriods  = 200

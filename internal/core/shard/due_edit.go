@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/shard/runs"
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
+	"github.com/belfry-cron/belfry/internal/core/wallclock"
 )
 
 // appliesFrom returns the time from which a definition applies. That is when it was written, however late the
@@ -189,10 +190,17 @@ func (dt *dueTimes) noteNewDueTimes(j *store.Job, old store.Definition, since ti
 
 // noteRescheduled records that the schedule of j has replaced old at an instant, if they differ.
 func (dt *dueTimes) noteRescheduled(j *store.Job, old *schedule.Schedule, at time.Time) {
-	if l := j.State.Links; l != nil && old != nil && job.TimingOf(old) != job.TimingOf(j.Schedule) {
+	if job.TimingOf(old) == job.TimingOf(j.Schedule) {
+		return
+	}
+	if l := j.State.Links; l != nil && old != nil {
 		l.Results = l.Results.Reschedule(needs.DueTimes{Schedule: old, Except: j.Exclusions}, dt.store.Config.Limits.Results)
 	}
-	if len(j.State.Recent)+len(j.State.Active)+len(j.State.Deferred) > 0 && job.TimingOf(old) != job.TimingOf(j.Schedule) {
+	j.Earlier = nil
+	if j.State.HasWaiting() {
+		j.Earlier = &wallclock.EarlierSchedule{Times: old, From: j.State.Rescheduled, To: at}
+	}
+	if len(j.State.Recent)+len(j.State.Active)+len(j.State.Deferred) > 0 {
 		j.State.Rescheduled = at.UTC()
 	}
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
-	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/wallclock"
 )
@@ -78,18 +77,29 @@ func TestDeletedJobIsCorrectedAfterARestart(t *testing.T) {
 	require.Len(t, restarted.Correct(noon.Add(time.Hour)), 1)
 }
 
-// The schedule under which the runs were made is no longer known, so their skips cannot be joined.
-func TestSkipsOfAllWaitingRunsAreReopenedAfterAnEdit(t *testing.T) {
+// A state has no room for a period for each run that has waited for a dependency.
+func TestSkipsAreJoinedByTheScheduleThatHasMadeTheirRuns(t *testing.T) {
 	noon := time.Date(2026, 6, 10, 12, 0, 0, 0, time.UTC)
-	wrong, waiting := noon.Add(8*time.Hour), needs.DefaultLimits().Waiting
+	wrong := noon.Add(8 * time.Hour)
+	old, _, err := job.NewCompiler().DueTimes(&job.Job{Name: "a", Schedule: "* * * * *"})
+	require.NoError(t, err)
 	st := &jobstate.JobState{Through: wrong, Rescheduled: wrong, Clock: jobstate.Clock{CaughtUp: wrong}}
-	j := wallclock.Job{State: st, Seen: &wallclock.Evidence{BackFrom: wrong}}
-	for i := range waiting {
-		due := noon.Add(time.Duration(i+1) * time.Minute)
+	j := wallclock.Job{State: st, Earlier: &wallclock.EarlierSchedule{Times: old, To: wrong}}
+	skip := func(minute int) {
+		due := noon.Add(time.Duration(minute) * time.Minute)
 		j.NoteSkip(&run.Event{Run: run.NewID("a", due, ""), Due: due, Reason: run.ReasonUpstreamSkipped}, wrong)
 	}
 
-	require.Len(t, j.Correct(noon), waiting)
+	for minute := range 100 {
+		skip(minute)
+	}
+	require.Len(t, st.Clock.Unstarted, 1)
+	require.Equal(t, 99*time.Minute, st.Clock.Unstarted[0].Length())
+
+	backfilled := noon.Add(99*time.Minute + 30*time.Second)
+	j.NoteRepeat(run.Range{From: backfilled, To: backfilled})
+	skip(100)
+	require.Len(t, st.Clock.Unstarted, 2, "the backfilled time would be reopened")
 }
 
 // A machine that is suspended after a correction looks as if it undid that correction.

@@ -17,6 +17,8 @@ type Job struct {
 	State *jobstate.JobState
 	// Schedule is nil if the job has no due times, or is deleted.
 	Schedule *schedule.Schedule
+	// Earlier is nil unless runs were waiting when the schedule last changed.
+	Earlier *EarlierSchedule
 	// Paused says that a request or the definition pauses the job, and PausedUntil when that ends by itself.
 	Paused      bool
 	PausedUntil time.Time
@@ -24,6 +26,13 @@ type Job struct {
 	Seen *Evidence
 	// AcceptedAt is when an operator has last accepted the shard's time, or zero.
 	AcceptedAt time.Time
+}
+
+// EarlierSchedule has made all runs that are due between two instants. If they are skipped one by one after an
+// edit, only that schedule can tell that they are adjacent.
+type EarlierSchedule struct {
+	Times    *schedule.Schedule
+	From, To time.Time
 }
 
 // NoteCatchUp is called before the due times from first on are decided as missed.
@@ -155,6 +164,9 @@ func (j Job) NoteRepeat(dues run.Range) {
 	if dues.To.Before(dues.From) {
 		return
 	}
+	if j.Earlier != nil { // they may lie between its due times
+		j.Earlier.To = time.Time{}
+	}
 	var kept []jobstate.Period
 	for _, p := range j.State.Clock.Unstarted {
 		before, after := p, p
@@ -193,19 +205,32 @@ func (j Job) joined(all []jobstate.Period, p jobstate.Period) (joined []jobstate
 	return append(joined, p)
 }
 
-// adjacent reports whether two periods are alike, and no due time is between them. An earlier schedule may have had some.
+// adjacent reports whether two periods are alike, and no due time is between them.
 func (j Job) adjacent(earlier, later jobstate.Period) bool {
 	alike := earlier.Skipped && later.Skipped && earlier.Cause == later.Cause && later.At.Sub(earlier.At).Abs() < jobstate.ClockSettles
-	// An edit in a wrong future says nothing about a period that was reopened after it.
-	reopenedSince := j.State.Floor.Before(earlier.To) && slices.ContainsFunc(j.State.Clock.Reopened, func(p jobstate.Period) bool {
-		return p.Contains(earlier.To) && p.Contains(later.From)
-	})
-	sameSchedule := reopenedSince || j.State.Rescheduled.Before(earlier.To)
-	if !alike || j.Schedule == nil || !sameSchedule {
+	times := j.scheduleBetween(earlier.To, later.From)
+	if !alike || times == nil {
 		return false
 	}
-	next, ok := j.Schedule.Next(earlier.To)
+	next, ok := times.Next(earlier.To)
 	return ok && next.Equal(later.From)
+}
+
+// scheduleBetween returns the only schedule that has applied between two instants, or nil if that is not known.
+func (j Job) scheduleBetween(from, to time.Time) *schedule.Schedule {
+	st, e := j.State, j.Earlier
+	// An edit in a wrong future says nothing about a period that was reopened after it.
+	reopenedSince := st.Floor.Before(from) && slices.ContainsFunc(st.Clock.Reopened, func(p jobstate.Period) bool {
+		return p.Contains(from) && p.Contains(to)
+	})
+	neverSetBack := st.Clock.Reached.IsZero()
+	switch {
+	case reopenedSince, st.Rescheduled.Before(from):
+		return j.Schedule
+	case e != nil && neverSetBack && e.From.Before(from) && to.Before(e.To):
+		return e.Times
+	}
+	return nil
 }
 
 func without(all []jobstate.Period, unwanted func(jobstate.Period) bool) []jobstate.Period {

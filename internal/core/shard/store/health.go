@@ -20,7 +20,7 @@ func (s *Store) Health(j *Job) health.Job {
 
 // Clock returns j as package wallclock needs it.
 func (s *Store) Clock(j *Job) wallclock.Job {
-	c := wallclock.Job{State: j.State, Schedule: j.Schedule, Seen: &s.ClockSeen, AcceptedAt: s.ClockAcceptedAt}
+	c := wallclock.Job{State: j.State, Schedule: j.Schedule, Earlier: j.Earlier, Seen: &s.ClockSeen, AcceptedAt: s.ClockAcceptedAt}
 	if j.Def != nil {
 		c.Paused, c.PausedUntil = j.Paused(), j.PausedUntil()
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
+	"github.com/belfry-cron/belfry/internal/core/wallclock"
 )
 
 // Job is one job of the shard: its definition, if it has one, and its
@@ -19,6 +20,8 @@ type Job struct {
 	// packed is the state as it was when it was last closed.
 	State  *jobstate.JobState
 	packed packedState
+	// Earlier is only in memory, because the runs that need it are usually skipped within seconds.
+	Earlier *wallclock.EarlierSchedule
 	// Wake is when the job has something to decide, zero if never. index is its
 	// place in the heap of wakes, -1 if it is not there.
 	Wake  UnixNano
