@@ -166,6 +166,10 @@ func (rp *reports) answerClaim(j *store.Job, a *jobstate.Active, ev *run.Event, 
 // did not start it.
 func (rp *reports) returned(j *store.Job, a *jobstate.Active, ev run.Event, now time.Time) {
 	if a.Recalled() {
+		// The worker had not seen the recall yet. Without the hop, workers would return the run once too often.
+		if ev.Reason == run.ReasonNoSlot {
+			a.Hops++
+		}
 		rp.dropped(j, a, a.Recall, now)
 		return
 	}

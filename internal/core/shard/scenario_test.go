@@ -62,6 +62,7 @@ import (
 //	asleep TIME | once TIME              nobody decides until then; one step
 //	boot TIME                            a takeover by a new process, which has seen no jump
 //	accept_clock TIME | clock_wait       an operator accepts that time; which jobs wait for the clock
+//	moved                                a planned move began a minute ago, and ends in five
 //	stop | expire                        the owner saves the shard; Kafka deletes all events
 //	takeover [compacted] [aside=JOB]     built again from what was committed
 //	state JOB | timers JOB | wake        asked for, printed; also late_starts
@@ -227,6 +228,8 @@ func (p *player) play() {
 		p.inFlight, p.holding = nil, false
 	case "restored":
 		p.core.SetGaps(run.Gaps{{To: p.now, Reason: run.ReasonRestored}})
+	case "moved":
+		p.core.SetGaps(run.Gaps{{From: p.now.Add(-time.Minute), To: p.now.Add(5 * time.Minute), Reason: run.GapMoving, NothingRan: true}})
 	case "tear":
 		p.tearing = true
 	case "takeover":

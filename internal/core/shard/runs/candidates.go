@@ -124,7 +124,11 @@ func (rs *Runs) candidate(j *store.Job, a *jobstate.Active, facts jobFacts, now 
 		Due:      a.Due,
 		Ready:    cmp.Or(root.Ready, a.Due),
 		Planned:  a.NotBefore,
-		Stranded: instant.Latest(a.Stranded, rs.store.Gaps.EndOfMove(a.Due)),
+		Stranded: a.Stranded,
+	}
+	// A held run would not have started without the move either. If the move kept it, all of them would start when the hold ends.
+	if !a.Reason.Is(run.ReasonHeld) {
+		r.Stranded = instant.Latest(a.Stranded, rs.store.Gaps.EndOfMove(a.Due))
 	}
 	r.DueInOutage = r.Origin.Rights().Expires && a.Due.Before(rs.store.Outage.ResumedAt)
 	if !r.Retry {
@@ -231,7 +235,7 @@ func (rs *Runs) withNeeds(j *store.Job, w *jobstate.Waiting, facts jobFacts, now
 		r.Reason = run.ReasonBlackout
 	}
 	if w.Held != "" && p == phase.Waiting {
-		r.Reason, r.Stranded = w.Held, instant.Latest(r.Stranded, w.Stranded)
+		r.Reason, r.Stranded = w.Held, w.Stranded
 	}
 	// The clock of a caught-up run starts at its due time, unless its needs have delayed it.
 	delayed := j.Follows() || r.Ready.Sub(w.Since) > admission.Grace || r.Ready.Sub(w.Due) >= rs.AdmissionJob(j).Window()
