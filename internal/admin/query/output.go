@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
@@ -52,7 +53,7 @@ func (t *Topics) readOutput(ctx context.Context, f admin.RunRef, o *output) erro
 	name := t.Names.Output(f.Cluster)
 	all, err := t.offsetsAt(ctx, name, nil, cmp.Or(f.Output.EnqueuedAt, f.Due).Add(-beforeDue))
 	if err != nil {
-		return err
+		return unlessRetired(err)
 	}
 	take := t.counted(name, func(r *kgo.Record) error {
 		err := o.take(r)
@@ -85,9 +86,18 @@ func (t *Topics) followOutput(ctx context.Context, f admin.RunRef, o *output) er
 	name := t.Names.Output(f.Cluster)
 	from, err := t.offsetsAt(ctx, name, nil, f.Due.Add(-beforeDue))
 	if err != nil {
-		return err
+		return unlessRetired(err)
 	}
 	return fetch.Follow(ctx, t.Kafka, name, from, fetch.ReadCommitted, o.take)
+}
+
+// unlessRetired returns nil if err says that an output topic does not exist. The runs of a retired
+// cluster are still listed after its topics were deleted, and their output is then as good as expired.
+func unlessRetired(err error) error {
+	if kafka.Classify(err) == kafka.ClassTopicGone {
+		return nil
+	}
+	return err
 }
 
 // output selects the output of a run from an output topic.
