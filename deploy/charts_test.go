@@ -122,6 +122,7 @@ func TestValuesThatCannotWork(t *testing.T) {
 		"pools.a.queue=fast":                                                       "queue",
 		"pools.b.cluster=b":                                                        "replicas",
 		"pools.a.isolation=root":                                                   "isolation",
+		"kafka.maxRequestBytes=1000000":                                            "maxRequestBytes",
 		"topics.shards=many":                                                       "shards",
 		"jobs.hosts=x":                                                             "'hosts' does not match pattern",
 		"pools=null":                                                               "pools",

@@ -82,7 +82,7 @@ func (f *Facts) standby() (all []problem) {
 	case s.Copy == nil:
 		return []problem{{
 			"this Kafka is marked passive, because the jobs have moved to " + s.Move.To,
-			`connect to that Kafka with --brokers. To bring the jobs back here instead, use "belfry move", or "belfry recover" if it is lost; see docs/operating/recovery.md`,
+			`connect to that Kafka with --brokers and --prefix. To bring the jobs back here instead, use "belfry move", or "belfry recover" if it is lost; see docs/operating/recovery.md`,
 		}}
 	case f.copyLag() > maxCopyLag:
 		all = append(all, problem{

@@ -45,6 +45,9 @@ func (c *HealthCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	ctx, cancel := context.WithTimeout(ctx, healthLimit)
 	defer cancel()
 	a, err := fetchHealth(ctx, "http://"+net.JoinHostPort(host, port), c.Live)
+	if errors.Is(err, errUnreachable) {
+		err = fmt.Errorf("%w; check that it is running with this --metrics-addr", err)
+	}
 	if err != nil {
 		return cmdutil.WithExitCode(cmdutil.ExitFailed, err)
 	}
@@ -61,6 +64,8 @@ func (c *HealthCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	return nil
 }
 
+var errUnreachable = errors.New("cannot reach the process")
+
 // fetchHealth returns the answer of the role at a base URL. With live, the answer has no
 // reasons.
 func fetchHealth(ctx context.Context, base string, live bool) (readiness.Answer, error) {
@@ -75,7 +80,7 @@ func fetchHealth(ctx context.Context, base string, live bool) (readiness.Answer,
 	}
 	response, err := new(http.Client).Do(request)
 	if err != nil {
-		return readiness.Answer{}, fmt.Errorf("cannot reach the process; check that it is running with this --metrics-addr: %w", err)
+		return readiness.Answer{}, fmt.Errorf("%w: %w", errUnreachable, err)
 	}
 	body, err := io.ReadAll(io.LimitReader(response.Body, 1<<20))
 	if err := errors.Join(err, response.Body.Close()); err != nil {

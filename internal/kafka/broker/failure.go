@@ -13,6 +13,9 @@ import (
 // ErrDiskFailed means that the broker has stopped after a failed write or sync.
 var ErrDiskFailed = errors.New("the disk of the data folder has failed")
 
+// errDiskFull takes its place if there was no space for the write.
+var errDiskFull = errors.New("the disk of the data folder is full")
+
 // diskFailure keeps the first failed write or sync. Linux drops the data of a failed sync and reports that
 // only once, so a second sync would succeed without it. From then on the broker writes and answers
 // nothing, and the next start repairs the folder as after a power cut.
@@ -24,9 +27,13 @@ type diskFailure struct {
 
 func (f *diskFailure) set(cause error) {
 	f.once.Do(func() {
+		what, remedy := ErrDiskFailed, "Check the disk"
+		if lacksSpace(cause) { // the broker waits for space, but not once it has been told to stop
+			what, remedy = errDiskFull, "Free some space"
+		}
 		// A wrapped errno would pass for an error of the network.
-		f.cause = fmt.Errorf("%w: %s\nBelfry has stopped to protect its data. Check the disk, then start it again. The start repairs the folder",
-			ErrDiskFailed, cause.Error())
+		f.cause = fmt.Errorf("%w: %s\nBelfry has stopped to protect its data. %s, then start it again. The start repairs the folder",
+			what, cause.Error(), remedy)
 		close(f.failed)
 	})
 }
@@ -81,5 +88,5 @@ func lacksDescriptors(err error) bool {
 // Failed is closed when the broker has stopped because of its disk. Err then says why.
 func (b *Broker) Failed() <-chan struct{} { return b.failure.failed }
 
-// Err returns nil, or an error that wraps ErrDiskFailed.
+// Err returns nil, or why the broker has stopped.
 func (b *Broker) Err() error { return b.failure.err() }

@@ -22,6 +22,17 @@ import (
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )
 
+func TestAFullDiskIsNotCalledFailed(t *testing.T) {
+	for errno, want := range map[syscall.Errno]string{
+		syscall.ENOSPC: "(?s)data folder is full.*Free some space",
+		syscall.EIO:    "(?s)data folder has failed.*Check the disk",
+	} {
+		f := diskFailure{failed: make(chan struct{})}
+		f.set(&os.PathError{Op: "write", Path: "meta.json.tmp", Err: errno})
+		require.Regexp(t, want, f.err().Error())
+	}
+}
+
 // TestNthCallFails fails one write, sync or rename of a broker that repairs a crash, commits and cleans.
 // BELFRY_FAILURES is how many of each kind are tried.
 func TestNthCallFails(t *testing.T) {

@@ -66,14 +66,14 @@ func (a *Admin) Produce(ctx context.Context, with Producer, records []*kgo.Recor
 		case result := <-results:
 			// A transactional client has a limit of its own, and another call may give up a shared batch.
 			if errors.Is(result.Err, kgo.ErrRecordTimeout) || errors.Is(result.Err, context.Canceled) && ctx.Err() == nil {
-				return nil, a.stall(ctx, result.Record.Topic, acked)
+				return nil, a.stall(ctx, result.Record.Topic, acked, records)
 			}
 			if result.Err != nil {
 				return result.Record, result.Err
 			}
 			left, acked = left-1, time.Now()
 		case <-probe.C:
-			stall := a.stall(ctx, records[len(records)-1].Topic, acked)
+			stall := a.stall(ctx, records[len(records)-1].Topic, acked, records)
 			hopeless := stall.DiskFull || stall.Waited >= txn.MaxStall
 			if len(results) == 0 && hopeless {
 				cancel()
@@ -104,7 +104,8 @@ func drain(results <-chan kgo.ProduceResult, n int) {
 }
 
 // stall looks for the reason why no record for a topic was acknowledged since the given time.
-func (a *Admin) stall(ctx context.Context, name string, since time.Time) *StallError {
+// sent has all records of the write.
+func (a *Admin) stall(ctx context.Context, name string, since time.Time, sent []*kgo.Record) *StallError {
 	waited := time.Since(since).Round(time.Second)
 	ctx, cancel := context.WithTimeout(ctx, stallProbe)
 	defer cancel()
@@ -116,9 +117,23 @@ func (a *Admin) stall(ctx context.Context, name string, since time.Time) *StallE
 	case err != nil:
 		cause = "the brokers do not answer"
 	case cause == "":
-		cause = "a broker is down or overloaded"
+		cause = guessCause(sent)
 	}
 	return &StallError{Cause: cause, Waited: waited}
+}
+
+// guessCause says why brokers that look healthy may not acknowledge the records. Event Hubs closes the
+// connection without an error if a request has more than a megabyte.
+func guessCause(records []*kgo.Record) string {
+	const smallestLimit = 1_000_000
+	size := 0
+	for _, r := range records {
+		size += len(r.Key) + len(r.Value)
+	}
+	if size > smallestLimit {
+		return "a broker is down or overloaded, or it limits the size of requests (see --max-request-bytes)"
+	}
+	return "a broker is down or overloaded"
 }
 
 // fullDisk describes a disk of a broker that has no room, or returns "". all says that no disk
