@@ -90,7 +90,7 @@ func Import(ctx context.Context, o ImportOptions, records []*kgo.Record, states 
 	mark := &kgo.Record{Topic: o.Names.State(), Key: []byte(o.markKey())}
 	return transact(ctx, producer, func() error {
 		cl := producer.Client()
-		if err := cl.ProduceSync(ctx, append(slices.Clone(records), mark)...).FirstErr(); err != nil {
+		if err := produce(ctx, cl, o.Names, append(slices.Clone(records), mark)...); err != nil {
 			return fmt.Errorf("writing the jobs and tokens: %w", err)
 		}
 		return o.WriteStates(ctx, cl, states)

@@ -217,7 +217,7 @@ func (m *move) copyOutput(ctx context.Context) error {
 func (m *move) newCopy(ctx context.Context) (Copy, error) {
 	// A delivery timeout would count from the old times of the records.
 	producer, err := txn.Open(ctx, m.to.Kafka, m.to.Names.Prefix+"scheduler.move", kgo.TransactionTimeout(txn.ShardTimeout), kgo.RecordDeliveryTimeout(0))
-	return Copy{From: m.from.Kafka, To: m.to.Kafka, Producer: producer, Source: m.fromID, Read: m.read, Skip: m.isThere}, err
+	return Copy{From: m.from.Kafka, To: m.to.Kafka, ToNames: m.to.Names, Producer: producer, Source: m.fromID, Read: m.read, Skip: m.isThere}, err
 }
 
 // copyTopics copies those of the topics that the source has. ofCluster, unless it is nil, names one more for each cluster.

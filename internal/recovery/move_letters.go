@@ -59,7 +59,7 @@ func (m *move) closeLetters(ctx context.Context) error {
 		}
 		records = append(records, &kgo.Record{Topic: m.to.Names.Dead(), Key: []byte(l.ID), Value: value})
 	}
-	if err := m.to.Client.ProduceSync(ctx, records...).FirstErr(); err != nil {
+	if err := produce(ctx, m.to.Client, m.to.Names, records...); err != nil {
 		return fmt.Errorf("closing the copied dead letters: %w", err)
 	}
 	return nil

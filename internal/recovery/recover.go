@@ -144,7 +144,7 @@ func (r *recoverer) copyAllButJobs(ctx context.Context, requests []*kgo.Record) 
 	for _, request := range requests {
 		copies = append(copies, &kgo.Record{Topic: r.to.Names.Timers(), Key: request.Key, Value: request.Value})
 	}
-	return r.to.Client.ProduceSync(ctx, copies...).FirstErr()
+	return produce(ctx, r.to.Client, r.to.Names, copies...)
 }
 
 func (r *recoverer) importRecovery(ctx context.Context, v *MirrorReport, records []*kgo.Record) error {

@@ -153,7 +153,7 @@ func (r *shardReset) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := r.cl.ProduceSync(ctx, append(ends, r.reconcile()...)...).FirstErr(); err != nil {
+	if err := produce(ctx, r.cl, r.Names, append(ends, r.reconcile()...)...); err != nil {
 		return err
 	}
 	if r.Cause != CauseMoved { // that gap has no end yet; see AddGap
@@ -458,7 +458,7 @@ func (r *shardReset) write(ctx context.Context) error {
 	}
 	own := r.recordOf(r.Names.State(), topic.ShardKey, value)
 	own.Headers = r.origin.Headers()
-	return r.cl.ProduceSync(ctx, append(records, own)...).FirstErr()
+	return produce(ctx, r.cl, r.Names, append(records, own)...)
 }
 
 // skipQueues moves the workers' groups to the ends of their queues.

@@ -191,5 +191,5 @@ func (s *Salvaged) revokeTokens(ctx context.Context, o kafka.Options, cl *kgo.Cl
 		s.RevokedTokens = append(s.RevokedTokens, id)
 		tombstones = append(tombstones, &kgo.Record{Topic: names.Access(), Key: []byte(id)})
 	}
-	return cl.ProduceSync(ctx, tombstones...).FirstErr()
+	return produce(ctx, cl, names, tombstones...)
 }

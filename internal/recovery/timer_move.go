@@ -1,7 +1,6 @@
 package recovery
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -36,26 +35,30 @@ func (c *TimerCopy) CopyTimers(ctx context.Context) error {
 	if _, err := topicadmin.NewAdmin(c.Target, c.To).EnsureTopics(ctx, nil, 0, topicadmin.EnsureOptions{Timers: true}); err != nil {
 		return err
 	}
-	written := kgo.AbortingFirstErrPromise(c.Target)
-	write := func(key, value []byte) {
-		if name, ok := topic.TimerStateJob(string(key)); ok {
-			c.Target.Produce(ctx, &kgo.Record{Topic: c.To.TimerState(), Partition: topic.Partition(name, c.ToShards), Key: key, Value: value}, written.Promise())
+	target := chunkWriter{cl: c.Target, names: c.To}
+	write := func(key, value []byte) error {
+		name, isTimer := topic.TimerStateJob(string(key))
+		if !isTimer {
+			return nil
 		}
+		return target.add(ctx, &kgo.Record{Topic: c.To.TimerState(), Partition: topic.Partition(name, c.ToShards), Key: key, Value: value})
 	}
 	// Delete the timers that an earlier or interrupted move left on the target: the source may have fired them since.
 	_, err := fetch.ReadRange(ctx, c.Target, c.To.TimerState(), fetch.Range{}, func(r *kgo.Record) error {
-		if r.Value != nil {
-			write(r.Key, nil)
+		if r.Value == nil {
+			return nil
 		}
-		return nil
+		return write(r.Key, nil)
 	})
 	if err == nil {
 		_, err = fetch.ReadRange(ctx, c.Source, c.From.TimerState(), fetch.Range{}, func(r *kgo.Record) error {
-			write(r.Key, r.Value)
-			return nil
+			return write(r.Key, r.Value)
 		})
 	}
-	if err = cmp.Or(err, written.Err()); err != nil {
+	if err == nil {
+		err = target.flush(ctx)
+	}
+	if err != nil {
 		return fmt.Errorf("copying the timers: %w", err)
 	}
 	return nil
@@ -100,12 +103,13 @@ func (c *TimerCopy) markForwarded(ctx context.Context, until time.Time) error {
 			Topic: c.From.TimerState(), Partition: number, Key: []byte(forwardedKey), Value: until.UTC().AppendFormat(nil, time.RFC3339Nano),
 		})
 	}
-	return c.Source.ProduceSync(ctx, marks...).FirstErr()
+	return produce(ctx, c.Source, c.From, marks...)
 }
 
 // forward reads the requests as the shard would.
 func (c *TimerCopy) forward(ctx context.Context, number int32, inbox *timer.Inbox) (n int, err error) {
-	from, written := map[int32]int64{0: 0}, kgo.AbortingFirstErrPromise(c.Target)
+	target := chunkWriter{cl: c.Target, names: c.To}
+	from := map[int32]int64{0: 0}
 	for p, position := range inbox.Cursor() {
 		from[p] = position.From
 	}
@@ -121,15 +125,18 @@ func (c *TimerCopy) forward(ctx context.Context, number int32, inbox *timer.Inbo
 		for p, next := range poller.Next() {
 			inbox.Read(p, next)
 		}
-		for ; !inbox.Empty(); n++ {
+		for ; err == nil && !inbox.Empty(); n++ {
 			original := inbox.Pop().Letter
-			c.Target.Produce(ctx, &kgo.Record{Topic: c.To.Timers(), Key: original.Key, Value: original.Value}, written.Promise())
+			err = target.add(ctx, &kgo.Record{Topic: c.To.Timers(), Key: original.Key, Value: original.Value})
 		}
 	}
 	if err == nil {
 		_, err = poller.AsOf(ctx)
 	}
-	return n, cmp.Or(err, written.Err())
+	if err == nil {
+		err = target.flush(ctx)
+	}
+	return n, err
 }
 
 func (c *TimerCopy) writeCursor(ctx context.Context, number int32, cursor timer.Cursor, origin metadata.Origin) (err error) {
@@ -140,5 +147,5 @@ func (c *TimerCopy) writeCursor(ctx context.Context, number int32, cursor timer.
 	if err != nil {
 		return err
 	}
-	return c.Source.ProduceSync(ctx, r).FirstErr()
+	return produce(ctx, c.Source, c.From, r)
 }

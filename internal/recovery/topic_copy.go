@@ -40,6 +40,7 @@ func MovedFrom(r *kgo.Record, source string) bool {
 type Copy struct {
 	From, To           kafka.Options
 	FromTopic, ToTopic string
+	ToNames            topic.Names
 	// Producer writes to To. Repetitions must use the same ID and the same Source.
 	Producer *txn.Producer
 	Source   string
@@ -132,7 +133,7 @@ func (c *Copy) commit(ctx context.Context, records []*kgo.Record) error {
 	ctx, cancel := context.WithTimeout(ctx, txn.ShardTimeout)
 	defer cancel()
 	return transact(ctx, c.Producer, func() error {
-		err := c.Producer.Client().ProduceSync(ctx, records...).FirstErr()
+		err := produce(ctx, c.Producer.Client(), c.ToNames, records...)
 		if err != nil || c.BeforeCommit == nil {
 			return err
 		}
