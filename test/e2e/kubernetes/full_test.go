@@ -26,6 +26,8 @@ func TestFullNode(t *testing.T) {
 	w.kubectl("rollout", "status", "-n", "belfry", "deployment/belfry-server", "--timeout", "1m")
 	w.kubectl("scale", "-n", "belfry", "deployment/belfry-worker-a", "--replicas", "2")
 	w.awaitReady()
+	// A rollout is complete while its surplus pods still drain. They would count as victims of the greedy pod.
+	site.Await(t, 2*time.Minute, "the surplus workers to stop", func() bool { return len(w.pods("worker-a")) == 2 })
 
 	before := w.restarts()
 	w.kubectl("create", "-f", "testdata/greedy.yaml")
