@@ -13,8 +13,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 )
 
 // beforeDue is how long before a run's due time its first records may have been
@@ -94,7 +94,7 @@ func (t *Topics) followOutput(ctx context.Context, f admin.RunRef, o *output) er
 // unlessRetired returns nil if err says that an output topic does not exist. The runs of a retired
 // cluster are still listed after its topics were deleted, and their output is then as good as expired.
 func unlessRetired(err error) error {
-	if kafka.Classify(err) == kafka.ClassTopicGone {
+	if metadata.Missing(err) {
 		return nil
 	}
 	return err
