@@ -45,6 +45,8 @@ type Release struct {
 	Reports bool
 	// Stalls says that it has when: stalled, and with it the clock in a job's state and the event clock_set_back.
 	Stalls bool
+	// NamedHolds says that it has pause --hold, and with it the authors of pauses in the history and the old join files of hosts.
+	NamedHolds bool
 }
 
 // Releases returns all releases, oldest first. Add each new one here.
@@ -59,6 +61,7 @@ func Releases() []Release {
 		{Commit: "011813e8", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true},
 		{Commit: "9735c4ed", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true},
 		{Commit: "144f89ca", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true, Stalls: true},
+		{Commit: "6b867fc8", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true, Stalls: true, NamedHolds: true},
 	}
 }
 
