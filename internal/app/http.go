@@ -96,6 +96,16 @@ func (o *HTTPOptions) basePath() string {
 	return base
 }
 
+// publicPort returns the port in the URLs that people open, which is "" for the default port.
+// Servers behind one proxy have it in common, although they may listen on different ports.
+func (o *HTTPOptions) publicPort(listenPort string) string {
+	u, err := url.Parse(o.PublicURL)
+	if err != nil || u.Host == "" {
+		return listenPort
+	}
+	return u.Port()
+}
+
 // encrypted reports whether people connect with TLS.
 func (o *HTTPOptions) encrypted() bool {
 	return o.CertFile != "" || len(o.Proxies) > 0 && strings.HasPrefix(o.PublicURL, "https:")
@@ -206,6 +216,7 @@ func (n *process) serveHTTP(ctx context.Context, o HTTPOptions, listener net.Lis
 	server := &http.Server{
 		Handler: withBodyTimeout(h), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: maxHeader,
 		BaseContext: func(net.Listener) context.Context { return live },
+		ErrorLog:    slog.NewLogLogger(httpErrors{n.Log.Handler()}, slog.LevelWarn),
 	}
 	// Streams do not end by themselves.
 	server.RegisterOnShutdown(end)
@@ -226,6 +237,23 @@ func (n *process) serveHTTP(ctx context.Context, o HTTPOptions, listener net.Lis
 		<-shut
 		return nil
 	})
+}
+
+// httpErrors logs the messages of net/http, which would otherwise be plain text on standard error.
+type httpErrors struct{ slog.Handler }
+
+// Handle implements slog.Handler. A load balancer's TCP health check ends each connection
+// before the TLS handshake, which is no reason for a warning.
+func (h httpErrors) Handle(ctx context.Context, r slog.Record) error {
+	inHandshake := strings.HasPrefix(r.Message, "http: TLS handshake error")
+	hungUp := strings.HasSuffix(r.Message, "EOF") || strings.HasSuffix(r.Message, syscall.ECONNRESET.Error())
+	if inHandshake && hungUp {
+		r.Level = slog.LevelDebug
+	}
+	if !h.Enabled(ctx, r.Level) {
+		return nil
+	}
+	return h.Handler.Handle(ctx, r)
 }
 
 // bodyLimit is how long a request's body may take. It also ends requests that are

@@ -245,15 +245,19 @@ func (n *process) readOwnWrites(ingester *ingest.Ingester, tokens *auth.Tokens) 
 func (n *process) authenticator(ctx context.Context, o serving, at net.Listener, tokens *auth.Tokens) (*auth.Authenticator, error) {
 	_, port, _ := net.SplitHostPort(at.Addr().String()) // cannot fail
 	g := auth.Options{
-		Key: o.key, Local: o.local, Tokens: tokens, Hosts: o.names(), Proxies: o.Proxies, Encrypted: o.encrypted(), Port: port, Log: n.Log,
+		Key: o.key, Local: o.local, Tokens: tokens, Hosts: o.names(), Proxies: o.Proxies, Encrypted: o.encrypted(), Log: n.Log,
+		Port: o.publicPort(port), ListenPort: port,
 		Kafka: n.writer, Names: n.Names, UnderPath: o.basePath() != "", Rate: o.Rate,
 	}
 	n.roles.start(ctx, "tokens", func(ctx context.Context) error { return g.Tokens.Follow(ctx, n.Kafka, n.Names) })
 	if o.oidc != nil {
 		settings := *o.oidc
 		settings.Log = n.Log
-		provider, err := auth.Discover(ctx, settings)
+		provider, err := auth.NewProvider(settings)
 		if err != nil {
+			return nil, err
+		}
+		if err := provider.Connect(ctx, settings.ClientSecret); err != nil {
 			return nil, err
 		}
 		g.OIDC = provider

@@ -61,8 +61,12 @@ type Options struct {
 	// Encrypted says that people connect with TLS, to this process or to a
 	// proxy.
 	Encrypted bool
-	// Port distinguishes the cookies of several installations on the same host.
+	// Port is the port in people's URLs, or "". It distinguishes the cookies of several
+	// installations on the same host.
 	Port string
+	// ListenPort is the port on which the server listens. Releases up to 0.10 named their
+	// cookies after it, and their sessions stay valid.
+	ListenPort string
 	// UnderPath says that the server is mounted under a path, to which package
 	// basepath limits its cookies.
 	UnderPath bool
@@ -90,6 +94,8 @@ type Logins struct {
 	// OIDC: a link to OIDCPath?next=… with the provider's name.
 	OIDC     bool
 	Provider string
+	// Unavailable: a note instead of that link, because the server has not connected to the provider yet.
+	Unavailable bool
 	// Once: a hint that "belfry open" prints a URL to log in.
 	Once bool
 }
@@ -129,6 +135,7 @@ func (g *Authenticator) Logins() Logins {
 	l := Logins{Token: g.o.Tokens != nil, OIDC: g.o.OIDC != nil, Once: g.o.Local != nil}
 	if l.OIDC {
 		l.Provider = g.o.OIDC.Name()
+		l.Unavailable = g.o.OIDC.connection.Load() == nil
 	}
 	return l
 }

@@ -90,9 +90,7 @@ func (i *issuer) login(t *testing.T, o OIDC) string {
 	w := newWorld(t, Options{})
 	log := slog.New(slog.NewTextHandler(&i.log, nil))
 	o.Issuer, o.ClientID, o.Redirect, o.NameClaim, o.GroupsClaim, o.Log = i.start(t), "belfry", w.server.URL+i.base+CallbackPath, "email", "groups", log
-	found, err := Discover(t.Context(), o)
-	require.NoError(t, err)
-	gate, err := New(Options{Key: make([]byte, keyBytes), OIDC: found, Log: log})
+	gate, err := New(Options{Key: make([]byte, keyBytes), OIDC: connected(t, o), Log: log})
 	require.NoError(t, err)
 	mux := http.NewServeMux()
 	mux.Handle(i.base+"/", basepath.Mount(i.base, gate.Wrap(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -7,7 +7,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"slices"
 	"time"
@@ -19,109 +18,14 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
 
-const (
-	// loginTimeout is how long a person may take to log in at the provider.
-	loginTimeout = 10 * time.Minute
-	// providerTimeout limits requests to the provider.
-	providerTimeout = 15 * time.Second
-	// maxProviderAnswer limits its responses, in bytes.
-	maxProviderAnswer = 1 << 20
-)
+// loginTimeout is how long a person may take to log in at the provider.
+const loginTimeout = 10 * time.Minute
 
-// OIDC contains the settings of the provider.
-type OIDC struct {
-	Issuer, ClientID, ClientSecret string
-	// Redirect is the URL of this server's CallbackPath, as registered at the
-	// provider.
-	Redirect string
-	// NameClaim is the claim with a person's name, such as "email". GroupsClaim
-	// is the one with the groups.
-	NameClaim, GroupsClaim string
-	// Scopes are requested besides "openid". If there are none, Discover chooses them.
-	Scopes []string
-	// Grants are checked in order. The first one that matches a person applies.
-	// People without a match cannot log in.
-	Grants []Grant
-	// AllGrants makes all matching grants apply, not only the first.
-	AllGrants bool
-	Now       func() time.Time // default: time.Now
-	Log       *slog.Logger     // nil discards
+// errUnavailable refuses a login at a provider for which Connect has not succeeded yet.
+var errUnavailable error = &httpError{
+	http.StatusServiceUnavailable,
+	"single sign-on is unavailable, because the server cannot connect to the provider. Try again later, or log in with a token",
 }
-
-// Provider is an OIDC provider whose configuration has been read.
-type Provider struct {
-	o        OIDC
-	provider *oidc.Provider
-	verifier *oidc.IDTokenVerifier
-	oauth    oauth2.Config
-	// addGroups says that logins try groupsScope, which the settings do not name.
-	addGroups bool
-
-	usedStates replayCache // the states of finished logins
-}
-
-// Discover reads the provider's configuration.
-func Discover(ctx context.Context, o OIDC) (*Provider, error) {
-	// The provider keeps this context for reading its keys later, so it must
-	// not end with ctx.
-	kept := context.WithoutCancel(ctx)
-	kept = withProviderClient(kept)
-	p, err := oidc.NewProvider(kept, o.Issuer)
-	if err != nil {
-		return nil, fmt.Errorf("reading the configuration of the OIDC provider %s: %w", o.Issuer, err)
-	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
-	o.warnOfWildcard()
-	scopes, addGroups := o.Scopes, false
-	if len(scopes) == 0 {
-		scopes = []string{"profile", "email"}
-		addGroups = supportsScope(p, groupsScope) && slices.ContainsFunc(o.Grants, func(g Grant) bool { return g.Group != wildcard })
-	}
-	if !slices.Contains(scopes, oidc.ScopeOpenID) {
-		scopes = append([]string{oidc.ScopeOpenID}, scopes...)
-	}
-	return &Provider{
-		o: o, provider: p, addGroups: addGroups,
-		verifier: p.VerifierContext(kept, &oidc.Config{ClientID: o.ClientID, Now: o.Now}),
-		oauth: oauth2.Config{
-			ClientID: o.ClientID, ClientSecret: o.ClientSecret, Endpoint: p.Endpoint(), RedirectURL: o.Redirect, Scopes: scopes,
-		},
-	}, nil
-}
-
-// groupsScope is the scope without which Dex and Okta send no groups. It is not part of
-// the standard, and providers that do not know it may refuse the login.
-const groupsScope = "groups"
-
-// supportsScope reports whether the provider's configuration lists the scope.
-func supportsScope(p *oidc.Provider, scope string) bool {
-	var config struct {
-		Scopes []string `json:"scopes_supported"`
-	}
-	return p.Claims(&config) == nil && slices.Contains(config.Scopes, scope)
-}
-
-// withProviderClient returns a context with the HTTP client for requests to the provider.
-func withProviderClient(ctx context.Context) context.Context {
-	return oidc.ClientContext(ctx, &http.Client{Timeout: providerTimeout, Transport: providerTransport{}})
-}
-
-// providerTransport limits the size of responses, which package oidc reads whole.
-type providerTransport struct{}
-
-// RoundTrip implements http.RoundTripper.
-func (providerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	answer, err := http.DefaultTransport.RoundTrip(r)
-	if err == nil {
-		answer.Body = http.MaxBytesReader(nil, answer.Body, maxProviderAnswer)
-	}
-	return answer, err
-}
-
-// Name returns the name of the provider for people.
-func (p *Provider) Name() string { return p.o.Issuer }
 
 // pendingLogin is an unfinished login, which is stored in a cookie.
 type pendingLogin struct {
@@ -136,7 +40,12 @@ type pendingLogin struct {
 
 // loginOIDC redirects a person to the provider.
 func (g *Authenticator) loginOIDC(w http.ResponseWriter, r *http.Request) {
-	g.redirectToProvider(w, r, localPath(r.URL.Query().Get("next")), g.o.OIDC.addGroups)
+	c := g.o.OIDC.connection.Load()
+	if c == nil {
+		writeError(w, r, errUnavailable)
+		return
+	}
+	g.redirectToProvider(w, r, localPath(r.URL.Query().Get("next")), c.addGroups)
 }
 
 // redirectToProvider begins a login that continues at next.
@@ -156,7 +65,7 @@ func (g *Authenticator) redirectToProvider(w http.ResponseWriter, r *http.Reques
 		return
 	}
 	http.SetCookie(w, g.pendingLoginCookie(value, int(loginTimeout.Seconds())))
-	config := g.o.OIDC.oauth
+	config := g.o.OIDC.connection.Load().oauth
 	if addGroups {
 		config.Scopes = append(slices.Clone(config.Scopes), groupsScope)
 	}
@@ -172,6 +81,10 @@ func (g *Authenticator) pendingLoginCookie(value string, age int) *http.Cookie {
 
 // callback begins a session when the provider has sent a person back.
 func (g *Authenticator) callback(w http.ResponseWriter, r *http.Request) {
+	if g.o.OIDC.connection.Load() == nil {
+		writeError(w, r, errUnavailable)
+		return
+	}
 	from := remoteOf(r)
 	if g.failures.exhausted(from.address, g.o.Now()) {
 		writeError(w, r, g.tooManyFailures())
@@ -233,12 +146,13 @@ func (g *Authenticator) verifyCallback(r *http.Request) (access.Principal, strin
 func (p *Provider) exchange(ctx context.Context, code string, a *pendingLogin) (access.Principal, error) {
 	ctx, cancel := context.WithTimeout(withProviderClient(ctx), providerTimeout)
 	defer cancel()
-	t, err := p.oauth.Exchange(ctx, code, oauth2.VerifierOption(a.Verifier))
+	c := p.connection.Load()
+	t, err := c.oauth.Exchange(ctx, code, oauth2.VerifierOption(a.Verifier))
 	if err != nil {
 		return access.Principal{}, fmt.Errorf("exchanging the code (check --oidc-client and --oidc-secret-file): %w", err)
 	}
 	raw, _ := t.Extra("id_token").(string)
-	id, err := p.verifier.Verify(ctx, raw)
+	id, err := c.verifier.Verify(ctx, raw)
 	if err != nil {
 		return access.Principal{}, fmt.Errorf("checking the ID token: %w", err)
 	}
@@ -259,10 +173,11 @@ func (p *Provider) exchange(ctx context.Context, code string, a *pendingLogin) (
 func (p *Provider) addUserInfo(ctx context.Context, subject string, t *oauth2.Token, claims map[string]any) error {
 	_, named := claims[p.o.NameClaim]
 	_, grouped := claims[p.o.GroupsClaim]
-	if named && grouped || p.provider.UserInfoEndpoint() == "" {
+	provider := p.connection.Load().provider
+	if named && grouped || provider.UserInfoEndpoint() == "" {
 		return nil
 	}
-	info, err := p.provider.UserInfo(ctx, oauth2.StaticTokenSource(t))
+	info, err := provider.UserInfo(ctx, oauth2.StaticTokenSource(t))
 	if err != nil {
 		return fmt.Errorf("requesting the user info: %w", err)
 	}

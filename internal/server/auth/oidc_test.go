@@ -104,9 +104,7 @@ func newProvider(t *testing.T, o OIDC) (*provider, *world) {
 	}
 	w.now = time.Now()
 	o.Now = func() time.Time { return w.now }
-	found, err := Discover(t.Context(), o)
-	require.NoError(t, err)
-	again, err := New(Options{Key: make([]byte, keyBytes), OIDC: found, Now: o.Now, Log: slog.New(slog.DiscardHandler)})
+	again, err := New(Options{Key: make([]byte, keyBytes), OIDC: connected(t, o), Now: o.Now, Log: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
 	w.server.Config.Handler = again.Wrap(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		who := access.Of(r.Context())
@@ -199,12 +197,13 @@ func TestIDTokensAreChecked(t *testing.T) {
 		require.ErrorContains(t, err, why)
 		w.browser.Jar.SetCookies(mustURL(t, w.server.URL), []*http.Cookie{{Name: "belfry-oidc", MaxAge: -1, Path: "/"}})
 	}
-	good := o.verifier
-	o.verifier = o.provider.Verifier(&coreos.Config{ClientID: "belfry", Now: func() time.Time { return time.Now().Add(48 * time.Hour) }})
+	c := o.connection.Load()
+	good := c.verifier
+	c.verifier = c.provider.Verifier(&coreos.Config{ClientID: "belfry", Now: func() time.Time { return time.Now().Add(48 * time.Hour) }})
 	refused("expired")
-	o.verifier = o.provider.Verifier(&coreos.Config{ClientID: "other"})
+	c.verifier = c.provider.Verifier(&coreos.Config{ClientID: "other"})
 	refused("audience")
-	o.verifier = good
+	c.verifier = good
 	refused("another login")
 	p.rotate(t)
 	p.hidden = true
@@ -248,6 +247,7 @@ func TestProviderResponsesAreBounded(t *testing.T) {
 		_, _ = w.Write(make([]byte, 2*maxProviderAnswer))
 	}))
 	defer endless.Close()
-	_, err := Discover(t.Context(), OIDC{Issuer: endless.URL})
-	require.ErrorContains(t, err, "too large")
+	p, err := NewProvider(OIDC{Issuer: endless.URL})
+	require.NoError(t, err)
+	require.ErrorContains(t, p.Connect(t.Context(), ""), "too large")
 }

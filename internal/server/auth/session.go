@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
@@ -50,22 +51,31 @@ type session struct {
 type sessions struct {
 	key       []byte
 	name      string
+	oldName   string // see Options.ListenPort
 	encrypted bool
 	tokens    *Tokens
 }
 
 func newSessions(o Options) *sessions {
-	s := &sessions{key: deriveKey(o.Key, "session"), name: "belfry", encrypted: o.Encrypted, tokens: o.Tokens}
-	if o.Port != "" {
-		s.name += "-" + o.Port
+	return &sessions{
+		key: deriveKey(o.Key, "session"), encrypted: o.Encrypted, tokens: o.Tokens,
+		name: o.cookieName(o.Port), oldName: o.cookieName(cmp.Or(o.ListenPort, o.Port)),
+	}
+}
+
+// cookieName returns the name of the session cookie for a port, which may be "".
+func (o *Options) cookieName(port string) string {
+	name := "belfry"
+	if port != "" {
+		name += "-" + port
 	}
 	switch {
 	case o.Encrypted && o.UnderPath: // browsers accept __Host- only for the path "/"
-		s.name = "__Secure-" + s.name
+		return "__Secure-" + name
 	case o.Encrypted:
-		s.name = "__Host-" + s.name
+		return "__Host-" + name
 	}
-	return s
+	return name
 }
 
 // deriveKey returns a key for one purpose, derived from another key.
@@ -91,7 +101,14 @@ func (s *sessions) begin(w http.ResponseWriter, one session, now time.Time) erro
 }
 
 // end removes the cookie.
-func (s *sessions) end(w http.ResponseWriter) { http.SetCookie(w, s.cookie("", -1)) }
+func (s *sessions) end(w http.ResponseWriter) {
+	c := s.cookie("", -1)
+	http.SetCookie(w, c)
+	if s.oldName != s.name {
+		c.Name = s.oldName
+		http.SetCookie(w, c)
+	}
+}
 
 func (s *sessions) cookie(value string, age int) *http.Cookie {
 	return &http.Cookie{
@@ -103,6 +120,9 @@ func (s *sessions) cookie(value string, age int) *http.Cookie {
 // read returns the request's session, or false if it has none that is still valid.
 func (s *sessions) read(r *http.Request, now time.Time) (session, bool) {
 	c, err := r.Cookie(s.name)
+	if err != nil {
+		c, err = r.Cookie(s.oldName)
+	}
 	if err != nil {
 		return session{}, false
 	}
