@@ -68,6 +68,7 @@ func scenarioFacts(b *sandbox) kinds {
 	s.holds()
 	s.reports()
 	s.deployments()
+	s.namedHolds()
 	s.jobFiles()
 	s.kinds["exit-codes"].add("up, ended by SIGTERM", strconv.Itoa(stop()))
 	return s.kinds
