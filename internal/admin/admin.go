@@ -104,8 +104,8 @@ type JobWriter interface {
 // sent; the ledger says what the shard decided. A key makes a request safe to repeat:
 // the same one from the same principal has no further effect for 24 hours.
 type Requester interface {
-	// Hold pauses, skips or mutes a job, or undoes that.
-	Hold(ctx context.Context, h HoldRequest) (Receipt, error)
+	// Adjust pauses, skips or mutes a job, or undoes that.
+	Adjust(ctx context.Context, h AdjustRequest) (Receipt, error)
 	// Drain has a worker start no more runs, and Undrain ends that. They return a *NoWorkerError.
 	Drain(ctx context.Context, worker string) error
 	Undrain(ctx context.Context, worker string) error

@@ -55,7 +55,7 @@ func TestBacklogIsCancelledAndPaused(t *testing.T) {
 		require.Equal(t, run.ID("deferred"), cancelled[0], "the end of another run would dispatch it")
 		require.Equal(t, 5, sent.Stopped)
 
-		sent, err = w.Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldPause, Job: "greedy"})
+		sent, err = w.Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustPause, Job: "greedy"})
 		require.NoError(t, err)
 		require.Equal(t, 3, sent.Stopped, "deferred, caught-up and claimed")
 

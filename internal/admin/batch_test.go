@@ -31,21 +31,21 @@ func TestBatchDoesNotReadKafkaForEachJob(t *testing.T) {
 	for i := range jobs {
 		name := fmt.Sprint("job-", i)
 		b.define(hourly(name, "east"))
-		value, err := topic.EncodeState(jobstate.JobState{Job: name, Paused: true, Holds: jobstate.Holds{PausedUntil: b.ago(-30)}})
+		value, err := topic.EncodeState(jobstate.JobState{Job: name, Paused: true, Adjustments: jobstate.Adjustments{PausedUntil: b.ago(-30)}})
 		b.put(b.kafka.Names.State(), name, value, err)
 	}
 	b.readers()
 	for way, w := range map[string]admin.Writer{"kafka": b.steer.As(ann()), "server": b.client} {
-		for _, verb := range []admin.HoldVerb{"pause", "mute", "run", "skip", "unskip"} {
+		for _, verb := range []admin.AdjustVerb{"pause", "mute", "run", "skip", "unskip"} {
 			send := func(name string, o admin.SendOptions) (admin.Receipt, error) {
 				if verb == "run" {
 					return w.Trigger(t.Context(), name, admin.RunOptions{SendOptions: o})
 				}
-				h := admin.HoldRequest{Verb: verb, Job: name, SendOptions: o}
+				h := admin.AdjustRequest{Verb: verb, Job: name, SendOptions: o}
 				if verb == "pause" || verb == "mute" {
 					h.Until = b.ago(-60)
 				}
-				return w.Hold(t.Context(), h)
+				return w.Adjust(t.Context(), h)
 			}
 			reads.Store(0)
 			o := admin.SendOptions{Batch: admin.NewBatch(), Recalls: &admin.Recalls{}}
@@ -105,7 +105,7 @@ func TestLongBatchDoesNotTakeItsSchedulerForSilent(t *testing.T) {
 			ID: "s", Role: member.RoleScheduler, Incarnation: 1, Seq: seq + 1, At: b.now, Reads: job.Version8, Shards: []int32{0, 1},
 		})
 		b.put(b.kafka.Names.Members(), "s", value, err)
-		sent, err := w.Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldSkip, Job: "a", SendOptions: o})
+		sent, err := w.Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustSkip, Job: "a", SendOptions: o})
 		require.NoError(t, err)
 		require.Empty(t, sent.Warnings)
 	}
@@ -115,9 +115,9 @@ func TestServerPassesOnThatAPauseKeepsALongerOne(t *testing.T) {
 	b := newBackends(t)
 	b.define(hourly("a", "east"))
 	b.readers()
-	h := admin.HoldRequest{Verb: admin.HoldPause, Job: "a", Until: b.ago(-60), Bulk: true}
+	h := admin.AdjustRequest{Verb: admin.AdjustPause, Job: "a", Until: b.ago(-60), Bulk: true}
 	h.Recalls = &admin.Recalls{}
-	_, err := b.client.Hold(t.Context(), h)
+	_, err := b.client.Adjust(t.Context(), h)
 	require.NoError(t, err)
 	require.True(t, b.requests("a")[0].KeepLonger)
 }

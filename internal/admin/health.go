@@ -43,7 +43,7 @@ func (j *JobState) Failing() bool {
 // Judge sets Failed, Blocked, Hosts, Starved, Late, NotInTime and Stall from the job's state in its shard. c is the compiler
 // of NewJobStatus.
 func (j *JobState) Judge(c *job.Compiler, st *jobstate.JobState, now time.Time) {
-	if meantToRun := !j.Paused || st.Holds.PausedAfterFailures > 0; meantToRun {
+	if meantToRun := !j.Paused || st.Adjustments.PausedAfterFailures > 0; meantToRun {
 		j.Deadline, j.NotInTime = health.Overdue(st)
 	}
 	j.Failed, j.Blocked = new(health.Failing(st)), st.Links.Blocked()

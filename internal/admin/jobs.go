@@ -57,10 +57,10 @@ type JobStatus struct {
 	// Pause is nil unless the job is paused.
 	Pause      *Pause               `json:"pause,omitempty"`
 	NamedHolds []jobstate.NamedHold `json:"held,omitempty" doc:"The holds that keep its commands from starting."`
-	// Holds are the end of its pause, the due time to skip and the end of a mute.
-	Holds jobstate.Holds `json:"holds,omitzero"`
-	// Held has the timed pauses and the skips that cost the job due times, also those of the jobs that it follows.
-	Held Holds `json:"-"`
+	// Adjustments are the end of its pause, the due time to skip and the end of a mute.
+	Adjustments jobstate.Adjustments `json:"holds,omitzero"`
+	// Omissions has the timed pauses and the skips that cost the job due times, also those of the jobs that it follows.
+	Omissions Omissions `json:"-"`
 	// Aside is the reason why the job is set aside, or empty.
 	Aside string `json:"set_aside,omitempty"`
 	// Inherited is the schedule and zone of a job that has the due times of another, or nil.
@@ -101,8 +101,8 @@ func endedCalendar(c *job.Compiler, j *job.Job, now time.Time) string {
 	return name
 }
 
-// applyHolds adds the holds of the job's state to a result of NewJobStatus. holdsOf returns those of a job that it follows.
-func (j *JobStatus) applyHolds(c *job.Compiler, h jobstate.Holds, holdsOf func(name string) jobstate.Holds, now time.Time) {
+// applyAdjustments adds the holds of the job's state to a result of NewJobStatus. holdsOf returns those of a job that it follows.
+func (j *JobStatus) applyAdjustments(c *job.Compiler, h jobstate.Adjustments, adjustmentsOf func(name string) jobstate.Adjustments, now time.Time) {
 	def := &j.Job.Job
 	if !h.Skip.IsZero() {
 		due, _ := c.Due(def, h.Skip.Add(-time.Nanosecond))
@@ -110,22 +110,22 @@ func (j *JobStatus) applyHolds(c *job.Compiler, h jobstate.Holds, holdsOf func(n
 			h.Skip = time.Time{}
 		}
 	}
-	j.Holds = h
+	j.Adjustments = h
 	if h.IsZero() && def.Follows() == "" {
 		return
 	}
-	byJob := map[string]Hold{def.Name: {PausedUntil: h.PausedUntil, Skip: h.Skip}}
+	byJob := map[string]Omission{def.Name: {PausedUntil: h.PausedUntil, Skip: h.Skip}}
 	for _, upstream := range c.Followed(def) {
-		theirs := holdsOf(upstream.Name)
-		byJob[upstream.Name] = Hold{PausedUntil: theirs.PausedUntil, Skip: theirs.Skip}
+		theirs := adjustmentsOf(upstream.Name)
+		byJob[upstream.Name] = Omission{PausedUntil: theirs.PausedUntil, Skip: theirs.Skip}
 	}
-	j.Held = HoldsOf(c, def, byJob)
-	j.Next = j.nextWith(c, j.Held, now)
+	j.Omissions = OmissionsOf(c, def, byJob)
+	j.Next = j.nextWith(c, j.Omissions, now)
 }
 
 // nextWith returns the next due time that runs despite these holds, or zero.
-func (j *JobStatus) nextWith(c *job.Compiler, holds Holds, now time.Time) time.Time {
-	if HoldOf(&j.Job.Job, j.Paused, j.Holds).Indefinite || j.Aside != "" {
+func (j *JobStatus) nextWith(c *job.Compiler, holds Omissions, now time.Time) time.Time {
+	if OmissionOf(&j.Job.Job, j.Paused, j.Adjustments).Indefinite || j.Aside != "" {
 		return time.Time{}
 	}
 	times, excluded, _ := c.DueTimes(&j.Job.Job) // an invalid job has no due times

@@ -89,7 +89,7 @@ func TestClientWaitsOnceForTheRecallsOfManyChanges(t *testing.T) {
 
 	ctx, recalls := t.Context(), &admin.Recalls{}
 	for _, name := range []string{"a", "idle"} {
-		_, err := b.client.Hold(ctx, admin.HoldRequest{Verb: admin.HoldPause, Job: name, SendOptions: admin.SendOptions{Recalls: recalls}})
+		_, err := b.client.Adjust(ctx, admin.AdjustRequest{Verb: admin.AdjustPause, Job: name, SendOptions: admin.SendOptions{Recalls: recalls}})
 		require.NoError(t, err)
 	}
 	require.NoError(t, b.client.DeleteJob(ctx, "b", admin.AnyVersion, recalls))

@@ -13,9 +13,9 @@ import (
 func TestOnlyARequestedPauseExcusesAMissedDeadline(t *testing.T) {
 	b := newBackends(t)
 	missed := &jobstate.Watch{Success: b.now.Add(-3 * time.Hour), NoSuccess: b.now.Add(-time.Hour)}
-	for name, holds := range map[string]jobstate.Holds{"after-failures": {PausedAfterFailures: 3}, "requested": {}} {
+	for name, holds := range map[string]jobstate.Adjustments{"after-failures": {PausedAfterFailures: 3}, "requested": {}} {
 		b.define(hourly(name, "east"))
-		value, err := topic.EncodeState(jobstate.JobState{Job: name, Paused: true, Holds: holds, Watch: missed})
+		value, err := topic.EncodeState(jobstate.JobState{Job: name, Paused: true, Adjustments: holds, Watch: missed})
 		b.put(b.kafka.Names.State(), name, value, err)
 	}
 

@@ -21,18 +21,18 @@ func TestDeploymentKeepsTheOwnPauseOfEachJob(t *testing.T) {
 	b.serve()
 	monday := b.ago(-3000).UTC()
 	cases := map[string]struct {
-		own     *admin.HoldRequest
+		own     *admin.AdjustRequest
 		state   jobstate.JobState
 		pending bool // no scheduler reads the requests until the deployment has ended
 	}{
 		"running":         {},
 		"running-pending": {pending: true},
-		"reason":          {own: &admin.HoldRequest{Reason: "do not run"}},
-		"reason-pending":  {own: &admin.HoldRequest{Reason: "do not run"}, pending: true},
-		"no-reason":       {own: &admin.HoldRequest{}},
-		"timed":           {own: &admin.HoldRequest{Reason: "holiday", Until: monday}},
-		"timed-pending":   {own: &admin.HoldRequest{Until: monday}, pending: true},
-		"failures":        {state: jobstate.JobState{Paused: true, Holds: jobstate.Holds{PausedAfterFailures: 3, PausedAt: b.ago(5).UTC()}}},
+		"reason":          {own: &admin.AdjustRequest{Reason: "do not run"}},
+		"reason-pending":  {own: &admin.AdjustRequest{Reason: "do not run"}, pending: true},
+		"no-reason":       {own: &admin.AdjustRequest{}},
+		"timed":           {own: &admin.AdjustRequest{Reason: "holiday", Until: monday}},
+		"timed-pending":   {own: &admin.AdjustRequest{Until: monday}, pending: true},
+		"failures":        {state: jobstate.JobState{Paused: true, Adjustments: jobstate.Adjustments{PausedAfterFailures: 3, PausedAt: b.ago(5).UTC()}}},
 	}
 	for way, w := range map[string]admin.Writer{"kafka": b.steer.As(ann()), "server": b.client} {
 		for span, until := range map[string]time.Time{"open": {}, "hour": b.ago(-60)} {
@@ -43,7 +43,7 @@ func TestDeploymentKeepsTheOwnPauseOfEachJob(t *testing.T) {
 					st := c.state
 					st.Job = name
 					for _, r := range b.requests(name) {
-						st.ApplyHold(&r)
+						st.Adjust(&r)
 					}
 					return st
 				}
@@ -51,9 +51,9 @@ func TestDeploymentKeepsTheOwnPauseOfEachJob(t *testing.T) {
 					value, err := topic.EncodeState(stateAfterRequests())
 					b.put(b.kafka.Names.State(), name, value, err)
 				}
-				send := func(h admin.HoldRequest, verb admin.HoldVerb) {
+				send := func(h admin.AdjustRequest, verb admin.AdjustVerb) {
 					h.Verb, h.Job, h.Recalls = verb, name, &admin.Recalls{}
-					_, err := w.Hold(t.Context(), h)
+					_, err := w.Adjust(t.Context(), h)
 					require.NoError(t, err, name)
 					if !c.pending {
 						schedule()
@@ -61,12 +61,12 @@ func TestDeploymentKeepsTheOwnPauseOfEachJob(t *testing.T) {
 				}
 				schedule()
 				if c.own != nil {
-					send(*c.own, admin.HoldPause)
+					send(*c.own, admin.AdjustPause)
 				}
 				before := stateAfterRequests()
-				send(admin.HoldRequest{Reason: "deploy", Until: until, Bulk: true}, admin.HoldPause)
+				send(admin.AdjustRequest{Reason: "deploy", Until: until, Bulk: true}, admin.AdjustPause)
 				require.True(t, stateAfterRequests().Paused, name)
-				send(admin.HoldRequest{Reason: "deploy", Bulk: true}, admin.HoldResume)
+				send(admin.AdjustRequest{Reason: "deploy", Bulk: true}, admin.AdjustResume)
 				require.Equal(t, before, stateAfterRequests(), name)
 				if c.own != nil {
 					schedule()
@@ -86,34 +86,34 @@ func TestBulkPauseWithoutTheRightToReadTheAuditLog(t *testing.T) {
 	w := b.steer.As(ann())
 	inAnHour := b.ago(-60)
 	for name, c := range map[string]struct {
-		holds            jobstate.Holds
+		holds            jobstate.Adjustments
 		resumed          bool
 		until, wantUntil time.Time
 	}{
 		"resumed":          {resumed: true},
 		"resumed-timed":    {resumed: true, until: inAnHour, wantUntil: inAnHour},
-		"resumed-failures": {resumed: true, holds: jobstate.Holds{PausedAfterFailures: 3, PausedAt: b.ago(5)}},
+		"resumed-failures": {resumed: true, holds: jobstate.Adjustments{PausedAfterFailures: 3, PausedAt: b.ago(5)}},
 		"paused-timed":     {until: inAnHour},
 	} {
 		b.define(hourly(name, "east"))
-		st := jobstate.JobState{Job: name, Paused: true, Holds: c.holds}
+		st := jobstate.JobState{Job: name, Paused: true, Adjustments: c.holds}
 		value, err := topic.EncodeState(st)
 		b.put(b.kafka.Names.State(), name, value, err)
 		options := admin.SendOptions{Recalls: &admin.Recalls{}}
 		if c.resumed {
-			_, err = w.Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldResume, Job: name, SendOptions: options})
+			_, err = w.Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustResume, Job: name, SendOptions: options})
 			require.NoError(t, err, name)
 		}
-		_, err = w.Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldPause, Job: name, Reason: "deploy", Until: c.until, Bulk: true, SendOptions: options})
+		_, err = w.Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustPause, Job: name, Reason: "deploy", Until: c.until, Bulk: true, SendOptions: options})
 		require.NoError(t, err, name)
 		for _, r := range b.requests(name) {
-			st.ApplyHold(&r)
+			st.Adjust(&r)
 		}
 		require.True(t, st.Paused, name)
-		require.WithinDuration(t, c.wantUntil, st.Holds.PausedUntil, 0, name)
+		require.WithinDuration(t, c.wantUntil, st.Adjustments.PausedUntil, 0, name)
 	}
 
-	_, err := w.Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldResume, Job: "resumed", Reason: "deploy", Bulk: true})
+	_, err := w.Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustResume, Job: "resumed", Reason: "deploy", Bulk: true})
 	require.ErrorIs(t, err, kerr.TopicAuthorizationFailed, "the reasons of pauses are unknown")
 }
 
@@ -125,15 +125,15 @@ func TestDeploymentDoesNotResumeAJobThatHasFailedTooOften(t *testing.T) {
 		def.PauseAfterFailures = 2
 		b.define(def)
 		w := b.steer.As(ann())
-		h := admin.HoldRequest{Verb: admin.HoldPause, Job: name, Reason: "deploy", Bulk: true}
+		h := admin.AdjustRequest{Verb: admin.AdjustPause, Job: name, Reason: "deploy", Bulk: true}
 		h.Recalls = &admin.Recalls{}
-		_, err := w.Hold(t.Context(), h)
+		_, err := w.Adjust(t.Context(), h)
 		require.NoError(t, err)
 		value, err := topic.EncodeState(jobstate.JobState{Job: name, Paused: true, Watch: &jobstate.Watch{Since: b.ago(60).UTC(), Failures: failures}})
 		b.put(b.kafka.Names.State(), name, value, err)
 
-		h.Verb = admin.HoldResume
-		sent, err := w.Hold(t.Context(), h)
+		h.Verb = admin.AdjustResume
+		sent, err := w.Adjust(t.Context(), h)
 		require.NoError(t, err)
 		require.Equal(t, failures == 2, sent.Unchanged, name)
 		require.Len(t, b.requests(name), 3-failures, name)
@@ -145,13 +145,13 @@ func TestAPauseKeepsItsAuthorThroughADeployment(t *testing.T) {
 	b.define(hourly("payouts", "east"))
 	deployer := ann()
 	deployer.Name = "deployer"
-	send := func(who access.Principal, h admin.HoldRequest) {
+	send := func(who access.Principal, h admin.AdjustRequest) {
 		h.Job, h.Recalls = "payouts", &admin.Recalls{}
-		_, err := b.steer.As(who).Hold(t.Context(), h)
+		_, err := b.steer.As(who).Adjust(t.Context(), h)
 		require.NoError(t, err)
 		st := jobstate.JobState{Job: h.Job}
 		for _, r := range b.requests(h.Job) {
-			st.ApplyHold(&r)
+			st.Adjust(&r)
 		}
 		value, err := topic.EncodeState(st)
 		b.put(b.kafka.Names.State(), h.Job, value, err)
@@ -161,12 +161,12 @@ func TestAPauseKeepsItsAuthorThroughADeployment(t *testing.T) {
 		require.NoError(t, err)
 		return *j.Pause
 	}
-	send(ann(), admin.HoldRequest{Verb: admin.HoldPause, Reason: "holiday", Until: b.ago(-3000)})
+	send(ann(), admin.AdjustRequest{Verb: admin.AdjustPause, Reason: "holiday", Until: b.ago(-3000)})
 	before := pause()
 	require.Equal(t, "ann", before.By)
 
-	send(deployer, admin.HoldRequest{Verb: admin.HoldPause, Reason: "deploy", Bulk: true})
+	send(deployer, admin.AdjustRequest{Verb: admin.AdjustPause, Reason: "deploy", Bulk: true})
 	require.Equal(t, admin.Pause{By: "ann", At: before.At, Reason: "holiday"}, pause())
-	send(deployer, admin.HoldRequest{Verb: admin.HoldResume, Reason: "deploy", Bulk: true})
+	send(deployer, admin.AdjustRequest{Verb: admin.AdjustResume, Reason: "deploy", Bulk: true})
 	require.Equal(t, before, pause())
 }

@@ -27,7 +27,7 @@ type Pause struct {
 }
 
 // pauseOf returns the Pause of a paused job. lastPause is as in JobSources.
-func pauseOf(j *topic.Job, holds jobstate.Holds, stored *jobstate.Pause, lastPause func(name string) audit.Record) *Pause {
+func pauseOf(j *topic.Job, holds jobstate.Adjustments, stored *jobstate.Pause, lastPause func(name string) audit.Record) *Pause {
 	if j.Job.Paused {
 		return &Pause{By: j.AppliedBy, At: j.AppliedAt.UTC().Truncate(time.Microsecond), InDefinition: true}
 	}

@@ -103,7 +103,7 @@ func (j *JobState) PendingRuns(now time.Time) []PendingRun {
 const maxBlackouts = 100
 
 // PendingTimers returns when timers of j will fire. They wait for the end of a timed pause and of blackouts.
-func PendingTimers(j *job.Job, hold Hold, timers []Timer, now time.Time) []PendingRun {
+func PendingTimers(j *job.Job, hold Omission, timers []Timer, now time.Time) []PendingRun {
 	excluded := job.NewCompiler().Blackouts(j)
 	all := make([]PendingRun, 0, len(timers))
 	for _, t := range timers {

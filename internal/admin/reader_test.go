@@ -360,7 +360,7 @@ func TestReaderJobsByName(t *testing.T) {
 		b.define(j)
 	}
 	skipped := b.now.Truncate(time.Hour).Add(time.Hour)
-	value, err := topic.EncodeState(jobstate.JobState{Job: "leader", Holds: jobstate.Holds{Skip: skipped}})
+	value, err := topic.EncodeState(jobstate.JobState{Job: "leader", Adjustments: jobstate.Adjustments{Skip: skipped}})
 	b.put(b.kafka.Names.State(), "leader", value, err)
 
 	list := func(f admin.JobFilter) []admin.JobStatus {

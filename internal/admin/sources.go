@@ -16,38 +16,38 @@ import (
 
 // JobSources read what the status of a job needs besides its own definition and state.
 type JobSources struct {
-	// Job and Holds are called for the jobs that it follows, even for hidden ones. Job returns nil for an unknown job.
-	Job   func(name string) (*job.Job, error)
-	Holds func(name string) (jobstate.Holds, error)
+	// Job and Adjustments are called for the jobs that it follows, even for hidden ones. Job returns nil for an unknown job.
+	Job         func(name string) (*job.Job, error)
+	Adjustments func(name string) (jobstate.Adjustments, error)
 	// LastPause returns the latest audit record of a job that DecodePause accepts, or zero.
 	LastPause func(name string) (audit.Record, error)
 }
 
 // JobBuilder builds the statuses of jobs at one time.
 type JobBuilder struct {
-	now       time.Time
-	compiler  *job.Compiler
-	holds     func(name string) jobstate.Holds
-	lastPause func(name string) audit.Record
+	now         time.Time
+	compiler    *job.Compiler
+	adjustments func(name string) jobstate.Adjustments
+	lastPause   func(name string) audit.Record
 }
 
 // Builder returns the builder for now.
 func (s JobSources) Builder(now time.Time, failed *error) *JobBuilder {
 	return &JobBuilder{
-		now:       now,
-		compiler:  job.NewCompiler().Among(ReadOncePerJob(s.Job, failed)),
-		holds:     ReadOncePerJob(s.Holds, failed),
-		lastPause: ReadOncePerJob(s.LastPause, failed),
+		now:         now,
+		compiler:    job.NewCompiler().Among(ReadOncePerJob(s.Job, failed)),
+		adjustments: ReadOncePerJob(s.Adjustments, failed),
+		lastPause:   ReadOncePerJob(s.LastPause, failed),
 	}
 }
 
-// Status says whether and when a job runs. It only uses Paused, Pause, Aside, Holds and Held of st.
+// Status says whether and when a job runs. It only uses Paused, Pause, Aside, Adjustments and Held of st.
 func (b *JobBuilder) Status(j topic.Job, st *jobstate.JobState) JobStatus {
 	s := NewJobStatus(b.compiler, j, st.Paused, st.Aside, b.now)
-	s.applyHolds(b.compiler, st.Holds, b.holds, b.now)
+	s.applyAdjustments(b.compiler, st.Adjustments, b.adjustments, b.now)
 	s.NamedHolds = st.Held
 	if s.Paused {
-		s.Pause = pauseOf(&j, s.Holds, st.Pause, b.lastPause)
+		s.Pause = pauseOf(&j, s.Adjustments, st.Pause, b.lastPause)
 	}
 	return s
 }
@@ -61,8 +61,8 @@ func (b *JobBuilder) State(j topic.Job, st *jobstate.JobState) JobState {
 
 // NextToSkip returns the next due time that would run if none were skipped on request, or zero.
 func (b *JobBuilder) NextToSkip(j topic.Job, st *jobstate.JobState) time.Time {
-	s := JobStatus{Job: j, Paused: st.Paused, Aside: st.Aside, Holds: st.Holds}
-	return cmp.Or(st.JitteredDue(b.now), s.nextWith(b.compiler, Holds{{PausedUntil: st.Holds.PausedUntil}}, b.now))
+	s := JobStatus{Job: j, Paused: st.Paused, Aside: st.Aside, Adjustments: st.Adjustments}
+	return cmp.Or(st.JitteredDue(b.now), s.nextWith(b.compiler, Omissions{{PausedUntil: st.Adjustments.PausedUntil}}, b.now))
 }
 
 // ReadOncePerJob remembers the results of read, and stores its first error in failed.

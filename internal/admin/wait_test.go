@@ -229,10 +229,10 @@ func TestPauseSaysWhoWhenAndWhy(t *testing.T) {
 	}
 	b.readers()
 	for name, reason := range map[string]string{"a-reason": " new \x1b[31mdisk\nuntil Monday ", "b-plain": ""} {
-		_, err := b.client.Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldPause, Job: name, Reason: reason})
+		_, err := b.client.Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustPause, Job: name, Reason: reason})
 		require.NoError(t, err)
 	}
-	_, err := b.client.Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldPause, Job: "b-plain", Reason: strings.Repeat("x", admin.MaxPauseReason+1)})
+	_, err := b.client.Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustPause, Job: "b-plain", Reason: strings.Repeat("x", admin.MaxPauseReason+1)})
 	require.ErrorContains(t, err, "at most 500")
 	b.ends[b.kafka.Names.Audit()] = map[int32]int64{0: 2}
 
@@ -328,10 +328,10 @@ func TestHoldsInEveryBackend(t *testing.T) {
 	b := newBackends(t)
 	next := b.now.Truncate(time.Hour).Add(time.Hour)
 	for _, st := range []jobstate.JobState{
-		{Job: "edited", Holds: jobstate.Holds{Skip: next.Add(time.Minute)}},
-		{Job: "failed", Paused: true, Holds: jobstate.Holds{PausedAt: b.now, PausedAfterFailures: 3}},
-		{Job: "skips", Holds: jobstate.Holds{Skip: next}},
-		{Job: "timed", Paused: true, Holds: jobstate.Holds{PausedUntil: next.Add(90 * time.Minute)}},
+		{Job: "edited", Adjustments: jobstate.Adjustments{Skip: next.Add(time.Minute)}},
+		{Job: "failed", Paused: true, Adjustments: jobstate.Adjustments{PausedAt: b.now, PausedAfterFailures: 3}},
+		{Job: "skips", Adjustments: jobstate.Adjustments{Skip: next}},
+		{Job: "timed", Paused: true, Adjustments: jobstate.Adjustments{PausedUntil: next.Add(90 * time.Minute)}},
 	} {
 		b.define(hourly(st.Job, "east"))
 		value, err := topic.EncodeState(st)
@@ -340,7 +340,7 @@ func TestHoldsInEveryBackend(t *testing.T) {
 	b.define(follower("with-timed", "timed"))
 
 	jobs := answer(b, func(r admin.Reader) ([]admin.JobStatus, error) { return r.Jobs(t.Context(), admin.JobFilter{}) })
-	require.Zero(t, jobs[0].Holds.Skip, "that time is not due any more")
+	require.Zero(t, jobs[0].Adjustments.Skip, "that time is not due any more")
 	for i, want := range []time.Time{next, {}, next.Add(time.Hour), next.Add(2 * time.Hour), next.Add(2 * time.Hour)} {
 		name := jobs[i].Job.Job.Name
 		require.Equal(t, want, jobs[i].Next.UTC(), name)

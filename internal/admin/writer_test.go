@@ -80,8 +80,8 @@ func TestWriterRequests(t *testing.T) {
 			receipts = append(receipts, r)
 		}
 		keyed := admin.RunOptions{Key: "k", Env: map[string]string{"A": "b"}}
-		sent(w.Hold(ctx, admin.HoldRequest{Verb: admin.HoldPause, Job: "a"}))
-		sent(w.Hold(ctx, admin.HoldRequest{Verb: admin.HoldResume, Job: "a"}))
+		sent(w.Adjust(ctx, admin.AdjustRequest{Verb: admin.AdjustPause, Job: "a"}))
+		sent(w.Adjust(ctx, admin.AdjustRequest{Verb: admin.AdjustResume, Job: "a"}))
 		sent(w.Trigger(ctx, "a", keyed))
 		sent(w.Cancel(ctx, queued, nil))
 		sent(w.Requeue(ctx, dead, admin.RerunOptions{}))
@@ -104,7 +104,7 @@ func TestWriterRequests(t *testing.T) {
 		}
 		require.Equal(t, []run.RequestType{"pause", "resume", "run", "cancel", "requeue", "replay", "discard", "backfill", "backfill_pause"}, types)
 
-		_, err = w.Hold(ctx, admin.HoldRequest{Verb: admin.HoldPause, Job: "deleted"})
+		_, err = w.Adjust(ctx, admin.AdjustRequest{Verb: admin.AdjustPause, Job: "deleted"})
 		require.Equal(t, &admin.NoJobError{Job: "deleted"}, err)
 		_, err = w.Requeue(ctx, orphan, admin.RerunOptions{})
 		require.Equal(t, &admin.NoJobError{Job: "deleted"}, err)

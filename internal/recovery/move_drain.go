@@ -45,7 +45,7 @@ func (m *kafkaMove) checkHolders(ctx context.Context, before map[string]heartbea
 		for _, a := range st.Active {
 			last := after[a.Holder]
 			dead := last.at.Equal(before[a.Holder].at) || last.incarnation > a.Incarnation
-			if a.Held() && dead {
+			if a.WithWorker() && dead {
 				return fmt.Errorf("%w: %s has died or lost contact with run %s of %s. Retry the move after a scheduler has resolved that run", scheduler.ErrHeld, a.Holder, a.ID, name)
 			}
 		}

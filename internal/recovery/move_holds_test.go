@@ -18,13 +18,13 @@ import (
 func TestMoveTakesHoldsAndDrainsAlong(t *testing.T) {
 	t.Parallel()
 	now := time.Now().UTC().Truncate(time.Second)
-	holds := jobstate.Holds{PausedUntil: now.Add(time.Hour), MutedUntil: now.Add(2 * time.Hour)}
+	holds := jobstate.Adjustments{PausedUntil: now.Add(time.Hour), MutedUntil: now.Add(2 * time.Hour)}
 	worker := jobstate.JobState{Job: run.WorkerKey("web1"), Through: now, Drain: &jobstate.Drain{Cluster: "cluster-a", Since: now, RepeatAt: now.Add(time.Hour)}}
 	dir := t.TempDir()
 	inFolder(t, dir, func(from *query.Topics) {
 		putJob(t, from)
 		state := stateOf(t, from)
-		state.Paused, state.Holds = true, holds
+		state.Paused, state.Adjustments = true, holds
 		o := recovery.ImportOptions{Kafka: from.Kafka, Names: from.Names, Shards: 1}
 		require.NoError(t, recovery.Import(t.Context(), o, nil, []jobstate.JobState{state, worker}))
 	})
@@ -32,7 +32,7 @@ func TestMoveTakesHoldsAndDrainsAlong(t *testing.T) {
 	_, to := newKafka(t)
 	_, err := recovery.Move(t.Context(), dir, to)
 	require.NoError(t, err)
-	require.Equal(t, holds, stateOf(t, to).Holds)
+	require.Equal(t, holds, stateOf(t, to).Adjustments)
 
 	var moved jobstate.JobState
 	require.NoError(t, fetch.ReadAll(t.Context(), to.Kafka, to.Names.State(), nil, fetch.ReadCommitted, func(r *kgo.Record) (err error) {

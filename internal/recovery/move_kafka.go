@@ -128,7 +128,7 @@ func (m *kafkaMove) awaitCommands(ctx context.Context) error {
 		states, err := m.from.States(ctx, "")
 		running := ""
 		for name, st := range states.Jobs {
-			if i := slices.IndexFunc(st.Active, func(a jobstate.Active) bool { return a.Held() && a.Running() && a.Started.Before(began) }); i >= 0 {
+			if i := slices.IndexFunc(st.Active, func(a jobstate.Active) bool { return a.WithWorker() && a.Running() && a.Started.Before(began) }); i >= 0 {
 				running = fmt.Sprintf("run %s of %s", st.Active[i].ID, name)
 			}
 		}

@@ -39,7 +39,7 @@ func busyKafka(t *testing.T) (topics *query.Topics, stop func()) {
 	createTimerTopics(t, topics)
 	applyJobs(t, topics, movedJobs)
 	_, errRun := writerOn(topics).Trigger(t.Context(), "asked", admin.RunOptions{})
-	_, errPause := writerOn(topics).Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldPause, Job: "other"})
+	_, errPause := writerOn(topics).Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustPause, Job: "other"})
 	require.NoError(t, errors.Join(errRun, errPause))
 	setTimer(t, topics, "first", time.Hour)
 	stop = schedule(t, topics)

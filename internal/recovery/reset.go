@@ -226,10 +226,10 @@ func (r *shardReset) readRequests(ctx context.Context) error {
 		req, _ := topic.DecodeRequest(rec.Value) // an unreadable one is dropped like the others
 		switch {
 		case r.handled(rec, &req):
-		case req.IsHold() && r.definitions[req.Job] != nil:
+		case req.IsAdjustment() && r.definitions[req.Job] != nil:
 			st := r.states[req.Job]
 			st.Job = req.Job
-			st.ApplyHold(&req)
+			st.Adjust(&req)
 			r.states[req.Job] = st
 		default:
 			r.report.Requests++

@@ -161,7 +161,7 @@ func TestTimersAndPausesOutliveTheJobsTopic(t *testing.T) {
 	schedule(t, topics)
 	awaitLetters(3)
 	applyJobs(t, topics, movedJobs)
-	_, err = writerOn(topics).Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldPause, Job: "asked"})
+	_, err = writerOn(topics).Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustPause, Job: "asked"})
 	require.NoError(t, err)
 	site.Await(t, 2*time.Minute, "the pause", func() bool { return stateOf(t, topics).Paused })
 	awaitTimer(t, topics, "first")

@@ -102,7 +102,7 @@ func detach(st *jobstate.JobState) error {
 	}
 	for i := range st.Active {
 		switch a := &st.Active[i]; {
-		case a.Held():
+		case a.WithWorker():
 			return fmt.Errorf("%w: %s of %s, which may be running", ErrHeld, a.ID, st.Job)
 		case a.Phase != phase.Dispatched || a.Cancel != "":
 		case a.Recall == "" || a.Recall == run.ReasonUnclaimed: // the next owner withdraws the others

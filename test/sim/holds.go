@@ -141,10 +141,10 @@ func holdMutants() []Mutant {
 
 func (f *HoldFault) state(st *jobstate.JobState) {
 	if f.ForgetSkip {
-		st.Holds.Skip = time.Time{}
+		st.Adjustments.Skip = time.Time{}
 	}
 	if f.EndlessPause {
-		st.Holds.PausedUntil = time.Time{}
+		st.Adjustments.PausedUntil = time.Time{}
 	}
 }
 

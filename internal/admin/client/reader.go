@@ -32,22 +32,22 @@ func (c *Client) Job(ctx context.Context, name string) (topic.Job, error) {
 
 // jobRow is the part of a job in the API that the client reads.
 type jobRow struct {
-	Definition topic.Job            `json:"definition"`
-	Next       time.Time            `json:"next"`
-	Paused     bool                 `json:"paused"`
-	Pause      *admin.Pause         `json:"pause"`
-	Holds      jobstate.Holds       `json:"holds"`
-	Held       []jobstate.NamedHold `json:"held"`
-	Aside      string               `json:"set_aside"`
-	Inherited  *job.Timing          `json:"inherited"`
-	Blocked    *jobstate.Blocked    `json:"blocked"`
-	Stall      *jobstate.Stall      `json:"stalled"`
-	Deadline   *jobstate.Deadline   `json:"missed_deadline"`
-	Failures   int                  `json:"failures_in_row"`
-	Late       bool                 `json:"late"`
-	NotInTime  bool                 `json:"not_in_time"`
-	Wait       *admin.Wait          `json:"wait"`
-	Timers     int                  `json:"pending_timers"`
+	Definition  topic.Job            `json:"definition"`
+	Next        time.Time            `json:"next"`
+	Paused      bool                 `json:"paused"`
+	Pause       *admin.Pause         `json:"pause"`
+	Adjustments jobstate.Adjustments `json:"holds"`
+	Held        []jobstate.NamedHold `json:"held"`
+	Aside       string               `json:"set_aside"`
+	Inherited   *job.Timing          `json:"inherited"`
+	Blocked     *jobstate.Blocked    `json:"blocked"`
+	Stall       *jobstate.Stall      `json:"stalled"`
+	Deadline    *jobstate.Deadline   `json:"missed_deadline"`
+	Failures    int                  `json:"failures_in_row"`
+	Late        bool                 `json:"late"`
+	NotInTime   bool                 `json:"not_in_time"`
+	Wait        *admin.Wait          `json:"wait"`
+	Timers      int                  `json:"pending_timers"`
 
 	LostCommands  admin.LostCommands `json:"lost_commands"`
 	CalendarEnded string             `json:"calendar_ended"`
@@ -55,7 +55,7 @@ type jobRow struct {
 
 func (j *jobRow) status() admin.JobStatus {
 	return admin.JobStatus{
-		Job: j.Definition, Next: j.Next, Paused: j.Paused, Pause: j.Pause, Holds: j.Holds, NamedHolds: j.Held, Aside: j.Aside,
+		Job: j.Definition, Next: j.Next, Paused: j.Paused, Pause: j.Pause, Adjustments: j.Adjustments, NamedHolds: j.Held, Aside: j.Aside,
 		Inherited: j.Inherited, Blocked: j.Blocked, Stall: j.Stall, LostCommands: j.LostCommands, CalendarEnded: j.CalendarEnded,
 	}
 }

@@ -78,7 +78,7 @@ func FollowChain(ctx context.Context, from admin.Reader, planner Planner, r *led
 // follow adds the blockers of r, and returns the run of the last one, or nil.
 func (c *Chain) follow(ctx context.Context, from admin.Reader, r *ledger.Run) (*ledger.Run, error) {
 	path := []string{r.Job}
-	for r != nil && r.HeldByNeeds() {
+	for r != nil && r.StoppedByNeeds() {
 		if c.Cut = len(c.Blockers) == MaxBlockers; c.Cut {
 			break
 		}

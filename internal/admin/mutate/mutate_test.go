@@ -219,11 +219,11 @@ func TestOnlyWhoMay(t *testing.T) {
 			return s.Write(t.Context(), p, mutate.Changes(map[string]topic.Job{"backup": {Job: j}}, []job.Job{stolen}, mutate.Keep))
 		}},
 		"pause": {access.Operator, func(p access.Principal) error {
-			_, err := s.As(p).Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldPause, Job: "backup"})
+			_, err := s.As(p).Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustPause, Job: "backup"})
 			return err
 		}},
 		"resume": {access.Operator, func(p access.Principal) error {
-			_, err := s.As(p).Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldResume, Job: "backup"})
+			_, err := s.As(p).Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustResume, Job: "backup"})
 			return err
 		}},
 		"run": {access.Operator, func(p access.Principal) error {
@@ -298,7 +298,7 @@ func TestWhatIsAskedIsNoted(t *testing.T) {
 	require.ErrorContains(t, err, "env.2X")
 	_, err = s.As(ann).Trigger(t.Context(), "backup", admin.RunOptions{Env: map[string]string{"X": strings.Repeat("y", run.MaxOwnEnv)}})
 	require.ErrorContains(t, err, "at most")
-	_, err = s.As(ann).Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldPause, Job: "nothing"})
+	_, err = s.As(ann).Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustPause, Job: "nothing"})
 	require.ErrorAs(t, err, new(*admin.NoJobError))
 
 	all := w.audits()

@@ -16,22 +16,22 @@ import (
 )
 
 // namedHold begins or ends a named hold.
-func (s *writer) namedHold(ctx context.Context, h *admin.HoldRequest) (admin.Receipt, error) {
+func (s *writer) namedHold(ctx context.Context, h *admin.AdjustRequest) (admin.Receipt, error) {
 	if err := admin.CheckHoldName(h.Name); err != nil {
 		return admin.Receipt{}, err
 	}
-	if h.Verb == admin.HoldRelease {
-		q := holdDraft(h, audit.JobRelease, run.RequestRelease)
+	if h.Verb == admin.AdjustRelease {
+		q := adjustmentDraft(h, audit.JobRelease, run.RequestRelease)
 		q.request.Hold = h.Name
 		return s.send(ctx, q)
 	}
-	q := holdDraft(h, audit.JobHold, run.RequestHold)
+	q := adjustmentDraft(h, audit.JobHold, run.RequestHold)
 	q.request.Hold, q.request.Until, q.request.KeepLonger = h.Name, h.Until.UTC(), h.Bulk
 	return s.sendWithReason(ctx, q)
 }
 
 // checkRoomForHold refuses what the shard would, and warns if two senders share a name.
-func (s *writer) checkRoomForHold(ctx context.Context, h *admin.HoldRequest, sent *admin.Receipt) error {
+func (s *writer) checkRoomForHold(ctx context.Context, h *admin.AdjustRequest, sent *admin.Receipt) error {
 	st, _ := s.stateInTime(ctx, h.Job) // the hold matters more than the check
 	if !st.HasRoomForHold(h.Name) {
 		return invalid("", "hold", fmt.Sprintf("job %s already has %d holds, which is the limit", h.Job, run.MaxHolds), "end one that is no longer needed")
@@ -51,7 +51,7 @@ func (s *writer) holdText(h *jobstate.NamedHold) string {
 
 // describeRelease says what the end of a hold starts, and what the hold has cost. The request is sent whatever
 // the state says, because the hold may be on its way.
-func (s *writer) describeRelease(ctx context.Context, h *admin.HoldRequest, sent *admin.Receipt) {
+func (s *writer) describeRelease(ctx context.Context, h *admin.AdjustRequest, sent *admin.Receipt) {
 	st, err := s.stateInTime(ctx, h.Job)
 	if err != nil {
 		return
@@ -96,7 +96,7 @@ func (s *writer) describeResume(ctx context.Context, j *job.Job, sent *admin.Rec
 	if since.IsZero() {
 		return
 	}
-	sent.Skipped = s.dueTimesIn(ctx, j, run.Range{From: since, To: instant.Sooner(s.now(), st.Holds.PausedUntil)})
+	sent.Skipped = s.dueTimesIn(ctx, j, run.Range{From: since, To: instant.Sooner(s.now(), st.Adjustments.PausedUntil)})
 	if sent.Skipped != nil {
 		sent.Warnings = append(sent.Warnings, sent.Skipped.Text(j.Name, "pause"))
 	}

@@ -63,7 +63,7 @@ func TestManyPausesWaitOnceForASlowState(t *testing.T) {
 	_, err := ann.PutJob(t.Context(), backup(), admin.NoVersion)
 	require.NoError(t, err)
 	pause := func() {
-		_, err := ann.Hold(t.Context(), admin.HoldRequest{Verb: admin.HoldPause, Job: backup().Name})
+		_, err := ann.Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustPause, Job: backup().Name})
 		require.NoError(t, err)
 	}
 	pause()

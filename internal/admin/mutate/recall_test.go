@@ -74,10 +74,10 @@ func TestChangeThatNoSchedulerReadsWarnsOfTheStagedRun(t *testing.T) {
 		warns  bool
 	}{
 		"pause": {func(w *world, ann admin.Writer, r admin.RunRef) (any, error) {
-			return ofReceipt(ann.Hold(w.t.Context(), admin.HoldRequest{Verb: admin.HoldPause, Job: r.Job}))
+			return ofReceipt(ann.Adjust(w.t.Context(), admin.AdjustRequest{Verb: admin.AdjustPause, Job: r.Job}))
 		}, true},
 		"skip": {func(w *world, ann admin.Writer, r admin.RunRef) (any, error) {
-			return ofReceipt(ann.Hold(w.t.Context(), admin.HoldRequest{Verb: admin.HoldSkip, Job: r.Job}))
+			return ofReceipt(ann.Adjust(w.t.Context(), admin.AdjustRequest{Verb: admin.AdjustSkip, Job: r.Job}))
 		}, true},
 		"cancel": {func(w *world, ann admin.Writer, r admin.RunRef) (any, error) {
 			return ofReceipt(ann.Cancel(w.t.Context(), r, nil))

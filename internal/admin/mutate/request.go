@@ -89,7 +89,7 @@ type draft struct {
 	request  run.Request
 	key      string
 	fields   map[string]any
-	hold     *admin.HoldRequest
+	adjust   *admin.AdjustRequest
 	dead     *run.Run    // the run that the request repeats, if it comes from a dead letter
 	batch    *timerBatch // set if it requeues one of many timers
 	again    bool        // the request was sent before
@@ -104,12 +104,12 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 	if err != nil || q.again {
 		return sent, err
 	}
-	needed, err := s.keepOwnHold(ctx, &q, &j, &sent)
+	needed, err := s.keepOwnAdjustment(ctx, &q, &j, &sent)
 	if err != nil {
 		return admin.Receipt{}, err
 	}
 	r := &q.request
-	pauses := needed && q.hold != nil && q.hold.Verb == admin.HoldPause
+	pauses := needed && q.adjust != nil && q.adjust.Verb == admin.AdjustPause
 	if pauses {
 		s.describePause(ctx, &q, &sent)
 	}
@@ -124,9 +124,9 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 	}
 	err = s.writeRequests(ctx, q)
 	if errors.Is(err, admin.ErrWouldSend) {
-		sent.Warnings = slices.Concat(sent.Warnings, s.holdWarnings(ctx, r, &j))
+		sent.Warnings = slices.Concat(sent.Warnings, s.adjustmentWarnings(ctx, r, &j))
 		s.describeStart(ctx, r, &j, &sent)
-		s.describeHold(ctx, q.hold, &j, &sent)
+		s.describeAdjustment(ctx, q.adjust, &j, &sent)
 		return sent.Unsent(), err
 	} else if err != nil {
 		return admin.Receipt{}, err
@@ -137,7 +137,7 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 	if s.resultWarnsOfPassive(ctx) {
 		sent.Warnings = append(sent.Warnings, nothingRunsHere)
 	}
-	sent.Warnings = slices.Concat(sent.Warnings, s.holdWarnings(ctx, r, &j), s.stranded(ctx, r), s.warnOfSuperseded(ctx, r))
+	sent.Warnings = slices.Concat(sent.Warnings, s.adjustmentWarnings(ctx, r, &j), s.stranded(ctx, r), s.warnOfSuperseded(ctx, r))
 	sent.Warnings = append(sent.Warnings, s.recalls(recallsOfRequest(r)...).Warnings(ctx)...)
 	return sent, nil
 }

@@ -44,8 +44,8 @@ type jobScan struct {
 	// followers have the due times of other jobs, so they wait for finish.
 	followers []follower
 	// known has the jobs that have needs or started runs, and after finish those that are followed. A missing job is nil.
-	known map[string]*job.Job
-	holds map[string]jobstate.Holds
+	known       map[string]*job.Job
+	adjustments map[string]jobstate.Adjustments
 
 	started                  []ledger.Run
 	locks                    []admin.Lock
@@ -59,13 +59,13 @@ type follower struct {
 
 // newJobScan returns a scan of the named jobs, or of all if there are no names.
 func (t *Topics) newJobScan(ctx context.Context, names []string) *jobScan {
-	s := &jobScan{t: t, wanted: anyJob, known: map[string]*job.Job{}, holds: map[string]jobstate.Holds{}}
+	s := &jobScan{t: t, wanted: anyJob, known: map[string]*job.Job{}, adjustments: map[string]jobstate.Adjustments{}}
 	if len(names) > 0 {
 		s.partitions, s.wanted = t.shardsOfJobs(slices.Values(names)), admin.JobFilter{Names: names}.Matcher()
 	}
 	sources := t.jobSources(ctx)
 	sources.Job = func(name string) (*job.Job, error) { return s.known[name], nil }
-	sources.Holds = func(name string) (jobstate.Holds, error) { return s.holds[name], nil }
+	sources.Adjustments = func(name string) (jobstate.Adjustments, error) { return s.adjustments[name], nil }
 	s.builder = sources.Builder(t.now(), &s.failed)
 	return s
 }
@@ -96,8 +96,8 @@ func (s *jobScan) add(ctx context.Context, partitions []int32, stored *storedDef
 func (s *jobScan) take(j *topic.Job, st *jobstate.JobState) {
 	started := startedRuns(st)
 	s.started = append(s.started, started...)
-	if !st.Holds.IsZero() {
-		s.holds[st.Job] = st.Holds
+	if !st.Adjustments.IsZero() {
+		s.adjustments[st.Job] = st.Adjustments
 	}
 	if j == nil {
 		s.runningDeleted += (&admin.JobState{Active: st.ActiveByDue()}).Running()
@@ -164,7 +164,7 @@ func (s *jobScan) finish(ctx context.Context) error {
 			return err
 		}
 		for name := range states.Jobs {
-			s.holds[name] = states.Jobs[name].Holds
+			s.adjustments[name] = states.Jobs[name].Adjustments
 		}
 	}
 	for _, f := range s.followers {

@@ -33,12 +33,12 @@ func (t *Topics) JobStatus(ctx context.Context, name string) (admin.JobState, er
 	defer cancel()
 	var unread []string
 	sources := t.jobSources(ctx)
-	sources.Holds = func(upstream string) (jobstate.Holds, error) {
+	sources.Adjustments = func(upstream string) (jobstate.Adjustments, error) {
 		theirs, err := t.State(limited, upstream)
 		if err != nil {
 			unread = append(unread, upstream)
 		}
-		return theirs.Holds, nil
+		return theirs.Adjustments, nil
 	}
 	s := sources.Builder(t.now(), &err).State(j, &st.JobState)
 	s.UnreadUpstream, s.EndedBefore = unread, endedBefore(&st)
@@ -87,7 +87,7 @@ func (t *Topics) jobWithState(ctx context.Context, name string) (topic.Job, Stat
 	return j, st, err
 }
 
-// jobSources returns sources without Holds.
+// jobSources returns sources without Adjustments.
 func (t *Topics) jobSources(ctx context.Context) admin.JobSources {
 	pauses := sync.OnceValues(func() (pauseLog, error) { return t.sharedPauses(ctx) })
 	return admin.JobSources{

@@ -271,9 +271,9 @@ func (c *JobTargets) SendOptions() admin.SendOptions {
 	return admin.SendOptions{DryRun: c.DryRun, Batch: c.batch, Recalls: &c.recalls}
 }
 
-// HoldRequest returns the request for one of the jobs.
-func (c *JobTargets) HoldRequest(verb admin.HoldVerb, name string) admin.HoldRequest {
-	return admin.HoldRequest{Verb: verb, Job: name, Bulk: !slices.Contains(c.Jobs, name), SendOptions: c.SendOptions()}
+// AdjustRequest returns the request for one of the jobs.
+func (c *JobTargets) AdjustRequest(verb admin.AdjustVerb, name string) admin.AdjustRequest {
+	return admin.AdjustRequest{Verb: verb, Job: name, Bulk: !slices.Contains(c.Jobs, name), SendOptions: c.SendOptions()}
 }
 
 // warnOfRecalls waits once for the runs that all the requests recall.

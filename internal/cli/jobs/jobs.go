@@ -125,7 +125,7 @@ func noteConditions(s *cmdutil.Session, jobs []jobAnswer) {
 	var muted, held, stalled []string
 	for i := range jobs {
 		j := &jobs[i]
-		if j.Holds.Muted() {
+		if j.Adjustments.Muted() {
 			muted = append(muted, j.Job.Job.Name)
 		}
 		if len(j.NamedHolds) > 0 {
@@ -205,7 +205,7 @@ func jobsTable(s *cmdutil.Session, jobs []jobAnswer, host string, now time.Time)
 
 func notifies(j *admin.JobState) any {
 	targets := strings.Join(j.Job.Job.Targets(), ",")
-	if j.Holds.Muted() {
+	if j.Adjustments.Muted() {
 		return strings.TrimSpace("(muted) " + targets)
 	}
 	return render.OrDash(targets)

@@ -42,9 +42,9 @@ func (c *MuteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	return c.Act(ctx, s, "mute", func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
 		name := j.Job.Job.Name
-		h := c.HoldRequest(admin.HoldMute, name)
+		h := c.AdjustRequest(admin.AdjustMute, name)
 		h.Until = until
-		sent, err := k.Hold(ctx, h)
+		sent, err := k.Adjust(ctx, h)
 		s.NoteAll(sent.Warnings)
 		if sent.Unchanged {
 			text := name + " keeps its longer mute, until " + render.When(sent.Until)
@@ -56,8 +56,8 @@ func (c *MuteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 
 // unmute sends its request whatever the state says, because a mute may be on its way.
 func (c *MuteCmd) unmute(ctx context.Context, to admin.Writer, j *admin.JobStatus) (cmdutil.JobResult, error) {
-	name, until := j.Job.Job.Name, j.Holds.MutedUntil
-	sent, err := to.Hold(ctx, c.HoldRequest(admin.HoldUnmute, name))
+	name, until := j.Job.Job.Name, j.Adjustments.MutedUntil
+	sent, err := to.Adjust(ctx, c.AdjustRequest(admin.AdjustUnmute, name))
 	r := cmdutil.JobResult{Result: "unmuted", Warnings: sent.Warnings}
 	if !until.After(time.Now()) {
 		r.NothingToUndo, r.Text = c.KnowsState(), name+" is not muted"

@@ -98,9 +98,9 @@ type upcoming struct {
 	Pending    []admin.PendingRun `json:"pending,omitempty"`
 	Incomplete []string           `json:"incomplete,omitempty"`
 
-	none  string // why there is no due time
-	zone  *time.Location
-	holds admin.Holds // nil without --all
+	none      string // why there is no due time
+	zone      *time.Location
+	omissions admin.Omissions // nil without --all
 }
 
 // dueTime is a due time of a job. Wall clock times are in the job's time zone.
@@ -114,9 +114,9 @@ type dueTime struct {
 	Repeat    int           `json:"repeat,omitzero"`
 	Skipped   int           `json:"skipped,omitzero"`
 	Why       string        `json:"why,omitempty"`
-	// Held is the reason why a timed pause or a skip keeps this due time from running. --all leaves those out.
-	Held string `json:"held,omitempty"`
-	note string
+	// Omitted is the reason why a timed pause or a skip keeps this due time from running. --all leaves those out.
+	Omitted string `json:"held,omitempty"`
+	note    string
 }
 
 type clockChange struct {
@@ -184,11 +184,11 @@ func (c *NextCmd) table(all []upcoming) *render.Table {
 func (c *NextCmd) addRows(t *render.Table, u *upcoming) {
 	rows, schedule := slices.Clone(u.Due), dueText(u.Schedule, u.Follows)
 	for i := range rows {
-		pause := pauseNote(u.holds, rows[i].At)
-		if u.Paused && len(u.holds) == 0 {
+		pause := pauseNote(u.omissions, rows[i].At)
+		if u.Paused && len(u.omissions) == 0 {
 			pause = "paused"
 		} else if i == 0 {
-			pause = pauseNote(u.holds, c.span.From)
+			pause = pauseNote(u.omissions, c.span.From)
 		}
 		rows[i].note = joinNotes(pause, rows[i].note)
 	}
@@ -317,9 +317,9 @@ func (c *NextCmd) upcoming(j *job.Job, compiler *job.Compiler) (upcoming, error)
 		return u, err
 	}
 	u.zone = zone
-	holds := admin.HoldsOf(compiler, j, c.live.holds)
+	omissions := admin.OmissionsOf(compiler, j, c.live.omissions)
 	if c.All {
-		u.holds = holds
+		u.omissions = omissions
 	}
 	times, excluded, err := compiler.DueTimes(j)
 	switch {
@@ -337,17 +337,17 @@ func (c *NextCmd) upcoming(j *job.Job, compiler *job.Compiler) (upcoming, error)
 	if err != nil {
 		return u, err
 	}
-	preview := plan.Preview{Next: times.Next, Reason: skipReason(excluded, u.holds, c.now)}
+	preview := plan.Preview{Next: times.Next, Reason: skipReason(excluded, u.omissions, c.now)}
 	if preview.Wall, err = wallOf(*origin); err != nil {
 		return u, err
 	}
 	from := c.span.From
 	if !from.Before(c.now.Truncate(time.Second)) {
-		from = u.holds.ResumeAt(from) // a pause can skip more due times than a preview examines
+		from = u.omissions.ResumeAt(from) // a pause can skip more due times than a preview examines
 	}
 	for _, found := range preview.List(from.Add(-1), c.Count) {
 		due := dueOf(found, u.zone)
-		due.Held = holds.Reason(found.At, c.now)
+		due.Omitted = omissions.Reason(found.At, c.now)
 		u.Due = append(u.Due, due)
 	}
 	return u, nil

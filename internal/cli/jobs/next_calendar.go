@@ -52,7 +52,7 @@ func (c *NextCmd) heat(s *cmdutil.Session, jobs []job.Job, compiler *job.Compile
 			return err
 		}
 		if c.All {
-			one = withHolds(one, admin.HoldsOf(compiler, &j, c.live.holds), c.now)
+			one = withOmissions(one, admin.OmissionsOf(compiler, &j, c.live.omissions), c.now)
 		}
 		due = append(due, one)
 		answer.Jobs = append(answer.Jobs, j.Name)

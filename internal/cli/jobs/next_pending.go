@@ -26,8 +26,8 @@ const soon = "when possible"
 // liveState is what an installation knows about future runs, apart from the schedules. It is
 // empty for job files.
 type liveState struct {
-	holds   map[string]admin.Hold
-	pending []admin.PendingRun // in the window, by time
+	omissions map[string]admin.Omission
+	pending   []admin.PendingRun // in the window, by time
 	// notes name the pauses and skips, and gaps say what the answer leaves out.
 	notes, gaps []string
 }
@@ -79,16 +79,16 @@ func (l *liveState) noteUnprocessed(ctx context.Context, from admin.Reader) {
 
 func (l *liveState) readStates(ctx context.Context, from admin.Inspector, f admin.JobFilter, selected map[string]bool, w plan.Window, now time.Time) error {
 	states, err := from.JobStates(ctx, f)
-	l.holds = map[string]admin.Hold{}
+	l.omissions = map[string]admin.Omission{}
 	for i := range states.Jobs {
 		j := &states.Jobs[i]
 		name := j.Job.Job.Name
-		l.holds[name] = admin.HoldOf(&j.Job.Job, j.Paused, j.Holds)
+		l.omissions[name] = admin.OmissionOf(&j.Job.Job, j.Paused, j.Adjustments)
 		if !selected[name] {
 			continue
 		}
 		if len(selected) == 1 {
-			l.noteHolds(j)
+			l.noteOmissions(j)
 		}
 		l.pending = append(l.pending, j.PendingRuns(now)...)
 		if j.PendingTimers > 0 && err == nil {
@@ -98,13 +98,13 @@ func (l *liveState) readStates(ctx context.Context, from admin.Inspector, f admi
 	return err
 }
 
-func (l *liveState) noteHolds(j *admin.JobState) {
+func (l *liveState) noteOmissions(j *admin.JobState) {
 	name := j.Job.Job.Name
 	if j.Pause != nil && !j.Pause.InDefinition {
 		l.notes = append(l.notes, fmt.Sprintf("%s is %s", name, j.Pause.Text(render.When)))
 	}
-	if !j.Holds.Skip.IsZero() {
-		l.notes = append(l.notes, fmt.Sprintf("%s will skip its run at %s", name, render.When(j.Holds.Skip)))
+	if !j.Adjustments.Skip.IsZero() {
+		l.notes = append(l.notes, fmt.Sprintf("%s will skip its run at %s", name, render.When(j.Adjustments.Skip)))
 	}
 }
 
@@ -113,7 +113,7 @@ func (l *liveState) readTimers(ctx context.Context, from admin.Inspector, j *job
 	if err != nil || len(list.Timers) == 0 {
 		return err
 	}
-	l.pending = append(l.pending, admin.PendingTimers(j, l.holds[j.Name], list.Timers, now)...)
+	l.pending = append(l.pending, admin.PendingTimers(j, l.omissions[j.Name], list.Timers, now)...)
 	endsInWindow := w.To.IsZero() || list.Timers[len(list.Timers)-1].At.Before(w.To)
 	if list.Next != "" && endsInWindow {
 		l.gaps = append(l.gaps, fmt.Sprintf("%s has %d pending timers, and only the first %d were read", j.Name, list.Total, len(list.Timers)))
@@ -150,7 +150,7 @@ func (l *liveState) firstPending(limit int) map[string][]admin.PendingRun {
 
 // kindNote names the kind of pending runs of a job.
 func (l *liveState) kindNote(name string, kind admin.PendingKind) string {
-	if kind == admin.PendingTimer && l.holds[name].Indefinite {
+	if kind == admin.PendingTimer && l.omissions[name].Indefinite {
 		return "paused timer"
 	}
 	return string(kind)
@@ -169,8 +169,8 @@ func (l *liveState) pendingNote(p *admin.PendingRun) string {
 }
 
 // pauseNote names the pause that affects a job from that time on, or returns "".
-func pauseNote(holds admin.Holds, from time.Time) string {
-	for _, h := range holds {
+func pauseNote(omissions admin.Omissions, from time.Time) string {
+	for _, h := range omissions {
 		subject := ""
 		if h.Upstream != "" {
 			subject = h.Upstream + " is "
@@ -185,11 +185,11 @@ func pauseNote(holds admin.Holds, from time.Time) string {
 	return ""
 }
 
-// withHolds returns due without the due times that timed pauses and skips keep from running.
-func withHolds(due plan.Due, holds admin.Holds, now time.Time) plan.Due {
+// withOmissions returns due without the due times that timed pauses and skips keep from running.
+func withOmissions(due plan.Due, omissions admin.Omissions, now time.Time) plan.Due {
 	excluded := due.Skipped
 	due.Skipped = func(at time.Time) bool {
-		if holds.Reason(at, now) != "" {
+		if omissions.Reason(at, now) != "" {
 			return true
 		}
 		return excluded != nil && excluded(at)
@@ -198,8 +198,8 @@ func withHolds(due plan.Due, holds admin.Holds, now time.Time) plan.Due {
 }
 
 // skipReason is like withHolds for a plan.Preview.
-func skipReason(excluded *job.Exclusions, holds admin.Holds, now time.Time) func(time.Time) string {
-	return func(at time.Time) string { return cmp.Or(excluded.Reason(at), holds.Reason(at, now)) }
+func skipReason(excluded *job.Exclusions, omissions admin.Omissions, now time.Time) func(time.Time) string {
+	return func(at time.Time) string { return cmp.Or(excluded.Reason(at), omissions.Reason(at, now)) }
 }
 
 // noteLive says on stderr what the rows do not show.
@@ -211,7 +211,7 @@ func (c *NextCmd) noteLive(s *cmdutil.Session, jobs []job.Job, compiler *job.Com
 		return
 	}
 	held := slices.ContainsFunc(jobs, func(j job.Job) bool {
-		return slices.ContainsFunc(admin.HoldsOf(compiler, &j, c.live.holds), func(h admin.Hold) bool { return !h.Indefinite })
+		return slices.ContainsFunc(admin.OmissionsOf(compiler, &j, c.live.omissions), func(h admin.Omission) bool { return !h.Indefinite })
 	})
 	if held || len(c.live.pending) > 0 {
 		s.NoteAll([]string{"these are only the scheduled times. Add --all to also see timers, retries, backfills and waiting runs, and to hide times that are skipped or paused"})

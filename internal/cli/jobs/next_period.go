@@ -40,8 +40,8 @@ type dueJob struct {
 	Count    int       `json:"count"`
 	Excluded int       `json:"excluded,omitzero"`
 	More     bool      `json:"more,omitzero"`
-	// Held counts the due times that timed pauses and skips keep from running. Count includes them, except with --all.
-	Held int `json:"held,omitzero"`
+	// Omitted counts the due times that timed pauses and skips keep from running. Count includes them, except with --all.
+	Omitted int `json:"held,omitzero"`
 
 	note string
 }
@@ -196,15 +196,15 @@ func (c *NextCmd) dueJob(j *job.Job, compiler *job.Compiler, zone *time.Location
 	if j.Paused {
 		row.note = "paused"
 	}
-	if holds := admin.HoldsOf(compiler, j, c.live.holds); len(holds) > 0 {
-		left := admin.DueIn(withHolds(due, holds, c.now), c.span, maxCounted)
-		row.Held = in.Count - left.Count
+	if holds := admin.OmissionsOf(compiler, j, c.live.omissions); len(holds) > 0 {
+		left := admin.DueIn(withOmissions(due, holds, c.now), c.span, maxCounted)
+		row.Omitted = in.Count - left.Count
 		if c.All {
 			in, row.note = left, pauseNote(holds, c.span.From)
 		}
 	}
-	if c.All && row.Held > 0 {
-		row.note = joinNotes(row.note, fmt.Sprintf("%d will not run (paused, or skipped on request)", row.Held))
+	if c.All && row.Omitted > 0 {
+		row.note = joinNotes(row.note, fmt.Sprintf("%d will not run (paused, or skipped on request)", row.Omitted))
 	}
 	if row.Excluded > 0 {
 		row.note = joinNotes(row.note, fmt.Sprintf("%d skipped by calendars or blackouts", row.Excluded))

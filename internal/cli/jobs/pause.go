@@ -59,15 +59,15 @@ func (c *PauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 
 func (c *PauseCmd) pause(ctx context.Context, s *cmdutil.Session, to admin.Writer, j *admin.JobStatus, until time.Time) (cmdutil.JobResult, error) {
 	name := j.Job.Job.Name
-	h := c.HoldRequest(admin.HoldPause, name)
+	h := c.AdjustRequest(admin.AdjustPause, name)
 	h.Reason, h.Until = c.Reason, until
 	if !h.Bulk && j.Pause != nil {
 		h.Reason = cmp.Or(c.Reason, j.Pause.Reason)
 	}
-	sent, err := to.Hold(ctx, h)
+	sent, err := to.Adjust(ctx, h)
 	s.NoteAll(sent.Warnings)
 	r := cmdutil.JobResult{Result: "paused", Stopped: sent.Stopped, Warnings: sent.Warnings, Text: name + " is paused"}
-	wasPaused := j.Paused && j.Holds.PausedUntil.IsZero()
+	wasPaused := j.Paused && j.Adjustments.PausedUntil.IsZero()
 	switch {
 	case sent.Unchanged && !until.IsZero():
 		own := cmp.Or(j.Pause, &admin.Pause{Until: sent.Until})
@@ -83,9 +83,9 @@ func (c *PauseCmd) pause(ctx context.Context, s *cmdutil.Session, to admin.Write
 }
 
 func (c *PauseCmd) hold(ctx context.Context, s *cmdutil.Session, to admin.Writer, j *admin.JobStatus, until time.Time) (cmdutil.JobResult, error) {
-	h := c.HoldRequest(admin.HoldNamed, j.Job.Job.Name)
+	h := c.AdjustRequest(admin.AdjustHold, j.Job.Job.Name)
 	h.Name, h.Reason, h.Until = c.Hold, c.Reason, until
-	sent, err := to.Hold(ctx, h)
+	sent, err := to.Adjust(ctx, h)
 	s.NoteAll(sent.Warnings)
 	r := cmdutil.JobResult{Result: "held", Until: until.UTC(), Warnings: sent.Warnings, Text: h.Job + " is held for " + h.Name}
 	switch {

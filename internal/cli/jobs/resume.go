@@ -37,9 +37,9 @@ func (c *ResumeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			}
 		}
 		// The request is sent whatever the state says, because a pause may be on its way.
-		h := c.HoldRequest(admin.HoldResume, j.Job.Job.Name)
+		h := c.AdjustRequest(admin.AdjustResume, j.Job.Job.Name)
 		h.Reason = c.Reason
-		sent, err := k.Hold(ctx, h)
+		sent, err := k.Adjust(ctx, h)
 		s.NoteAll(sent.Warnings)
 		r := cmdutil.JobResult{Result: "unchanged", Until: sent.Until, Warnings: sent.Warnings, Held: sent.Held, Skipped: sent.Skipped}
 		def := &j.Job.Job
@@ -65,9 +65,9 @@ func (c *ResumeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 }
 
 func (c *ResumeCmd) release(ctx context.Context, s *cmdutil.Session, to admin.Writer, name string) (cmdutil.JobResult, error) {
-	h := c.HoldRequest(admin.HoldRelease, name)
+	h := c.AdjustRequest(admin.AdjustRelease, name)
 	h.Name = c.Hold
-	sent, err := to.Hold(ctx, h)
+	sent, err := to.Adjust(ctx, h)
 	s.NoteAll(sent.Warnings)
 	r := cmdutil.JobResult{Result: "released", Warnings: sent.Warnings, Held: sent.Held, Waiting: sent.Waiting, Skipped: sent.Skipped}
 	r.Text = name + " is no longer held for " + c.Hold

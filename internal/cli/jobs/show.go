@@ -221,8 +221,8 @@ func (a *showAnswer) facts(s *cmdutil.Session) [][2]string {
 	for i := range a.NamedHolds {
 		add("Held", "%s", strings.TrimPrefix(admin.HoldText(&a.NamedHolds[i], time.Now(), render.When), "held "))
 	}
-	if a.Holds.Muted() {
-		add("Muted", "until %s", render.When(a.Holds.MutedUntil))
+	if a.Adjustments.Muted() {
+		add("Muted", "until %s", render.When(a.Adjustments.MutedUntil))
 	}
 	if r := a.Failure; r != nil {
 		last, _ := r.Last()
@@ -255,8 +255,8 @@ func (a *showAnswer) facts(s *cmdutil.Session) [][2]string {
 	}
 	schedule, zone := a.schedule()
 	add("Schedule", "%s", schedule)
-	if !a.Holds.Skip.IsZero() {
-		add("Skips", "%s", render.WhenIn(a.Holds.Skip, s.ShownZone(zone)))
+	if !a.Adjustments.Skip.IsZero() {
+		add("Skips", "%s", render.WhenIn(a.Adjustments.Skip, s.ShownZone(zone)))
 	}
 	if !a.Next.IsZero() {
 		add("Next", "%s", render.WhenIn(a.Next, s.ShownZone(zone)))

@@ -35,13 +35,13 @@ func (c *SkipCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 }
 
 func (c *SkipCmd) skip(ctx context.Context, k admin.Writer, name string) (cmdutil.JobResult, error) {
-	sent, err := k.Hold(ctx, c.HoldRequest(admin.HoldSkip, name))
+	sent, err := k.Adjust(ctx, c.AdjustRequest(admin.AdjustSkip, name))
 	text := fmt.Sprintf("%s will skip its run at %s", name, render.When(sent.Skip))
 	return cmdutil.JobResult{Result: "skipped", Due: sent.Skip, Warnings: sent.Warnings, Text: text}, err
 }
 
 func (c *SkipCmd) unskip(ctx context.Context, k admin.Writer, name string) (cmdutil.JobResult, error) {
-	sent, err := k.Hold(ctx, c.HoldRequest(admin.HoldUnskip, name))
+	sent, err := k.Adjust(ctx, c.AdjustRequest(admin.AdjustUnskip, name))
 	r := cmdutil.JobResult{Result: "unskipped", Due: sent.Skip, Warnings: sent.Warnings}
 	if sent.Skip.IsZero() {
 		r.NothingToUndo, r.Text = true, name+" has no skip to undo"

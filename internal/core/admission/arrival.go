@@ -39,8 +39,8 @@ func (p *pass) rivals(r *Run) iter.Seq[*Run] {
 			earlier := !o.Phase.Arriving() && o.present() && !o.ahead(p.now)
 			alike := o.rights.Competes == r.rights.Competes && !o.rights.Last
 			// A run that waits for a pause or a blackout is not in the way of one that need not.
-			heldAlone := o.decision.Do == Wait && r.decision.Do != Wait
-			if earlier && alike && !heldAlone && !yield(o) {
+			waitsAlone := o.decision.Do == Wait && r.decision.Do != Wait
+			if earlier && alike && !waitsAlone && !yield(o) {
 				return
 			}
 		}
@@ -99,9 +99,9 @@ func (p *pass) leftByOutage(o, r *Run, noWorker bool) bool {
 	}
 	// A stall of a few seconds is no outage to the shard, but it decides the due times of that span in one step.
 	arrivedTogether := o.justArrived && r.expires()
-	heldUp := noWorker || r.DueInOutage || arrivedTogether
+	delayed := noWorker || r.DueInOutage || arrivedTogether
 	mayStillRun := o.dispatched() || p.Def.CatchUp.Policy == job.CatchUpAll
-	catchesUp := o.expires() && heldUp && mayStillRun
+	catchesUp := o.expires() && delayed && mayStillRun
 	return duringMove || catchesUp
 }
 

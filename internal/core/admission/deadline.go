@@ -109,7 +109,7 @@ func (p *pass) whyTooLate(r *Run) run.Reason {
 		return run.ReasonMissed
 	case r.Child, len(r.host.runs) > p.maxUnfinished(false):
 		return r.Reason
-	case p.hold(r).Do == Wait: // a blackout would replace its reason, and it would run after that
+	case p.awaitPauseOrBlackout(r).Do == Wait: // a blackout would replace its reason, and it would run after that
 		return r.Reason
 	}
 	return "" // it stays until a worker is back, so that notices and alerts see how late the job is

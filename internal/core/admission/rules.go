@@ -15,7 +15,7 @@ func (p *pass) ownRules(r *Run) Decision {
 	case !r.Phase.InShard():
 		return Decision{}
 	case r.Phase == phase.Offered:
-		return p.hold(r)
+		return p.awaitPauseOrBlackout(r)
 	case r.Phase.LacksNeeds() && p.pause(r) == Skip && r.Stop == "": // with Stop, it only asks whether its due time counts
 		return skip(p.pauseReason(r))
 	case !r.NeedsAsked.IsZero() && p.expectsAnswer(r):
@@ -37,19 +37,19 @@ func (p *pass) ownRules(r *Run) Decision {
 	if reason := p.whyTooLate(r); reason != "" {
 		return skip(reason)
 	}
-	return p.hold(r)
+	return p.awaitPauseOrBlackout(r)
 }
 
-// hold lets r wait for the end of a pause or a blackout. A parent leaves that to its children.
-func (p *pass) hold(r *Run) Decision {
+// awaitPauseOrBlackout lets r wait for the end of a pause or a blackout. A parent leaves that to its children.
+func (p *pass) awaitPauseOrBlackout(r *Run) Decision {
 	if r.Retry || r.FansOut {
 		return Decision{}
 	}
-	return p.Hold(r.Origin, instant.Latest(p.now, r.Planned))
+	return p.PauseOrBlackout(r.Origin, instant.Latest(p.now, r.Planned))
 }
 
-// Hold returns the Wait of a first attempt that would start during a blackout or a pause, or else a Start.
-func (j *Job) Hold(o Origin, start time.Time) Decision {
+// PauseOrBlackout returns the Wait of a first attempt that would start during a blackout or a pause, or else a Start.
+func (j *Job) PauseOrBlackout(o Origin, start time.Time) Decision {
 	if reason, until := j.Except.Blackout(start); reason != "" && o.Rights().Blackout {
 		return waitUntil(run.Reason(reason), until)
 	}
@@ -64,12 +64,12 @@ func (p *pass) isHeld(r *Run) bool { return p.Held != "" && r.Phase != phase.Run
 
 // pause returns what the job's pause does to r.
 func (p *pass) pause(r *Run) Verb {
-	held := p.Paused
+	paused := p.Paused
 	if r.rights.Pause == Skip {
 		skipRequested := !p.Skip.IsZero() && r.Due.Equal(p.Skip)
-		held = skipRequested || p.pausedAt(r.Due)
+		paused = skipRequested || p.pausedAt(r.Due)
 	}
-	if !held || r.Retry {
+	if !paused || r.Retry {
 		return Start
 	}
 	return r.rights.Pause

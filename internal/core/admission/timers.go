@@ -24,7 +24,7 @@ func (p *pass) pace(r *Run) Decision {
 		return waitUntil(run.ReasonRate, from)
 	}
 	start := instant.Latest(p.now, p.NextTimer)
-	if !r.Retry && p.Hold(r.Origin, start).Do == Wait { // a blackout begins until then
+	if !r.Retry && p.PauseOrBlackout(r.Origin, start).Do == Wait { // a blackout begins until then
 		return waitUntil(run.ReasonRate, start)
 	}
 	return Decision{Until: start}

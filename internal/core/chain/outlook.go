@@ -143,7 +143,7 @@ func (p *planner) entryOf(name string, due time.Time, r result) needs.Entry {
 		e.Result, e.Outputs = run.ResultFailed, r.outputs
 	case Blocked:
 		if !p.beingRepaired(need.Failure) {
-			e.Hold.Depth, e.Failure = 1, need.Failure
+			e.Blockage.Depth, e.Failure = 1, need.Failure
 		}
 	case NotNeeded:
 		e.Result, e.Reason = run.ResultSkipped, run.ReasonUpstreamSucceeded
@@ -227,7 +227,7 @@ func (p *planner) judge(q *query, window needs.Results) (o outlook) {
 			state := p.resultOf(name, e.Due).state
 			words := map[State]string{Succeeded: noOutput, Failed: "which failed", Blocked: "which is blocked"}
 			o.unmet, o.why = append(o.unmet, e.Due), cmp.Or(o.why, words[state], "which was "+state.Words())
-		case e.Succeeded(), q.need.On == job.OnAlways && e.Result != run.ResultPending && e.Hold.Depth == 0:
+		case e.Succeeded(), q.need.On == job.OnAlways && e.Result != run.ResultPending && e.Blockage.Depth == 0:
 			o.known = true
 		case !p.planned[name][e.Due]:
 			settled = false

@@ -282,7 +282,7 @@ func (f *Facts) Outstanding(name string, b *jobstate.Backfill) (total, blocked i
 			blocked++
 		}
 		for _, u := range w.Unmet {
-			if u.Hold.Depth > 0 && !slices.Contains(by, u.Job) {
+			if u.Blockage.Depth > 0 && !slices.Contains(by, u.Job) {
 				by = append(by, u.Job)
 			}
 		}

@@ -84,7 +84,7 @@ func (j Job) NotePassedOver(dues run.Range) (stateChanged bool) {
 	if j.Pause() != PausedOnRequest {
 		return false
 	}
-	if end := j.State.Holds.PausedUntil; !j.Def.Paused {
+	if end := j.State.Adjustments.PausedUntil; !j.Def.Paused {
 		dues.To = instant.Sooner(dues.To, end)
 	}
 	if dues.To.Before(dues.From) {
@@ -154,7 +154,7 @@ func (j Job) excusedThrough(due time.Time) time.Time {
 			return r.To
 		}
 	}
-	if due.Equal(j.State.Holds.Skip) {
+	if due.Equal(j.State.Adjustments.Skip) {
 		return due
 	}
 	return time.Time{}

@@ -27,15 +27,15 @@ func (j Job) RecoversBy(due time.Time) bool {
 func (j Job) Failure(a *jobstate.Active, ev *run.Event, failures int) Condition {
 	c := AboutEnd(job.WhenFailing, a, ev)
 	c.Count, c.CountBefore = failures, failures-1
-	c.HoldsUp = j.heldUpByFailure()
+	c.Blocks = j.blockedByFailure()
 	if a.FanOut != nil && a.FanOut.NewFailure {
 		c.CountBefore = 0 // it is the first failure on that host
 	}
 	return c
 }
 
-// heldUpByFailure returns the dependants that wait if a run of j fails.
-func (j Job) heldUpByFailure() (names []string) {
+// blockedByFailure returns the dependants that wait if a run of j fails.
+func (j Job) blockedByFailure() (names []string) {
 	links := j.State.Links
 	if links == nil {
 		return nil
@@ -52,15 +52,15 @@ func (j Job) heldUpByFailure() (names []string) {
 // FailurePause returns the condition that pause_after_failures has paused j.
 func (j Job) FailurePause() Condition {
 	c := j.lastFailure()
-	c.When, c.Count = run.WhenPaused, j.State.Holds.PausedAfterFailures
-	c.Key = KeyOf(j.State.Holds.PausedAt)
+	c.When, c.Count = run.WhenPaused, j.State.Adjustments.PausedAfterFailures
+	c.Key = KeyOf(j.State.Adjustments.PausedAt)
 	return c
 }
 
 func (c *check) checkFailing() {
 	switch {
 	case c.State.Watch.Failures == 0:
-	case c.State.Holds.PausedAfterFailures > 0:
+	case c.State.Adjustments.PausedAfterFailures > 0:
 		c.add(c.FailurePause())
 	case Failing(c.State):
 		c.add(c.lastFailure())

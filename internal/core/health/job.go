@@ -77,7 +77,7 @@ func (j Job) Pause() Pause {
 		return PausedOnRequest
 	case !j.State.Paused:
 		return NotPaused
-	case j.State.Holds.PausedAfterFailures > 0:
+	case j.State.Adjustments.PausedAfterFailures > 0:
 		return PausedByFailures
 	}
 	return PausedOnRequest
@@ -121,7 +121,7 @@ func (j Job) noteResume(at time.Time) {
 	if j.Def.PauseAfterFailures > 0 {
 		j.State.Watch.FailuresBeforeResume = j.State.Watch.Failures
 	}
-	j.HoldTimersUntil(at)
+	j.DelayTimersUntil(at)
 }
 
 // watchDeadlines records from when the deadlines count, unless Watch.Since says that.

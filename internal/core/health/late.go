@@ -43,7 +43,7 @@ func (j Job) waiters(yield func(waiter) bool) {
 			return
 		}
 	}
-	for w, a := range j.State.HeldUp {
+	for w, a := range j.State.Delayed {
 		if !offer(a, w.Failure, &w.Late) {
 			return
 		}
@@ -75,7 +75,7 @@ func (j Job) plannedFrom(a *jobstate.Active) time.Time {
 		return a.PlannedStart()
 	}
 	ready := instant.Latest(a.Ready, a.Due).Add(j.Def.Jitter)
-	return instant.Earliest(a.PlannedStart(), instant.Latest(ready, a.HeldUntil))
+	return instant.Earliest(a.PlannedStart(), instant.Latest(ready, a.BlackoutEnd))
 }
 
 // dueTimeIsStart reports whether d should have started at its due time: the schedule or a timer has made it.
@@ -166,14 +166,14 @@ type WaitingTimer struct {
 	Reason run.Reason
 }
 
-// HoldTimersUntil records the end of a pause or a blackout. Timers that were late before it can become late again.
-func (j Job) HoldTimersUntil(end time.Time) (stateChanged bool) {
+// DelayTimersUntil records the end of a pause or a blackout. Timers that were late before it can become late again.
+func (j Job) DelayTimersUntil(end time.Time) (stateChanged bool) {
 	timers := j.State.Timers
-	if timers == nil || !j.Watched() || timers.HeldUntil.Equal(end) {
+	if timers == nil || !j.Watched() || timers.ResumesAt.Equal(end) {
 		return false
 	}
 	j.State.Timers = new(*timers)
-	j.State.Timers.HeldUntil, j.State.Timers.Late = end.UTC(), 0
+	j.State.Timers.ResumesAt, j.State.Timers.Late = end.UTC(), 0
 	return true
 }
 
@@ -182,7 +182,7 @@ func (j Job) timersLateFrom() time.Time {
 	if j.Timer == nil || j.Pause() != NotPaused || j.State.IsHeld() {
 		return time.Time{}
 	}
-	return instant.Latest(instant.Latest(j.Timer.Due, j.State.Timers.HeldUntil), j.State.Released).UTC()
+	return instant.Latest(instant.Latest(j.Timer.Due, j.State.Timers.ResumesAt), j.State.Released).UTC()
 }
 
 // addLateTimers adds one condition for the whole backlog. It is new again only after no timer has been due.

@@ -34,7 +34,7 @@ func (j Job) firstOwed() (first, second owedDue) {
 	settled := st.SettledThrough()
 	for o := range j.owedDues {
 		switch {
-		case !o.due.After(settled), o.due.Equal(first.due), o.due.Equal(st.Holds.Skip):
+		case !o.due.After(settled), o.due.Equal(first.due), o.due.Equal(st.Adjustments.Skip):
 		case first.due.IsZero() || o.due.Before(first.due):
 			first, second = o, first
 		case second.due.IsZero() || o.due.Before(second.due):

@@ -30,7 +30,7 @@ func activeRun(st *jobstate.JobState, a *jobstate.Active) ledger.Run {
 	r := ledger.Run{
 		ID: a.ID, Job: st.Job, Due: a.Due, Cluster: a.Cluster,
 		State: a.State(), Reason: string(a.Reason),
-		NotBefore: cmp.Or(a.HeldUntil, a.NotBefore),
+		NotBefore: cmp.Or(a.BlackoutEnd, a.NotBefore),
 		Trigger:   a.Trigger, TimerKey: st.Root(a).Override.Timer(),
 		Parent: a.Parent, Host: a.Host,
 		Attempts: []ledger.Attempt{{Number: a.Attempt, State: a.State(), Worker: a.Holder, StartedAt: a.Started}},
@@ -67,7 +67,7 @@ func runWithNeeds(st *jobstate.JobState, w *jobstate.Waiting) ledger.Run {
 		r.Reason = run.ReasonBackfillPaused
 	}
 	for _, need := range w.Unmet {
-		r.Needs = append(r.Needs, run.NeedStatus{Job: need.Job, Verdict: run.VerdictWait, Failure: w.Failure, Blocked: need.Hold.Depth > 0})
+		r.Needs = append(r.Needs, run.NeedStatus{Job: need.Job, Verdict: run.VerdictWait, Failure: w.Failure, Blocked: need.Blockage.Depth > 0})
 	}
 	return r
 }

@@ -28,8 +28,8 @@ type Active struct {
 
 	// Reason says why the run is on no queue although its time has come, and is empty otherwise.
 	Reason run.Reason `json:"waits,omitempty" bound:"maxReason"`
-	// HeldUntil is the end of the blackout that Reason names.
-	HeldUntil time.Time `json:"held_until,omitzero" clock:"keep"`
+	// BlackoutEnd is the end of the blackout that Reason names.
+	BlackoutEnd time.Time `json:"held_until,omitzero" clock:"keep"`
 	// Ready is when the run was made, or when its needs were met. Zero means its due time.
 	Ready time.Time `json:"ready,omitzero" clock:"keep"`
 	// Stranded is when the run lost its last worker while it waited for a slot or its turn, or zero. Such a run
@@ -117,8 +117,8 @@ func (a *Active) Unseen() bool { return a.Fence == 0 && a.Reason == "" && a.Phas
 // HasStarted reports whether the attempt of a has started, with its present worker or an earlier one.
 func (a *Active) HasStarted() bool { return a.Phase == phase.Running || a.Takeovers > 0 }
 
-// Held reports whether a worker holds the run.
-func (a *Active) Held() bool {
+// WithWorker reports whether a worker holds the run.
+func (a *Active) WithWorker() bool {
 	isParent := a.FanOut != nil
 	return a.Phase >= phase.Claimed && !isParent
 }
@@ -144,22 +144,22 @@ func (a *Active) Running() bool { return a.Phase == phase.Running && !a.Started.
 // this is not the due time, which has long passed.
 func (a *Active) PlannedStart() time.Time {
 	if a.Trigger.Manual() {
-		return instant.Latest(instant.Latest(a.NotBefore, a.Staged), a.HeldUntil)
+		return instant.Latest(instant.Latest(a.NotBefore, a.Staged), a.BlackoutEnd)
 	}
-	return instant.Latest(a.NotBefore, a.HeldUntil)
+	return instant.Latest(a.NotBefore, a.BlackoutEnd)
 }
 
 // Key returns the key of the latest dispatch of a.
 func (a *Active) Key() run.Key { return run.Key{ID: a.ID, Fence: a.Fence} }
 
-// heldBy reports whether the member and incarnation that sent ev hold a.
-func (a *Active) heldBy(ev *run.Event) bool {
+// claimedBy reports whether the member and incarnation that sent ev hold a.
+func (a *Active) claimedBy(ev *run.Event) bool {
 	return a.Holder == ev.By && a.Incarnation == ev.Incarnation
 }
 
 // adoptedBy reports whether a later process of the worker that holds a sent ev.
 func (a *Active) adoptedBy(ev *run.Event) bool {
-	return a.Held() && a.Holder == ev.By && a.Incarnation < ev.Incarnation
+	return a.WithWorker() && a.Holder == ev.By && a.Incarnation < ev.Incarnation
 }
 
 // ReadyAt returns the Ready of a run without needs that is made now.

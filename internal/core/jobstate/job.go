@@ -39,8 +39,8 @@ type JobState struct {
 	Rescheduled time.Time `json:"rescheduled,omitzero" reset:"keep" clock:"keep" delete:"keep"`
 
 	// Paused means that a request or pause_after_failures has paused the job.
-	Paused bool  `json:"paused,omitzero" reset:"keep" delete:"clear"`
-	Holds  Holds `json:"holds,omitzero" reset:"keep" clock:"keep" delete:"clear" pack:"busy"`
+	Paused      bool        `json:"paused,omitzero" reset:"keep" delete:"clear"`
+	Adjustments Adjustments `json:"holds,omitzero" reset:"keep" clock:"keep" delete:"clear" pack:"busy"`
 
 	// Pause is nil unless a request has paused the job. Releases up to 0.9 do not update it.
 	Pause *Pause `json:"pause,omitzero" reset:"keep" clock:"keep" delete:"clear"`
@@ -169,15 +169,15 @@ func (st *JobState) Concerns(ev *run.Event) *Active {
 		if ev.Adopts && !a.adoptedBy(ev) {
 			return nil
 		}
-		if !ev.Adopts && a.Phase != phase.Dispatched && !a.heldBy(ev) {
+		if !ev.Adopts && a.Phase != phase.Dispatched && !a.claimedBy(ev) {
 			return nil
 		}
 	case run.EventFinished:
-		if !a.heldBy(ev) {
+		if !a.claimedBy(ev) {
 			return nil
 		}
 	case run.EventReturned, run.EventDropped:
-		if a.Phase != phase.Dispatched && !a.heldBy(ev) {
+		if a.Phase != phase.Dispatched && !a.claimedBy(ev) {
 			return nil
 		}
 	case run.EventStarting, run.EventEnqueued, run.EventSkipped, run.EventRecalling, run.EventRetrying,

@@ -118,9 +118,9 @@ func (l *Links) Resend() {
 	}
 }
 
-// HeldUp yields the waiting due times that can be late, each also as a run. One that is blocked counts
+// Delayed yields the waiting due times that can be late, each also as a run. One that is blocked counts
 // from its due time, and one that waits for its turn from when its needs were met.
-func (st *JobState) HeldUp(yield func(*Waiting, *Active) bool) {
+func (st *JobState) Delayed(yield func(*Waiting, *Active) bool) {
 	l := st.Links
 	for i := 0; l != nil && i < len(l.Waiting); i++ {
 		w := &l.Waiting[i]

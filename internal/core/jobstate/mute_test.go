@@ -13,8 +13,8 @@ func TestMuteOfManyJobsKeepsALongerOne(t *testing.T) {
 	var st JobState
 	day := func(n int) time.Time { return time.Date(2026, 3, n, 0, 0, 0, 0, time.UTC) }
 	mute := func(until time.Time, keepLonger bool) time.Time {
-		st.ApplyHold(&run.Request{Type: run.RequestMute, Until: until, KeepLonger: keepLonger})
-		return st.Holds.MutedUntil
+		st.Adjust(&run.Request{Type: run.RequestMute, Until: until, KeepLonger: keepLonger})
+		return st.Adjustments.MutedUntil
 	}
 	require.Equal(t, day(7), mute(day(7), true))
 	require.Equal(t, day(7), mute(day(2), true))

@@ -79,7 +79,7 @@ func (st *JobState) RecordVersion() int {
 	if st.IsHeld() {
 		return job.Version10
 	}
-	if !st.Holds.IsZero() || st.Drain != nil {
+	if !st.Adjustments.IsZero() || st.Drain != nil {
 		return job.Version8
 	}
 	version := job.Version1

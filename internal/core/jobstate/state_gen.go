@@ -24,7 +24,7 @@ type ActiveRecord struct {
 	Cluster          string        `json:"cluster"`
 	Staged           time.Time     `json:"staged,omitzero"`
 	Reason           run.Reason    `json:"waits,omitempty"`
-	HeldUntil        time.Time     `json:"held_until,omitzero"`
+	BlackoutEnd      time.Time     `json:"held_until,omitzero"`
 	Ready            time.Time     `json:"ready,omitzero"`
 	Stranded         time.Time     `json:"stranded,omitzero"`
 	Waited           time.Duration `json:"waited_ms,omitzero"`
@@ -66,7 +66,7 @@ func (v *Active) plainFields() ActiveRecord {
 		Cluster:          v.Cluster,
 		Staged:           v.Staged,
 		Reason:           v.Reason,
-		HeldUntil:        v.HeldUntil,
+		BlackoutEnd:      v.BlackoutEnd,
 		Ready:            v.Ready,
 		Stranded:         v.Stranded,
 		Waited:           v.Waited,
@@ -108,7 +108,7 @@ func (v *ActiveRecord) plainFields() Active {
 		Cluster:          v.Cluster,
 		Staged:           v.Staged,
 		Reason:           v.Reason,
-		HeldUntil:        v.HeldUntil,
+		BlackoutEnd:      v.BlackoutEnd,
 		Ready:            v.Ready,
 		Stranded:         v.Stranded,
 		Waited:           v.Waited,
@@ -222,7 +222,7 @@ func clockInJobState(v *JobState, now time.Time) {
 func deleteInJobState(v *JobState, now time.Time) {
 	v.Version = ""
 	v.Paused = false
-	v.Holds = Holds{}
+	v.Adjustments = Adjustments{}
 	v.Pause = nil
 	v.Held = nil
 	v.Released = time.Time{}
@@ -260,7 +260,7 @@ func unshareWatch(v *Watch) {
 	for i := range v.Open {
 		unshareIncident(&v.Open[i])
 	}
-	v.Held = slices.Clone(v.Held)
+	v.Throttles = slices.Clone(v.Throttles)
 	v.Recheck = slices.Clone(v.Recheck)
 }
 
@@ -331,8 +331,8 @@ func clockInWatch(v *Watch, now time.Time) {
 	v.Skips = 0
 	v.SkipsFrom = time.Time{}
 	v.FailingSince = instant.Earliest(v.FailingSince, now)
-	for i := range v.Held {
-		clockInThrottle(&v.Held[i], now)
+	for i := range v.Throttles {
+		clockInThrottle(&v.Throttles[i], now)
 	}
 	if v.NotDone.After(now) {
 		v.NotDone = time.Time{}

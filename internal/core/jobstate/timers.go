@@ -19,8 +19,8 @@ type TimerState struct {
 	Waits run.Reason `json:"waits,omitempty" bound:"maxReason" reset:"keep"`
 	// Late is the delay of the last notice that reported those timers as late.
 	Late time.Duration `json:"late_ms,omitzero" reset:"keep"`
-	// HeldUntil is the end of the last pause or blackout. The wait before that sends no notice.
-	HeldUntil time.Time `json:"held_until,omitzero" reset:"keep"`
+	// ResumesAt is the end of the last pause or blackout. The wait before that sends no notice.
+	ResumesAt time.Time `json:"held_until,omitzero" reset:"keep"`
 	// Parked counts the job's ParkedRetry records.
 	Parked int `json:"parked,omitzero" bound:"count" reset:"keep"`
 	// Epoch is the first timer.Table that counts.

@@ -91,17 +91,17 @@ func (a *Active) claim(ev *run.Event) bool {
 		a.Phase, a.Recall = phase.Running, ""
 	case a.Phase == phase.Dispatched:
 		a.Phase = phase.Claimed
-	case a.Phase == phase.Claimed && a.heldBy(ev):
+	case a.Phase == phase.Claimed && a.claimedBy(ev):
 		// The holder took its first claim for failed. Its heartbeats only list the new number.
 	default:
 		return false
 	}
-	a.HoldBy(ev)
+	a.AssignTo(ev)
 	return true
 }
 
-// HoldBy records that the worker that has reported the claim holds a.
-func (a *Active) HoldBy(claimed *run.Event) {
+// AssignTo records that the worker that has reported the claim holds a.
+func (a *Active) AssignTo(claimed *run.Event) {
 	a.Holder, a.Incarnation = claimed.By, claimed.Incarnation
 	a.Heartbeat, a.Claim = claimed.Heartbeat, claimed.Claim
 }
@@ -133,5 +133,5 @@ func (a *Active) release() {
 	a.Holder, a.Incarnation = "", 0
 	a.Heartbeat, a.Claim = 0, 0
 	a.Recall = ""
-	a.HeldUntil, a.Silent = time.Time{}, time.Time{}
+	a.BlackoutEnd, a.Silent = time.Time{}, time.Time{}
 }

@@ -47,8 +47,8 @@ type Waiting struct {
 type Unmet struct {
 	Job string `json:"job" bound:"job.MaxName"`
 	// Status is the digest of the last status that the ledger has.
-	Status string   `json:"status,omitempty" bound:"word"`
-	Hold   run.Hold `json:"hold,omitzero"`
+	Status   string       `json:"status,omitempty" bound:"word"`
+	Blockage run.Blockage `json:"hold,omitzero"`
 	// Run is the unfinished run of Job that the need waits for, if that is known. Excused is as in run.Answer.
 	Run     run.ID `json:"run,omitempty"`
 	Excused int    `json:"excused,omitzero" bound:"small"`
@@ -70,14 +70,14 @@ func NearestNeed(f *run.Failure) string {
 }
 
 // Blocked reports whether w does not start unless somebody acts.
-func (w *Waiting) Blocked() bool { return w.Hold().Depth > 0 }
+func (w *Waiting) Blocked() bool { return w.Blockage().Depth > 0 }
 
-// Hold sums up what keeps the needs of w from being met.
-func (w *Waiting) Hold() (all run.Hold) {
+// Blockage sums up what keeps the needs of w from being met.
+func (w *Waiting) Blockage() (all run.Blockage) {
 	for _, u := range w.Unmet {
-		all.Busy = all.Busy || u.Hold.Busy || u.Hold.Depth == 0
-		if u.Hold.Depth > 0 && (all.Depth == 0 || u.Hold.Depth < all.Depth) {
-			all.Depth = u.Hold.Depth
+		all.Busy = all.Busy || u.Blockage.Busy || u.Blockage.Depth == 0
+		if u.Blockage.Depth > 0 && (all.Depth == 0 || u.Blockage.Depth < all.Depth) {
+			all.Depth = u.Blockage.Depth
 		}
 	}
 	all.Busy = all.Busy && all.Depth > 0

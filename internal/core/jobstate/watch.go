@@ -49,12 +49,12 @@ type Watch struct {
 	// FailuresBeforeResume is how many of Failures do not count for pause_after_failures any more.
 	FailuresBeforeResume int `json:"failures_before_resume,omitzero" bound:"count"`
 
-	// Open contains the incidents that have had a notice and are not over. Held
-	// contains the notices that were held back recently.
+	// Open contains the incidents that have had a notice and are not over. Throttles
+	// contains the notices that every has suppressed recently.
 	// NotDone is the latest done_by that was missed, and NoSuccess the latest end of expect_success_within.
-	Open    []Incident `json:"open,omitempty" bound:"maxNotify" clock:"keep"`
-	Held    []Throttle `json:"held,omitempty" bound:"maxNotify" clock:"fields"`
-	NotDone time.Time  `json:"not_done,omitzero" clock:"clearFuture"`
+	Open      []Incident `json:"open,omitempty" bound:"maxNotify" clock:"keep"`
+	Throttles []Throttle `json:"held,omitempty" bound:"maxNotify" clock:"fields"`
+	NotDone   time.Time  `json:"not_done,omitzero" clock:"clearFuture"`
 
 	NoSuccess time.Time `json:"no_success,omitzero" clock:"clearFuture"`
 

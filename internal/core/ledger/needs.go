@@ -46,8 +46,8 @@ func (r *Run) LostToNeeds() bool {
 	return run.LostToNeeds(r.Reason, nil)
 }
 
-// HeldByNeeds reports whether r waits for its needs, or was skipped because one was not met.
-func (r *Run) HeldByNeeds() bool {
+// StoppedByNeeds reports whether r waits for its needs, or was skipped because one was not met.
+func (r *Run) StoppedByNeeds() bool {
 	_, about := NeedIn(r.Reason)
 	return r.AwaitsNeeds() || r.State == run.StateSkipped && (about || run.LostToNeeds(r.Reason, nil))
 }

@@ -34,11 +34,11 @@ func TestRunWaitsForNeeds(t *testing.T) {
 	require.Empty(t, released.Unmet())
 	require.Equal(t, []run.NeedStatus{pending}, r.Unmet(), "an earlier copy")
 	released = fold(run.Event{Type: run.EventDeferred, Reason: run.ReasonOverlap})
-	require.False(t, released.HeldByNeeds())
+	require.False(t, released.StoppedByNeeds())
 
 	l.Put(r)
 	r = fold(run.Event{Type: run.EventSkipped, Reason: run.Detailed(run.ReasonNeedsTimeout, "silent")})
-	require.True(t, r.HeldByNeeds())
+	require.True(t, r.StoppedByNeeds())
 	require.Equal(t, []run.NeedStatus{{Job: "silent", Verdict: run.VerdictWait}, pending}, r.Unmet())
 	r = fold(run.Event{Type: run.EventMarked, State: run.StateSucceeded, AskedBy: "ann"})
 	require.Equal(t, run.StateSkipped, r.State)

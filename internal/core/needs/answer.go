@@ -177,9 +177,9 @@ func (j *Job) answerWith(e Entry, verdict run.Verdict, on job.On, q *run.Query) 
 		a.Status.Failure = nil // it is no obstacle for this need
 	}
 	if verdict == run.VerdictWait {
-		a.Hold = j.holdBy(&e, q)
+		a.Blockage = j.blockageBy(&e, q)
 		a.Excused = j.excuseOf(&e)
-		a.Status.Blocked = a.Hold.Depth > 0
+		a.Status.Blocked = a.Blockage.Depth > 0
 		if expected := j.ExpectedEnd(e.Run); e.Result == run.ResultPending && expected.At.Sub(q.Due) >= time.Minute {
 			a.Expected = expected
 		}
@@ -206,8 +206,8 @@ func (j *Job) excuseOf(e *Entry) int {
 	return 0
 }
 
-// holdBy returns how a run is blocked that waits for e.
-func (j *Job) holdBy(e *Entry, q *run.Query) run.Hold {
+// blockageBy returns how a run is blocked that waits for e.
+func (j *Job) blockageBy(e *Entry, q *run.Query) run.Blockage {
 	period := run.Range{From: e.Due, To: e.last()}
 	if e.Result == run.ResultUnknown || e.Result == run.ResultNone {
 		period.To = q.Due
@@ -220,13 +220,13 @@ func (j *Job) holdBy(e *Entry, q *run.Query) run.Hold {
 	}
 	switch {
 	case e.Result != run.ResultPending && !j.Repairs(period):
-		return run.Hold{Depth: 1, Busy: q.Previous && j.repeatsBefore(q.Due)}
+		return run.Blockage{Depth: 1, Busy: q.Previous && j.repeatsBefore(q.Due)}
 	case q.Previous:
-		return e.Hold
-	case e.Hold.Depth > 0 && e.Hold.Depth < job.MaxFollowers:
-		return run.Hold{Depth: e.Hold.Depth + 1, Busy: e.Hold.Busy}
+		return e.Blockage
+	case e.Blockage.Depth > 0 && e.Blockage.Depth < job.MaxFollowers:
+		return run.Blockage{Depth: e.Blockage.Depth + 1, Busy: e.Blockage.Busy}
 	}
-	return run.Hold{}
+	return run.Blockage{}
 }
 
 // repeatsBefore reports whether a chain has yet to begin a due time before this one.

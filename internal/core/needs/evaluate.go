@@ -63,12 +63,12 @@ func (r Results) counted(window Results, need job.Need, q *run.Query, times DueT
 
 // seenBy returns e as it counts for a query.
 func (e *Entry) seenBy(on job.On, q *run.Query) Entry {
-	seen, heldUp := *e, e.Failure != nil && e.Hold.Depth > 0
+	seen, heldUp := *e, e.Failure != nil && e.Blockage.Depth > 0
 	switch {
 	case q.Known && (e.Result == run.ResultUnknown || e.Result == run.ResultNone || e.Result == run.ResultExpired),
 		q.Known && e.Result == run.ResultFailed && e.Chain == "": // a repetition of a forgotten success
 		seen = Entry{Result: run.ResultSucceeded}
-	case on == job.OnAlways && heldUp && !e.Hold.Busy,
+	case on == job.OnAlways && heldUp && !e.Blockage.Busy,
 		on == job.OnAnyFailure && (heldUp || e.Failure != nil && e.Result == run.ResultSkipped):
 		seen.Result = run.ResultFailed
 	}
@@ -161,7 +161,7 @@ func (r Results) all(on job.On) (Entry, run.Verdict) {
 		return e.Result == run.ResultPending || e.Result == run.ResultUnknown || on == job.OnSuccess && e.Result == run.ResultSkipped
 	}
 	failed := func(e Entry) bool { return waits(e) && e.Failure != nil }
-	blocked := func(e Entry) bool { return waits(e) && (e.Result != run.ResultPending || e.Hold.Depth > 0) }
+	blocked := func(e Entry) bool { return waits(e) && (e.Result != run.ResultPending || e.Blockage.Depth > 0) }
 	for _, fits := range []func(Entry) bool{failed, blocked, waits} {
 		if i := slices.IndexFunc(r, fits); i >= 0 {
 			return r[i], run.VerdictWait

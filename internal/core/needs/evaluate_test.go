@@ -14,7 +14,7 @@ import (
 func TestEvaluateAtTheEdges(t *testing.T) {
 	due := time.Date(2026, 11, 1, 2, 0, 0, 0, time.UTC)
 	heldBy := func(depth int) needs.Results {
-		return needs.Results{{Due: due, Result: run.ResultPending, Failure: &run.Failure{Job: "above"}, Hold: run.Hold{Depth: depth}}}
+		return needs.Results{{Due: due, Result: run.ResultPending, Failure: &run.Failure{Job: "above"}, Blockage: run.Blockage{Depth: depth}}}
 	}
 	for name, c := range map[string]struct {
 		results needs.Results

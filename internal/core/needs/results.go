@@ -24,12 +24,12 @@ type Entry struct {
 	Rescheduled bool `json:"rescheduled,omitzero"`
 
 	// Reason, Cause, Missed and Failure are as in run.NeedStatus. Hold is that of a pending run.
-	Cause   string            `json:"cause,omitempty" bound:"maxReason"`
-	Missed  bool              `json:"missed,omitzero"`
-	Hold    run.Hold          `json:"hold,omitzero"`
-	Reason  string            `json:"reason,omitempty" bound:"maxReason"`
-	Failure *run.Failure      `json:"failure,omitempty" copy:"shared"`
-	Outputs map[string]string `json:"outputs,omitempty" bound:"outputs" copy:"shared"`
+	Cause    string            `json:"cause,omitempty" bound:"maxReason"`
+	Missed   bool              `json:"missed,omitzero"`
+	Blockage run.Blockage      `json:"hold,omitzero"`
+	Reason   string            `json:"reason,omitempty" bound:"maxReason"`
+	Failure  *run.Failure      `json:"failure,omitempty" copy:"shared"`
+	Outputs  map[string]string `json:"outputs,omitempty" bound:"outputs" copy:"shared"`
 }
 
 func (e *Entry) last() time.Time {

@@ -66,8 +66,8 @@ func (j Job) Sync(now time.Time) Result {
 // SyncAt returns when time alone gives Sync something to do, or zero.
 func (j Job) SyncAt(now time.Time) time.Time {
 	next := j.NextAt(now)
-	for i := 0; j.Watched() && i < len(j.State.Watch.Held); i++ {
-		t := &j.State.Watch.Held[i]
+	for i := 0; j.Watched() && i < len(j.State.Watch.Throttles); i++ {
+		t := &j.State.Watch.Throttles[i]
 		if end := j.throttledUntil(t); t.Count > 0 && end.After(now) {
 			next = instant.Sooner(next, end)
 		}
@@ -78,7 +78,7 @@ func (j Job) SyncAt(now time.Time) time.Time {
 // Unsettled reports whether a new owner must call Sync, because something may have become due without an owner.
 func (j Job) Unsettled() bool {
 	w := j.State.Watch
-	mayOweNotice := w != nil && len(w.Held)+len(w.Recheck)+w.Failures > 0
+	mayOweNotice := w != nil && len(w.Throttles)+len(w.Recheck)+w.Failures > 0
 	return mayOweNotice || j.State.Stall != nil || j.WatchIsOutdated()
 }
 
@@ -100,7 +100,7 @@ func (j Job) Edited(old *job.Job, was health.Pause, now time.Time) Result {
 		if existed && old.Notify[rule].Equal(&j.Def.Notify[rule]) {
 			continue
 		}
-		w.Held = slices.DeleteFunc(w.Held, func(t jobstate.Throttle) bool { return t.Rule == rule })
+		w.Throttles = slices.DeleteFunc(w.Throttles, func(t jobstate.Throttle) bool { return t.Rule == rule })
 		s.recheck(rule)
 	}
 	return s.Result

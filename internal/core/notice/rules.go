@@ -68,7 +68,7 @@ func (j Job) targetsOf(c *health.Condition) (targets []string) {
 // TargetsOfNextFailure returns the targets that will be told if a run of j fails. Its dependants send their own
 // notices to all others.
 func (j Job) TargetsOfNextFailure(trigger run.Trigger, now time.Time) []string {
-	if !j.Watched() || trigger == run.TriggerBackfill || now.Before(j.State.Holds.MutedUntil) {
+	if !j.Watched() || trigger == run.TriggerBackfill || now.Before(j.State.Adjustments.MutedUntil) {
 		return nil
 	}
 	targets := j.targetsOf(&health.Condition{Notice: run.Notice{When: job.WhenFailing, Count: j.State.Watch.Failures + 1}})

@@ -21,7 +21,7 @@ type sender struct {
 
 func (j Job) sender(now time.Time) sender { return sender{Job: j, now: now} }
 
-func (s *sender) muted() bool { return s.now.Before(s.State.Holds.MutedUntil) }
+func (s *sender) muted() bool { return s.now.Before(s.State.Adjustments.MutedUntil) }
 
 // send writes a notice about c for the targets that ask for it and do not know of it. The incident of a
 // muted job is opened too, but without targets, so that they hear nothing of its end.
@@ -71,9 +71,9 @@ func (s *sender) addressNew(rule int, n *health.Condition) {
 	if len(targets) == 0 {
 		return // so that it does not count for every
 	}
-	held, allowed := s.throttle(rule, n.When)
+	suppressed, allowed := s.throttle(rule, n.When)
 	if allowed {
-		n.To, n.Held = jobstate.Union(n.To, targets), max(n.Held, held)
+		n.To, n.Suppressed = jobstate.Union(n.To, targets), max(n.Suppressed, suppressed)
 	}
 }
 
@@ -96,13 +96,13 @@ func (s *sender) addressLasting(rule int, c, n *health.Condition) {
 	if len(targets) == 0 {
 		return
 	}
-	switch held := s.heldBack(rule, c); {
+	switch throttle := s.throttleOf(rule, c); {
 	case rechecks:
-	case held != nil && s.throttled(held):
+	case throttle != nil && s.throttled(throttle):
 		return
-	case held != nil: // the job has recovered and gone wrong again, and the targets take it for resolved
-		n.When, n.Held = held.When, held.Count-1
-		held.At, held.Count = s.now.UTC(), 0
+	case throttle != nil: // the job has recovered and gone wrong again, and the targets take it for resolved
+		n.When, n.Suppressed = throttle.When, throttle.Count-1
+		throttle.At, throttle.Count = s.now.UTC(), 0
 	case !s.knowsWhoWasTold(c):
 		return
 	default: // a pause may have hidden c from a new target

@@ -14,7 +14,7 @@ const maxThrottles = job.MaxNotify * 10
 
 // throttle reports whether the every of a rule allows a notice now, and how many it has held back since the
 // last one. A muted notice does not count, or it would hold back the first one that somebody gets.
-func (s *sender) throttle(rule int, when job.When) (held int, allowed bool) {
+func (s *sender) throttle(rule int, when job.When) (suppressed int, allowed bool) {
 	w, r := s.State.Watch, &s.Def.Notify[rule]
 	if r.Every == 0 || s.muted() || !slices.Contains(r.When, when) {
 		return 0, true
@@ -22,24 +22,24 @@ func (s *sender) throttle(rule int, when job.When) (held int, allowed bool) {
 	s.StateChanged = true
 	last := s.findThrottle(rule, when)
 	if last == nil {
-		w.Held = append(w.Held, jobstate.Throttle{Rule: rule, When: when, At: s.now.UTC()})
-		w.Held = slices.Delete(w.Held, 0, max(0, len(w.Held)-maxThrottles))
+		w.Throttles = append(w.Throttles, jobstate.Throttle{Rule: rule, When: when, At: s.now.UTC()})
+		w.Throttles = slices.Delete(w.Throttles, 0, max(0, len(w.Throttles)-maxThrottles))
 		return 0, true
 	}
 	if s.throttled(last) {
 		last.Count++
 		return 0, false
 	}
-	held = last.Count
+	suppressed = last.Count
 	last.At, last.Count = s.now.UTC(), 0
-	return held, true
+	return suppressed, true
 }
 
 func (j Job) findThrottle(rule int, when job.When) *jobstate.Throttle {
-	held := j.State.Watch.Held
-	for i := range held {
-		if held[i].Rule == rule && held[i].When == when {
-			return &held[i]
+	throttles := j.State.Watch.Throttles
+	for i := range throttles {
+		if throttles[i].Rule == rule && throttles[i].When == when {
+			return &throttles[i]
 		}
 	}
 	return nil
@@ -58,11 +58,11 @@ func (s *sender) throttled(t *jobstate.Throttle) bool {
 	return s.now.Before(s.throttledUntil(t)) && !clockWasSetBack
 }
 
-// heldBack returns the throttle that has kept c from the targets of a rule, or nil. Failures can have two, and
+// throttleOf returns the throttle that has kept c from the targets of a rule, or nil. Failures can have two, and
 // then the one that ends first counts.
-func (j Job) heldBack(rule int, c *health.Condition) (found *jobstate.Throttle) {
-	for i := range j.State.Watch.Held {
-		t := &j.State.Watch.Held[i]
+func (j Job) throttleOf(rule int, c *health.Condition) (found *jobstate.Throttle) {
+	for i := range j.State.Watch.Throttles {
+		t := &j.State.Watch.Throttles[i]
 		fits := t.Rule == rule && incidentKind(t.When) == c.When && c.Count >= inARow(&j.Def.Notify[rule], t.When)
 		endsFirst := found == nil || t.At.Before(found.At)
 		if fits && t.Count > 0 && endsFirst {

@@ -35,7 +35,7 @@ func TestSentencesEndWithCause(t *testing.T) {
 	require.Equal(t, "exit code 1, no attempts left. Last output: disk full", run.Why(run.ReasonAttemptsUsed, o))
 	require.Equal(t, "exit code 1", run.Why("", o.WithoutOutput()))
 	require.Equal(t, "cancelled by a user", run.Why(run.ReasonCancelled, o))
-	text := run.NoticeWords(&run.Notice{When: job.WhenFailed, Reason: run.ReasonAttemptsUsed, Outcome: o, Count: 2, Held: 3})
+	text := run.NoticeWords(&run.Notice{When: job.WhenFailed, Reason: run.ReasonAttemptsUsed, Outcome: o, Count: 2, Suppressed: 3})
 	require.Regexp(t, `no attempts left \(2 in a row\)\. This happened 3 more times since the last notice\. Last output: disk full$`, text)
 }
 

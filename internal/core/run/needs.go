@@ -204,7 +204,7 @@ type Answer struct {
 	Outputs map[string]string `json:"outputs,omitempty" bound:"outputs"`
 	// Expected is when the upstream run will probably end.
 	Expected Estimate `json:"expected,omitzero"`
-	Hold     Hold     `json:"hold,omitzero"`
+	Blockage Blockage `json:"hold,omitzero"`
 	// Excused is how many jobs up the chain a pause, a blackout or a drain holds the run back, or zero.
 	Excused int `json:"excused,omitzero" bound:"small"`
 	// Through is the last due time that was skipped together with the one in question.
@@ -219,8 +219,8 @@ type Answer struct {
 	Retry bool `json:"retry,omitzero"`
 }
 
-// Hold says how a run is blocked. It is zero if the run is not.
-type Hold struct {
+// Blockage says how a run is blocked. It is zero if the run is not.
+type Blockage struct {
 	// Depth is how many jobs up the chain the obstacle is. Its bound ends the talk in a cycle of jobs.
 	Depth int `json:"depth,omitzero" bound:"small"`
 	// Busy says that other runs up the chain are still under way.

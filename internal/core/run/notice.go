@@ -64,9 +64,9 @@ type Notice struct {
 	// Host is the first host on which a run of a job with each is late or long.
 	Host string `json:"host,omitempty" bound:"maxWho"`
 
-	// HoldsUp lists the jobs that need a success of the failed run. Failure is the failed run of
+	// Blocks lists the jobs that need a success of the failed run. Failure is the failed run of
 	// another job that this one waits for.
-	HoldsUp []string `json:"holds_up,omitempty" bound:"job.MaxDependants,job.MaxName"`
+	Blocks  []string `json:"holds_up,omitempty" bound:"job.MaxDependants,job.MaxName"`
 	Failure *Failure `json:"failure,omitempty"`
 	// LockHolder is the job that holds the lock for which a stalled job waits.
 	LockHolder string `json:"lock_holder,omitempty" bound:"job.MaxName"`
@@ -80,8 +80,8 @@ type Notice struct {
 	Until    time.Time `json:"until,omitzero"`
 	Expected time.Time `json:"expected,omitzero"`
 
-	// Held counts similar notices that were held back since the last one.
-	Held int `json:"held,omitzero" bound:"count"`
+	// Suppressed counts similar notices that were held back since the last one.
+	Suppressed int `json:"held,omitzero" bound:"count"`
 
 	// Repeats is the ID of a notice that was given up, and that a server sends again as this one.
 	Repeats string `json:"repeats,omitempty" bound:"id"`

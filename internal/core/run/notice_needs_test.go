@@ -16,7 +16,7 @@ func TestNoticeWordsAboutNeeds(t *testing.T) {
 	failure := &run.Failure{Job: "extract", At: at(2), Via: []string{"load"}}
 	for want, n := range map[string]run.Notice{
 		"the run due at 01:00 failed: exit code 1. This blocks a, b and c. Last output: refused": {
-			When: job.WhenFailed, Due: at(1), HoldsUp: []string{"a", "b", "c"}, Outcome: &run.Outcome{State: run.StateFailed, ExitCode: 1, Tail: "refused"},
+			When: job.WhenFailed, Due: at(1), Blocks: []string{"a", "b", "c"}, Outcome: &run.Outcome{State: run.StateFailed, ExitCode: 1, Tail: "refused"},
 		},
 		"the run due at 01:00 was missed: it waited for load, which waited for extract, which failed at 02:00": {
 			When: job.WhenMissed, Due: at(1), Failure: failure,

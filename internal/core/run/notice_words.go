@@ -39,14 +39,14 @@ func NoticeWordsWith(n *Notice, clock func(time.Time) string) string {
 	if n.TimerKey != "" {
 		text += fmt.Sprintf(". The timer is %q", n.TimerKey)
 	}
-	if len(n.HoldsUp) > 0 {
-		text += ". This blocks " + JobList(n.HoldsUp)
+	if len(n.Blocks) > 0 {
+		text += ". This blocks " + JobList(n.Blocks)
 	}
 	switch {
-	case n.Held == 1:
+	case n.Suppressed == 1:
 		text += ". This happened once more since the last notice"
-	case n.Held > 1:
-		text += fmt.Sprintf(". This happened %d more times since the last notice", n.Held)
+	case n.Suppressed > 1:
+		text += fmt.Sprintf(". This happened %d more times since the last notice", n.Suppressed)
 	}
 	return text + n.Outcome.causeClause(n.Reason)
 }

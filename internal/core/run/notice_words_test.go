@@ -28,7 +28,7 @@ func TestEveryOccasionHasWords(t *testing.T) {
 			"the run due at 2026-11-21 03:00:00 UTC failed: exit code 2, no attempts left",
 		},
 		{
-			run.Notice{When: job.WhenFailed, Due: at("03:00"), Reason: run.ReasonAttemptsUsed, Outcome: failed, Count: 4, Held: 2},
+			run.Notice{When: job.WhenFailed, Due: at("03:00"), Reason: run.ReasonAttemptsUsed, Outcome: failed, Count: 4, Suppressed: 2},
 			"the run due at 2026-11-21 03:00:00 UTC failed: exit code 2, no attempts left (4 in a row). " +
 				"This happened 2 more times since the last notice",
 		},

@@ -187,8 +187,8 @@ func (r *Request) Repeats() (dues Range, repeats bool) {
 	return Range{From: r.Due, To: r.Due}, r.Type == RequestRequeue || r.Type == RequestReplay || r.Type == RequestMarkSucceeded
 }
 
-// IsHold reports whether JobState.ApplyHold stores r.
-func (r *Request) IsHold() bool {
+// IsAdjustment reports whether JobState.Adjust stores r.
+func (r *Request) IsAdjustment() bool {
 	return slices.Contains([]RequestType{RequestPause, RequestResume, RequestHold, RequestRelease, RequestSkip, RequestMute}, r.Type)
 }
 

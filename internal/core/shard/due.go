@@ -140,7 +140,7 @@ func whySkipped(j *store.Job, due time.Time) string {
 		return reason
 	case j.PausedAt(due):
 		return run.ReasonPaused
-	case reason == "" && due.Equal(j.State.Holds.Skip):
+	case reason == "" && due.Equal(j.State.Adjustments.Skip):
 		return run.ReasonSkipRequested
 	}
 	return reason

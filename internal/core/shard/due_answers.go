@@ -122,7 +122,7 @@ func (dt *dueTimes) takeAnswer(j *store.Job, w *jobstate.Waiting, sig *run.Signa
 		u.Status = status
 		dt.store.Event(runs.EventOnWaiting(j, w, &a.Status), now)
 	}
-	u.Hold, u.Excused, u.Run = a.Hold, a.Excused, ""
+	u.Blockage, u.Excused, u.Run = a.Blockage, a.Excused, ""
 	if a.Status.Result == run.ResultPending {
 		u.Run = a.Status.Run
 	}
@@ -143,7 +143,7 @@ func (dt *dueTimes) takeAnswer(j *store.Job, w *jobstate.Waiting, sig *run.Signa
 		e.Chain = a.Chain
 	}
 	dt.noteFailure(j, w, &a.Status, now)
-	runs.PassOnHold(j, w)
+	runs.PassOnBlockage(j, w)
 	if w.MadeByBackfill() && w.Blocked() && w.Failure != nil && l.Parked() > dt.store.Config.Limits.Waiting {
 		dt.runs.SkipFailed(j, w, now) // so that the backfill goes on
 	}

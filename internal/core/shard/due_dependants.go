@@ -89,7 +89,7 @@ func repairs(j *store.Job, period run.Range) bool {
 func repetition(j *store.Job, period run.Range) *needs.Entry {
 	for r := range j.UnfinishedRuns {
 		if period.Contains(r.Due) && counting(j, &r) {
-			return &needs.Entry{Due: r.Due, Result: run.ResultPending, Run: r.ID, Hold: r.Hold(), Failure: store.PassedOn(r.Failure, j.Name)}
+			return &needs.Entry{Due: r.Due, Result: run.ResultPending, Run: r.ID, Blockage: r.Blockage(), Failure: store.PassedOn(r.Failure, j.Name)}
 		}
 	}
 	for i := range j.State.Backfills {

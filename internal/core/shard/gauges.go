@@ -84,8 +84,8 @@ func (s *Shard) Busiest() map[string]Busiest {
 	all, slots := map[string]Busiest{}, map[string]int{}
 	for _, j := range s.store.Active.List {
 		clear(slots)
-		for i := 0; j.Held && i < len(j.State.Active); i++ {
-			if a := &j.State.Active[i]; a.Phase == phase.Running && a.Held() && a.Attempt == 1 && !s.hasDedicatedSlot(j.Job, a) {
+		for i := 0; j.WithWorker && i < len(j.State.Active); i++ {
+			if a := &j.State.Active[i]; a.Phase == phase.Running && a.WithWorker() && a.Attempt == 1 && !s.hasDedicatedSlot(j.Job, a) {
 				slots[a.Cluster]++
 				all[a.Cluster] = all[a.Cluster].Max(Busiest{j.Name, slots[a.Cluster]})
 			}

@@ -189,7 +189,7 @@ func (rp *reports) returned(j *store.Job, a *jobstate.Active, ev run.Event, now 
 	if rp.placer.MayFitElsewhere(a.ID, rp.runs.QueueOf(j, a)) {
 		a.Hops = min(a.Hops, run.MaxHops-1)
 	}
-	rp.runs.TakeBack(j, a, heldUntil(&ev), now)
+	rp.runs.TakeBack(j, a, startableUntil(&ev), now)
 }
 
 // unproven reports whether no heartbeat shows the member that claimed and returned a
@@ -217,8 +217,8 @@ func (rp *reports) dropped(j *store.Job, a *jobstate.Active, reason string, now 
 	rp.runs.EndUnstarted(j, a, reason, now)
 }
 
-// heldUntil returns up to when the sender of a report could have started the run that it gives back, or zero.
-func heldUntil(ev *run.Event) time.Time {
+// startableUntil returns up to when the sender of a report could have started the run that it gives back, or zero.
+func startableUntil(ev *run.Event) time.Time {
 	if ev.Type != run.EventReturned || ev.Reason == run.ReasonOutOfTouch || ev.Reason == run.ReasonUnconfirmed {
 		return time.Time{}
 	}

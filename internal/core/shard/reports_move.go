@@ -105,16 +105,16 @@ func (rp *reports) nextLate(j *store.Job) (at time.Time) {
 	return at
 }
 
-// onHold reports whether the dispatched run a would now start during a blackout, or as a timer during a pause.
-func (rp *reports) onHold(j *store.Job, a *jobstate.Active, now time.Time) bool {
-	return a.Attempt == 1 && !now.Before(a.NotBefore) && rp.runs.AdmissionJob(j).Hold(j.State.OriginOf(a), now).Do == admission.Wait
+// inPauseOrBlackout reports whether the dispatched run a would now start during a blackout, or as a timer during a pause.
+func (rp *reports) inPauseOrBlackout(j *store.Job, a *jobstate.Active, now time.Time) bool {
+	return a.Attempt == 1 && !now.Before(a.NotBefore) && rp.runs.AdmissionJob(j).PauseOrBlackout(j.State.OriginOf(a), now).Do == admission.Wait
 }
 
-// recallOnHold recalls the runs that have waited for a slot until a blackout or a pause began. When a
+// recallForPauseOrBlackout recalls the runs that have waited for a slot until a blackout or a pause began. When a
 // blackout begins, the runs in the shard are decided again too, because they are not late during it.
-func (rp *reports) recallOnHold(visit store.Visit, lastSnapshot, now time.Time) {
+func (rp *reports) recallForPauseOrBlackout(visit store.Visit, lastSnapshot, now time.Time) {
 	for _, j := range visit.Jobs {
-		if mayBeHeld(j) { // time alone begins a blackout
+		if hasPauseOrBlackouts(j) { // time alone begins a blackout
 			rp.store.Revisit(j)
 		}
 	}
@@ -124,22 +124,22 @@ func (rp *reports) recallOnHold(visit store.Visit, lastSnapshot, now time.Time) 
 		return current != before
 	}
 	concerned := func(j *store.Job) bool {
-		if !mayBeHeld(j) || !rp.store.Decides(j) {
+		if !hasPauseOrBlackouts(j) || !rp.store.Decides(j) {
 			return false
 		}
 		blackout, _ := j.Exclusions.Blackout(now)
 		return blackout != "" || j.Paused() || blackoutChanged(j)
 	}
 	for _, j := range visit.Where(concerned) {
-		rp.runs.RecallUnstarted(j, func(a *jobstate.Active) bool { return rp.onHold(j, a, now) }, now)
+		rp.runs.RecallUnstarted(j, func(a *jobstate.Active) bool { return rp.inPauseOrBlackout(j, a, now) }, now)
 		if blackoutChanged(j) && j.State.HasWaiting() {
 			rp.store.Touch(j)
 		}
 	}
 }
 
-// mayBeHeld reports whether j has unfinished runs, and is paused or has blackouts.
-func mayBeHeld(j *store.Job) bool {
+// hasPauseOrBlackouts reports whether j has unfinished runs, and is paused or has blackouts.
+func hasPauseOrBlackouts(j *store.Job) bool {
 	if j.Def == nil || len(j.State.Active) == 0 {
 		return false
 	}
@@ -152,5 +152,5 @@ func (rp *reports) outdated(j *store.Job, a *jobstate.Active, now time.Time) boo
 		return false
 	}
 	delayedByOutage := rp.store.Outage.Covers(a, now) && now.Sub(a.NotBefore) > admission.Grace
-	return delayedByOutage || rp.onHold(j, a, now)
+	return delayedByOutage || rp.inPauseOrBlackout(j, a, now)
 }

@@ -47,7 +47,7 @@ func (rp *reports) judgeAll(jobs []*store.Job, fits func(*jobstate.Active) bool,
 
 func (rp *reports) snapshotConcerns(a *jobstate.Active) bool {
 	if a.Phase != phase.Claimed {
-		return a.Held()
+		return a.WithWorker()
 	}
 	return rp.tracker.Concerns(&dispatch.Run{Key: a.Key(), Phase: a.Phase, Holder: holderOf(a)})
 }
@@ -100,7 +100,7 @@ func (rp *reports) applyVerdict(j *store.Job, a *jobstate.Active, v *dispatch.Ve
 		rp.lose(j, a, v, now)
 	case dispatch.PassOn:
 		rp.store.Write(j)
-		a.HoldBy(v.Claim)
+		a.AssignTo(v.Claim)
 	case dispatch.MarkUnknown:
 		rp.markUnknown(j, a, now)
 	case dispatch.MarkKnown:

@@ -59,7 +59,7 @@ func (rq *requests) take(r run.Request, now time.Time) {
 	case run.RequestRequeue, run.RequestReplay:
 		rq.repeat(j, r, now)
 	case run.RequestPause, run.RequestResume, run.RequestSkip, run.RequestMute:
-		rq.due.requestHold(j, &r, now)
+		rq.due.adjust(j, &r, now)
 	case run.RequestHold:
 		rq.hold(j, &r, now)
 	case run.RequestRelease:
@@ -89,7 +89,7 @@ func (rq *requests) hold(j *store.Job, r *run.Request, now time.Time) {
 		rq.store.RefuseRequest(*r, run.ReasonHoldsFull, now)
 	default:
 		r.At = instant.Earliest(r.At, now) // or the clock of the sender could put off the warning about a forgotten hold
-		j.State.ApplyHold(r)
+		j.State.Adjust(r)
 		rq.runs.RecallAll(j, run.ReasonHeld, now)
 	}
 }

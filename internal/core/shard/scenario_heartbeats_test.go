@@ -70,7 +70,7 @@ func (p *player) snapshot(members []member.Member) {
 // recallsFromAbsent reports whether ev recalls a run that has started, or whose holder is not live.
 func (p *player) recallsFromAbsent(ev *run.Event, workers member.Workers) bool {
 	st, _ := p.core.State(ev.Job)
-	i := slices.IndexFunc(st.Active, func(a jobstate.Active) bool { return a.ID == ev.Run && a.Held() })
+	i := slices.IndexFunc(st.Active, func(a jobstate.Active) bool { return a.ID == ev.Run && a.WithWorker() })
 	if ev.Type != run.EventRecalling || i < 0 {
 		return false
 	}

@@ -16,7 +16,7 @@ func (s *Shard) take(in Input, now time.Time) {
 		s.finishLoading(now)
 	case Requested:
 		// The request may have waited for a scheduler, and may extend a hold that has expired since.
-		s.due.endExpiredHolds(s.store.Peek(in.Request.Job), instant.Earliest(in.Request.At, now), now)
+		s.due.endExpiredAdjustments(s.store.Peek(in.Request.Job), instant.Earliest(in.Request.At, now), now)
 		s.requests.take(in.Request, now)
 	case Reported:
 		s.takeEvent(in, now)
@@ -47,7 +47,7 @@ func (s *Shard) take(in Input, now time.Time) {
 
 func (s *Shard) takeEvent(in Reported, now time.Time) {
 	j := s.store.Peek(in.Event.Job)
-	s.due.endExpiredHolds(j, now, now)
+	s.due.endExpiredAdjustments(j, now, now)
 	switch {
 	case in.Event.Type == run.EventSignal:
 		s.receive(in, now)
@@ -125,7 +125,7 @@ func (s *Shard) observe(in Heartbeats, now time.Time) {
 	s.reports.judgeDispatches(visit, now)
 
 	// These only move runs that still have their worker. One that must not start is not worth a free slot.
-	s.reports.recallOnHold(visit, last, now)
+	s.reports.recallForPauseOrBlackout(visit, last, now)
 	if visit.Sweep {
 		s.reports.rebalance(now)
 	}

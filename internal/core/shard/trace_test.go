@@ -105,14 +105,14 @@ func (p *player) printNotice(n run.Notice) {
 	if n.LockHolder != "" {
 		add("holder=%s", n.LockHolder)
 	}
-	if len(n.HoldsUp) > 0 {
-		add("holds up %s", strings.Join(n.HoldsUp, ","))
+	if len(n.Blocks) > 0 {
+		add("holds up %s", strings.Join(n.Blocks, ","))
 	}
 	if n.Failure != nil {
 		add("because of %s", p.name(n.Failure.Run))
 	}
-	if n.Held > 0 {
-		add("held=%d", n.Held)
+	if n.Suppressed > 0 {
+		add("held=%d", n.Suppressed)
 	}
 	if n.Incident != "" {
 		add("incident=%.4s", n.Incident)

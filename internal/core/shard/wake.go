@@ -40,7 +40,7 @@ func (s *Shard) scheduleWake(j *store.Job, now time.Time) {
 		earlier(j.State.Drain.RepeatAt)
 	}
 	earlier(s.noticesWithTimers(j).SyncAt(now))
-	earlier(nextHoldEnd(j))
+	earlier(nextAdjustmentEnd(j))
 	earlier(s.reports.nextLate(j))
 	next, admitted := s.runs.NextAdmission(j)
 	earlier(next)
@@ -82,7 +82,7 @@ func (s *Shard) decideDue(now time.Time) {
 // the order of the queue, and after an outage a late run must not stand behind a lead of others.
 func (s *Shard) advance(j *store.Job, now time.Time) (more bool) {
 	s.due.followClock(j, now)
-	s.due.endExpiredHolds(j, now, now)
+	s.due.endExpiredAdjustments(j, now, now)
 	s.drains.repeat(j, now)
 	s.reports.noteLate(j, now)
 	s.due.advanceLinks(j, now)

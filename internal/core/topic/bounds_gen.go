@@ -67,7 +67,7 @@ func (b *bounds) checkJobState(v *jobstate.JobState) {
 	}
 	b.instant("rescheduled", v.Rescheduled)
 	if b.err == nil {
-		b.checkHolds(&v.Holds)
+		b.checkAdjustments(&v.Adjustments)
 		b.inside("holds")
 	}
 	if v.Pause != nil {
@@ -583,9 +583,9 @@ func (b *bounds) checkRunNotice(v *run.Notice) {
 	}
 	b.text("timer_key", string(v.TimerKey), run.MaxTimerKey)
 	b.text("host", string(v.Host), maxWho)
-	b.length("holds_up", len(v.HoldsUp), job.MaxDependants)
-	for i := range v.HoldsUp {
-		b.text("holds_up", string(v.HoldsUp[i]), job.MaxName)
+	b.length("holds_up", len(v.Blocks), job.MaxDependants)
+	for i := range v.Blocks {
+		b.text("holds_up", string(v.Blocks[i]), job.MaxName)
 	}
 	if v.Failure != nil {
 		if b.err == nil {
@@ -598,7 +598,7 @@ func (b *bounds) checkRunNotice(v *run.Notice) {
 	b.instant("since", v.Since)
 	b.instant("until", v.Until)
 	b.instant("expected", v.Expected)
-	b.count("held", int64(v.Held))
+	b.count("held", int64(v.Suppressed))
 	b.id("repeats", v.Repeats)
 	b.word("target", v.Target)
 	b.small("attempts", v.Attempts)
@@ -720,7 +720,7 @@ func (b *bounds) checkClock(v *jobstate.Clock) {
 	}
 }
 
-func (b *bounds) checkHolds(v *jobstate.Holds) {
+func (b *bounds) checkAdjustments(v *jobstate.Adjustments) {
 	b.instant("paused_until", v.PausedUntil)
 	b.count("paused_after_failures", int64(v.PausedAfterFailures))
 	b.instant("paused_at", v.PausedAt)
@@ -759,7 +759,7 @@ func (b *bounds) checkActive(v *jobstate.Active) {
 	b.text("cluster", string(v.Cluster), job.MaxCluster)
 	b.instant("staged", v.Staged)
 	b.text("waits", string(v.Reason), maxReason)
-	b.instant("held_until", v.HeldUntil)
+	b.instant("held_until", v.BlackoutEnd)
 	b.instant("ready", v.Ready)
 	b.instant("stranded", v.Stranded)
 	b.duration("waited_ms", v.Waited)
@@ -914,10 +914,10 @@ func (b *bounds) checkWatch(v *jobstate.Watch) {
 			b.inside("open")
 		}
 	}
-	b.length("held", len(v.Held), maxNotify)
-	for i := range v.Held {
+	b.length("held", len(v.Throttles), maxNotify)
+	for i := range v.Throttles {
 		if b.err == nil {
-			b.checkThrottle(&v.Held[i])
+			b.checkThrottle(&v.Throttles[i])
 			b.inside("held")
 		}
 	}
@@ -1044,7 +1044,7 @@ func (b *bounds) checkTimerState(v *jobstate.TimerState) {
 	b.instant("next", v.Next)
 	b.text("waits", string(v.Waits), maxReason)
 	b.duration("late_ms", v.Late)
-	b.instant("held_until", v.HeldUntil)
+	b.instant("held_until", v.ResumesAt)
 	b.count("parked", int64(v.Parked))
 	b.count("epoch", v.Epoch)
 	b.instant("doubt", v.Doubt)
@@ -1619,7 +1619,7 @@ func (b *bounds) checkRunAnswer(v *run.Answer) {
 		b.inside("expected")
 	}
 	if b.err == nil {
-		b.checkRunHold(&v.Hold)
+		b.checkRunBlockage(&v.Blockage)
 		b.inside("hold")
 	}
 	b.small("excused", v.Excused)
@@ -1647,7 +1647,7 @@ func (b *bounds) checkUnmet(v *jobstate.Unmet) {
 	b.text("job", string(v.Job), job.MaxName)
 	b.word("status", v.Status)
 	if b.err == nil {
-		b.checkRunHold(&v.Hold)
+		b.checkRunBlockage(&v.Blockage)
 		b.inside("hold")
 	}
 	b.id("run", string(v.Run))
@@ -1692,7 +1692,7 @@ func (b *bounds) checkNeedsEntry(v *needs.Entry) {
 	b.instant("at", v.At)
 	b.text("cause", string(v.Cause), maxReason)
 	if b.err == nil {
-		b.checkRunHold(&v.Hold)
+		b.checkRunBlockage(&v.Blockage)
 		b.inside("hold")
 	}
 	b.text("reason", string(v.Reason), maxReason)
@@ -1723,7 +1723,7 @@ func (b *bounds) checkNeedsChain(v *needs.Chain) {
 	b.instant("stopped", v.Stopped)
 }
 
-func (b *bounds) checkRunHold(v *run.Hold) {
+func (b *bounds) checkRunBlockage(v *run.Blockage) {
 	b.small("depth", v.Depth)
 }
 

@@ -178,6 +178,7 @@ func releasedNames() map[string]string {
 		"AdminExplained": "QueryExplained", "AdminVerdict": "QueryVerdict", "AdminRunList": "QueryRuns",
 		"AdminJobState": "QueryStatus", "AdminJobStates": "QueryStatuses",
 		"AdminReceipt": "AskedBody", "AdminTopic": "TopicBody", "NotifyInfo": "NoticeInfo", "ShardOverride": "ShardOwn",
+		"ShardAdjustments": "ShardHolds",
 	}
 }
 

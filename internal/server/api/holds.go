@@ -97,26 +97,26 @@ type muteInput struct {
 	Body   HoldEnd
 }
 
-// holdOperation returns the operation of POST /jobs/{job}/VERB.
-func holdOperation(verb, summary, about string) operation {
+// adjustOperation returns the operation of POST /jobs/{job}/VERB.
+func adjustOperation(verb, summary, about string) operation {
 	return operation{
 		id: verb + "-job", method: http.MethodPost, path: "/jobs/{job}/" + verb, tag: "Jobs", role: access.Operator, status: http.StatusAccepted, noHistory: true,
 		summary: summary, about: about, errors: []int{http.StatusNotFound},
 	}
 }
 
-// holds adds the routes that pause, skip and mute, and those that undo that.
-func (s *server) holds() {
-	request := func(verb admin.HoldVerb, name, key string, c Checked) admin.HoldRequest {
-		return admin.HoldRequest{Verb: verb, Job: name, Key: key, SendOptions: s.sendOptions(c)}
+// adjustments adds the routes that pause, skip and mute, and those that undo that.
+func (s *server) adjustments() {
+	request := func(verb admin.AdjustVerb, name, key string, c Checked) admin.AdjustRequest {
+		return admin.AdjustRequest{Verb: verb, Job: name, Key: key, SendOptions: s.sendOptions(c)}
 	}
-	withoutBody := func(verb admin.HoldVerb, summary string) {
-		route(s, holdOperation(string(verb), summary, ""), func(ctx context.Context, who access.Principal, in *undoInput) (*receiptOutput, error) {
-			return receiptResponse(s.Writer(who).Hold(ctx, request(verb, in.Job, in.Key, in.Checked)))
+	withoutBody := func(verb admin.AdjustVerb, summary string) {
+		route(s, adjustOperation(string(verb), summary, ""), func(ctx context.Context, who access.Principal, in *undoInput) (*receiptOutput, error) {
+			return receiptResponse(s.Writer(who).Adjust(ctx, request(verb, in.Job, in.Key, in.Checked)))
 		})
 	}
 
-	pause := holdOperation("pause", "Pause a job: skip its due times until it is resumed",
+	pause := adjustOperation("pause", "Pause a job: skip its due times until it is resumed",
 		"Scheduled runs that wait to start are skipped too. Started runs, their retries, requested runs and backfills continue. "+
 			"With the header Prefer: keep-longer, an existing pause keeps its reason, and is not shortened.")
 	route(s, pause, func(ctx context.Context, who access.Principal, in *pauseInput) (*receiptOutput, error) {
@@ -125,37 +125,37 @@ func (s *server) holds() {
 		if err != nil {
 			return nil, err
 		}
-		h := request(admin.HoldPause, in.Job, in.Key, in.Checked)
+		h := request(admin.AdjustPause, in.Job, in.Key, in.Checked)
 		h.Reason, h.Until, h.Recalls = body.Reason, until, in.recalls()
 		h.Bulk = strings.Contains(in.Prefer, admin.PreferKeepLonger)
-		return receiptResponse(s.Writer(who).Hold(ctx, h))
+		return receiptResponse(s.Writer(who).Adjust(ctx, h))
 	})
-	route(s, holdOperation("resume", "Resume a paused job", ""), func(ctx context.Context, who access.Principal, in *resumeInput) (*receiptOutput, error) {
-		h := request(admin.HoldResume, in.Job, in.Key, in.Checked)
+	route(s, adjustOperation("resume", "Resume a paused job", ""), func(ctx context.Context, who access.Principal, in *resumeInput) (*receiptOutput, error) {
+		h := request(admin.AdjustResume, in.Job, in.Key, in.Checked)
 		h.Reason = in.Reason
-		return receiptResponse(s.Writer(who).Hold(ctx, h))
+		return receiptResponse(s.Writer(who).Adjust(ctx, h))
 	})
 
-	skip := holdOperation("skip", "Skip the next due time of a job",
+	skip := adjustOperation("skip", "Skip the next due time of a job",
 		"The response has that time. Until it has passed, repeating the request does not skip another run.")
 	route(s, skip, func(ctx context.Context, who access.Principal, in *skipInput) (*receiptOutput, error) {
-		h := request(admin.HoldSkip, in.Job, in.Key, in.Checked)
+		h := request(admin.AdjustSkip, in.Job, in.Key, in.Checked)
 		h.Recalls = in.recalls()
-		return receiptResponse(s.Writer(who).Hold(ctx, h))
+		return receiptResponse(s.Writer(who).Adjust(ctx, h))
 	})
-	withoutBody(admin.HoldUnskip, "Undo the skip of a job's next run")
+	withoutBody(admin.AdjustUnskip, "Undo the skip of a job's next run")
 
-	mute := holdOperation("mute", "Mute the notices of a job",
+	mute := adjustOperation("mute", "Mute the notices of a job",
 		"The notices are recorded as muted. What is still wrong when the mute ends is sent then.")
 	route(s, mute, func(ctx context.Context, who access.Principal, in *muteInput) (*receiptOutput, error) {
 		until, err := in.Body.at(s.Now())
 		if err != nil {
 			return nil, err
 		}
-		h := request(admin.HoldMute, in.Job, in.Key, in.Checked)
+		h := request(admin.AdjustMute, in.Job, in.Key, in.Checked)
 		h.Until, h.Bulk = until, strings.Contains(in.Prefer, admin.PreferKeepLonger)
-		return receiptResponse(s.Writer(who).Hold(ctx, h))
+		return receiptResponse(s.Writer(who).Adjust(ctx, h))
 	})
-	withoutBody(admin.HoldUnmute, "Unmute a job")
+	withoutBody(admin.AdjustUnmute, "Unmute a job")
 	s.namedHolds()
 }

@@ -58,7 +58,7 @@ type runInput struct {
 func (s *server) requests() {
 	const tag = "Jobs"
 	missing := []int{http.StatusNotFound}
-	s.holds()
+	s.adjustments()
 	route(s, operation{
 		id: "cancel-backlog", method: http.MethodPost, path: "/jobs/{job}/cancel", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
 		summary: "Cancel the waiting runs of a job", errors: missing,

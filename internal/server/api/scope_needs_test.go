@@ -43,7 +43,7 @@ func TestChainsNameNoHiddenJob(t *testing.T) {
 		p.event(run.Event{Type: run.EventDeferred, Job: name, Run: id(name + "2"), Due: p.ago(10), At: due, Reason: run.ReasonNeeds, Until: p.now, Need: &need})
 	}
 	value, err := topic.EncodeNotice(run.Notice{
-		Type: run.NoticeTold, ID: "n", Job: "load", At: due, When: job.WhenMissed, Reason: reason, Failure: &failure, HoldsUp: []string{"report", hidden},
+		Type: run.NoticeTold, ID: "n", Job: "load", At: due, When: job.WhenMissed, Reason: reason, Failure: &failure, Blocks: []string{"report", hidden},
 	})
 	p.add(p.topics.Names.Notices(), "load", due, value, err)
 	progress := run.Progress{ID: "b", At: due, From: due, To: due, Phase: run.PhasePaused, Chain: &run.Chain{ID: "c", Needs: []string{hidden}, Dependants: []string{hidden}}}

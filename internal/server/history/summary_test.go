@@ -231,7 +231,7 @@ func TestDetailsAreClearedAfterARestart(t *testing.T) {
 		require.NoError(t, err)
 		return len(folded.Changes)
 	}
-	skipping := jobstate.JobState{Job: "a", Holds: jobstate.Holds{Skip: day()}}
+	skipping := jobstate.JobState{Job: "a", Adjustments: jobstate.Adjustments{Skip: day()}}
 	require.Equal(t, 1, changes(skipping))
 	require.Zero(t, changes(skipping))
 	require.Equal(t, 1, changes(jobstate.JobState{Job: "b", Paused: true}))

@@ -58,7 +58,7 @@ func TestOverviewSaysThatAFailingJobIsMuted(t *testing.T) {
 	h := as(root(), w.site(Options{}))
 	require.NotContains(t, words(get(t, h, "/").one("[aria-labelledby=h-fail]")), "muted")
 
-	value, err := topic.EncodeState(jobstate.JobState{Job: j.Name, Holds: jobstate.Holds{MutedUntil: w.now.Add(time.Hour)}})
+	value, err := topic.EncodeState(jobstate.JobState{Job: j.Name, Adjustments: jobstate.Adjustments{MutedUntil: w.now.Add(time.Hour)}})
 	w.add(w.names.State(), w.shard(j.Name), j.Name, value, err, w.now)
 	w.fold()
 	require.Contains(t, words(get(t, h, "/").one("[aria-labelledby=h-fail]")), "flaky muted")

@@ -26,8 +26,8 @@ func TestCalendarHasAllThatWillRun(t *testing.T) {
 	})
 	w.event(run.Event{Type: run.EventBackfill, Job: "skipped", At: w.now, Backfill: "b1", Progress: &run.Progress{ID: "b1", At: w.now, From: in(-48), To: in(-24), Phase: run.PhaseRunning}})
 	for _, st := range []jobstate.JobState{
-		{Job: "paused", Paused: true, Holds: jobstate.Holds{PausedUntil: in(3)}},
-		{Job: "skipped", Holds: jobstate.Holds{Skip: in(2)}},
+		{Job: "paused", Paused: true, Adjustments: jobstate.Adjustments{PausedUntil: in(3)}},
+		{Job: "skipped", Adjustments: jobstate.Adjustments{Skip: in(2)}},
 		{Job: "expire", Timers: &jobstate.TimerState{Pending: 3, Next: in(2)}},
 	} {
 		value, err := topic.EncodeState(st)

@@ -41,7 +41,7 @@ func TestAServerReadsItsOwnWrites(t *testing.T) {
 		require.NoError(t, err)
 	}
 
-	_, err := server.Hold(ctx, admin.HoldRequest{Verb: admin.HoldPause, Job: "backup"})
+	_, err := server.Adjust(ctx, admin.AdjustRequest{Verb: admin.AdjustPause, Job: "backup"})
 	require.NoError(t, err)
 	token, text, err := server.CreateToken(ctx, access.Token{Name: "reader", Role: access.Viewer})
 	require.NoError(t, err)

@@ -127,7 +127,7 @@ func (bs *Backfills) mayDispatch(j *store.Job, b *jobstate.Backfill, now time.Ti
 	if due, _ := j.NextOf(b); b.HasAdopted(due) {
 		return true // it has its run already
 	}
-	if b.Progress.Phase != run.PhaseRunning || b.Progress.Unfinished() >= b.Progress.Parallel || bs.heldByNeeds(j, b) {
+	if b.Progress.Phase != run.PhaseRunning || b.Progress.Unfinished() >= b.Progress.Parallel || bs.blockedByNeeds(j, b) {
 		return false
 	}
 	hasSlot := bs.runs.Capacity(j).Left > 0

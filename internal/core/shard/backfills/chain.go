@@ -156,9 +156,9 @@ func (bs *Backfills) disown(j *store.Job, b *jobstate.Backfill, now time.Time) {
 	}
 }
 
-// heldByNeeds reports whether b must not begin another due time because of the runs that wait, or
+// blockedByNeeds reports whether b must not begin another due time because of the runs that wait, or
 // because of its dependants.
-func (bs *Backfills) heldByNeeds(j *store.Job, b *jobstate.Backfill) bool {
+func (bs *Backfills) blockedByNeeds(j *store.Job, b *jobstate.Backfill) bool {
 	l, p := j.State.Links, &b.Progress
 	if l == nil {
 		return false

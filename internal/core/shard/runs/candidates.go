@@ -18,7 +18,7 @@ import (
 // AdmissionJob returns j, which has a definition, for the questions that need none of its runs.
 func (rs *Runs) AdmissionJob(j *store.Job) *admission.Job {
 	return &admission.Job{
-		Def: j.Def, Except: j.Exclusions, Paused: j.Paused(), PausedUntil: j.PausedUntil(), Skip: j.State.Holds.Skip,
+		Def: j.Def, Except: j.Exclusions, Paused: j.Paused(), PausedUntil: j.PausedUntil(), Skip: j.State.Adjustments.Skip,
 		Held: j.State.WhyHeld(), Released: j.State.Released, Jumped: rs.store.ClockSeen.Skipped.To,
 		Lead: rs.store.Config.Lead, BatchWindow: rs.store.Config.BatchWindow,
 	}
@@ -136,7 +136,7 @@ func (rs *Runs) candidate(j *store.Job, a *jobstate.Active, facts jobFacts, now 
 	} else if retriesWithLock(j, a) {
 		r.LockWait = a.Waited
 	}
-	if j.Def.Each != "" && !r.Child && a.Held() { // it was dispatched before its job had each
+	if j.Def.Each != "" && !r.Child && a.WithWorker() { // it was dispatched before its job had each
 		r.Host = a.Holder
 	}
 	if a.Phase == phase.Running {
@@ -253,7 +253,7 @@ func (rs *Runs) whyNoWorker(j *store.Job, a *jobstate.Active, facts jobFacts) (r
 	case fansOut(j, a):
 		reason = run.Reason(rs.whyNoHosts(j, a))
 	default:
-		reason = run.Reason(rs.whyHeld(rs.nextQueue(j, a)))
+		reason = run.Reason(rs.whyUnserved(rs.nextQueue(j, a)))
 	}
 	if rs.store.Snapshotted {
 		return reason
@@ -298,7 +298,7 @@ func (rs *Runs) Offer(j *store.Job, origin admission.Origin, now time.Time) admi
 		hosts = j.State.Roster.Expected()
 	}
 	for _, q.Host = range hosts {
-		runs = append(runs, admission.Run{Origin: origin, Phase: phase.Offered, Child: q.Host != "", Host: q.Host, NoWorker: run.Reason(rs.whyHeld(q))})
+		runs = append(runs, admission.Run{Origin: origin, Phase: phase.Offered, Child: q.Host != "", Host: q.Host, NoWorker: run.Reason(rs.whyUnserved(q))})
 	}
 	rs.candidates = runs
 	answer := admission.Decision{Do: admission.Wait, Reason: run.ReasonNoWorker}

@@ -181,7 +181,7 @@ func (rs *Runs) pauseAfterFailures(j *store.Job, outcome *run.Outcome, now time.
 	rs.store.Write(j)
 	was := rs.store.Health(j).Pause()
 	j.State.SetPaused(true)
-	j.State.Holds.PausedAfterFailures, j.State.Holds.PausedAt = failures, now.UTC()
+	j.State.Adjustments.PausedAfterFailures, j.State.Adjustments.PausedAt = failures, now.UTC()
 	rs.store.Health(j).Changed(j.Def, was, now)
 	rs.RecallAll(j, run.ReasonPaused, now)
 	paused := rs.store.Health(j).FailurePause()

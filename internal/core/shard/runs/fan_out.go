@@ -30,7 +30,7 @@ func (rs *Runs) whyNoHosts(j *store.Job, a *jobstate.Active) string {
 	case len(a.RequestedHosts()) > 0 || len(j.State.Roster.Expected()) > 0:
 		return ""
 	case len(j.Def.Hosts) == 0:
-		if reason := rs.whyHeld(placement.Target{Cluster: j.Def.Cluster, Queue: run.QueueRuns, Need: member.NeedOfJob(j.Def)}); reason != "" {
+		if reason := rs.whyUnserved(placement.Target{Cluster: j.Def.Cluster, Queue: run.QueueRuns, Need: member.NeedOfJob(j.Def)}); reason != "" {
 			return reason
 		}
 	}

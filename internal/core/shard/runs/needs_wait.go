@@ -85,13 +85,13 @@ func ReviseNeeds(j *store.Job, w *jobstate.Waiting, before []job.Need) {
 		}
 	}
 	w.Unmet, w.Failure = unmet, nil
-	PassOnHold(j, w)
+	PassOnBlockage(j, w)
 }
 
-// PassOnHold lets the dependants of j see what holds w up.
-func PassOnHold(j *store.Job, w *jobstate.Waiting) {
+// PassOnBlockage lets the dependants of j see what holds w up.
+func PassOnBlockage(j *store.Job, w *jobstate.Waiting) {
 	if e := j.State.Links.Pending(w.ID, w.Due); e != nil {
-		e.Hold, e.Failure = w.Hold(), store.PassedOn(w.Failure, j.Name)
+		e.Blockage, e.Failure = w.Blockage(), store.PassedOn(w.Failure, j.Name)
 	}
 }
 

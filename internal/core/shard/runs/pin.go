@@ -49,7 +49,7 @@ func Pinned(j *store.Job, a *jobstate.Active) bool {
 func pinDropped(j *store.Job, old *jobstate.Roster) {
 	for i := range j.State.Active {
 		a := &j.State.Active[i]
-		if h := old.Find(a.Host); h != nil && a.Held() && !h.Temporary && h.Removed.IsZero() && j.State.Roster.Find(a.Host) == nil {
+		if h := old.Find(a.Host); h != nil && a.WithWorker() && !h.Temporary && h.Removed.IsZero() && j.State.Roster.Find(a.Host) == nil {
 			a.PinnedTo = a.Host
 		}
 	}

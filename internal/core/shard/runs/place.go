@@ -93,8 +93,8 @@ func (rs *Runs) CloseCluster(cluster, reason string) {
 // justTakenOver is the detail of a wait before the first membership snapshot. A late notice has it after an outage of the schedulers.
 const justTakenOver = "a scheduler has only just taken over the job, and has not heard from the workers yet"
 
-// whyHeld returns the reason why no run can be put on queue q now, or "".
-func (rs *Runs) whyHeld(q placement.Target) string {
+// whyUnserved returns the reason why no run can be put on queue q now, or "".
+func (rs *Runs) whyUnserved(q placement.Target) string {
 	if reason := rs.closed[q.Cluster]; reason != "" {
 		return reason
 	}

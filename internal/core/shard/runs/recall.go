@@ -62,27 +62,27 @@ func Affects(j *store.Job, change string, a *jobstate.Active, now time.Time) boo
 	return a.Attempt == 1 && a.Trigger == run.TriggerSchedule && a.Due.After(now) && !a.IsChild()
 }
 
-// TakeBack lets an attempt wait that no worker can start any more. heldUntil is up to when its
+// TakeBack lets an attempt wait that no worker can start any more. startableUntil is up to when its
 // worker was able to start it, or zero if that is not known.
-func (rs *Runs) TakeBack(j *store.Job, a *jobstate.Active, heldUntil, now time.Time) {
+func (rs *Runs) TakeBack(j *store.Job, a *jobstate.Active, startableUntil, now time.Time) {
 	if j.Def == nil {
 		rs.EndUnstarted(j, a, whyUndefined(j), now)
 		return
 	}
-	a.TakeBack(rs.whyUnstarted(a, heldUntil, now))
+	a.TakeBack(rs.whyUnstarted(a, startableUntil, now))
 	rs.store.Touch(j)
 }
 
 // whyUnstarted returns what has kept the dispatched run a from starting, for Active.TakeBack.
-func (rs *Runs) whyUnstarted(a *jobstate.Active, heldUntil, now time.Time) run.Reason {
+func (rs *Runs) whyUnstarted(a *jobstate.Active, startableUntil, now time.Time) run.Reason {
 	claimed := a.Phase == phase.Claimed
 	switch {
-	case claimed && heldUntil.After(a.NotBefore), rs.placer.IsMoving(a.ID):
+	case claimed && startableUntil.After(a.NotBefore), rs.placer.IsMoving(a.ID):
 		return run.ReasonNoSlot
 	case rs.store.Outage.Covers(a, now):
 		return run.ReasonMissed
 	// A worker that stops may get back what it has returned, before the shard knows that it has gone.
-	case claimed && heldUntil.IsZero() && now.After(a.NotBefore), a.Staged.Sub(a.NotBefore) > placement.MoveAfter:
+	case claimed && startableUntil.IsZero() && now.After(a.NotBefore), a.Staged.Sub(a.NotBefore) > placement.MoveAfter:
 		return run.ReasonNoSlot
 	}
 	return ""

@@ -33,7 +33,7 @@ func (rs *Runs) wait(j *store.Job, a *jobstate.Active, d *admission.Decision, no
 		rs.awaitTime(j, a, d.Reason, now)
 		return false
 	}
-	return rs.hold(j, a, d, now)
+	return rs.waitForReason(j, a, d, now)
 }
 
 // noteEndOfOutage records that a goes on after a wait that says nothing about the job's usual time.
@@ -73,8 +73,8 @@ func (rs *Runs) awaitTime(j *store.Job, a *jobstate.Active, reason run.Reason, n
 	rs.store.Write(j)
 }
 
-// hold lets a wait although its time has come. It reports whether the reason is new.
-func (rs *Runs) hold(j *store.Job, a *jobstate.Active, d *admission.Decision, now time.Time) (changed bool) {
+// waitForReason lets a wait although its time has come. It reports whether the reason is new.
+func (rs *Runs) waitForReason(j *store.Job, a *jobstate.Active, d *admission.Decision, now time.Time) (changed bool) {
 	reason := d.Reason
 	var until time.Time
 	switch reason.Word() {
@@ -89,7 +89,7 @@ func (rs *Runs) hold(j *store.Job, a *jobstate.Active, d *admission.Decision, no
 		reason = run.ReasonOverlap
 	}
 	sameReason := a.Reason == reason && !a.Phase.Transient()
-	sameEnd := until.IsZero() || a.HeldUntil.Equal(until)
+	sameEnd := until.IsZero() || a.BlackoutEnd.Equal(until)
 	if sameReason && sameEnd {
 		return false
 	}
@@ -130,7 +130,7 @@ func (rs *Runs) recordWait(j *store.Job, a *jobstate.Active, reason run.Reason, 
 		rs.store.Write(j)
 	}
 	a.Wait(reason)
-	a.Legacy, a.HeldUntil = legacy, until
+	a.Legacy, a.BlackoutEnd = legacy, until
 	a.Cluster = j.RulesFor(a).Cluster
 	rs.store.Event(rs.deferredEvent(j, a, reason), now)
 }
@@ -138,7 +138,7 @@ func (rs *Runs) recordWait(j *store.Job, a *jobstate.Active, reason run.Reason, 
 func (rs *Runs) deferredEvent(j *store.Job, a *jobstate.Active, reason run.Reason) run.Event {
 	ev := rs.EventOn(j, a, run.EventDeferred)
 	ev.Trigger, ev.Hops = a.Trigger, a.Hops
-	ev.NotBefore = instant.Latest(a.NotBefore, a.HeldUntil).UTC()
+	ev.NotBefore = instant.Latest(a.NotBefore, a.BlackoutEnd).UTC()
 	ev.Reason = string(reason)
 	return ev
 }

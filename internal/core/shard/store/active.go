@@ -23,8 +23,8 @@ type ActiveJob struct {
 	runs int
 	// first is the earliest planned start of a run that has not started, or zero.
 	first UnixNano
-	// Held means that a worker holds one of the runs.
-	Held bool
+	// WithWorker means that a worker holds one of the runs.
+	WithWorker bool
 }
 
 // note updates the list after a change of j.
@@ -41,7 +41,7 @@ func (b *ActiveJobs) note(j *Job) {
 	sum := ActiveJob{Job: j, runs: len(j.State.Active)}
 	for k := range j.State.Active {
 		a := &j.State.Active[k]
-		sum.Held = sum.Held || a.Held()
+		sum.WithWorker = sum.WithWorker || a.WithWorker()
 		if at := max(unixNanoOf(a.NotBefore), 1); awaitsWorker(a) && (sum.first == 0 || at < sum.first) {
 			sum.first = at
 		}

@@ -78,7 +78,7 @@ func (j *Job) PausedUntil() time.Time {
 	if j.Def.Paused {
 		return time.Time{}
 	}
-	return j.State.Holds.PausedUntil
+	return j.State.Adjustments.PausedUntil
 }
 
 const (

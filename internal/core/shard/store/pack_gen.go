@@ -11,11 +11,11 @@ import (
 )
 
 func busyJobState(v *jobstate.JobState) bool {
-	if !v.Holds.PausedUntil.IsZero() ||
-		v.Holds.PausedAfterFailures != 0 ||
-		!v.Holds.PausedAt.IsZero() ||
-		!v.Holds.Skip.IsZero() ||
-		!v.Holds.MutedUntil.IsZero() {
+	if !v.Adjustments.PausedUntil.IsZero() ||
+		v.Adjustments.PausedAfterFailures != 0 ||
+		!v.Adjustments.PausedAt.IsZero() ||
+		!v.Adjustments.Skip.IsZero() ||
+		!v.Adjustments.MutedUntil.IsZero() {
 		return true
 	}
 	if len(v.Held) > 0 {
@@ -573,7 +573,7 @@ func (p *packer) packWatch(v *jobstate.Watch) {
 	if len(v.Open) > 0 {
 		set |= 1 << 14
 	}
-	if len(v.Held) > 0 {
+	if len(v.Throttles) > 0 {
 		set |= 1 << 15
 	}
 	if !v.NotDone.IsZero() {
@@ -647,9 +647,9 @@ func (p *packer) packWatch(v *jobstate.Watch) {
 		}
 	}
 	if set&(1<<15) != 0 {
-		p.int(int64(len(v.Held)))
-		for i := range v.Held {
-			p.packThrottle(&v.Held[i])
+		p.int(int64(len(v.Throttles)))
+		for i := range v.Throttles {
+			p.packThrottle(&v.Throttles[i])
 		}
 	}
 	if set&(1<<16) != 0 {
@@ -881,9 +881,9 @@ func (u *unpacker) unpackWatch(v *jobstate.Watch) {
 		}
 	}
 	if set&(1<<15) != 0 {
-		v.Held = unpackList[jobstate.Throttle](u)
-		for i := range v.Held {
-			u.unpackThrottle(&v.Held[i])
+		v.Throttles = unpackList[jobstate.Throttle](u)
+		for i := range v.Throttles {
+			u.unpackThrottle(&v.Throttles[i])
 		}
 	}
 	if set&(1<<16) != 0 {

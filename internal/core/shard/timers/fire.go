@@ -44,9 +44,9 @@ func (ts *Timers) fireTimers(j *store.Job, now time.Time) (jobChanged bool) {
 // zero if that takes another input.
 func (ts *Timers) fireDue(j *store.Job, now time.Time) (next time.Time) {
 	table := ts.tableOf(j)
-	if d := ts.runs.AdmissionJob(j).Hold(admission.Timer, now); d.Do == admission.Wait {
+	if d := ts.runs.AdmissionJob(j).PauseOrBlackout(admission.Timer, now); d.Do == admission.Wait {
 		ts.waits[j.Name] = d.Reason
-		ts.store.WriteIf(j, ts.store.Health(j).HoldTimersUntil(d.Until))
+		ts.store.WriteIf(j, ts.store.Health(j).DelayTimersUntil(d.Until))
 		return d.Until
 	}
 	asOf, room, bytes := instant.Earliest(ts.asOf, now), ts.timerRoom(j), j.State.OwnBytes()
@@ -59,17 +59,17 @@ func (ts *Timers) fireDue(j *store.Job, now time.Time) (next time.Time) {
 		due, d := table.Get(key), ts.runs.Offer(j, admission.Timer, now)
 		switch {
 		case d.Reason.LacksWorker():
-			ts.holdTimers(j, d.Reason, time.Time{}, now)
+			ts.delayTimers(j, d.Reason, time.Time{}, now)
 			return time.Time{} // until the next membership snapshot
 		case d.Do == admission.Wait:
 			ts.queued[j.Name] = d.Until.IsZero()
-			ts.holdTimers(j, d.Reason, d.Until, now)
+			ts.delayTimers(j, d.Reason, d.Until, now)
 			return instant.Latest(soon, d.Until)
 		case room <= 0:
-			ts.holdTimers(j, whyFiredWait(j), time.Time{}, now)
+			ts.delayTimers(j, whyFiredWait(j), time.Time{}, now)
 			return instant.Latest(soon, d.Until)
 		case bytes >= run.MaxOverrideBytes/2, due.Last().Requeues() && !j.State.RoomForRequeue(j.Def, now):
-			ts.holdTimers(j, run.ReasonQueueFull, time.Time{}, now)
+			ts.delayTimers(j, run.ReasonQueueFull, time.Time{}, now)
 			return instant.Latest(soon, d.Until)
 		case ts.store.Full():
 			return soon

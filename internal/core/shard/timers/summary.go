@@ -23,8 +23,8 @@ const summaryEvery, fewTimers = time.Second, 1000
 // their scheduler stops.
 const excuseFor = 30 * time.Second
 
-// holdTimers notes why the due timers of j do not fire. until is the end of that wait, or zero.
-func (ts *Timers) holdTimers(j *store.Job, reason run.Reason, until, now time.Time) {
+// delayTimers notes why the due timers of j do not fire. until is the end of that wait, or zero.
+func (ts *Timers) delayTimers(j *store.Job, reason run.Reason, until, now time.Time) {
 	if reason == run.ReasonRate && until.IsZero() { // the rate only keeps them from piling up on a full worker
 		reason = run.ReasonNoSlot
 	}
@@ -147,7 +147,7 @@ func (ts *Timers) Count(now time.Time) (c Counts) {
 	}
 	for _, j := range ts.jobs {
 		c.Pending += j.State.Timers.Pending
-		if j.Def != nil && ts.runs.AdmissionJob(j).Hold(admission.Timer, now).Do == admission.Wait {
+		if j.Def != nil && ts.runs.AdmissionJob(j).PauseOrBlackout(admission.Timer, now).Do == admission.Wait {
 			continue
 		}
 		overdue(j.State.Timers.Next)

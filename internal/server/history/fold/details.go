@@ -36,10 +36,10 @@ func detailTables() []detailTable {
 			return rowIf(overdue)
 		}},
 		{"holds", "name", ", body", true, func(s *jobstate.JobState) []any {
-			if s.Holds.IsZero() {
+			if s.Adjustments.IsZero() {
 				return nil
 			}
-			return []any{[]byte(model.JSONText(s.Holds))} // as earlier releases write it
+			return []any{[]byte(model.JSONText(s.Adjustments))} // as earlier releases write it
 		}},
 		{"verdicts", "name", ", since, body", true, verdictRow},
 		{"rosters", "name", ", body", false, rosterRow},

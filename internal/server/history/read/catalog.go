@@ -26,9 +26,9 @@ type Catalog struct {
 type CatalogJob struct {
 	Job     *job.Job
 	Stopped bool // it is paused or set aside
-	// Hold is its pause and skip. A job that is set aside counts as paused.
-	Hold   admin.Hold
-	digest string
+	// Omission is its pause and skip. A job that is set aside counts as paused.
+	Omission admin.Omission
+	digest   string
 }
 
 // Catalog returns the first most jobs. known is nil or an earlier result for the same scope. It
@@ -75,9 +75,9 @@ func (c *Catalog) read(q *snapshot, known *Catalog, most int) {
 		if def == nil {
 			continue
 		}
-		hold := admin.HoldOf(def, paused, decoded[jobstate.Holds](q, holds))
+		hold := admin.OmissionOf(def, paused, decoded[jobstate.Adjustments](q, holds))
 		hold.Indefinite = hold.Indefinite || aside
-		c.Jobs = append(c.Jobs, CatalogJob{Job: def, Stopped: paused || aside, Hold: hold, digest: digest})
+		c.Jobs = append(c.Jobs, CatalogJob{Job: def, Stopped: paused || aside, Omission: hold, digest: digest})
 	}
 }
 

@@ -79,11 +79,11 @@ func (v *Visibility) concealedEntry(kind model.Kind, e admin.Entry) admin.Entry 
 		return e
 	}
 	n, _ := topic.DecodeNotice(e.Record) // unreadable ones are not visible
-	if _, about := ledger.NeedIn(n.Reason); about || n.Failure != nil || len(n.HoldsUp) > 0 || n.LockHolder != "" {
+	if _, about := ledger.NeedIn(n.Reason); about || n.Failure != nil || len(n.Blocks) > 0 || n.LockHolder != "" {
 		if v.hides(n.LockHolder) {
 			n.LockHolder = ""
 		}
-		n.Reason, n.Failure, n.HoldsUp = v.concealedReason(n.Reason), v.concealedFailure(n.Failure), v.visibleJobs(n.HoldsUp)
+		n.Reason, n.Failure, n.Blocks = v.concealedReason(n.Reason), v.concealedFailure(n.Failure), v.visibleJobs(n.Blocks)
 		e.Record, _ = topic.Marshal(n) // never fails for what was read from JSON
 	}
 	return e

@@ -16,7 +16,7 @@ type healthFacts struct {
 	paused, aside, blocked, overdue, stalled bool
 	// firstRun, firstDueTime and firstTimer are when the earliest unstarted run, undecided due time and pending timer should start.
 	firstRun, firstDueTime, firstTimer sql.NullInt64
-	encodedHolds                       []byte
+	encodedAdjustments                 []byte
 }
 
 // healthColumns are those of healthFacts, for jobs j and stands s.
@@ -26,11 +26,11 @@ const healthColumns = `s.failures, j.paused <> 0, j.aside <> '', j.name IN (SELE
 
 // columns returns where to scan healthColumns, and then more.
 func (f *healthFacts) columns(more ...any) []any {
-	return append([]any{&f.failures, &f.paused, &f.aside, &f.blocked, &f.overdue, &f.stalled, &f.firstRun, &f.firstDueTime, &f.firstTimer, &f.encodedHolds}, more...)
+	return append([]any{&f.failures, &f.paused, &f.aside, &f.blocked, &f.overdue, &f.stalled, &f.firstRun, &f.firstDueTime, &f.firstTimer, &f.encodedAdjustments}, more...)
 }
 
 // summary returns the conditions at now, except for Running.
-func (f *healthFacts) summary(holds jobstate.Holds, now time.Time) health.Summary {
+func (f *healthFacts) summary(holds jobstate.Adjustments, now time.Time) health.Summary {
 	meantToRun := !f.paused || holds.PausedAfterFailures > 0
 	h := health.Summary{Suspended: f.aside, Failing: f.failures > 0, Blocked: f.blocked, Paused: f.paused, NotInTime: f.overdue && meantToRun}
 	unstarted := health.Unstarted{Run: instantOr0(f.firstRun.Int64), DueTime: instantOr0(f.firstDueTime.Int64), Timer: instantOr0(f.firstTimer.Int64)}
@@ -47,7 +47,7 @@ func (s *jobSet) troubled(now time.Time) iter.Seq2[string, health.Summary] {
 		var facts healthFacts
 		var name string
 		for range s.query(healthColumns+", j.name", hasFacts, limit, limit).Rows(facts.columns(&name)...) {
-			h := facts.summary(decoded[jobstate.Holds](s.q, facts.encodedHolds), now)
+			h := facts.summary(decoded[jobstate.Adjustments](s.q, facts.encodedAdjustments), now)
 			if !HealthOK.describes(h) && !yield(name, h) {
 				return
 			}

@@ -66,8 +66,8 @@ type JobRow struct {
 	Pause      *admin.Pause         `json:"pause,omitempty"`
 	Wait       *admin.Wait          `json:"wait,omitempty"`
 	NamedHolds []jobstate.NamedHold `json:"held,omitempty" doc:"The holds that keep its commands from starting."`
-	// Holds is as in admin.JobStatus.
-	Holds jobstate.Holds `json:"holds,omitzero"`
+	// Adjustments is as in admin.JobStatus.
+	Adjustments jobstate.Adjustments `json:"holds,omitzero"`
 
 	LostCommands admin.LostCommands `json:"lost_commands,omitempty" doc:"Commands that may still be running, although their runs have ended as lost. They can be cancelled."`
 
@@ -102,15 +102,15 @@ type JobRow struct {
 	CalendarEnded string `json:"calendar_ended,omitempty"`
 	// Inherited is the schedule and zone of a job that has the due times of another, or nil.
 	Inherited *job.Timing `json:"inherited,omitzero"`
-	// Held is as in admin.JobStatus.
-	Held admin.Holds `json:"-"`
+	// Omissions is as in admin.JobStatus.
+	Omissions admin.Omissions `json:"-"`
 }
 
 // state returns the row without its runs.
 func (r *JobRow) state() admin.JobState {
 	return admin.JobState{
 		JobStatus: admin.JobStatus{
-			Job: r.Job, Next: r.Next, Paused: r.Paused, Pause: r.Pause, Holds: r.Holds, NamedHolds: r.NamedHolds, Aside: r.Aside,
+			Job: r.Job, Next: r.Next, Paused: r.Paused, Pause: r.Pause, Adjustments: r.Adjustments, NamedHolds: r.NamedHolds, Aside: r.Aside,
 			Inherited: r.Inherited, Blocked: r.Blocked, Stall: r.Stall, LostCommands: r.LostCommands, CalendarEnded: r.CalendarEnded,
 		},
 		Wait: r.Wait, Failed: new(r.FailuresInRow > 0), Late: r.Late, NotInTime: r.NotInTime, Deadline: r.Deadline,
@@ -308,8 +308,8 @@ func (s *jobSet) rows(limit int, now time.Time) iter.Seq[JobRow] {
 			r.LastSuccess, r.LastEnd = instantOr0(lastSuccess), instantOr0(lastEnd)
 			r.LostCommands = decoded[model.Roster](q, roster).Lost
 
-			r.Paused, r.Holds = facts.paused, decoded[jobstate.Holds](q, facts.encodedHolds)
-			h := facts.summary(r.Holds, now)
+			r.Paused, r.Adjustments = facts.paused, decoded[jobstate.Adjustments](q, facts.encodedAdjustments)
+			h := facts.summary(r.Adjustments, now)
 			r.FailuresInRow, r.Late, r.NotInTime = facts.failures, h.Late, h.NotInTime
 			q.readBlocked(&r, blocked)
 			q.readVerdict(&r, verdict)
@@ -324,8 +324,8 @@ func (s *jobSet) rows(limit int, now time.Time) iter.Seq[JobRow] {
 
 // addStatus completes the row with its admin.JobStatus.
 func (r *JobRow) addStatus(builder *admin.JobBuilder, pause *jobstate.Pause) {
-	s := builder.Status(r.Job, &jobstate.JobState{Paused: r.Paused, Aside: r.Aside, Holds: r.Holds, Pause: pause})
-	r.Paused, r.Pause, r.Holds, r.Held = s.Paused, s.Pause, s.Holds, s.Held
+	s := builder.Status(r.Job, &jobstate.JobState{Paused: r.Paused, Aside: r.Aside, Adjustments: r.Adjustments, Pause: pause})
+	r.Paused, r.Pause, r.Adjustments, r.Omissions = s.Paused, s.Pause, s.Adjustments, s.Omissions
 	r.Next, r.Inherited, r.CalendarEnded = s.Next, s.Inherited, s.CalendarEnded
 }
 
@@ -334,8 +334,8 @@ func (q *snapshot) jobBuilder(now time.Time) *admin.JobBuilder {
 	return admin.JobSources{
 		Job:       func(name string) (*job.Job, error) { return q.currentDefinition(name), nil },
 		LastPause: func(name string) (audit.Record, error) { return q.lastPause(name), nil },
-		Holds: func(name string) (jobstate.Holds, error) {
-			return bodiesByName[jobstate.Holds](q, "SELECT name, body FROM holds WHERE name = ?", name)[name], nil
+		Adjustments: func(name string) (jobstate.Adjustments, error) {
+			return bodiesByName[jobstate.Adjustments](q, "SELECT name, body FROM holds WHERE name = ?", name)[name], nil
 		},
 	}.Builder(now, new(error))
 }

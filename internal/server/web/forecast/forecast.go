@@ -35,10 +35,10 @@ const (
 type Forecast struct {
 	*history.Catalog
 
-	Groups   []Group // without jobs that are paused indefinitely
-	holds    map[string]admin.Hold
-	Clusters []string
-	Labels   []LabelCount // most frequent first
+	Groups    []Group // without jobs that are paused indefinitely
+	omissions map[string]admin.Omission
+	Clusters  []string
+	Labels    []LabelCount // most frequent first
 
 	// excluding is held while calendars are asked, since these keep results.
 	excluding sync.Mutex
@@ -135,12 +135,12 @@ func newForecast(catalog *history.Catalog, compiler *job.Compiler, now func() ti
 	type timing struct {
 		times      schedule.Schedule
 		exclusions string
-		holds      string
+		omissions  string
 	}
-	f := &Forecast{Catalog: catalog, holds: map[string]admin.Hold{}}
+	f := &Forecast{Catalog: catalog, omissions: map[string]admin.Omission{}}
 	for _, one := range catalog.Jobs {
-		if one.Hold != (admin.Hold{}) {
-			f.holds[one.Job.Name] = one.Hold
+		if one.Omission != (admin.Omission{}) {
+			f.omissions[one.Job.Name] = one.Omission
 		}
 	}
 	place, clusters, labels := map[timing]int{}, map[string]bool{}, map[string]int{}
@@ -151,21 +151,21 @@ func newForecast(catalog *history.Catalog, compiler *job.Compiler, now func() ti
 			labels[key+"="+value]++
 		}
 		times, excluded, err := compiler.DueTimes(j)
-		holds := admin.HoldsOf(compiler, j, f.holds)
-		if holds.Indefinite() || err != nil || times == nil {
+		omissions := admin.OmissionsOf(compiler, j, f.omissions)
+		if omissions.Indefinite() || err != nil || times == nil {
 			continue
 		}
 		key := timing{times: *times}
 		if excluded != nil {
 			key.exclusions = fmt.Sprint(j.OnlyOn, j.ExceptOn, j.Blackouts, j.Follows())
 		}
-		if len(holds) > 0 {
-			key.holds = fmt.Sprint(holds)
+		if len(omissions) > 0 {
+			key.omissions = fmt.Sprint(omissions)
 		}
 		i, ok := place[key]
 		if !ok {
 			i, place[key] = len(f.Groups), len(f.Groups)
-			f.Groups = append(f.Groups, f.newGroup(times, excluded, holds, now))
+			f.Groups = append(f.Groups, f.newGroup(times, excluded, omissions, now))
 		}
 		f.Groups[i].Jobs = append(f.Groups[i].Jobs, j)
 	}
@@ -177,21 +177,21 @@ func newForecast(catalog *history.Catalog, compiler *job.Compiler, now func() ti
 	return f
 }
 
-func (f *Forecast) newGroup(times *schedule.Schedule, excluded *job.Exclusions, holds admin.Holds, now func() time.Time) Group {
+func (f *Forecast) newGroup(times *schedule.Schedule, excluded *job.Exclusions, omissions admin.Omissions, now func() time.Time) Group {
 	g := Group{due: plan.Due{Next: times.Next}}
 	g.next = func(after time.Time) time.Time {
 		f.excluding.Lock()
 		defer f.excluding.Unlock()
-		return holds.Next(needs.DueTimes{Schedule: times, Except: excluded}, after)
+		return omissions.Next(needs.DueTimes{Schedule: times, Except: excluded}, after)
 	}
-	if excluded != nil || len(holds) > 0 {
+	if excluded != nil || len(omissions) > 0 {
 		g.Reason = func(at time.Time) string {
 			f.excluding.Lock()
 			defer f.excluding.Unlock()
-			if reason := excluded.Reason(at); reason != "" || len(holds) == 0 {
+			if reason := excluded.Reason(at); reason != "" || len(omissions) == 0 {
 				return reason
 			}
-			return holds.Reason(at, now())
+			return omissions.Reason(at, now())
 		}
 		g.due.Skipped = func(at time.Time) bool { return g.Reason(at) != "" }
 	}

@@ -91,7 +91,7 @@ func (s *Source) pendingTimers(ctx context.Context, ahead *Forecast, q *PendingQ
 	ctx, cancel := context.WithTimeout(ctx, timersWait)
 	defer cancel()
 	for _, name := range slices.Sorted(maps.Keys(counts)) {
-		j, count, hold := q.selected(ahead, name), counts[name], ahead.holds[name]
+		j, count, hold := q.selected(ahead, name), counts[name], ahead.omissions[name]
 		if j == nil || hold.Indefinite || !count.First.Before(q.Window.To) {
 			continue
 		}

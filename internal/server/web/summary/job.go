@@ -45,7 +45,7 @@ func JobOf(j *history.JobRow, c view.Clock) Job {
 		Name: def.Name, Description: def.Description, Cluster: def.Cluster, Schedule: def.Schedule, Zone: def.Timezone,
 		Mark: view.HealthOf(j), Strip: charts.StripOf(j.Strip, c), Next: c.Moment(j.Next), LastSuccess: c.Moment(j.LastSuccess), Paused: j.Paused,
 		InFile: def.Paused, Asks: len(def.Params) > 0, Wait: j.Wait.String(), Blocked: admin.BlockedText(j.Blocked), Notifies: run.JobList(def.Targets()),
-		Muted: j.Holds.Muted(), Held: len(j.NamedHolds) > 0,
+		Muted: j.Adjustments.Muted(), Held: len(j.NamedHolds) > 0,
 	}
 	for _, key := range slices.Sorted(maps.Keys(def.Labels)) {
 		l.Labels = append(l.Labels, key+"="+def.Labels[key])

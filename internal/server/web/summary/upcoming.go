@@ -24,7 +24,7 @@ type DueTime struct {
 }
 
 // Upcoming lists the next due times of a job, and marks those that holds keep from running.
-func Upcoming(compiler *job.Compiler, j *job.Job, holds admin.Holds, c view.Clock) []DueTime {
+func Upcoming(compiler *job.Compiler, j *job.Job, holds admin.Omissions, c view.Clock) []DueTime {
 	compiled, excluded, err := compiler.DueTimes(j)
 	if err != nil || compiled == nil {
 		return nil
@@ -40,7 +40,7 @@ func Upcoming(compiler *job.Compiler, j *job.Job, holds admin.Holds, c view.Cloc
 	for _, u := range preview.List(c.Now, ListedDue) {
 		row := DueTime{Due: c.Moment(u.At), Note: dueNote(u)}
 		if reason := holds.Reason(u.At, c.Now); reason != "" {
-			row.Note = heldNote(run.Reason(reason))
+			row.Note = omissionNote(run.Reason(reason))
 		}
 		there := u.At.In(compiled.Location())
 		if here := u.At.In(c.Zone); offsetOf(there) != offsetOf(here) {
@@ -55,8 +55,8 @@ func Upcoming(compiler *job.Compiler, j *job.Job, holds admin.Holds, c view.Cloc
 	return rows
 }
 
-// heldNote describes a result of admin.Holds.Reason. It does not name the dependency, which the reader may not see.
-func heldNote(reason run.Reason) string {
+// omissionNote describes a result of admin.Omissions.Reason. It does not name the dependency, which the reader may not see.
+func omissionNote(reason run.Reason) string {
 	switch {
 	case reason.Is(run.ReasonPaused):
 		return "skipped, because the job is paused"

@@ -133,7 +133,7 @@ func (s Pages) form(r *http.Request, rd site.Reader) (form, error) {
 	}
 	f.action = All()[i]
 	if f.action.Name == "pause" && f.hold != "" {
-		f.action.done, f.action.do = "Held", hold(admin.HoldNamed)
+		f.action.done, f.action.do = "Held", adjust(admin.AdjustHold)
 	}
 	if err := rd.Who.For(f.action.Role).May(f.action.Role); err != nil {
 		return f, err

@@ -59,24 +59,24 @@ func (t target) Name() string {
 }
 
 // All returns all actions.
-func All() []Action { return slices.Concat(jobActions(), holdActions(), runActions()) }
+func All() []Action { return slices.Concat(jobActions(), adjustActions(), runActions()) }
 
 func jobActions() []Action {
 	return []Action{
 		{
 			Name: "pause", verb: "Pause", done: "Paused", Noun: "job", Role: access.Operator,
 			note: "A paused job skips its runs until it is resumed, or until the time that you enter. Scheduled runs that wait to start are skipped too.",
-			do:   hold(admin.HoldPause),
+			do:   adjust(admin.AdjustPause),
 		},
 		{
 			Name: "resume", verb: "Resume", done: "Resumed", Noun: "job", Role: access.Operator,
 			note: "Runs that were skipped during the pause are not caught up.",
-			do:   hold(admin.HoldResume),
+			do:   adjust(admin.AdjustResume),
 		},
 		{
 			Name: "release", verb: "End the hold of", done: "Ended the hold of", Noun: "job", Role: access.Operator,
 			note: "The work that has waited starts, unless the job has another hold.",
-			do:   hold(admin.HoldRelease),
+			do:   adjust(admin.AdjustRelease),
 		},
 		{
 			Name: "run", verb: "Run", done: "Requested a run of", Noun: "job", Role: access.Operator,

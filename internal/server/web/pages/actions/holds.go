@@ -10,28 +10,28 @@ import (
 	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
 
-// holdActions skip and mute jobs, drain workers, and undo that.
-func holdActions() []Action {
+// adjustActions skip and mute jobs, drain workers, and undo that.
+func adjustActions() []Action {
 	return []Action{
 		{
 			Name: "skip", verb: "Skip the next run of", done: "Skipping the next run of", Noun: "job", Role: access.Operator,
 			note: "Only the next due time is skipped. You can undo this until then.",
-			do:   hold(admin.HoldSkip),
+			do:   adjust(admin.AdjustSkip),
 		},
 		{
 			Name: "unskip", verb: "Undo the skip of", done: "Undid the skip of", Noun: "job", Role: access.Operator,
 			note: "The next due time runs as scheduled.",
-			do:   hold(admin.HoldUnskip),
+			do:   adjust(admin.AdjustUnskip),
 		},
 		{
 			Name: "mute", verb: "Mute", done: "Muted", Noun: "job", Role: access.Operator, Asks: true,
 			note: "A muted job keeps running, but its notices are not sent. What is still wrong when the mute ends is sent then.",
-			do:   hold(admin.HoldMute),
+			do:   adjust(admin.AdjustMute),
 		},
 		{
 			Name: "unmute", verb: "Unmute", done: "Unmuted", Noun: "job", Role: access.Operator,
 			note: "What is still wrong with the job is sent now.",
-			do:   hold(admin.HoldUnmute),
+			do:   adjust(admin.AdjustUnmute),
 		},
 		{
 			Name: "drain", verb: "Drain", done: "Draining", Noun: "worker", Role: access.Operator, Asks: true,
@@ -50,10 +50,10 @@ func holdActions() []Action {
 	}
 }
 
-// hold returns the function of an action that sends an admin.HoldRequest.
-func hold(verb admin.HoldVerb) func(context.Context, admin.Writer, target, string) (admin.Receipt, error) {
+// adjust returns the function of an action that sends an admin.AdjustRequest.
+func adjust(verb admin.AdjustVerb) func(context.Context, admin.Writer, target, string) (admin.Receipt, error) {
 	return func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
-		return w.Hold(ctx, admin.HoldRequest{Verb: verb, Job: t.job, Name: t.hold, Reason: t.reason, Until: t.until, Bulk: t.bulk, SendOptions: t.sending})
+		return w.Adjust(ctx, admin.AdjustRequest{Verb: verb, Job: t.job, Name: t.hold, Reason: t.reason, Until: t.until, Bulk: t.bulk, SendOptions: t.sending})
 	}
 }
 

@@ -8,8 +8,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
 
-// holdNotes says that a job skips a due time or is muted.
-func (s Pages) holdNotes(name string, h jobstate.Holds, rd site.Reader) (notes []forms.Advice) {
+// adjustmentNotes says that a job skips a due time or is muted.
+func (s Pages) adjustmentNotes(name string, h jobstate.Adjustments, rd site.Reader) (notes []forms.Advice) {
 	if !h.Skip.IsZero() {
 		text := "The run due on " + rd.Clock.Moment(h.Skip).Full + " is skipped on request."
 		notes = append(notes, forms.Advice{Text: text, Buttons: forms.ActionButton(s.Env, rd, "Undo the skip", "unskip", "job", name, view.JobPath(name))})

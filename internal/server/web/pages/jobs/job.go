@@ -109,7 +109,7 @@ func (s Pages) Job(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 	if row.Pause != nil {
 		b.Pause = row.Pause.Text(rd.Clock.Short)
 	}
-	b.Holds = append(s.namedHoldNotes(name, row.NamedHolds, rd), s.holdNotes(name, row.Holds, rd)...)
+	b.Holds = append(s.namedHoldNotes(name, row.NamedHolds, rd), s.adjustmentNotes(name, row.Adjustments, rd)...)
 	if row.Aside != "" {
 		b.Aside = run.Words(row.Aside)
 	}
@@ -134,7 +134,7 @@ func (s Pages) Job(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 		return site.Frame{}, err
 	}
 	if b.Current {
-		b.Upcoming, b.Links = summary.Upcoming(links.Compiler(), def, row.Held, rd.Clock), neighboursOf(links.Graph, def, rd)
+		b.Upcoming, b.Links = summary.Upcoming(links.Compiler(), def, row.Omissions, rd.Clock), neighboursOf(links.Graph, def, rd)
 		if err := s.addPending(ctx, def.Name, &b, rd.Clock); err != nil {
 			return site.Frame{}, err
 		}

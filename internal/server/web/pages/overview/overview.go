@@ -207,7 +207,7 @@ func (s Pages) problemJobs(ctx context.Context, rd site.Reader, troubles []admin
 		if err != nil && !errors.As(err, new(*admin.NoJobError)) {
 			return nil, fmt.Errorf("reading job %s: %w", trouble.Job, err)
 		}
-		t := problemJob{Name: trouble.Job, Muted: j.Holds.Muted(), Why: trouble.Why, Strip: charts.StripOf(j.Strip, rd.Clock), Runs: view.RunQuery{Job: trouble.Job, State: "unstarted"}.Address()}
+		t := problemJob{Name: trouble.Job, Muted: j.Adjustments.Muted(), Why: trouble.Why, Strip: charts.StripOf(j.Strip, rd.Clock), Runs: view.RunQuery{Job: trouble.Job, State: "unstarted"}.Address()}
 		if trouble.Run != "" {
 			t.Runs = "/runs/" + string(trouble.Run)
 		}

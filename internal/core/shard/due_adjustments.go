@@ -11,8 +11,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
-// requestHold carries out a request to pause, resume, skip or mute.
-func (dt *dueTimes) requestHold(j *store.Job, r *run.Request, now time.Time) {
+// adjust carries out a request to pause, resume, skip or mute.
+func (dt *dueTimes) adjust(j *store.Job, r *run.Request, now time.Time) {
 	// The request may have waited for a scheduler. An earlier pause may have ended before it was sent.
 	sent := instant.Earliest(r.At, now)
 	dt.endTimedPause(j, sent, now)
@@ -22,19 +22,19 @@ func (dt *dueTimes) requestHold(j *store.Job, r *run.Request, now time.Time) {
 		dt.store.Clock(j).NoteResume()
 	case r.Type == run.RequestPause:
 		was := dt.store.Health(j).Pause()
-		j.State.ApplyHold(r)
+		j.State.Adjust(r)
 		dt.store.Health(j).Changed(j.Def, was, sent)
 		dt.runs.RecallAll(j, run.ReasonPaused, now)
 		dt.runs.Admit(j, now) // a resume may follow in this Step
 	case r.Type == run.RequestSkip:
 		dt.skipEarlierRequest(j, sent, now)
-		j.State.ApplyHold(r)
+		j.State.Adjust(r)
 		dt.recallSkipped(j, now)
 		dt.endSkipped(j, now)
 	case r.Until.IsZero():
 		dt.endMute(j, now)
 	default:
-		j.State.ApplyHold(r)
+		j.State.Adjust(r)
 	}
 }
 
@@ -51,16 +51,16 @@ func (dt *dueTimes) resume(j *store.Job, lastPaused, now time.Time) {
 
 // endTimedPause resumes j if its pause has ended by at. A due time at the very end of the pause runs.
 func (dt *dueTimes) endTimedPause(j *store.Job, at, now time.Time) {
-	until := j.State.Holds.PausedUntil
+	until := j.State.Adjustments.PausedUntil
 	if j.Def != nil && !until.IsZero() && !at.Before(until) {
 		dt.resume(j, until.Add(-time.Nanosecond), now)
 	}
 }
 
-// endExpiredHolds ends the named holds, the pause and the mute of j if they were over at an instant. It comes before the job's
+// endExpiredAdjustments ends the named holds, the pause and the mute of j if they were over at an instant. It comes before the job's
 // other inputs: after an outage, a failure must not count as one during the pause. j may be nil.
-func (dt *dueTimes) endExpiredHolds(j *store.Job, at, now time.Time) {
-	unpacked := j != nil && j.State != nil // a packed state has no holds
+func (dt *dueTimes) endExpiredAdjustments(j *store.Job, at, now time.Time) {
+	unpacked := j != nil && j.State != nil // a packed state has none of them
 	if !unpacked || !dt.store.Loaded || !dt.store.Decides(j) {
 		return
 	}
@@ -71,14 +71,14 @@ func (dt *dueTimes) endExpiredHolds(j *store.Job, at, now time.Time) {
 		}
 	}
 	dt.endTimedPause(j, at, now)
-	if !at.Before(j.State.Holds.MutedUntil) {
+	if !at.Before(j.State.Adjustments.MutedUntil) {
 		dt.endMute(j, now)
 	}
 }
 
 func (dt *dueTimes) endMute(j *store.Job, now time.Time) {
-	if j.State.Holds.Muted() {
-		j.State.Holds.MutedUntil = time.Time{}
+	if j.State.Adjustments.Muted() {
+		j.State.Adjustments.MutedUntil = time.Time{}
 		dt.store.Write(j)
 		dt.store.Notify(j, dt.store.Notices(j).MuteEnded(now))
 	}
@@ -88,7 +88,7 @@ func (dt *dueTimes) endMute(j *store.Job, now time.Time) {
 // sent, because a job remembers only one. Both may have waited for a scheduler, or jitter may have put
 // off the run.
 func (dt *dueTimes) skipEarlierRequest(j *store.Job, sent, now time.Time) {
-	skip := j.State.Holds.Skip
+	skip := j.State.Adjustments.Skip
 	if skip.IsZero() || !skip.Before(sent) {
 		return
 	}
@@ -99,7 +99,7 @@ func (dt *dueTimes) skipEarlierRequest(j *store.Job, sent, now time.Time) {
 
 // endSkipped ends the run of the due time to skip if that has passed. Its jitter may put it off for hours.
 func (dt *dueTimes) endSkipped(j *store.Job, now time.Time) {
-	if j.State.Holds.Skip.After(now) {
+	if j.State.Adjustments.Skip.After(now) {
 		return
 	}
 	for _, id := range store.Unfinished(j.State, func(a *jobstate.Active) bool { return skipsRun(j, a, now) && a.Phase.InShard() }) {
@@ -115,13 +115,13 @@ func (dt *dueTimes) recallSkipped(j *store.Job, now time.Time) {
 }
 
 func skipsRun(j *store.Job, a *jobstate.Active, now time.Time) bool {
-	return a.Due.Equal(j.State.Holds.Skip) && runs.Affects(j, run.ReasonPaused, a, now)
+	return a.Due.Equal(j.State.Adjustments.Skip) && runs.Affects(j, run.ReasonPaused, a, now)
 }
 
 // skipEndsAt returns from when j may forget the due time to skip. It is zero while a decision or a
 // run of that due time still needs it.
 func skipEndsAt(j *store.Job) time.Time {
-	skip := j.State.Holds.Skip
+	skip := j.State.Adjustments.Skip
 	next, hasNext := j.Next()
 	undecided := hasNext && !next.After(skip)
 	id := run.NewID(j.Name, skip, "")
@@ -132,12 +132,12 @@ func skipEndsAt(j *store.Job) time.Time {
 	return skip
 }
 
-// nextHoldEnd returns when the first hold of j ends, or zero.
-func nextHoldEnd(j *store.Job) (end time.Time) {
+// nextAdjustmentEnd returns when the first hold, pause, skip or mute of j ends, or zero.
+func nextAdjustmentEnd(j *store.Job) (end time.Time) {
 	if j.Def == nil {
 		return end
 	}
-	if h := &j.State.Holds; !h.IsZero() {
+	if h := &j.State.Adjustments; !h.IsZero() {
 		end = instant.Sooner(instant.Sooner(h.PausedUntil, h.MutedUntil), skipEndsAt(j))
 	}
 	for i := range j.State.Held {
@@ -148,11 +148,11 @@ func nextHoldEnd(j *store.Job) (end time.Time) {
 
 // endSkip forgets the due time to skip once it is skipped.
 func (dt *dueTimes) endSkip(j *store.Job, now time.Time) {
-	if j.State.Holds.Skip.IsZero() {
+	if j.State.Adjustments.Skip.IsZero() {
 		return
 	}
 	if at := skipEndsAt(j); !at.IsZero() && !now.Before(at) {
-		j.State.Holds.Skip = time.Time{}
+		j.State.Adjustments.Skip = time.Time{}
 		dt.store.Write(j)
 	}
 }

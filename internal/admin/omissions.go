@@ -10,8 +10,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Hold is the pause or the skip of one job. It keeps due times from running.
-type Hold struct {
+// Omission is the pause or the skip of one job. It keeps due times from running.
+type Omission struct {
 	// Upstream names the job that has the pause or skip, or is empty for the job itself.
 	Upstream string
 	// Indefinite means a pause without an end.
@@ -19,27 +19,27 @@ type Hold struct {
 	PausedUntil, Skip time.Time
 }
 
-// Holds are all pauses and skips that affect the due times of a job.
-type Holds []Hold
+// Omissions are all pauses and skips that affect the due times of a job.
+type Omissions []Omission
 
-// HoldOf returns the job's own pause and skip.
-func HoldOf(j *job.Job, paused bool, h jobstate.Holds) Hold {
+// OmissionOf returns the job's own pause and skip.
+func OmissionOf(j *job.Job, paused bool, h jobstate.Adjustments) Omission {
 	untilResumed := paused && h.PausedUntil.IsZero()
 	if untilResumed || j.Paused {
-		return Hold{Indefinite: true}
+		return Omission{Indefinite: true}
 	}
-	return Hold{PausedUntil: h.PausedUntil, Skip: h.Skip}
+	return Omission{PausedUntil: h.PausedUntil, Skip: h.Skip}
 }
 
 // Outlasts reports whether h has a pause that lasts beyond until.
-func (h Hold) Outlasts(until time.Time) bool { return h.Indefinite || h.PausedUntil.After(until) }
+func (h Omission) Outlasts(until time.Time) bool { return h.Indefinite || h.PausedUntil.After(until) }
 
-// HoldsOf returns the holds of j and of the jobs that it follows, because j loses the due times
-// that they skip. own has the HoldOf of each job, by name.
-func HoldsOf(c *job.Compiler, j *job.Job, own map[string]Hold) Holds {
-	var all Holds
+// OmissionsOf returns the omissions of j and of the jobs that it follows, because j loses the due times
+// that they skip. own has the OmissionOf of each job, by name.
+func OmissionsOf(c *job.Compiler, j *job.Job, own map[string]Omission) Omissions {
+	var all Omissions
 	for _, link := range append([]*job.Job{j}, c.Followed(j)...) {
-		if h := own[link.Name]; h != (Hold{}) {
+		if h := own[link.Name]; h != (Omission{}) {
 			if link != j {
 				h.Upstream = link.Name
 			}
@@ -54,7 +54,7 @@ func HoldsOf(c *job.Compiler, j *job.Job, own map[string]Hold) Holds {
 
 // Reason returns why a timed pause or a skip keeps a due time after now from running, or "".
 // It ignores indefinite pauses, which may end at any time.
-func (hs Holds) Reason(due, now time.Time) string {
+func (hs Omissions) Reason(due, now time.Time) string {
 	if due.Before(now) {
 		return ""
 	}
@@ -73,13 +73,13 @@ func (hs Holds) Reason(due, now time.Time) string {
 	return ""
 }
 
-// Indefinite reports whether one of the holds is a pause without an end.
-func (hs Holds) Indefinite() bool {
-	return slices.ContainsFunc(hs, func(h Hold) bool { return h.Indefinite })
+// Indefinite reports whether one of the omissions is a pause without an end.
+func (hs Omissions) Indefinite() bool {
+	return slices.ContainsFunc(hs, func(h Omission) bool { return h.Indefinite })
 }
 
 // ResumeAt returns the end of the last timed pause, or from if that is later.
-func (hs Holds) ResumeAt(from time.Time) time.Time {
+func (hs Omissions) ResumeAt(from time.Time) time.Time {
 	for _, h := range hs {
 		if h.PausedUntil.After(from) {
 			from = h.PausedUntil
@@ -89,7 +89,7 @@ func (hs Holds) ResumeAt(from time.Time) time.Time {
 }
 
 // Next returns when a job with these due times runs next, or zero. It ignores indefinite pauses.
-func (hs Holds) Next(times needs.DueTimes, after time.Time) time.Time {
+func (hs Omissions) Next(times needs.DueTimes, after time.Time) time.Time {
 	due := times.Next(hs.ResumeAt(after.Add(1)).Add(-1))
 	for hs.Reason(due, after) != "" {
 		due = times.Next(due)

@@ -16,22 +16,22 @@ import (
 // A bulk change never weakens what was set for one job. Otherwise a deployment that pauses and resumes
 // a team's jobs would also end the pause with which a colleague has stopped one of them.
 
-// keepOwnHold fits q to the pause or the mute that its job has, and notes in sent if the job keeps that.
-func (s *writer) keepOwnHold(ctx context.Context, q *draft, j *job.Job, sent *admin.Receipt) (needed bool, err error) {
-	switch h := q.hold; {
+// keepOwnAdjustment fits q to the pause or the mute that its job has, and notes in sent if the job keeps that.
+func (s *writer) keepOwnAdjustment(ctx context.Context, q *draft, j *job.Job, sent *admin.Receipt) (needed bool, err error) {
+	switch h := q.adjust; {
 	case h == nil:
-	case h.Verb == admin.HoldNamed:
+	case h.Verb == admin.AdjustHold:
 		return true, s.checkRoomForHold(ctx, h, sent)
-	case h.Verb == admin.HoldRelease:
+	case h.Verb == admin.AdjustRelease:
 		s.describeRelease(ctx, h, sent)
-	case h.Verb == admin.HoldPause && h.Bulk:
+	case h.Verb == admin.AdjustPause && h.Bulk:
 		return s.keepPause(ctx, q, j, sent), nil
-	case h.Verb == admin.HoldResume && h.Reason != "":
+	case h.Verb == admin.AdjustResume && h.Reason != "":
 		return s.resumeOnly(ctx, q, j, sent)
-	case h.Verb == admin.HoldMute && h.Bulk:
+	case h.Verb == admin.AdjustMute && h.Bulk:
 		st, _ := s.stateInTime(ctx, h.Job) // the shard keeps a longer mute in any case
-		if st.Holds.MutedUntil.After(h.Until) {
-			sent.Unchanged, sent.Until = true, st.Holds.MutedUntil
+		if st.Adjustments.MutedUntil.After(h.Until) {
+			sent.Unchanged, sent.Until = true, st.Adjustments.MutedUntil
 		}
 	}
 	return true, nil
@@ -52,8 +52,8 @@ func (s *writer) keepPause(ctx context.Context, q *draft, j *job.Job, sent *admi
 	note := own.PauseNote
 	if own.unconfirmed && own.Reason == "" {
 		sent.Warnings = append(sent.Warnings, "the audit log could not be read, so the pause of "+j.Name+" does not keep its earlier reason")
-	} else if own.Reason != q.hold.Reason {
-		sent.Warnings = append(sent.Warnings, keptReason(j.Name, own.Reason, q.hold.Reason))
+	} else if own.Reason != q.adjust.Reason {
+		sent.Warnings = append(sent.Warnings, keptReason(j.Name, own.Reason, q.adjust.Reason))
 	}
 	switch {
 	case own.unconfirmed && own.lastsThrough(until):
@@ -61,10 +61,10 @@ func (s *writer) keepPause(ctx context.Context, q *draft, j *job.Job, sent *admi
 	case own.lastsThrough(until):
 		sent.Unchanged, sent.Until = true, own.Until
 		q.request.Until = own.Until
-	case own.Reason == q.hold.Reason: // the sender takes the pause over
+	case own.Reason == q.adjust.Reason: // the sender takes the pause over
 		note.PausedBy, note.PausedAt = "", time.Time{}
 	case own.OwnUntil.IsZero():
-		note.ExtendedFor, note.OwnUntil = q.hold.Reason, own.Until
+		note.ExtendedFor, note.OwnUntil = q.adjust.Reason, own.Until
 	}
 	q.setNote(note)
 	return !sent.Unchanged || own.pending
@@ -84,19 +84,19 @@ func keptReason(name, kept, given string) string {
 // resumeOnly lets a resume end only a pause with its reason. If that has extended another pause, the job
 // returns to the other one.
 func (s *writer) resumeOnly(ctx context.Context, q *draft, j *job.Job, sent *admin.Receipt) (needed bool, err error) {
-	own, err := s.currentPause(ctx, q.hold.Job)
+	own, err := s.currentPause(ctx, q.adjust.Job)
 	switch {
 	case err != nil:
 		return false, err
 	case own == nil:
 		sent.Unchanged = true
-	case own.Reason != q.hold.Reason && own.ExtendedFor != q.hold.Reason:
+	case own.Reason != q.adjust.Reason && own.ExtendedFor != q.adjust.Reason:
 		sent.Unchanged, sent.Until = true, own.Until
 	case j.PauseAfterFailures > 0 && own.failures >= j.PauseAfterFailures:
 		// The last run failed while the deployment waited for it. A shard does not pause a job that is paused already.
 		sent.Unchanged, sent.Until = true, own.Until
 		sent.Warnings = append(sent.Warnings, fmt.Sprintf(`%s stays paused after %s. Run "belfry resume %[1]s" when it is fixed`, j.Name, run.FailedRuns(own.failures)))
-	case own.Reason == q.hold.Reason:
+	case own.Reason == q.adjust.Reason:
 	case own.OwnUntil.After(s.now()):
 		restored := admin.PauseNote{Reason: own.Reason, PausedBy: own.PausedBy, PausedAt: own.PausedAt}
 		q.action = audit.JobPause
@@ -131,21 +131,21 @@ func (p *knownPause) lastsThrough(until time.Time) bool {
 func (s *writer) currentPause(ctx context.Context, name string) (*knownPause, error) {
 	st, errState := s.stateInTime(ctx, name)
 	last, err := admin.AdvisoryRead(ctx, s.topics.LastPause, name)
-	afterFailures := st.Holds.PausedAfterFailures > 0 && st.Holds.PausedAt.After(last.At)
+	afterFailures := st.Adjustments.PausedAfterFailures > 0 && st.Adjustments.PausedAt.After(last.At)
 	switch {
 	case afterFailures, st.Paused && last.Action == "":
 		stored := cmp.Or(st.Pause, &jobstate.Pause{})
-		note := admin.PauseNote{Reason: stored.Reason, PausedBy: stored.By, PausedAt: stored.At, Until: st.Holds.PausedUntil}
+		note := admin.PauseNote{Reason: stored.Reason, PausedBy: stored.By, PausedAt: stored.At, Until: st.Adjustments.PausedUntil}
 		return &knownPause{PauseNote: note, unconfirmed: err != nil}, err
 	case last.Action != audit.JobPause:
 		return nil, err
 	}
 	p := &knownPause{PauseNote: admin.PauseNoteOf(&last), failures: st.Watch.FailuresSinceResume()}
 	if st.Paused {
-		p.pending = !st.Holds.PausedUntil.Equal(p.Until)
+		p.pending = !st.Adjustments.PausedUntil.Equal(p.Until)
 		shardKeptLonger := p.pending && !p.Until.IsZero() && st.PausedThrough(p.Until)
 		if shardKeptLonger {
-			p.Until = st.Holds.PausedUntil
+			p.Until = st.Adjustments.PausedUntil
 		}
 		return p, nil
 	}

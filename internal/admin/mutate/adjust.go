@@ -15,42 +15,42 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// maxHoldDays limits how far ahead a pause or a mute may end.
-const maxHoldDays = 366
+// maxAdjustmentDays limits how far ahead a pause or a mute may end.
+const maxAdjustmentDays = 366
 
-// Hold implements admin.Writer.
-func (s *writer) Hold(ctx context.Context, h admin.HoldRequest) (admin.Receipt, error) {
+// Adjust implements admin.Writer.
+func (s *writer) Adjust(ctx context.Context, h admin.AdjustRequest) (admin.Receipt, error) {
 	s = s.with(h.SendOptions)
 	blank := h.Reason != "" && strings.TrimSpace(h.Reason) == ""
-	if blank && h.Verb == admin.HoldResume {
+	if blank && h.Verb == admin.AdjustResume {
 		return admin.Receipt{}, invalid("", "reason", "is blank", "omit it to end any pause")
 	}
 	h.Reason = strings.ToValidUTF8(strings.TrimSpace(h.Reason), "\uFFFD")
 	switch h.Verb {
-	case admin.HoldPause:
+	case admin.AdjustPause:
 		return s.pause(ctx, &h)
-	case admin.HoldResume:
-		return s.send(ctx, holdDraft(&h, audit.JobResume, run.RequestResume))
-	case admin.HoldNamed, admin.HoldRelease:
+	case admin.AdjustResume:
+		return s.send(ctx, adjustmentDraft(&h, audit.JobResume, run.RequestResume))
+	case admin.AdjustHold, admin.AdjustRelease:
 		return s.namedHold(ctx, &h)
-	case admin.HoldSkip:
+	case admin.AdjustSkip:
 		return s.skip(ctx, &h)
-	case admin.HoldUnskip:
+	case admin.AdjustUnskip:
 		return s.unskip(ctx, &h)
-	case admin.HoldMute:
+	case admin.AdjustMute:
 		return s.mute(ctx, &h)
-	case admin.HoldUnmute:
-		return s.send(ctx, holdDraft(&h, audit.JobUnmute, run.RequestMute))
+	case admin.AdjustUnmute:
+		return s.send(ctx, adjustmentDraft(&h, audit.JobUnmute, run.RequestMute))
 	}
 	return admin.Receipt{}, fmt.Errorf("unknown verb %q", h.Verb)
 }
 
-func holdDraft(h *admin.HoldRequest, action audit.Action, kind run.RequestType) draft {
-	return draft{action: action, key: h.Key, hold: h, request: run.Request{Type: kind, Job: h.Job}}
+func adjustmentDraft(h *admin.AdjustRequest, action audit.Action, kind run.RequestType) draft {
+	return draft{action: action, key: h.Key, adjust: h, request: run.Request{Type: kind, Job: h.Job}}
 }
 
-func (s *writer) pause(ctx context.Context, h *admin.HoldRequest) (admin.Receipt, error) {
-	q := holdDraft(h, audit.JobPause, run.RequestPause)
+func (s *writer) pause(ctx context.Context, h *admin.AdjustRequest) (admin.Receipt, error) {
+	q := adjustmentDraft(h, audit.JobPause, run.RequestPause)
 	q.request.Until = h.Until.UTC()
 	q.request.KeepLonger = h.Bulk && !h.Until.IsZero()
 	return s.sendWithReason(ctx, q)
@@ -58,7 +58,7 @@ func (s *writer) pause(ctx context.Context, h *admin.HoldRequest) (admin.Receipt
 
 // sendWithReason checks the reason and the end of a pause or a named hold, and sends it.
 func (s *writer) sendWithReason(ctx context.Context, q draft) (admin.Receipt, error) {
-	h := q.hold
+	h := q.adjust
 	if len(h.Reason) > admin.MaxPauseReason {
 		return admin.Receipt{}, invalid("", "reason", fmt.Sprintf("has %d bytes", len(h.Reason)), fmt.Sprintf("at most %d", admin.MaxPauseReason))
 	}
@@ -87,19 +87,19 @@ func (s *writer) describePause(ctx context.Context, q *draft, sent *admin.Receip
 	var replaced string
 	switch {
 	case keeps, !st.Paused:
-	case !st.Holds.PausedUntil.Equal(r.Until):
+	case !st.Adjustments.PausedUntil.Equal(r.Until):
 		replaced = s.replacedPause(ctx, r.Job)
-	case !q.hold.Bulk:
-		replaced = s.replacedReason(ctx, q.hold)
+	case !q.adjust.Bulk:
+		replaced = s.replacedReason(ctx, q.adjust)
 	}
 	if replaced != "" {
 		sent.Warnings = append(sent.Warnings, replaced)
 	}
 }
 
-// describeHold adds to the receipt of a dry run when a hold would end, or that the request would change nothing.
+// describeAdjustment adds to the receipt of a dry run when a hold would end, or that the request would change nothing.
 // The real request is sent even then, because an opposite one may be on its way. h may be nil.
-func (s *writer) describeHold(ctx context.Context, h *admin.HoldRequest, j *job.Job, sent *admin.Receipt) {
+func (s *writer) describeAdjustment(ctx context.Context, h *admin.AdjustRequest, j *job.Job, sent *admin.Receipt) {
 	if h == nil || sent.Unchanged {
 		return
 	}
@@ -112,22 +112,22 @@ func (s *writer) describeHold(ctx context.Context, h *admin.HoldRequest, j *job.
 		return
 	}
 	switch h.Verb {
-	case admin.HoldPause:
-		pausedWithoutEnd := st.Paused && st.Holds.PausedUntil.IsZero()
+	case admin.AdjustPause:
+		pausedWithoutEnd := st.Paused && st.Adjustments.PausedUntil.IsZero()
 		sent.Unchanged = pausedWithoutEnd || j.Paused
-	case admin.HoldResume:
+	case admin.AdjustResume:
 		nothingToEnd := !st.Paused && h.Reason == "" // with a reason, resumeOnly has found the pause
 		sent.Unchanged = nothingToEnd || j.Paused
-	case admin.HoldUnskip:
-		sent.Unchanged = !st.Holds.Skip.After(s.now())
-	case admin.HoldUnmute:
-		sent.Unchanged = !st.Holds.MutedUntil.After(s.now())
-	case admin.HoldSkip, admin.HoldMute, admin.HoldNamed, admin.HoldRelease:
+	case admin.AdjustUnskip:
+		sent.Unchanged = !st.Adjustments.Skip.After(s.now())
+	case admin.AdjustUnmute:
+		sent.Unchanged = !st.Adjustments.MutedUntil.After(s.now())
+	case admin.AdjustSkip, admin.AdjustMute, admin.AdjustHold, admin.AdjustRelease:
 	}
 }
 
 // replacedReason says which other reason a pause replaces, or returns "".
-func (s *writer) replacedReason(ctx context.Context, h *admin.HoldRequest) string {
+func (s *writer) replacedReason(ctx context.Context, h *admin.AdjustRequest) string {
 	own, _ := s.currentPause(ctx, h.Job) // the pause matters more than its description
 	if own == nil || own.Reason == "" || own.Reason == h.Reason {
 		return ""
@@ -142,14 +142,14 @@ func (s *writer) replacedPause(ctx context.Context, name string) string {
 		return ""
 	}
 	earlier := j.Pause.Text(func(at time.Time) string { return at.UTC().Format(time.RFC3339) })
-	if j.Holds.PausedUntil.IsZero() {
+	if j.Adjustments.PausedUntil.IsZero() {
 		return fmt.Sprintf("this replaces a pause of %s that had no end (%s)", name, earlier)
 	}
 	return fmt.Sprintf("this replaces the end of an earlier pause of %s (%s)", name, earlier)
 }
 
 // skip skips the next due time. Until that has passed, repeating it skips no further one.
-func (s *writer) skip(ctx context.Context, h *admin.HoldRequest) (admin.Receipt, error) {
+func (s *writer) skip(ctx context.Context, h *admin.AdjustRequest) (admin.Receipt, error) {
 	name := h.Job
 	if _, err := s.allowed(ctx, name); err != nil {
 		return admin.Receipt{}, err
@@ -164,7 +164,7 @@ func (s *writer) skip(ctx context.Context, h *admin.HoldRequest) (admin.Receipt,
 	case due.IsZero():
 		return admin.Receipt{}, invalid("", "", "job "+name+" has no next due time to skip", "")
 	}
-	q := holdDraft(h, audit.JobSkip, run.RequestSkip)
+	q := adjustmentDraft(h, audit.JobSkip, run.RequestSkip)
 	q.request.Due = due.UTC()
 	q.fields = map[string]any{"due": due.UTC()}
 	sent, err := s.send(ctx, q)
@@ -177,7 +177,7 @@ func (s *writer) skip(ctx context.Context, h *admin.HoldRequest) (admin.Receipt,
 	return sent, err
 }
 
-func (s *writer) unskip(ctx context.Context, h *admin.HoldRequest) (admin.Receipt, error) {
+func (s *writer) unskip(ctx context.Context, h *admin.AdjustRequest) (admin.Receipt, error) {
 	if _, err := s.allowed(ctx, h.Job); err != nil {
 		return admin.Receipt{}, err
 	}
@@ -186,29 +186,29 @@ func (s *writer) unskip(ctx context.Context, h *admin.HoldRequest) (admin.Receip
 		return admin.Receipt{}, err
 	}
 	// The request is sent whatever the state says, because a skip may be on its way.
-	sent, err := s.send(ctx, holdDraft(h, audit.JobUnskip, run.RequestSkip))
-	if j.Holds.Skip.After(s.now()) {
-		sent.Skip = j.Holds.Skip
+	sent, err := s.send(ctx, adjustmentDraft(h, audit.JobUnskip, run.RequestSkip))
+	if j.Adjustments.Skip.After(s.now()) {
+		sent.Skip = j.Adjustments.Skip
 	}
 	return sent, err
 }
 
-func (s *writer) mute(ctx context.Context, h *admin.HoldRequest) (admin.Receipt, error) {
+func (s *writer) mute(ctx context.Context, h *admin.AdjustRequest) (admin.Receipt, error) {
 	if err := s.checkUntil(h.Until); err != nil {
 		return admin.Receipt{}, err
 	}
-	q := holdDraft(h, audit.JobMute, run.RequestMute)
+	q := adjustmentDraft(h, audit.JobMute, run.RequestMute)
 	q.request.Until, q.request.KeepLonger = h.Until.UTC(), h.Bulk
 	return s.send(ctx, q)
 }
 
-// holdWarnings says when a timed pause, a skip or a mute does not do what its sender expects.
-func (s *writer) holdWarnings(ctx context.Context, r *run.Request, j *job.Job) (warnings []string) {
+// adjustmentWarnings says when a timed pause, a skip or a mute does not do what its sender expects.
+func (s *writer) adjustmentWarnings(ctx context.Context, r *run.Request, j *job.Job) (warnings []string) {
 	timedPause := r.Type == run.RequestPause && !r.Until.IsZero()
 	skip := r.Type == run.RequestSkip && !r.Due.IsZero()
 	switch {
 	case timedPause, skip:
-	case r.IsHold():
+	case r.IsAdjustment():
 		return s.pendingWarnings(ctx, r)
 	default:
 		return nil
@@ -248,8 +248,8 @@ func (s *writer) checkUntil(until time.Time) error {
 		return invalid("", "until", "is required", "enter the time at which the mute ends")
 	case !until.After(now):
 		return invalid("", "until", text+" is in the past", "choose a later time")
-	case until.After(now.AddDate(0, 0, maxHoldDays)):
-		return invalid("", "until", text+" is too far ahead", fmt.Sprintf("at most %d days", maxHoldDays))
+	case until.After(now.AddDate(0, 0, maxAdjustmentDays)):
+		return invalid("", "until", text+" is too far ahead", fmt.Sprintf("at most %d days", maxAdjustmentDays))
 	}
 	return nil
 }

@@ -9,30 +9,30 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 )
 
-// holdBody is the body of a pause or a mute.
-type holdBody struct {
+// adjustBody is the body of a pause or a mute.
+type adjustBody struct {
 	Name   string    `json:"name,omitempty"`
 	Reason string    `json:"reason,omitempty"`
 	Until  time.Time `json:"until,omitzero"`
 }
 
-// Hold implements admin.Writer.
-func (c *Client) Hold(ctx context.Context, h admin.HoldRequest) (admin.Receipt, error) {
+// Adjust implements admin.Writer.
+func (c *Client) Adjust(ctx context.Context, h admin.AdjustRequest) (admin.Receipt, error) {
 	p := post{path: "/" + string(h.Verb), key: h.Key, keepLonger: h.Bulk, SendOptions: h.SendOptions}
 	switch {
-	case h.Verb == admin.HoldResume && h.Reason != "": // an older server refuses the query, but may ignore a body
+	case h.Verb == admin.AdjustResume && h.Reason != "": // an older server refuses the query, but may ignore a body
 		p.path += "?reason=" + url.QueryEscape(h.Reason)
-	case h.Name != "", h.Reason != "", !h.Until.IsZero(), h.Verb == admin.HoldMute: // the first releases take no body
-		p.body = holdBody{Name: h.Name, Reason: h.Reason, Until: h.Until.UTC()}
+	case h.Name != "", h.Reason != "", !h.Until.IsZero(), h.Verb == admin.AdjustMute: // the first releases take no body
+		p.body = adjustBody{Name: h.Name, Reason: h.Reason, Until: h.Until.UTC()}
 	}
 	sent, err := c.postJob(ctx, h.Job, p)
 	switch {
 	case err != nil, sent.Unchanged:
-	case h.Verb == admin.HoldPause:
+	case h.Verb == admin.AdjustPause:
 		h.Recalls.Add(c.dispatchedRuns, admin.Recall{Job: h.Job, Cause: admin.ByPause, At: h.Until})
-	case h.Verb == admin.HoldNamed:
+	case h.Verb == admin.AdjustHold:
 		h.Recalls.Add(c.dispatchedRuns, admin.Recall{Job: h.Job, Cause: admin.ByHold})
-	case h.Verb == admin.HoldSkip:
+	case h.Verb == admin.AdjustSkip:
 		h.Recalls.Add(c.dispatchedRuns, admin.Recall{Job: h.Job, Cause: admin.BySkip, At: sent.Skip})
 	}
 	return sent, err

@@ -7,9 +7,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Holds are the temporary changes to a job that are not part of its definition. The shard clears
+// Adjustments are the temporary changes to a job that are not part of its definition. The shard clears
 // each field when its time has passed.
-type Holds struct {
+type Adjustments struct {
 	PausedUntil time.Time `json:"paused_until,omitzero" doc:"When the pause ends by itself."`
 	// PausedAt is only set with PausedAfterFailures. JobState.Pause has the time of a requested pause.
 	PausedAfterFailures int       `json:"paused_after_failures,omitzero" bound:"count" doc:"The number of failed runs in a row that have paused the job."`
@@ -26,16 +26,16 @@ type Pause struct {
 	Since time.Time `json:"since"`
 }
 
-// IsZero reports whether there are no holds.
-func (h Holds) IsZero() bool { return h == Holds{} }
+// IsZero reports whether there are no adjustments.
+func (a Adjustments) IsZero() bool { return a == Adjustments{} }
 
-// Muted reports whether the job's notices are held back.
-func (h Holds) Muted() bool { return !h.MutedUntil.IsZero() }
+// Muted reports whether the job's notices are muted.
+func (a Adjustments) Muted() bool { return !a.MutedUntil.IsZero() }
 
 // SetPaused begins or ends a pause without an end. It replaces any earlier pause.
 func (st *JobState) SetPaused(paused bool) {
 	st.Paused, st.Pause = paused, nil
-	st.Holds = Holds{Skip: st.Holds.Skip, MutedUntil: st.Holds.MutedUntil}
+	st.Adjustments = Adjustments{Skip: st.Adjustments.Skip, MutedUntil: st.Adjustments.MutedUntil}
 }
 
 // PausedSince returns when the job was paused by a request or by failures. It is zero if that is not known.
@@ -43,18 +43,18 @@ func (st *JobState) PausedSince() time.Time {
 	if st.Paused && st.Pause != nil {
 		return st.Pause.Since
 	}
-	return st.Holds.PausedAt
+	return st.Adjustments.PausedAt
 }
 
 // PausedThrough reports whether st is paused, and that has not ended by itself at an instant.
 func (st *JobState) PausedThrough(at time.Time) bool {
-	until := st.Holds.PausedUntil
+	until := st.Adjustments.PausedUntil
 	ended := !until.IsZero() && !at.Before(until)
 	return st.Paused && !ended
 }
 
-// ApplyHold stores a request to pause, resume, hold, release, skip or mute, which are all safe to repeat. It ignores other requests.
-func (st *JobState) ApplyHold(r *run.Request) {
+// Adjust stores a request to pause, resume, hold, release, skip or mute, which are all safe to repeat. It ignores other requests.
+func (st *JobState) Adjust(r *run.Request) {
 	switch r.Type {
 	case run.RequestPause:
 		if r.KeepLonger && !r.Until.IsZero() && st.PausedThrough(r.Until) {
@@ -65,7 +65,7 @@ func (st *JobState) ApplyHold(r *run.Request) {
 			pause.By, pause.At = r.By, r.At.UTC()
 		}
 		st.SetPaused(true)
-		st.Pause, st.Holds.PausedUntil = pause, r.Until.UTC()
+		st.Pause, st.Adjustments.PausedUntil = pause, r.Until.UTC()
 	case run.RequestHold:
 		st.addHold(r)
 	case run.RequestRelease:
@@ -73,12 +73,12 @@ func (st *JobState) ApplyHold(r *run.Request) {
 	case run.RequestResume:
 		st.SetPaused(false)
 	case run.RequestSkip:
-		st.Holds.Skip = r.Due.UTC()
+		st.Adjustments.Skip = r.Due.UTC()
 	case run.RequestMute:
-		if r.KeepLonger && !r.Until.IsZero() && st.Holds.MutedUntil.After(r.Until) {
+		if r.KeepLonger && !r.Until.IsZero() && st.Adjustments.MutedUntil.After(r.Until) {
 			return
 		}
-		st.Holds.MutedUntil = r.Until.UTC()
+		st.Adjustments.MutedUntil = r.Until.UTC()
 	case run.RequestRun, run.RequestCancel, run.RequestRequeue, run.RequestReplay, run.RequestDiscard, run.RequestMarkSucceeded, run.RequestBackfill,
 		run.RequestBackfillPause, run.RequestBackfillResume, run.RequestBackfillCancel, run.RequestRemoveHost, run.RequestTimer, run.RequestDrain, run.RequestAcceptClock:
 	}
