@@ -152,3 +152,6 @@ func hashOf(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(sum[:])
 }
+
+// LooksLikeToken reports whether a text begins as all tokens of Belfry do.
+func LooksLikeToken(text string) bool { return strings.HasPrefix(text, tokenMark) }

@@ -102,12 +102,13 @@ type Logins struct {
 
 // Authenticator authenticates requests before it passes them to handlers.
 type Authenticator struct {
-	o        Options
-	sessions *sessions
-	oneTime  *oneTimeCodes
-	origins  *http.CrossOriginProtection
-	failures *limiter // by address
-	requests *limiter // by principal
+	o          Options
+	sessions   *sessions
+	oneTime    *oneTimeCodes
+	origins    *http.CrossOriginProtection
+	failures   *limiter // wrong tokens, by address
+	wrongCodes *limiter // of OIDC, by address
+	requests   *limiter // by principal
 
 	open, streams inFlight // by the name of the principal
 }
@@ -126,7 +127,7 @@ func New(o Options) (*Authenticator, error) {
 	o.Rate = cmp.Or(o.Rate, DefaultRate)
 	return &Authenticator{
 		o: o, sessions: newSessions(o), oneTime: newOneTimeCodes(o.Key, o.Now()), origins: http.NewCrossOriginProtection(),
-		failures: newLimiter(0.1, 10), requests: newLimiter(float64(o.Rate), burstSeconds*float64(o.Rate)),
+		failures: newLimiter(0.1, 10), wrongCodes: newLimiter(0.1, 10), requests: newLimiter(float64(o.Rate), burstSeconds*float64(o.Rate)),
 	}, nil
 }
 
@@ -257,26 +258,40 @@ func (g *Authenticator) watchCredentials(ctx context.Context, r *http.Request, f
 
 // principal returns the principal of a request, or an *httpError.
 func (g *Authenticator) principal(r *http.Request, from remote) (access.Principal, error) {
-	if header := r.Header.Get("Authorization"); header != "" {
-		text, ok := strings.CutPrefix(header, "Bearer ")
-		if !ok || g.o.Tokens == nil {
-			return access.Principal{}, &httpError{http.StatusUnauthorized, "the Authorization header must have the form Bearer TOKEN"}
+	// A proxy may pass a login of its own on to the server: nginx a password, and
+	// oauth2-proxy a token. Such a header must not hide the session.
+	text, isBearer := bearerToken(r)
+	if !access.LooksLikeToken(text) {
+		if one, ok := g.sessions.read(r, g.o.Now()); ok {
+			g.noteUse(r.Context(), one.Token)
+			return one.principal(r), nil
 		}
-		t, err := g.token(strings.TrimSpace(text), from)
-		if err != nil {
-			return access.Principal{}, err
-		}
-		g.noteUse(r.Context(), t.ID)
-		p := t.Principal()
-		p.Via = access.API
-		return p, nil
 	}
-	one, ok := g.sessions.read(r, g.o.Now())
-	if !ok {
+	switch {
+	case r.Header.Get("Authorization") == "":
 		return access.Principal{}, &httpError{http.StatusUnauthorized, "you are not logged in. Create a token with \"belfry token create\", and pass it with --token-file or in the header Authorization: Bearer TOKEN"}
+	case !isBearer, g.o.Tokens == nil:
+		return access.Principal{}, &httpError{http.StatusUnauthorized, "the Authorization header must have the form Bearer TOKEN"}
+	case !access.LooksLikeToken(text) && isBrowser(r): // on its way to the login page
+		return access.Principal{}, &httpError{http.StatusUnauthorized, access.ErrToken.Error()}
 	}
-	g.noteUse(r.Context(), one.Token)
-	return one.principal(r), nil
+	t, err := g.token(text, from)
+	if err != nil {
+		return access.Principal{}, err
+	}
+	g.noteUse(r.Context(), t.ID)
+	p := t.Principal()
+	p.Via = access.API
+	return p, nil
+}
+
+// bearerToken returns the token in the Authorization header, if that has the scheme Bearer.
+func bearerToken(r *http.Request) (text string, isBearer bool) {
+	scheme, text, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	if !strings.EqualFold(scheme, "Bearer") {
+		return "", false
+	}
+	return strings.TrimSpace(text), true
 }
 
 // token returns the token with the text. Failed logins from the same address do

@@ -307,6 +307,10 @@ func TestTrustedProxy(t *testing.T) {
 		"nonsense":                           "127.0.0.1",
 		"10.0.0.9":                           "10.0.0.9",
 		"6.6.6.6, nonsense, ::ffff:10.0.0.8": "10.0.0.8",
+		"192.0.2.9:50123, 10.0.0.8:443":      "192.0.2.9",
+		"[2001:db8::1]:50123":                "2001:db8::1",
+		"[2001:db8::1]":                      "2001:db8::1",
+		"2001:db8::1":                        "2001:db8::1",
 	} {
 		_, _, body := w.request("GET", "/api/v1/jobs", nil, "Authorization: Bearer "+text, "X-Forwarded-For: "+header)
 		require.Equal(t, "token:ann viewer api "+want, body, header)
@@ -375,4 +379,41 @@ func TestOneTimeURLsEndWithTheProcess(t *testing.T) {
 	o := newOneTimeCodes(key, now.Add(2*time.Second))
 	require.False(t, o.redeem(before, now.Add(3*time.Second)))
 	require.True(t, o.redeem(code(now.Add(2*time.Second)), now.Add(3*time.Second)))
+}
+
+func TestAProxysOwnLoginDoesNotHideTheSession(t *testing.T) {
+	w := newWorld(t, Options{Tokens: NewTokens()})
+	_, ann := w.token(access.Token{Name: "ann", Role: access.Viewer})
+	_, bob := w.token(access.Token{Name: "bob", Role: access.Viewer})
+	ofProxies := []string{"Basic YW5uOnB3", "Negotiate YII=", "Bearer eyJhbGciOiJSUzI1NiJ9.e30.c2ln"}
+	for _, header := range ofProxies {
+		for range 12 {
+			_, to, _ := w.request("GET", "/jobs", nil, "Authorization: "+header, "Accept: text/html")
+			require.Equal(t, "/login?next=%2Fjobs", to, header)
+		}
+	}
+	w.request("POST", LoginPath, url.Values{"token": {ann}})
+	for _, header := range ofProxies {
+		_, _, body := w.request("GET", "/jobs", nil, "Authorization: "+header)
+		require.Contains(t, body, "token:ann", header)
+	}
+	_, _, body := w.request("GET", "/api/v1/jobs", nil, "Authorization: bearer "+bob)
+	require.Contains(t, body, "token:bob")
+	status, _, _ := w.request("GET", "/api/v1/jobs", nil, "Authorization: Bearer "+bob+"x")
+	require.Equal(t, http.StatusUnauthorized, status, "a wrong token of Belfry does not fall back to the session")
+}
+
+func TestSessionsAreSharedBetweenPorts(t *testing.T) {
+	server := func(port, listenPort string) *sessions {
+		return newSessions(Options{Key: make([]byte, keyBytes), Port: port, ListenPort: listenPort})
+	}
+	knows := func(reader, writer *sessions) bool {
+		now, answer := time.Now(), httptest.NewRecorder()
+		require.NoError(t, writer.begin(answer, session{Name: "ann", Ends: now.Add(time.Hour)}, now))
+		_, ok := reader.read(&http.Request{Header: http.Header{"Cookie": answer.Header()["Set-Cookie"]}}, now)
+		return ok
+	}
+	require.True(t, knows(server("", "8081"), server("", "8082")))
+	require.True(t, knows(server("", "8081"), server("8081", "8081")), "a session of release 0.10")
+	require.False(t, knows(server("8081", "8081"), server("8082", "8082")), "two installations on one host")
 }

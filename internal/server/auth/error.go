@@ -48,7 +48,7 @@ func writeError(w http.ResponseWriter, r *http.Request, err error) {
 	if known := new(httpError); errors.As(err, &known) {
 		status, why = known.status, known.message
 	}
-	browser := strings.Contains(r.Header.Get("Accept"), "text/html")
+	browser := isBrowser(r)
 	api := strings.HasPrefix(r.URL.Path, APIPrefix) && !(browser && r.URL.Path == apiPage)
 	if status == http.StatusUnauthorized && !api && r.URL.Path != LoginPath && !postedByProgram(r) {
 		to := LoginPath
@@ -77,6 +77,9 @@ func writeError(w http.ResponseWriter, r *http.Request, err error) {
 	w.WriteHeader(status)
 	_, _ = w.Write(body) // ignored: the client has gone
 }
+
+// isBrowser reports whether a request asks for a page.
+func isBrowser(r *http.Request) bool { return strings.Contains(r.Header.Get("Accept"), "text/html") }
 
 // postedByProgram reports whether a change comes from no browser. It must not be sent to the login page, because
 // the sender of a webhook would take that for a success.

@@ -1,7 +1,6 @@
 package auth
 
 import (
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -22,16 +21,25 @@ type Grant struct {
 	Scope access.Scope
 }
 
-// matches reports whether the grant applies to a person. email is "" unless it is verified.
-func (g Grant) matches(groups []string, email string) bool {
-	if g.Group == wildcard || slices.Contains(groups, g.Group) {
+// matches reports whether the grant applies to a user.
+func (g Grant) matches(u user) bool {
+	if g.Group == wildcard || slices.Contains(u.groups, g.Group) {
 		return true
 	}
+	outsideOfDomain := u.personal && strings.HasPrefix(g.Group, wildcard+"@")
+	return u.verified && !outsideOfDomain && g.namesAddress(u.email)
+}
+
+// namesAddress reports whether the grant is for the address or its domain.
+func (g Grant) namesAddress(email string) bool {
 	// Unicode's case folding would take other addresses for equal, such as one with the Kelvin sign.
 	same := func(s string) bool { return len(s) == len(g.Group) && strings.EqualFold(s, g.Group) }
 	at := strings.LastIndexByte(email, '@')
 	return at > 0 && (same(email) || same(wildcard+email[at:]))
 }
+
+// isForAddresses reports whether the grant can match by an address.
+func (g Grant) isForAddresses() bool { return strings.Contains(g.Group, "@") }
 
 // restricts reports whether g, placed before other, serves to give some people less.
 func (g Grant) restricts(other Grant) bool {
@@ -42,41 +50,17 @@ func (g Grant) restricts(other Grant) bool {
 const overageAdvice = "the provider sent no groups because there are too many (Entra ID's overage claim); " +
 	"let it send only the groups assigned to the application, or use app roles with --oidc-groups roles"
 
-// principal derives the principal from a person's claims.
+// principal derives the principal from a user's claims. The error is a *refusedError.
 func (p *Provider) principal(subject string, claims map[string]any) (access.Principal, error) {
-	name, _ := claims[p.o.NameClaim].(string)
-	if name == "" {
-		name = subject
+	u := p.o.userOf(subject, claims)
+	first := slices.IndexFunc(p.o.Grants, func(g Grant) bool { return g.matches(u) })
+	if err := p.refusal(u, claims, first); err != nil {
+		return access.Principal{}, err
 	}
-	name = printable(name)
-	if verified, present := claims["email_verified"].(bool); p.o.NameClaim == "email" && present && !verified {
-		return access.Principal{}, &httpError{http.StatusForbidden, "the provider has not verified the address of " + name}
-	}
-	groups, email := groupsOf(claims[p.o.GroupsClaim]), verifiedEmail(claims)
-	first := slices.IndexFunc(p.o.Grants, func(g Grant) bool { return g.matches(groups, email) })
-	overage := hasOverage(claims, p.o.GroupsClaim)
-	switch {
-	case overage && (first < 0 || p.mayRestrict(first)):
-		return access.Principal{}, &httpError{http.StatusForbidden, "the role of " + name + " is unknown: " + overageAdvice}
-	case first < 0 && claims[p.o.GroupsClaim] == nil:
-		return access.Principal{}, &httpError{
-			http.StatusForbidden,
-			name + " is not in a group that has access: the provider sent no claim \"" + p.o.GroupsClaim + "\"; check --oidc-grant, --oidc-groups and --oidc-scopes",
-		}
-	case first < 0:
-		return access.Principal{}, &httpError{http.StatusForbidden, name + " is not in a group that has access"}
-	}
-	grant := p.o.Grants[first]
-	mayLackGrants := first > 0 || p.o.AllGrants
-	if overage && mayLackGrants {
-		p.o.Log.Warn("cannot see all groups of a user, who may get a lower role than intended", "who", name, "role", grant.Role, "why", overageAdvice)
-	}
-	if grant.Group == wildcard && isPublicIssuer(p.o.Issuer) {
-		p.o.Log.Warn("--oidc-grant * admitted an account of a public provider, where anybody can sign up. Grant *@DOMAIN, addresses or groups instead", "who", name, "role", grant.Role)
-	}
-	who := access.Principal{Name: name, Role: grant.Role, Scope: grant.Scope}
+	p.warnOfGrants(u, claims, first)
+	who := access.Principal{Name: u.name, Role: p.o.Grants[first].Role, Scope: p.o.Grants[first].Scope}
 	for _, g := range p.o.Grants {
-		if p.o.AllGrants && g.matches(groups, email) {
+		if p.o.AllGrants && g.matches(u) {
 			who.Grants = append(who.Grants, access.Grant{Role: g.Role, Scope: g.Scope})
 		}
 	}
@@ -86,42 +70,49 @@ func (p *Provider) principal(subject string, claims map[string]any) (access.Prin
 	return who, nil
 }
 
-// mayRestrict reports whether a grant before the one with that index would give its members less. Grants that add up never do.
-func (p *Provider) mayRestrict(index int) bool {
-	return !p.o.AllGrants && slices.ContainsFunc(p.o.Grants[:index], func(g Grant) bool { return g.restricts(p.o.Grants[index]) })
-}
-
-// groupsOf returns the names in a claim, which is one name or a list.
-func groupsOf(claim any) []string {
-	var groups []string
-	switch value := claim.(type) {
-	case string:
-		groups = append(groups, value)
-	case []any:
-		for _, g := range value {
-			if text, ok := g.(string); ok {
-				groups = append(groups, text)
-			}
-		}
+// refusal returns why a user cannot log in, or nil. first is the index of the first grant that matches, or -1.
+// A user is also refused if an earlier grant, which may be meant for that user, would give less.
+func (p *Provider) refusal(u user, claims map[string]any, first int) error {
+	m, stricter := p.o.explain(u, claims, p.o.Grants), p.stricterGrants(first)
+	groupsMatter := first < 0 || len(stricter) > 0
+	switch {
+	case groupsMatter && hasOverage(claims, p.o.GroupsClaim):
+		return m.refuse("the role of " + u.name + " is unknown: " + overageAdvice)
+	case slices.ContainsFunc(stricter, func(g Grant) bool { return g.namesAddress(u.email) }):
+		return m.refuse("the role of " + u.name + " is unknown, because a grant restricts this address: " + m.aboutAddress)
+	case first >= 0:
+		return nil
+	case m.aboutAddress != "":
+		return m.refuse("the grant for the address of " + u.name + " does not apply: " + m.aboutAddress)
+	case len(m.missing) > 0:
+		return m.refuse(u.name + ` is not in a group that has access: the provider sent no claim "` + m.missing[0] + `"; check --oidc-grant, --oidc-groups and --oidc-scopes`)
 	}
-	return groups
+	return m.refuse(u.name + " is not in a group that has access. An administrator can compare --oidc-grant with the groups in the server's log")
 }
 
-// verifiedEmail returns a person's address, or "" unless the provider says that it has
-// verified it. Some providers say so with a string.
-func verifiedEmail(claims map[string]any) string {
-	email, _ := claims["email"].(string)
-	if verified := claims["email_verified"]; verified != true && verified != "true" {
-		return ""
+// stricterGrants returns the grants before the one with that index which give their members less. Grants that add up never do.
+func (p *Provider) stricterGrants(index int) []Grant {
+	if p.o.AllGrants || index < 0 {
+		return nil
 	}
-	return email
+	return slices.DeleteFunc(slices.Clone(p.o.Grants[:index]), func(g Grant) bool { return !g.restricts(p.o.Grants[index]) })
 }
 
-// hasOverage reports whether the provider has left the groups out of the token, as Entra ID
-// does beyond 200. It then names an API from which they could be read.
-func hasOverage(claims map[string]any, groupsClaim string) bool {
-	elsewhere, _ := claims["_claim_names"].(map[string]any)
-	return claims[groupsClaim] == nil && (elsewhere[groupsClaim] != nil || groupsClaim == "groups" && claims["hasgroups"] != nil)
+// warnOfGrants logs why a user who is admitted by the grant with that index may have another role than intended.
+func (p *Provider) warnOfGrants(u user, claims map[string]any, index int) {
+	grant, others := p.o.Grants[index], p.o.Grants[:index]
+	if p.o.AllGrants {
+		others = p.o.Grants
+	}
+	if len(others) > 0 && hasOverage(claims, p.o.GroupsClaim) {
+		p.o.Log.Warn("cannot see all groups of a user, who may get a lower role than intended", "who", u.name, "role", grant.Role, "why", overageAdvice)
+	}
+	if m := p.o.explain(u, claims, others); len(m.near) > 0 {
+		p.o.Log.With(m.attributes()...).Warn("a grant nearly matches a user, who may get another role than intended", "role", grant.Role)
+	}
+	if grant.Group == wildcard && isPublicIssuer(p.o.Issuer) {
+		p.o.Log.Warn("--oidc-grant * admitted an account of a public provider, where anybody can sign up. Grant *@DOMAIN, addresses or groups instead", "who", u.name, "role", grant.Role)
+	}
 }
 
 // warnOfWildcard logs whom a grant for "*" admits. It cannot refuse the grant, because a
@@ -138,19 +129,28 @@ func (o *OIDC) warnOfWildcard() {
 	}
 }
 
-// isPublicIssuer reports whether the provider is known to give an account to anybody.
-func isPublicIssuer(issuer string) bool {
+// googleHost is the host of Google's issuer.
+const googleHost = "accounts.google.com"
+
+// issuerURL returns an issuer in lower case. NewProvider has checked it.
+func issuerURL(issuer string) *url.URL {
 	u, err := url.Parse(strings.ToLower(issuer))
 	if err != nil {
-		return false
+		return &url.URL{}
 	}
+	return u
+}
+
+// isPublicIssuer reports whether the provider is known to give an account to anybody.
+func isPublicIssuer(issuer string) bool {
+	u := issuerURL(issuer)
 	if u.Hostname() == "login.microsoftonline.com" {
 		const personalAccounts = "9188040d-6c67-4c5b-b112-36a304b66dad"
 		tenant, _, _ := strings.Cut(strings.TrimPrefix(u.Path, "/"), "/")
 		return slices.Contains([]string{"common", "organizations", "consumers", personalAccounts}, tenant)
 	}
 	return slices.Contains([]string{
-		"accounts.google.com", "appleid.apple.com", "codeberg.org", "gitea.com", "gitlab.com", "huggingface.co", "login.live.com",
+		googleHost, "appleid.apple.com", "codeberg.org", "gitea.com", "gitlab.com", "huggingface.co", "login.live.com",
 		"login.salesforce.com", "orcid.org", "slack.com", "www.facebook.com", "www.linkedin.com",
 	}, u.Hostname())
 }

@@ -27,6 +27,8 @@ import (
 type issuer struct {
 	listed, allowed []string       // scopes besides openid, profile and email
 	claims          map[string]any // of the person who logs in
+	info            map[string]any // the user info, if the provider has that
+	tokenStatus     int            // with which the exchange of a code fails, or 0
 
 	base string // the path under which the server is mounted
 
@@ -48,16 +50,24 @@ func (i *issuer) start(t *testing.T) string {
 	serve := func(path string, body func() any) {
 		mux.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
+			if path == "/token" && i.tokenStatus != 0 {
+				w.WriteHeader(i.tokenStatus)
+			}
 			_ = json.MarshalWrite(w, body())
 		})
 	}
 	standard := []string{"openid", "profile", "email"}
 	serve("/.well-known/openid-configuration", func() any {
-		return map[string]any{
+		config := map[string]any{
 			"issuer": server.URL, "authorization_endpoint": server.URL + "/auth", "token_endpoint": server.URL + "/token",
 			"jwks_uri": server.URL + "/keys", "scopes_supported": slices.Concat(standard, i.listed),
 		}
+		if i.info != nil {
+			config["userinfo_endpoint"] = server.URL + "/info"
+		}
+		return config
 	})
+	serve("/info", func() any { return i.info })
 	serve("/keys", func() any { return jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: &key.PublicKey}}} })
 	mux.HandleFunc("/auth", func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()

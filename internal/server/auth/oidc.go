@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"time"
 
@@ -85,11 +86,6 @@ func (g *Authenticator) callback(w http.ResponseWriter, r *http.Request) {
 		writeError(w, r, errUnavailable)
 		return
 	}
-	from := remoteOf(r)
-	if g.failures.exhausted(from.address, g.o.Now()) {
-		writeError(w, r, g.tooManyFailures())
-		return
-	}
 	p, next, err := g.verifyCallback(r)
 	if errors.Is(err, errGroupsRefused) {
 		g.o.Log.Warn("the OIDC provider rejects the `groups` scope, so the login is repeated without it; allow it for this client, or set --oidc-scopes")
@@ -98,15 +94,35 @@ func (g *Authenticator) callback(w http.ResponseWriter, r *http.Request) {
 	}
 	http.SetCookie(w, g.pendingLoginCookie("", -1))
 	if err != nil {
-		g.failures.allow(from.address, g.o.Now())
-		g.o.Log.Warn("login failed", "from", from.address, "why", err)
-		if !errors.As(err, new(*httpError)) {
-			err = &httpError{http.StatusForbidden, "the login failed. See the server's log for the reason"}
-		}
-		writeError(w, r, err)
+		g.refuseCallback(w, r, err)
 		return
 	}
 	g.startSession(w, r, session{Name: p.Name, Role: p.Role, Scope: p.Scope, Grants: p.Grants, Ends: g.o.Now().Add(sessionTTL)}, next)
+}
+
+// refuseCallback logs why a login has failed, and tells the user as much as is safe.
+func (g *Authenticator) refuseCallback(w http.ResponseWriter, r *http.Request, err error) {
+	log := g.o.Log
+	if refused, ok := errors.AsType[*refusedError](err); ok {
+		log = log.With(refused.mismatch.attributes()...)
+	}
+	log.Warn("login failed", "from", remoteOf(r).address, "why", err)
+	switch {
+	case errors.As(err, new(*httpError)):
+	case isOutage(err):
+		err = errUnavailable
+	default:
+		err = &httpError{http.StatusForbidden, "the login failed. See the server's log for the reason"}
+	}
+	writeError(w, r, err)
+}
+
+// isOutage reports whether the provider did not answer a request, or failed itself.
+func isOutage(err error) bool {
+	if answer, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+		return answer.Response.StatusCode >= http.StatusInternalServerError
+	}
+	return errors.As(err, new(*url.Error))
 }
 
 // errGroupsRefused means that the provider lists groupsScope but does not allow it for
@@ -137,7 +153,16 @@ func (g *Authenticator) verifyCallback(r *http.Request) (access.Principal, strin
 	case q.Get("error") != "":
 		return access.Principal{}, "", &httpError{http.StatusForbidden, "the provider says: " + printable(q.Get("error")+" "+q.Get("error_description"))}
 	}
+	// Only codes that the provider rejects count against an address. A whole office can share one,
+	// and must not be locked out by a wrong token, a user without a role or an outage.
+	address := remoteOf(r).address
+	if g.wrongCodes.exhausted(address, now) {
+		return access.Principal{}, "", g.tooManyFailures()
+	}
 	p, err := g.o.OIDC.exchange(r.Context(), q.Get("code"), &a)
+	if errors.As(err, new(*oauth2.RetrieveError)) && !isOutage(err) {
+		g.wrongCodes.allow(address, now)
+	}
 	return p, a.Next, err
 }
 
@@ -169,15 +194,23 @@ func (p *Provider) exchange(ctx context.Context, code string, a *pendingLogin) (
 	return p.principal(id.Subject, claims)
 }
 
-// addUserInfo requests claims that are missing from the ID token.
+// addUserInfo requests claims that are missing from the ID token. Okta, for example, only says
+// in the user info whether an address is verified.
 func (p *Provider) addUserInfo(ctx context.Context, subject string, t *oauth2.Token, claims map[string]any) error {
 	_, named := claims[p.o.NameClaim]
 	_, grouped := claims[p.o.GroupsClaim]
+	usesAddress := p.o.NameClaim == claimEmail || slices.ContainsFunc(p.o.Grants, Grant.isForAddresses)
+	lacksAddress := usesAddress && (claims[claimEmail] == nil || verification(claims) == nil)
+	complete := named && grouped && !lacksAddress
 	provider := p.connection.Load().provider
-	if named && grouped || provider.UserInfoEndpoint() == "" {
+	if complete || provider.UserInfoEndpoint() == "" {
 		return nil
 	}
 	info, err := provider.UserInfo(ctx, oauth2.StaticTokenSource(t))
+	if err != nil && named && grouped { // the groups may be enough, as where a firewall blocks Entra ID's second host
+		p.o.Log.Warn("cannot request the user info, so the user's address counts as unverified", "error", err)
+		return nil
+	}
 	if err != nil {
 		return fmt.Errorf("requesting the user info: %w", err)
 	}
@@ -188,11 +221,7 @@ func (p *Provider) addUserInfo(ctx context.Context, subject string, t *oauth2.To
 	if err := info.Claims(&more); err != nil {
 		return fmt.Errorf("reading the claims: %w", err)
 	}
-	for name, value := range more {
-		if _, has := claims[name]; !has {
-			claims[name] = value
-		}
-	}
+	addClaims(claims, more)
 	return nil
 }
 

@@ -218,7 +218,9 @@ func TestGroupsGrantRoles(t *testing.T) {
 		{Group: "ops", Role: access.Admin},
 		{Group: "data", Role: access.Editor, Scope: access.Scope{Clusters: []string{"cluster-a"}}},
 	}}}
-	claims := func(groups any) map[string]any { return map[string]any{"email": "ann@example.org", "groups": groups} }
+	claims := func(groups any) map[string]any {
+		return map[string]any{"email": "ann@example.org", "email_verified": true, "groups": groups}
+	}
 	who, err := o.principal("id1", claims([]any{"data", "ops"}))
 	require.NoError(t, err)
 	require.Equal(t, access.Principal{Name: "ann@example.org", Role: access.Admin}, who, "the first grant counts")
@@ -229,8 +231,9 @@ func TestGroupsGrantRoles(t *testing.T) {
 	require.ErrorContains(t, err, "not in a group")
 	unverified := claims("ops")
 	unverified["email_verified"] = false
-	_, err = o.principal("id1", unverified)
-	require.ErrorContains(t, err, "has not verified")
+	who, err = o.principal("id1", unverified)
+	require.NoError(t, err)
+	require.Equal(t, access.Principal{Name: "unverified:ann@example.org", Role: access.Admin}, who)
 }
 
 func mustURL(t *testing.T, text string) *url.URL {

@@ -56,7 +56,7 @@ func (g *Authenticator) checkRemote(r *http.Request) (remote, error) {
 func (g *Authenticator) forwarded(peer netip.Addr, headers []string) netip.Addr {
 	hops := strings.Split(strings.Join(headers, ","), ",")
 	for _, hop := range slices.Backward(hops) {
-		addr, err := netip.ParseAddr(strings.TrimSpace(hop))
+		addr, err := parseHop(strings.TrimSpace(hop))
 		if err != nil {
 			break
 		}
@@ -65,6 +65,14 @@ func (g *Authenticator) forwarded(peer netip.Addr, headers []string) netip.Addr 
 		}
 	}
 	return peer
+}
+
+// parseHop parses an address in X-Forwarded-For. Azure's Application Gateway and IIS add the port.
+func parseHop(hop string) (netip.Addr, error) {
+	if host, _, err := net.SplitHostPort(hop); err == nil {
+		hop = host
+	}
+	return netip.ParseAddr(strings.Trim(hop, "[]"))
 }
 
 func (g *Authenticator) trusts(addr netip.Addr) bool {

@@ -2,10 +2,10 @@ package auth
 
 import (
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
 )
 
 // Expiring returns the tokens in use that are near their expiry, as admin.ExpiringTokens does.
@@ -21,12 +21,12 @@ func (t *Tokens) Expiring(now time.Time) []admin.Token {
 
 // announceExpiry tells the holder of a bearer token that it will stop working soon.
 func (g *Authenticator) announceExpiry(w http.ResponseWriter, r *http.Request) {
-	text, isBearer := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	if !isBearer {
+	text, _ := bearerToken(r)
+	if !access.LooksLikeToken(text) {
 		return
 	}
 	now := g.o.Now()
-	t, _ := g.o.Tokens.Find(strings.TrimSpace(text), now) // it has just been accepted
+	t, _ := g.o.Tokens.Find(text, now) // it has just been accepted
 	if t.NearExpiry(now) || t.ReplacedBy != "" {
 		w.Header().Set(admin.TokenExpiresHeader, t.EndsAt.UTC().Format(time.RFC3339))
 	}
