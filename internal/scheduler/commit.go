@@ -222,7 +222,7 @@ func (t *term) recordEffects(effects shard.Effects) {
 	}
 	for i := range effects.Events {
 		ev := &effects.Events[i]
-		if ev.Type == run.EventDeferred && run.Reason(ev.Reason).LacksWorker() {
+		if ev.Type == run.EventDeferred && run.Reason(ev.Reason).IsObstacle() {
 			t.queues.ensure(t.o.Names.Runs(ev.Cluster), ev.Cluster)
 		}
 		t.count(ev)

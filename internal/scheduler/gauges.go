@@ -131,7 +131,7 @@ func (s *scheduler) overdue(value func(overdue) float64) map[string]float64 {
 
 // waitingReasons returns the reasons for which shards hold runs back.
 func waitingReasons() []string {
-	return slices.DeleteFunc(run.Reasons(), func(reason string) bool { return !run.Reason(reason).LacksWorker() && !run.Reason(reason).AwaitsTurn() })
+	return slices.DeleteFunc(run.Reasons(), func(reason string) bool { return !run.Reason(reason).IsObstacle() && !run.Reason(reason).AwaitsTurn() })
 }
 
 // waiting adds up the runs that the shards hold back, by reason.

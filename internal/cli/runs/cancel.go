@@ -109,7 +109,7 @@ func cancelNote(r *ledger.Run, a *job.Action) string {
 	case stop == nil:
 	case r.State == run.StateStarted && again:
 		return "the run ends when its worker has stopped it. If that worker is gone, the next worker stops it"
-	case r.State != run.StateWaiting || len(r.Attempts) == 0 || !run.Reason(r.Reason).LacksWorker():
+	case r.State != run.StateWaiting || len(r.Attempts) == 0 || !run.Reason(r.Reason).IsObstacle():
 	case again:
 		return "the run is cancelled, but its work may still be running. Stop it with: " + stop(a, string(r.ID))
 	default:

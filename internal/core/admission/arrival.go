@@ -51,13 +51,13 @@ func (p *pass) rivals(r *Run) iter.Seq[*Run] {
 // release together do not skip each other: only one that was ready before r was due counts.
 func (p *pass) whyRefused(r *Run) run.Reason {
 	var overlapping, unfinished, queued int
-	noWorker := slices.ContainsFunc(r.host.runs, (*Run).lacksWorker)
+	obstructed := slices.ContainsFunc(r.host.runs, (*Run).obstructedDueTime)
 	for o := range p.rivals(r) {
 		if p.superseded(o) {
 			continue
 		}
 		inWay := !r.rights.Expires || o.Ready.Before(r.Due)
-		if inWay && !p.leftByOutage(o, r, noWorker) {
+		if inWay && !p.leftByOutage(o, r, obstructed) {
 			overlapping++
 		}
 		if inWay || !p.releasedLate(r) {
@@ -77,29 +77,30 @@ func (p *pass) whyRefused(r *Run) run.Reason {
 }
 
 // leftByOutage reports whether o may be unfinished only because of an outage, so that r waits for it.
-// noWorker says that a due time on their host has no worker. The due times that wait behind that one have none either.
-func (p *pass) leftByOutage(o, r *Run, noWorker bool) bool {
+// obstructed says that a due time on their host has an obstacle. The due times that wait behind that one have it too.
+func (p *pass) leftByOutage(o, r *Run, obstructed bool) bool {
 	if o.Phase == phase.Running {
 		mayHaveEnded := o.Doubtful && r.Origin == CaughtUp
 		// When Kafka comes back, a worker may start the run from before the outage before the shard has caught up.
 		startedAfterOutage := r.DueInOutage && o.expires() && o.Started.After(r.Due)
 		return mayHaveEnded || startedAfterOutage
 	}
-	bothDrained := r.NoWorker.Is(run.ReasonDrained) && r.expires() && o.expires()
-	keptOnPurpose := p.isHeld(o) || bothDrained
+	bothDueTimes := r.expires() && o.expires()
+	bothKept := r.Obstacle.Deliberate && bothDueTimes
+	keptOnPurpose := o.Obstacle.OfJob() || bothKept
 	if keptOnPurpose && !o.Planned.After(p.now) {
 		return true
 	}
 	duringMove := !r.Stranded.IsZero()
 	if o.Retry {
 		backoffEnded := o.Planned.Add(-o.LockWait)
-		couldHaveEnded := backoffEnded.Before(r.Due) && (r.DueInOutage || o.retryLacksWorker())
+		couldHaveEnded := backoffEnded.Before(r.Due) && (r.DueInOutage || o.obstructedRetry())
 		delayedByOutage := r.expires() && couldHaveEnded
 		return duringMove || delayedByOutage
 	}
 	// A stall of a few seconds is no outage to the shard, but it decides the due times of that span in one step.
 	arrivedTogether := o.justArrived && r.expires()
-	delayed := noWorker || r.DueInOutage || arrivedTogether
+	delayed := obstructed || r.DueInOutage || arrivedTogether
 	mayStillRun := o.dispatched() || p.Def.CatchUp.Policy == job.CatchUpAll
 	catchesUp := o.expires() && delayed && mayStillRun
 	return duringMove || catchesUp
@@ -134,7 +135,7 @@ func (p *pass) replace(r *Run) {
 		return
 	}
 	for o := range p.rivals(r) {
-		if p.isHeld(r) && !p.isHeld(o) { // nothing could start in its place
+		if r.Obstacle.OfJob() && !o.Obstacle.OfJob() { // nothing could start in its place
 			continue
 		}
 		o.decide(Decision{Do: Cancel, Reason: run.ReasonReplaced})

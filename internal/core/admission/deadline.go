@@ -55,16 +55,17 @@ func (j *Job) Missed(due time.Time, newer bool, now time.Time) bool {
 func (p *pass) expiry(r *Run, reason run.Reason) time.Time {
 	// A machine that starts in 1970 must not give up its waiting runs when its clock is corrected.
 	resumed := instant.Latest(p.Released, p.Jumped)
+	obstacle := reason.Obstacle()
 	switch deadline := p.Deadline(r); {
 	case !r.Phase.Ready() || !r.Phase.InShard():
 		return time.Time{}
 	case !deadline.IsZero():
 		return deadline
-	case reason.Is(run.ReasonHeld) && !r.expires():
+	case obstacle.StopsDeadline && !r.expires():
 		return time.Time{}
-	case reason.LacksWorker() && !r.expires(): // the deployment behind a hold may also have restarted the workers
+	case obstacle.Exists() && !r.expires(): // the deployment behind a hold may also have restarted the workers
 		return instant.Latest(instant.Latest(r.Planned, r.Stranded), resumed).Add(p.workerWait(r))
-	case reason.LacksWorker():
+	case obstacle.Exists():
 		return instant.Latest(r.Planned, r.Stranded).Add(p.workerWait(r))
 	case reason.AwaitsTurn():
 		return instant.Latest(instant.Latest(r.Planned, r.LockAsked), resumed).Add(longestWait)
@@ -90,9 +91,9 @@ func (p *pass) workerWait(r *Run) time.Duration {
 // whyTooLate returns why start_deadline or catch_up ends r, or "". The reason names what r still lacks.
 func (p *pass) whyTooLate(r *Run) run.Reason {
 	reached := func(t time.Time) bool { return !t.IsZero() && !p.now.Before(t) }
-	lacksWorker := r.NoWorker != "" && r.Reason.LacksWorker()
+	stillObstructed := r.Obstacle.Exists() && r.Reason.IsObstacle()
 	lacksTurn := !r.Permit && r.Reason.AwaitsTurn()
-	stillWaits := lacksWorker || lacksTurn
+	stillWaits := stillObstructed || lacksTurn
 	expired := reached(p.expiry(r, r.Reason))
 	switch {
 	case stillWaits && expired:
@@ -103,7 +104,7 @@ func (p *pass) whyTooLate(r *Run) run.Reason {
 		return ""
 	case !expired && !p.superseded(r):
 		return ""
-	case r.Reason.Is(run.ReasonHeld):
+	case r.Reason.Obstacle().NeverLate: // nobody needs to see how late the job is
 		return r.Reason
 	case !stillWaits:
 		return run.ReasonMissed

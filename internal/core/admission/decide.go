@@ -112,8 +112,9 @@ func (p *pass) line(runs []Run) []*Run {
 		}
 		turns[i], r.rights, r.host = r, r.Origin.Rights(), hosts[r.Host]
 		r.host.runs = append(r.host.runs, r)
-		if p.isHeld(r) { // catch_up and the deadlines decide as in an outage of the workers
-			r.NoWorker = p.Held
+		hasCommand := r.Phase == phase.Running || r.Takeover // one that has outlived its worker only needs to be adopted
+		if p.Obstacle.Exists() && !hasCommand {
+			r.Obstacle = p.Obstacle
 		}
 		if r.Phase == phase.Asking || r.Phase == phase.AwaitsNeeds {
 			r.host.unmet = append(r.host.unmet, r)

@@ -165,7 +165,7 @@ func (f fields) run(line int, rooms []*admission.BackfillRoom) admission.Run {
 	}
 	r.Active = r.Phase >= phase.Admitted || r.Retry || r.Child
 	if f.HasArg("down") {
-		r.NoWorker = run.ReasonNoWorker
+		r.Obstacle = run.Reason(run.ReasonNoWorker).Obstacle()
 	}
 	if f.HasArg("backfill") {
 		r.Backfill = rooms[f.number("backfill")]

@@ -6,7 +6,7 @@
 //
 //	rules.go    about the run alone    calendar, pause, needs, start_deadline, catch_up, blackout
 //	arrival.go  once, when it is ready max_unfinished, overlap: skip and replace
-//	place.go    among the other runs   a place on its host, jitter and backoff, a hold, a worker,
+//	place.go    among the other runs   a place on its host, jitter and backoff, an obstacle (run.Obstacle),
 //	                                   max_parallel among the hosts, the lock
 //	timers.go   for the runs of timers timers.rate, and what a retry may hold up
 //

@@ -34,8 +34,8 @@ type Job struct {
 	PausedUntil time.Time
 	// Skip is a due time that is treated as if the job were paused, or zero.
 	Skip time.Time
-	// Held is the reason of the job's holds, or empty. Released is when the last one has ended, or zero.
-	Held     run.Reason
+	// Obstacle is in the way of all its runs, as a hold is. Released is when the last one has ended, or zero.
+	Obstacle run.Obstacle
 	Released time.Time
 	// Jumped is when the clock has last jumped ahead or the machine has woken up, or zero.
 	Jumped time.Time

@@ -69,20 +69,20 @@ func (r *Run) answerOverdue() time.Time {
 func (p *pass) turn(r *Run) Decision {
 	from, queues := p.dispatchAt(r), !r.keepsPlace()
 	early := p.now.Before(from)
-	waitsForHold := p.isHeld(r) && !early // and not for a place, which would make it late
+	neverLate := r.Obstacle.NeverLate && !early // it does not wait for a place, which would make it late
 	switch {
 	case early && r.Retry:
 		if p.retriesInOrder(r) {
 			p.takePlace(r)
 		}
 		return waitUntil("", from)
-	case p.wouldBlockTimers(r) && !p.isHeld(r):
+	case p.wouldBlockTimers(r) && !r.Obstacle.NeverLate:
 		return wait(run.ReasonNoSlot)
 	case r.Backfill != nil && r.Backfill.Paused && !r.Active:
 		return wait(run.ReasonBackfillPaused)
 	case p.outOfOrder(r):
 		return wait(run.ReasonOverlap)
-	case queues && !p.hasPlace(r, 0) && !waitsForHold:
+	case queues && !p.hasPlace(r, 0) && !neverLate:
 		return p.awaitPlace(r)
 	}
 	if !r.Active {
@@ -94,11 +94,11 @@ func (p *pass) turn(r *Run) Decision {
 	// A run with a lock is not staged. For the last seconds of its jitter, it must not hold up a retry that has a worker.
 	startsSoon := r.Due.Before(p.now) && !p.now.Before(p.stageAt(r.Planned))
 	needsWorker := !early || startsSoon
-	if waitsForHold && r.ahead(p.now) { // the due time before it is lost when this one comes
-		return waitUntil(p.Held, r.Due)
+	if neverLate && r.ahead(p.now) { // the due time before it is lost when this one comes
+		return waitUntil(r.Obstacle.Reason, r.Due)
 	}
-	if r.NoWorker != "" && needsWorker {
-		return wait(r.NoWorker)
+	if r.Obstacle.Exists() && needsWorker {
+		return wait(r.Obstacle.Reason)
 	}
 	if queues {
 		p.takePlace(r)
@@ -145,8 +145,8 @@ func (p *pass) offer(r *Run, asking askingRuns) Decision {
 		return o.present() && hasTurn
 	}
 	switch {
-	case r.NoWorker != "":
-		return wait(r.NoWorker)
+	case r.Obstacle.Exists():
+		return wait(r.Obstacle.Reason)
 	case p.Active >= p.roomForOffers(r):
 		return wait(run.ReasonQueueFull)
 	case r.rights.Last && !free, r.rights.Last && r.host.waiting:
@@ -228,14 +228,15 @@ func (p *pass) takePlace(r *Run) {
 // awaitPlace returns the Wait of a run without a place. If only staged runs are in its way, they are recalled.
 func (p *pass) awaitPlace(r *Run) Decision {
 	h := r.host
-	dueWithoutWorker := r.expires() && r.NoWorker != "" && !r.ahead(p.now)
+	dueAndObstructed := r.expires() && r.Obstacle.Exists() && !r.ahead(p.now)
+	drained := r.Obstacle.LacksWorker && r.Obstacle.Deliberate
 	switch {
-	case dueWithoutWorker && slices.ContainsFunc(h.runs, (*Run).retryLacksWorker):
-		return wait(r.NoWorker) // the retry keeps its place, but catch_up must decide about r as in any outage
-	case dueWithoutWorker && r.NoWorker.Is(run.ReasonDrained) && slices.ContainsFunc(h.runs, (*Run).lacksWorker):
-		return wait(r.NoWorker) // the run in its way is about to be taken back from the drained worker
-	case dueWithoutWorker && r.Reason.LacksWorker():
-		return wait(r.NoWorker) // a worker for retries is back first, so the outage of r goes on
+	case dueAndObstructed && slices.ContainsFunc(h.runs, (*Run).obstructedRetry):
+		return wait(r.Obstacle.Reason) // the retry keeps its place, but catch_up must decide about r as in any outage
+	case dueAndObstructed && drained && slices.ContainsFunc(h.runs, (*Run).obstructedDueTime):
+		return wait(r.Obstacle.Reason) // the run in its way is about to be taken back from the drained worker
+	case dueAndObstructed && r.Reason.IsObstacle():
+		return wait(r.Obstacle.Reason) // a worker for retries is back first, so the outage of r goes on
 	case r.Child:
 		return wait(run.ReasonHostBusy)
 	case r.ahead(p.now):
@@ -259,7 +260,7 @@ func (p *pass) keepsRolloutPlace(r *Run) bool {
 	switch {
 	case r.Host == "", !r.keepsPlace(), r.Reason == run.ReasonMaxParallel:
 		return false
-	case r.Reason.LacksWorker():
+	case r.Reason.IsObstacle():
 		return p.Def.StopOnFailure
 	}
 	return true

@@ -59,9 +59,6 @@ func (j *Job) PauseOrBlackout(o Origin, start time.Time) Decision {
 	return Decision{}
 }
 
-// isHeld reports whether a named hold keeps r from starting. A command that has outlived its worker only needs to be adopted.
-func (p *pass) isHeld(r *Run) bool { return p.Held != "" && r.Phase != phase.Running && !r.Takeover }
-
 // pause returns what the job's pause does to r.
 func (p *pass) pause(r *Run) Verb {
 	paused := p.Paused

@@ -55,8 +55,10 @@ type Run struct {
 	// time during a planned move to another Kafka, it is the end of that. Otherwise it is zero.
 	Stranded time.Time
 
-	// NoWorker says why no worker can take the run now, and Stop why it can never start. Each may be empty.
-	NoWorker, Stop run.Reason
+	// Obstacle says why no worker can take the run now. Decide replaces it by that of the job, if there is one.
+	Obstacle run.Obstacle
+	// Stop says why the run can never start, or is empty.
+	Stop run.Reason
 	// NoSlot means that it is a retry, and that all retry slots are busy.
 	NoSlot bool
 
@@ -89,20 +91,17 @@ func (r *Run) ahead(now time.Time) bool {
 // expires reports whether r is the first attempt for a due time of the schedule.
 func (r *Run) expires() bool { return r.rights.Expires && !r.Retry }
 
-// inOutage reports whether r is a due time that has had no worker since it came, so that catch_up decides.
-func (r *Run) inOutage() bool { return r.expires() && r.Stranded.IsZero() && r.Reason.LacksWorker() }
+// inOutage reports whether r is a due time that has had an obstacle since it came, so that catch_up decides.
+func (r *Run) inOutage() bool { return r.expires() && r.Stranded.IsZero() && r.Reason.IsObstacle() }
 
-// lacksWorker reports whether r is the first attempt for a due time, and has no worker.
-func (r *Run) lacksWorker() bool {
-	noWorker := r.Reason.LacksWorker() || r.QueueLacksWorker
-	return r.expires() && noWorker
-}
+// obstructed reports whether r has waited for an obstacle so far.
+func (r *Run) obstructed() bool { return r.Reason.IsObstacle() || r.QueueLacksWorker }
 
-// retryLacksWorker reports whether r is a retry that only waits for a worker.
-func (r *Run) retryLacksWorker() bool {
-	noWorker := r.Reason.LacksWorker() || r.QueueLacksWorker
-	return r.Retry && r.present() && noWorker
-}
+// obstructedDueTime reports whether r is obstructed, and the first attempt for a due time.
+func (r *Run) obstructedDueTime() bool { return r.expires() && r.obstructed() }
+
+// obstructedRetry reports whether r is a retry that only waits for an obstacle.
+func (r *Run) obstructedRetry() bool { return r.Retry && r.present() && r.obstructed() }
 
 // dispatched reports whether r is on a queue or with a worker, and has not started.
 func (r *Run) dispatched() bool { return r.Phase == phase.Dispatched || r.Phase == phase.Claimed }

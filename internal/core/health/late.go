@@ -54,7 +54,7 @@ func (j Job) waiters(yield func(waiter) bool) {
 func (j Job) canBeLate(a *jobstate.Active) bool {
 	awaitsFirstStart := a.Attempt <= 1 && !a.HasStarted()
 	paused := j.Pause() != NotPaused && j.State.OriginOf(a).Rights().Pause != admission.Start
-	askedFor := paused || j.State.IsHeld() || !j.State.Watches(a) || a.Reason.Info().Lateness == run.NeverLate
+	askedFor := paused || j.State.Obstacle().NeverLate || !j.State.Watches(a) || a.Reason.Info().Lateness == run.NeverLate
 	return awaitsFirstStart && !askedFor
 }
 
@@ -179,7 +179,7 @@ func (j Job) DelayTimersUntil(end time.Time) (stateChanged bool) {
 
 // timersLateFrom returns when the first waiting timer should have fired, or zero.
 func (j Job) timersLateFrom() time.Time {
-	if j.Timer == nil || j.Pause() != NotPaused || j.State.IsHeld() {
+	if j.Timer == nil || j.Pause() != NotPaused || j.State.Obstacle().NeverLate {
 		return time.Time{}
 	}
 	return instant.Latest(instant.Latest(j.Timer.Due, j.State.Timers.ResumesAt), j.State.Released).UTC()

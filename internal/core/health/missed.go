@@ -35,7 +35,7 @@ func (j Job) NoteEnd(ev *run.Event) (stateChanged bool) {
 
 func (j Job) missedBy(ev *run.Event) run.MissedBy {
 	reason := run.Reason(ev.Reason)
-	couldNotStart := reason.Is(run.ReasonMissed, run.ReasonHostsMissed) || reason.LacksWorker() || reason.AwaitsTurn()
+	couldNotStart := reason.Is(run.ReasonMissed, run.ReasonHostsMissed) || reason.IsObstacle() || reason.AwaitsTurn()
 	wouldHaveRun := j.Exclusions.Reason(ev.Due) == "" && !ev.Due.Equal(j.State.Adjustments.Skip)
 	switch {
 	case reason.Is(run.ReasonQueueFull):

@@ -69,11 +69,11 @@ func progress(a *jobstate.Active) int {
 // Excused returns 1 if a drain, a hold or a blackout keeps an unfinished run from starting. If the run waits for a
 // dependency that is paused or excused, it returns the dependency's depth plus one. Otherwise it returns 0.
 func Excused(st *jobstate.JobState, id run.ID) (depth int) {
-	heldBack := func(a *jobstate.Active) bool {
-		return a.Reason.Is(run.ReasonDrained, run.ReasonHeld, run.ReasonBlackout, run.ReasonPaused)
+	excused := func(a *jobstate.Active) bool {
+		return a.Reason.Obstacle().Deliberate || a.Reason.Is(run.ReasonBlackout, run.ReasonPaused)
 	}
 	if a := st.Find(id); a != nil {
-		if heldBack(a) || st.WatchedPart(a, heldBack) != nil {
+		if excused(a) || st.WatchedPart(a, excused) != nil {
 			return 1
 		}
 		return 0
@@ -82,7 +82,7 @@ func Excused(st *jobstate.JobState, id run.ID) (depth int) {
 	if w == nil {
 		return 0
 	}
-	if inBlackout := !w.NotBefore.IsZero(); inBlackout || st.IsHeld() || st.FindBackfill(w.Backfill).Paused() {
+	if inBlackout := !w.NotBefore.IsZero(); inBlackout || st.Obstacle().Deliberate || st.FindBackfill(w.Backfill).Paused() {
 		return 1
 	}
 	for _, need := range w.Unmet {

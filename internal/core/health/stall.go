@@ -205,7 +205,7 @@ func (c *check) followExcuses() {
 func (c *check) drainedAhead() run.ID {
 	for i := range c.State.Active {
 		a := &c.State.Active[i]
-		if a.Due.After(c.now) && !a.Trigger.Manual() && a.Reason.Is(run.ReasonDrained, run.ReasonHeld) {
+		if a.Due.After(c.now) && !a.Trigger.Manual() && a.Reason.Obstacle().Deliberate {
 			return a.ID
 		}
 	}

@@ -102,7 +102,7 @@ func (st *JobState) countChild(a *Active, sum Summary, reason string) {
 func (st *JobState) awaitsHost(a *Active) bool {
 	h := st.Roster.Find(a.Host)
 	downInBlackout := a.Reason.Is(run.ReasonBlackout) && h != nil && !h.Down.IsZero()
-	lacksHost := a.Reason.LacksWorker() || downInBlackout
+	lacksHost := a.Reason.IsObstacle() || downInBlackout
 	return a.Attempt == 1 && lacksHost
 }
 

@@ -26,12 +26,12 @@ type NamedHold struct {
 // IsHeld reports whether the job has a named hold.
 func (st *JobState) IsHeld() bool { return len(st.Held) > 0 }
 
-// WhyHeld returns the reason for which the runs of a held job wait, or "". It names the oldest hold.
-func (st *JobState) WhyHeld() run.Reason {
+// Obstacle returns what keeps all runs of the job from starting, or zero. It names the oldest hold.
+func (st *JobState) Obstacle() run.Obstacle {
 	if !st.IsHeld() {
-		return ""
+		return run.Obstacle{}
 	}
-	return st.Held[0].Why()
+	return st.Held[0].Why().Obstacle()
 }
 
 // Why returns the reason of a run that waits for h.

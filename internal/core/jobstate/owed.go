@@ -94,7 +94,7 @@ func (st *JobState) Drops(ev *run.Event) bool {
 		return false
 	}
 	cause := FirstCause(ev)
-	chosen := OccasionOfSkip(string(cause)) == "" || cause.Is(run.ReasonDrained, run.ReasonHeld)
+	chosen := OccasionOfSkip(string(cause)) == "" || cause.Obstacle().Deliberate
 	lackedNeeds := ev.Need != nil || cause.Is(run.ReasonNeedsTimeout, run.ReasonNeedsFull)
 	nothingToHandle := lackedNeeds && st.Links.HandlesFailures()
 	return !chosen && !nothingToHandle

@@ -15,7 +15,7 @@ func (st *JobState) Replay(ev *run.Event) {
 		a.Dispatch(ev.At)
 		st.Fence = max(st.Fence, ev.Fence)
 	case run.EventDeferred:
-		if reason := run.Reason(ev.Reason); reason.LacksWorker() || reason.AwaitsTurn() {
+		if reason := run.Reason(ev.Reason); reason.IsObstacle() || reason.AwaitsTurn() {
 			a := st.activate(ev)
 			a.NotBefore, a.Attempt, a.Cluster, a.Hops = ev.NotBefore, ev.Attempt, ev.Cluster, ev.Hops
 			a.Wait(reason)
@@ -99,7 +99,7 @@ func (a *Active) ReplaysWait(reason run.Reason) bool {
 	if reason.Is(run.ReasonDrained, run.ReasonHeld) { // these are newer than release 0.6
 		return false
 	}
-	known := reason.LacksWorker() || reason.AwaitsTurn()
+	known := reason.IsObstacle() || reason.AwaitsTurn()
 	understood := a.Unseen() || string(reason) == reason.Word()
 	return known && understood
 }

@@ -65,7 +65,7 @@ func (r *Run) decide(e *run.Event) {
 			break
 		}
 		wasInBlackout := job.IsBlackout(r.Reason)
-		if len(r.Attempts) == 0 || e.Attempt > 0 || run.Reason(e.Reason).LacksWorker() || r.takenAway() {
+		if len(r.Attempts) == 0 || e.Attempt > 0 || run.Reason(e.Reason).IsObstacle() || r.takenAway() {
 			r.State, r.Reason, r.EndedAt = run.StateWaiting, e.Reason, time.Time{}
 		}
 		if r.AwaitsTurn() || e.Reason == run.ReasonJitter || job.IsBlackout(e.Reason) || wasInBlackout {

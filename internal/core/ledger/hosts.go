@@ -98,7 +98,7 @@ func (l *Ledger) HostsLeftOf(id run.ID, job string, due time.Time) (left HostsLe
 			case c.State == run.StateDead, c.Reason == run.ReasonStopped:
 				states[c.Host] = run.StateDead
 			case states[c.Host] != "", c.Reason == run.ReasonHostRemoved:
-			case c.State == run.StateSkipped, len(c.Attempts) == 0 && len(c.Notes) > 0 && run.Reason(c.Notes[len(c.Notes)-1].Reason).LacksWorker():
+			case c.State == run.StateSkipped, len(c.Attempts) == 0 && len(c.Notes) > 0 && run.Reason(c.Notes[len(c.Notes)-1].Reason).IsObstacle():
 				states[c.Host] = run.StateSkipped
 			default:
 				states[c.Host] = run.StateDead

@@ -137,7 +137,7 @@ func (j Job) Skipped(ev *run.Event, now time.Time) Result {
 		if run.LostToNeeds(ev.Reason, ev.Need) {
 			s.send(c)
 		}
-	case c.When == job.WhenMissed && j.State.IsHeld(): // so does a long hold
+	case c.When == job.WhenMissed && j.State.Obstacle().Deliberate: // so does a long hold
 		c.Continues = true
 		s.send(c)
 	case c.When == job.WhenMissed:
@@ -176,5 +176,5 @@ func ReportsOutage(n *run.Notice) bool {
 
 func missedInOutage(n *run.Notice) bool {
 	reason := run.Reason(n.Reason)
-	return reason.Is(run.ReasonMissed, run.ReasonStartDeadline) || reason.LacksWorker()
+	return reason.Is(run.ReasonMissed, run.ReasonStartDeadline) || reason.IsObstacle()
 }

@@ -73,7 +73,7 @@ func TestEachReasonIsExplained(t *testing.T) {
 		row := run.Reason(word).Info()
 		require.NotEmpty(t, row.Sentence, word)
 		require.NotEmpty(t, row.Remedy, word)
-		if row.Wait != "" && !run.Reason(word).LacksWorker() {
+		if row.Wait != "" && !run.Reason(word).IsObstacle() {
 			require.NotEmpty(t, row.WaitsFor, word)
 		}
 	}

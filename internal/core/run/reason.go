@@ -223,16 +223,6 @@ func (r Reason) Info() ReasonInfo {
 	return reasons[r.Word()]
 }
 
-// LacksWorker reports whether r says that no worker can take the run for now.
-// A hold counts as that, because its runs continue as after an outage of the workers.
-func (r Reason) LacksWorker() bool {
-	if r == "" { // most runs have none, and the shard asks about each
-		return false
-	}
-	wait := r.Info().Wait
-	return wait == WaitWorker || wait == WaitLabel || wait == WaitHost || wait == WaitHold
-}
-
 // AwaitsTurn reports whether r says that the run waits for a lock, or for its turn among hosts.
 func (r Reason) AwaitsTurn() bool { return r.Is(ReasonLock, ReasonMaxParallel, ReasonHostBusy) }
 

@@ -59,7 +59,7 @@ func (r Reason) Sentence() string {
 		return row.Sentence
 	case row.WithDetail != "":
 		return fmt.Sprintf(row.WithDetail, detail)
-	case r.LacksWorker():
+	case r.IsObstacle():
 		return detail
 	}
 	return row.Sentence + ": " + detail

@@ -139,7 +139,7 @@ func (j *judge) whyNoHostReason(b *jobRecord, h *history, ev *run.Event) (why st
 		return "", true // judgeParent knows
 	case run.Reason(ev.Reason).AwaitsTurn() && ev.Type == run.EventEnded:
 		return unless(waited && j.anyDefinition(b, ev.At, func(d *job.Job) bool { return d.StartDeadline > 0 }), "it could have waited on"), true
-	case run.Reason(ev.Reason).LacksWorker():
+	case run.Reason(ev.Reason).IsObstacle():
 		takenBack := h.freed && !j.faultFree(h.due, ev.At) // it has waited on a queue
 		return unless(waited || takenBack, "it did not wait for that"), true
 	case h.parent == nil:

@@ -111,7 +111,7 @@ func (j *judge) event(b *jobRecord, h *history, ev *run.Event) {
 // deferred handles an event that says that a run waits: for a worker, for its needs or for an earlier run.
 func (j *judge) deferred(b *jobRecord, h *history, ev *run.Event) {
 	switch {
-	case run.Reason(ev.Reason).LacksWorker(), run.Reason(ev.Reason).AwaitsTurn(), ev.Reason == run.ReasonJitter:
+	case run.Reason(ev.Reason).IsObstacle(), run.Reason(ev.Reason).AwaitsTurn(), ev.Reason == run.ReasonJitter:
 		j.held(b, h, ev)
 	case ev.Reason == run.ReasonNeeds:
 		j.awaiting(b, h, ev)
@@ -144,7 +144,7 @@ func (j *judge) held(b *jobRecord, h *history, ev *run.Event) {
 	if why, _ := j.whyNoHostReason(b, h, ev); why != "" {
 		j.addViolation(RuleExplanation, h, ev.At, "%q, but %s", ev.Reason, why)
 	}
-	if run.Reason(ev.Reason).LacksWorker() && j.e.Limits.Late > 0 && j.faultFree(ev.At.Add(-grace-j.e.Limits.Skew), ev.At.Add(j.e.Limits.Skew)) && !j.misdelivered(ev) {
+	if run.Reason(ev.Reason).IsObstacle() && j.e.Limits.Late > 0 && j.faultFree(ev.At.Add(-grace-j.e.Limits.Skew), ev.At.Add(j.e.Limits.Skew)) && !j.misdelivered(ev) {
 		j.addViolation(RuleExplanation, h, ev.At, "%q, but no fault was in effect", ev.Reason)
 	}
 	h.trigger, h.deferred = ev.Trigger, true

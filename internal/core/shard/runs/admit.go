@@ -178,9 +178,9 @@ func (rs *Runs) keepWaiting(j *store.Job, w *jobstate.Waiting, d *admission.Deci
 	switch {
 	case d.Reason == run.ReasonNeeds, d.Reason == "":
 		return true
-	case d.Reason.Is(run.ReasonHeld): // a backfill can still adopt it, and it then gets the new results of its needs
+	case d.Reason.Obstacle().OfJob(): // a backfill can still adopt it, and it then gets the new results of its needs
 		held = d.Reason
-	case d.Reason == d.Run.NoWorker && !rs.store.Snapshotted && !w.Met.IsZero(): // a new owner has no news yet
+	case d.Reason == d.Run.Obstacle.Reason && !rs.store.Snapshotted && !w.Met.IsZero(): // a new owner has no news yet
 		return true
 	case d.Reason.Is(run.ReasonBlackout):
 		until = d.Until.UTC()

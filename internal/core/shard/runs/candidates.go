@@ -19,7 +19,7 @@ import (
 func (rs *Runs) AdmissionJob(j *store.Job) *admission.Job {
 	return &admission.Job{
 		Def: j.Def, Except: j.Exclusions, Paused: j.Paused(), PausedUntil: j.PausedUntil(), Skip: j.State.Adjustments.Skip,
-		Held: j.State.WhyHeld(), Released: j.State.Released, Jumped: rs.store.ClockSeen.Skipped.To,
+		Obstacle: j.State.Obstacle(), Released: j.State.Released, Jumped: rs.store.ClockSeen.Skipped.To,
 		Lead: rs.store.Config.Lead, BatchWindow: rs.store.Config.BatchWindow,
 	}
 }
@@ -68,7 +68,7 @@ func (rs *Runs) describe(j *store.Job, now time.Time) (admission.Job, []admissio
 }
 
 func hitByOutage(a *jobstate.Active) bool {
-	return a.Reason == run.ReasonMissed || a.Reason.LacksWorker()
+	return a.Reason == run.ReasonMissed || a.Reason.IsObstacle()
 }
 
 // jobFacts is what the descriptions of all runs of a job share. A job can have 1,000 unfinished runs. A new owner
@@ -127,7 +127,7 @@ func (rs *Runs) candidate(j *store.Job, a *jobstate.Active, facts jobFacts, now 
 		Stranded: a.Stranded,
 	}
 	// A held run would not have started without the move either. If the move kept it, all of them would start when the hold ends.
-	if !a.Reason.Is(run.ReasonHeld) {
+	if !a.Reason.Obstacle().OfJob() {
 		r.Stranded = instant.Latest(a.Stranded, rs.store.Gaps.EndOfMove(a.Due))
 	}
 	r.DueInOutage = r.Origin.Rights().Expires && a.Due.Before(rs.store.Outage.ResumedAt)
@@ -157,10 +157,10 @@ func (rs *Runs) candidate(j *store.Job, a *jobstate.Active, facts jobFacts, now 
 	if rs.DueFarAhead(a, now) {
 		r.Planned = instant.Latest(r.Planned, a.Due)
 	}
-	r.NoWorker, r.Stop = rs.whyNoWorker(j, a, facts), whyStopped(j, a)
+	r.Obstacle, r.Stop = run.NoWorker(rs.whyNoWorker(j, a, facts)), whyStopped(j, a)
 	r.NoSlot = rs.retrySlotsBusy(j, a)
 	if a.Reason == run.ReasonMissed { // the rules treat all outages as one of workers
-		r.Reason = cmp.Or(r.NoWorker, run.ReasonNoWorker)
+		r.Reason = cmp.Or(r.Obstacle.Reason, run.ReasonNoWorker)
 	}
 	if p := a.Permit; p != nil && p.Lock == j.Def.Lock {
 		r.Permit, r.LockAsked = p.Fence != 0, p.Since
@@ -262,7 +262,7 @@ func (rs *Runs) whyNoWorker(j *store.Job, a *jobstate.Active, facts jobFacts) (r
 	switch {
 	case reason == "" && !facts.lackedWorker:
 		return ""
-	case a.Phase == phase.Undecided, a.Reason.Is(run.ReasonHeld):
+	case a.Phase == phase.Undecided, a.Reason.Obstacle().OfJob():
 		return cmp.Or(reason, run.ReasonNoWorker)
 	}
 	return cmp.Or(a.Reason, reason, run.ReasonNoWorker)
@@ -298,7 +298,7 @@ func (rs *Runs) Offer(j *store.Job, origin admission.Origin, now time.Time) admi
 		hosts = j.State.Roster.Expected()
 	}
 	for _, q.Host = range hosts {
-		runs = append(runs, admission.Run{Origin: origin, Phase: phase.Offered, Child: q.Host != "", Host: q.Host, NoWorker: run.Reason(rs.whyUnserved(q))})
+		runs = append(runs, admission.Run{Origin: origin, Phase: phase.Offered, Child: q.Host != "", Host: q.Host, Obstacle: run.NoWorker(run.Reason(rs.whyUnserved(q)))})
 	}
 	rs.candidates = runs
 	answer := admission.Decision{Do: admission.Wait, Reason: run.ReasonNoWorker}
@@ -306,7 +306,7 @@ func (rs *Runs) Offer(j *store.Job, origin admission.Origin, now time.Time) admi
 		if !rs.store.Snapshotted || d.Run.Phase != phase.Offered || answer.Do == admission.Start {
 			continue
 		}
-		if answer.Reason.LacksWorker() || !d.Reason.LacksWorker() { // a host that is up speaks for all
+		if answer.Reason.IsObstacle() || !d.Reason.IsObstacle() { // a host that is up speaks for all
 			answer = d
 		}
 	}

@@ -70,7 +70,7 @@ func lateFrom(j *store.Job, a *jobstate.Active, r *admission.Run, now time.Time)
 	}
 	dueTime := r.Origin.Rights().Expires && !r.Retry
 	switch {
-	case r.Reason.LacksWorker(): // also a host that is down has delayed it
+	case r.Reason.IsObstacle(): // also a host that is down has delayed it
 		return from
 	case dueTime && r.Permit && a.Reason.Is(run.ReasonLock): // it may have been late before it asked
 		return from.Add(now.Sub(a.Permit.Since))

@@ -39,7 +39,7 @@ func (rs *Runs) wait(j *store.Job, a *jobstate.Active, d *admission.Decision, no
 // noteEndOfOutage records that a goes on after a wait that says nothing about the job's usual time.
 func (rs *Runs) noteEndOfOutage(j *store.Job, a *jobstate.Active, d *admission.Decision, now time.Time) {
 	overdue := a.Phase.InShard() && now.Sub(a.NotBefore) > admission.Grace
-	inOutage := a.Reason == "" || a.Reason.Is(run.ReasonMissed, run.ReasonBlackout) || a.Reason.LacksWorker()
+	inOutage := a.Reason == "" || a.Reason.Is(run.ReasonMissed, run.ReasonBlackout) || a.Reason.IsObstacle()
 	goesOn := d.Do == admission.Start || d.Reason != a.Reason
 	if overdue && inOutage && goesOn {
 		rs.store.Write(j)
@@ -93,7 +93,7 @@ func (rs *Runs) waitForReason(j *store.Job, a *jobstate.Active, d *admission.Dec
 	if sameReason && sameEnd {
 		return false
 	}
-	if reason.LacksWorker() && rs.wasBacklog(j, a, d.Run.Reason) {
+	if reason.IsObstacle() && rs.wasBacklog(j, a, d.Run.Reason) {
 		a.Stranded = now.UTC()
 		rs.store.Write(j)
 	}
@@ -104,7 +104,7 @@ func (rs *Runs) waitForReason(j *store.Job, a *jobstate.Active, d *admission.Dec
 // wasBacklog reports whether a, which has just lost its last worker, waited for something else
 // while that worker was alive. Such a run was not missed.
 func (rs *Runs) wasBacklog(j *store.Job, a *jobstate.Active, waited run.Reason) bool {
-	if waited == "" || waited.LacksWorker() {
+	if waited == "" || waited.IsObstacle() {
 		return false
 	}
 	// A frozen worker is noticed late. The due times since its last heartbeat belong to the outage.
@@ -165,9 +165,7 @@ func (rs *Runs) WakeWaiting(visit store.Visit, first bool) {
 	}
 }
 
-func awaitsWorker(a *jobstate.Active) bool {
-	return a.Reason.LacksWorker() && !a.Reason.Is(run.ReasonHeld)
-}
+func awaitsWorker(a *jobstate.Active) bool { return a.Reason.LacksWorker() }
 
 func awaitsFreeSlot(a *jobstate.Active) bool { return a.Reason == run.ReasonNoSlot }
 
@@ -191,7 +189,7 @@ func (rs *Runs) CountWaiting() map[string]int {
 	byReason := map[string]int{}
 	for _, j := range rs.waiting {
 		for i := range j.State.Active {
-			if a := &j.State.Active[i]; a.Reason.LacksWorker() || a.Reason.AwaitsTurn() {
+			if a := &j.State.Active[i]; a.Reason.IsObstacle() || a.Reason.AwaitsTurn() {
 				byReason[string(a.Reason)]++
 			}
 		}

@@ -65,7 +65,7 @@ func (b *ActiveJobs) remove(j *Job) {
 // awaitsWorker reports whether only workers keep a from starting, and that makes it late. The runs of
 // timers are left out, because they have an alert of their own.
 func awaitsWorker(a *jobstate.Active) bool {
-	upToWorkers := a.Reason == "" || a.Reason.LacksWorker()
+	upToWorkers := a.Reason == "" || a.Reason.IsObstacle()
 	return upToWorkers && a.Reason.MakesLate() && !a.HasStarted() && a.Override.Timer() == ""
 }
 

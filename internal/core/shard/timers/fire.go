@@ -58,7 +58,7 @@ func (ts *Timers) fireDue(j *store.Job, now time.Time) (next time.Time) {
 		}
 		due, d := table.Get(key), ts.runs.Offer(j, admission.Timer, now)
 		switch {
-		case d.Reason.LacksWorker():
+		case d.Reason.IsObstacle():
 			ts.delayTimers(j, d.Reason, time.Time{}, now)
 			return time.Time{} // until the next membership snapshot
 		case d.Do == admission.Wait:
