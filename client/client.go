@@ -48,6 +48,9 @@ type Error struct {
 	} `json:"errors"`
 }
 
+// byProxy begins the Detail of a response that is no problem document.
+const byProxy = "a proxy in front of the server responded with "
+
 // Error implements error.
 func (e *Error) Error() string {
 	parts := []string{"belfry: " + cmp.Or(e.Detail, http.StatusText(e.Status))}
@@ -148,7 +151,9 @@ func (c *Client) send(r *http.Request, into any) (time.Duration, error) {
 		return 0, nil
 	}
 	refusal := &Error{Status: response.StatusCode}
-	_ = body.Decode(refusal) // a proxy sends no problem document
+	if body.Decode(refusal) != nil || refusal.Detail == "" {
+		refusal = &Error{Status: response.StatusCode, Detail: byProxy + response.Status}
+	}
 	if to, err := response.Location(); err == nil && response.StatusCode < http.StatusBadRequest {
 		refusal.Detail = fmt.Sprintf("the server redirects to %s (%s); correct Client.URL", to.Redacted(), response.Status)
 	}

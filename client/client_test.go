@@ -115,3 +115,25 @@ func TestOnServer(t *testing.T) {
 		t.Fatal(first, again, err)
 	}
 }
+
+func TestWaitRunOutlastsAnOutage(t *testing.T) {
+	statuses := []int{http.StatusOK, http.StatusBadGateway, http.StatusNotFound, http.StatusInternalServerError}
+	var tries atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if try := int(tries.Add(1)); try <= len(statuses) {
+			w.WriteHeader(statuses[try-1])
+			_, _ = io.WriteString(w, "{}")
+			return
+		}
+		_, _ = io.WriteString(w, `{"row":{"state":"succeeded"},"ledger":{"ended_at":"2027-01-04T10:00:00Z"}}`)
+	}))
+	defer server.Close()
+	belfry := &client.Client{URL: server.URL, RetryFor: time.Nanosecond}
+	if result, err := belfry.WaitRun(t.Context(), "id"); err != nil || result.Err() != nil {
+		t.Fatal(result, err)
+	}
+	tries.Store(1)
+	if _, err := belfry.WaitRun(t.Context(), "id"); !strings.Contains(fmt.Sprint(err), "a proxy in front of the server responded with 502") {
+		t.Fatal("a server that has never answered is not waited for:", err)
+	}
+}

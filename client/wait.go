@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -64,16 +66,24 @@ func (d *runDetail) result() Result {
 }
 
 // WaitRun waits until a run and its retries have ended, or ctx has. A failed run is no error of WaitRun: see Result.Err.
-// If the server does not learn of the run within a minute, the error has the status 404.
+// If the server does not learn of the run within a minute, the error has the status 404. Once the server has
+// answered, WaitRun outlasts outages of any length, unless RetryFor is negative.
 func (c *Client) WaitRun(ctx context.Context, id string) (Result, error) {
-	began := time.Now()
+	reached, unknownSince := false, time.Now()
 	for pause := firstPoll; ; pause = min(2*pause, lastPoll) {
 		var detail runDetail
+		asked := time.Now()
 		err := c.do(ctx, "/runs/"+url.PathEscape(id), "", nil, &detail)
-		mayStillCome := isNotFound(err) && time.Since(began) < unknownFor
-		if err != nil && !mayStillCome {
+		waitsOut := reached && c.RetryFor >= 0 && isOutage(err)
+		switch {
+		case err == nil, waitsOut:
+			unknownSince = time.Now()
+		case !isNotFound(err), asked.Sub(unknownSince) >= unknownFor:
 			return Result{}, err
+		default:
+			unknownSince = unknownSince.Add(time.Since(asked)) // the time of retries during a restart does not count
 		}
+		reached = true
 		if !detail.Ledger.EndedAt.IsZero() {
 			return detail.result(), nil
 		}
@@ -88,4 +98,15 @@ func (c *Client) WaitRun(ctx context.Context, id string) (Result, error) {
 func isNotFound(err error) bool {
 	var refusal *Error
 	return errors.As(err, &refusal) && refusal.Status == http.StatusNotFound
+}
+
+// isOutage reports whether an error can end by itself. Some proxies answer 404 while a server is down.
+func isOutage(err error) bool {
+	var refusal *Error
+	if !errors.As(err, &refusal) {
+		return err != nil
+	}
+	const statusClientGone = 499 // a server answers so while it shuts down
+	noRoute := refusal.Status == http.StatusNotFound && strings.HasPrefix(refusal.Detail, byProxy)
+	return noRoute || refusal.Status >= statusClientGone || slices.Contains([]int{http.StatusRequestTimeout, http.StatusTooManyRequests}, refusal.Status)
 }

@@ -14,9 +14,8 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/jsonlimit"
@@ -77,6 +76,7 @@ type Client struct {
 	allJobs *http.Client
 
 	expiryNoted sync.Once
+	reached     atomic.Bool // a request has succeeded
 }
 
 // New returns a client, or an error if the options are invalid.
@@ -125,52 +125,6 @@ func (c *Client) Close() {
 	c.allJobs.CloseIdleConnections()
 }
 
-// ProblemError is a problem document (RFC 9457) from the server.
-type ProblemError struct {
-	Title  string `json:"title"`
-	Status int    `json:"status"`
-	Detail string `json:"detail"`
-	Errors []struct {
-		Message  string         `json:"message"`
-		Location string         `json:"location"`
-		Value    jsontext.Value `json:"value"`
-	} `json:"errors"`
-
-	// These are from the header of the response.
-	etag       string
-	retryAfter time.Duration
-}
-
-// Error implements error.
-func (p *ProblemError) Error() string {
-	text := p.Detail
-	for _, e := range p.Errors {
-		if e.Location == "body" { // about no single field
-			text += "\n" + e.Message
-			continue
-		}
-		text += "\n" + strings.TrimPrefix(strings.TrimPrefix(e.Location, "body."), "query.") + ": " + e.Message
-	}
-	if text == "" {
-		text = p.Title
-	}
-	if p.Status == http.StatusUnprocessableEntity { // the mistake is the user's, and reads as it does without a server
-		return strings.TrimPrefix(text, "the request is not valid\n")
-	}
-	return "server: " + text
-}
-
-// UnreachableError means that the server did not respond.
-type UnreachableError struct{ Cause error }
-
-// Error implements error.
-func (e *UnreachableError) Error() string {
-	return "the server cannot be reached: " + e.Cause.Error()
-}
-
-// Unwrap returns the cause.
-func (e *UnreachableError) Unwrap() error { return e.Cause }
-
 // get sends a GET request and decodes the response.
 func (c *Client) get(ctx context.Context, path string, query url.Values, into any) error {
 	if len(query) > 0 {
@@ -182,6 +136,34 @@ func (c *Client) get(ctx context.Context, path string, query url.Values, into an
 // do sends a request with optional headers and body, and decodes the response unless
 // into is nil.
 func (c *Client) do(ctx context.Context, method, path string, header http.Header, body, into any) error {
+	err := c.doOnce(ctx, method, path, header, body, into)
+	if method != http.MethodGet && !isDryRun(path, body) {
+		return ifUnconfirmed(err, path)
+	}
+	var down outage
+	for c.waitsOut(ctx, err) {
+		if err := down.wait(ctx, err); err != nil {
+			return err
+		}
+		err = c.doOnce(ctx, method, path, header, body, into)
+	}
+	return err
+}
+
+// isDryRun reports whether a POST changes nothing.
+func isDryRun(path string, body any) bool {
+	switch b := body.(type) {
+	case setBody:
+		return b.DryRun || path == "/plan"
+	case chainBody:
+		return b.DryRun
+	case admin.BackfillOptions:
+		return b.DryRun
+	}
+	return strings.HasSuffix(path, "dry_run=true")
+}
+
+func (c *Client) doOnce(ctx context.Context, method, path string, header http.Header, body, into any) error {
 	answer, err := c.sendPatiently(ctx, method, path, header, body)
 	if err != nil {
 		return err
@@ -197,7 +179,11 @@ func (c *Client) do(ctx context.Context, method, path string, header http.Header
 	if into == nil {
 		return nil
 	}
-	if err := topic.UnmarshalRead(&chunks, into); err != nil {
+	err = topic.UnmarshalRead(&chunks, into)
+	if errors.Is(err, io.ErrUnexpectedEOF) { // a proxy has ended the response
+		return &UnreachableError{err}
+	}
+	if err != nil {
 		return fmt.Errorf("reading the response of %s: %w", c.o.URL, err)
 	}
 	return nil
@@ -272,27 +258,18 @@ func (c *Client) send(via *http.Client, r *http.Request) (*http.Response, error)
 		c.expiryNoted.Do(func() { c.o.OnTokenExpiry(at) })
 	}
 	if answer.StatusCode >= 200 && answer.StatusCode < 300 {
+		c.reached.Store(true)
 		return answer, nil
 	}
 	defer func() { _ = answer.Body.Close() }() // as above
 	chunks, _ := jsonlimit.Read(answer.Body, jsonlimit.Limits{Bytes: maxProblem, ItemBytes: maxProblem, Items: maxDetails, Values: maxValues})
 	p := &ProblemError{etag: answer.Header.Get("ETag")}
 	p.retryAfter, _ = time.ParseDuration(answer.Header.Get("Retry-After") + "s") // zero if there is none
-	if err := topic.Unmarshal(bytes.Join(chunks, nil), p); err != nil || p.Status == 0 {
-		p = &ProblemError{Status: answer.StatusCode, Title: answer.Status, Detail: c.o.URL + " responded with " + answer.Status + notBelfry}
+	err = topic.Unmarshal(bytes.Join(chunks, nil), p)
+	if err != nil || p.Status == 0 || p.Title+p.Detail == "" {
+		return nil, c.proxyError(answer, p.retryAfter)
 	}
-	return nil, p
-}
-
-// notBelfry ends the error about a response that is no problem document.
-const notBelfry = "; is it a Belfry server?"
-
-// ifMissing returns missing if Belfry responded with 404, and otherwise err.
-func ifMissing(err, missing error) error {
-	if p, ok := errors.AsType[*ProblemError](err); ok && p.Status == http.StatusNotFound && !strings.HasSuffix(p.Detail, notBelfry) {
-		return missing
-	}
-	return err
+	return nil, ifUnknownRoute(p, r)
 }
 
 // listsAllJobs reports whether the response of a route can have a row for each job.

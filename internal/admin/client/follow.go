@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/jsonlimit"
@@ -23,9 +22,9 @@ const (
 	// chunk of output in base64. maxLineValues is the number of its values.
 	maxLine       = 1 << 20
 	maxLineValues = 50_000
-	// followTries is how many times in a row a stream can be interrupted.
-	followTries = 10
-	followPause = time.Second
+	// unknownTries is how often in a row a run may be unknown after an interruption. The server
+	// may have lost its history, and waits 10 s for the run each time.
+	unknownTries = 60
 )
 
 // Output implements admin.Inspector.
@@ -69,26 +68,25 @@ func decodeLine(line []byte, into any) error {
 	return topic.Unmarshal(line, into)
 }
 
-// Follow implements admin.Inspector.
+// Follow implements admin.Inspector. It reconnects for as long as the run lasts.
 func (c *Client) Follow(ctx context.Context, ref admin.RunRef, attempt int, each func(run.Output) error) (ledger.Run, error) {
 	f := &following{c: c, id: ref.ID, attempt: attempt, each: each}
-	for broke := 0; ; broke++ {
-		before := f.last
+	for interrupted := false; ; interrupted = true {
 		err := f.once(ctx)
+		p, refused := errors.AsType[*ProblemError](err)
+		unknown := refused && p.Status == http.StatusNotFound
 		switch {
 		case f.end != nil:
 			return *f.end, nil
-		case err != nil && !errors.As(err, new(*UnreachableError)):
+		case err == nil: // a proxy has ended the response, or the server has stopped
+			err = &UnreachableError{io.ErrUnexpectedEOF}
+		case unknown && interrupted && f.unknown < unknownTries:
+			f.unknown++
+		case !isOutage(err), !c.reached.Load():
 			return ledger.Run{}, err
-		case f.last != before:
-			broke = 0
-		case broke == followTries:
-			return ledger.Run{}, fmt.Errorf("following run %s: the connection was lost %d times: %w", ref.ID, broke, errors.Join(err, io.ErrUnexpectedEOF))
 		}
-		select {
-		case <-ctx.Done():
-			return ledger.Run{}, ctx.Err()
-		case <-time.After(followPause):
+		if err := f.down.wait(ctx, err); err != nil {
+			return ledger.Run{}, err
 		}
 	}
 }
@@ -102,6 +100,10 @@ type following struct {
 
 	last string // ID of the last event received
 	end  *ledger.Run
+
+	// These count the failures since a stream was last open.
+	down    outage
+	unknown int
 }
 
 // once reads a stream until it is interrupted or the run has ended.
@@ -120,6 +122,7 @@ func (f *following) once(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = answer.Body.Close() }() // the stream has ended or is no longer needed
+	f.down, f.unknown = outage{}, 0
 	lines := bufio.NewScanner(answer.Body)
 	lines.Buffer(nil, maxLine)
 	id, kind, data := "", "", ""

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 )
@@ -11,7 +10,7 @@ import (
 func (c *Client) Status(ctx context.Context) (admin.Status, error) {
 	var s admin.Status
 	err := c.get(ctx, "/status", nil, &s)
-	return s, ifMissing(err, errors.New("the server is too old to report its status; upgrade it, or leave out --server"))
+	return s, err
 }
 
 // JobStatus implements admin.Inspector.

@@ -48,7 +48,7 @@ func precondition(seen string) http.Header {
 // ifStale returns an *admin.VersionError if the precondition failed, and otherwise err.
 func ifStale(err error, name, seen string) error {
 	if p, ok := errors.AsType[*ProblemError](err); ok && p.Status == http.StatusPreconditionFailed {
-		return &admin.VersionError{Job: name, Seen: seen, Current: strings.Trim(p.etag, `"`), By: "somebody"}
+		return &admin.VersionError{Job: name, Seen: seen, Current: strings.Trim(strings.TrimPrefix(p.etag, "W/"), `"`), By: "somebody"}
 	}
 	return err
 }
@@ -172,11 +172,7 @@ func (c *Client) RotateToken(ctx context.Context, id string, r admin.Rotation) (
 		Grace  string    `json:"grace"`
 		EndsAt time.Time `json:"ends_at,omitzero"`
 	}{r.Grace.String(), r.EndsAt}, &rotated)
-	missing := &access.NoTokenError{ID: id}
-	if err != nil && strings.HasSuffix(err.Error(), missing.Error()) { // a server of an earlier release answers 404 too
-		return rotated, missing
-	}
-	return rotated, err
+	return rotated, ifMissing(err, &access.NoTokenError{ID: id})
 }
 
 // RevokeToken implements admin.Writer.

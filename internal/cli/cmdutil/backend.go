@@ -77,6 +77,11 @@ func (c *BackendFlags) OpenWith(ctx context.Context, s *Session, connect func(co
 	return server, nil
 }
 
+// Following returns the context for following runs, with which reads outlast a restart of the server.
+func Following(ctx context.Context, s *Session) context.Context {
+	return client.Following(ctx, func(err error) { s.Note("reconnecting, because %s", render.OneLine(err.Error())) })
+}
+
 // Installation names the Belfry that open connects to.
 func (c *BackendFlags) Installation() string {
 	if u, err := url.Parse(c.Server); err == nil && c.Server != "" {

@@ -73,6 +73,7 @@ type chainWatcher struct {
 // watchChain shows the steps of a chain until it is over, and returns its result as an error.
 func watchChain(ctx context.Context, from admin.Backend, id string, out outputPrinter) error {
 	w, s := chainWatcher{from, out, map[run.ID]bool{}}, out.s
+	ctx = cmdutil.Following(ctx, s)
 	defer func() {
 		if ctx.Err() != nil {
 			s.Note(`the chain is still running. Follow it with "belfry chain %.8[1]s --follow", or stop it with "belfry cancel %.8[1]s"`, id)

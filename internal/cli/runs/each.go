@@ -113,6 +113,7 @@ func (p *outputPrinter) showHosts(ctx context.Context, from admin.Inspector, r a
 
 // follow prints the output of a run or of its children until it has ended, and returns it.
 func (p *outputPrinter) follow(ctx context.Context, from admin.Inspector, ref admin.RunRef, attempt int) (ledger.Run, error) {
+	ctx = cmdutil.Following(ctx, p.s)
 	j, _ := from.Job(ctx, ref.Job) // the run of a deleted job can be followed too
 	for j.Job.Each != "" {
 		r, err := from.Run(ctx, string(ref.ID))

@@ -1,0 +1,147 @@
+package client
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// ProblemError is a problem document (RFC 9457) from the server.
+type ProblemError struct {
+	Title  string `json:"title"`
+	Status int    `json:"status"`
+	Detail string `json:"detail"`
+	Errors []struct {
+		Message  string         `json:"message"`
+		Location string         `json:"location"`
+		Value    jsontext.Value `json:"value"`
+	} `json:"errors"`
+
+	// These are from the header of the response.
+	etag       string
+	retryAfter time.Duration
+	// fromProxy says that the response was no problem document, and so did not come from Belfry.
+	fromProxy bool
+}
+
+// Error implements error.
+func (p *ProblemError) Error() string {
+	text := p.Detail
+	for _, e := range p.Errors {
+		if e.Location == "body" { // about no single field
+			text += "\n" + e.Message
+			continue
+		}
+		text += "\n" + strings.TrimPrefix(strings.TrimPrefix(e.Location, "body."), "query.") + ": " + e.Message
+	}
+	if text == "" {
+		text = p.Title
+	}
+	if p.fromProxy {
+		return text
+	}
+	if p.Status == http.StatusUnprocessableEntity { // the mistake is the user's, and reads as it does without a server
+		return strings.TrimPrefix(text, "the request is not valid\n")
+	}
+	return "server: " + text
+}
+
+// UnreachableError means that the server did not respond.
+type UnreachableError struct{ Cause error }
+
+// Error implements error.
+func (e *UnreachableError) Error() string {
+	return "the server cannot be reached: " + e.Cause.Error()
+}
+
+// Unwrap returns the cause.
+func (e *UnreachableError) Unwrap() error { return e.Cause }
+
+// RouteError means that a request did not reach an operation of the API. It says nothing about
+// whether the job or the run of the request exists.
+type RouteError struct {
+	text      string
+	fromProxy bool
+}
+
+// Error implements error.
+func (e *RouteError) Error() string { return e.text }
+
+// notBelfry ends the error about a response that Belfry would not send.
+const notBelfry = "; is it a Belfry server?"
+
+// proxyError returns the error for a response that is no problem document.
+func (c *Client) proxyError(answer *http.Response, retryAfter time.Duration) error {
+	proxy := "the proxy at " + c.o.URL
+	if product, _, _ := strings.Cut(answer.Header.Get("Server"), " "); product != "" {
+		proxy += fmt.Sprintf(" (%.40s)", product)
+	}
+	text := proxy + " responded with " + answer.Status
+	switch status := answer.StatusCode; {
+	case status == http.StatusRequestEntityTooLarge:
+		text += ". Raise its limit for request bodies (client_max_body_size in nginx)"
+	case status == http.StatusGatewayTimeout:
+		text += ". The server is down, or needs longer than the proxy waits (proxy_read_timeout in nginx)"
+	case status == http.StatusBadGateway, status == http.StatusServiceUnavailable:
+		text += ". The server behind it may be down or restarting"
+	case status == http.StatusUnauthorized, status == http.StatusForbidden:
+		text += ". It must pass requests for " + prefix + "/ on without a login of its own"
+	case status == http.StatusNotFound, status == http.StatusMethodNotAllowed:
+		return &RouteError{c.o.URL + " responded with " + answer.Status + notBelfry + " Check the URL, and the routes of a proxy in front of the server", true}
+	case status < http.StatusBadRequest:
+		text = c.o.URL + " responded with " + answer.Status + notBelfry + " Check the URL, and whether a proxy redirects to its own login or to https"
+	}
+	return &ProblemError{Status: answer.StatusCode, Title: answer.Status, Detail: text, retryAfter: retryAfter, fromProxy: true}
+}
+
+// ifUnknownRoute returns a *RouteError if the server has no operation for the request, and otherwise p.
+// It goes by the text, which all releases have in common.
+func ifUnknownRoute(p *ProblemError, r *http.Request) error {
+	path := r.URL.EscapedPath()
+	unknown := strings.HasPrefix(p.Detail, "there is no resource at ") || p.Status == http.StatusMethodNotAllowed
+	emptyName := strings.HasSuffix(path, "/") || strings.Contains(path, "//")
+	switch {
+	case !unknown, emptyName:
+		return p
+	case strings.Contains(path, "%2F") && strings.Contains(p.Detail, "as %2F"): // the server saw plain slashes
+		return &RouteError{text: fmt.Sprintf("the server does not know the route %s %s. A proxy has probably decoded %%2F in it, "+
+			"as nginx does if proxy_pass has a path (docs/operating/server.md). Otherwise, the server is too old", r.Method, path)}
+	}
+	return &RouteError{text: fmt.Sprintf("the server is too old for this command: it does not know the route %s %s. Upgrade the server", r.Method, path)}
+}
+
+// ifMissing returns missing if an operation responded with 404, and otherwise err.
+func ifMissing(err, missing error) error {
+	if p, ok := errors.AsType[*ProblemError](err); ok && p.Status == http.StatusNotFound {
+		return missing
+	}
+	return err
+}
+
+// ifUnconfirmed adds to the error of a change that the server may have made it anyway, if that is so.
+func ifUnconfirmed(err error, path string) error {
+	p, answered := errors.AsType[*ProblemError](err)
+	gaveUp := answered && p.fromProxy && p.Status >= http.StatusInternalServerError
+	cutOff := errors.As(err, new(*UnreachableError)) && !neverSent(err)
+	if !gaveUp && !cutOff {
+		return err
+	}
+	check := "belfry audit"
+	if strings.HasSuffix(path, "/timers") { // the audit log does not have them
+		check = "belfry timer list JOB"
+	}
+	return fmt.Errorf("%w\nThe change may have been made, or may still be in progress. Check with %q before you repeat it", err, check)
+}
+
+// neverSent reports whether a request failed before the client had a connection.
+func neverSent(err error) bool {
+	failed, ok := errors.AsType[*net.OpError](err)
+	notConnected := ok && (failed.Op == "dial" || failed.Op == "proxyconnect")
+	return notConnected || errors.As(err, new(*tls.CertificateVerificationError)) || errors.Is(err, http.ErrSchemeMismatch)
+}
