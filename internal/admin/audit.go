@@ -34,6 +34,10 @@ func AuditWords(r *audit.Record) string {
 		return "unmuted"
 	case audit.ClockAccept:
 		return "accepted the schedulers' time"
+	case audit.TargetTest:
+		return "sent a test notice to " + hostIn(r.After)
+	case audit.ChangeFailed:
+		return "could not store the previous change"
 	case audit.WorkerDrain:
 		return "drained worker " + hostIn(r.After)
 	case audit.WorkerUndrain:

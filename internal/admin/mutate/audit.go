@@ -1,6 +1,7 @@
 package mutate
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -52,4 +53,26 @@ func auditFields(fields map[string]any) (jsontext.Value, error) {
 		return nil, nil
 	}
 	return topic.Marshal(fields)
+}
+
+// auditFailure follows each audit record with one which says that Kafka has not confirmed its
+// change. It tries only briefly, because Kafka has just failed, and the caller reports that.
+func (s *Mutator) auditFailure(ctx context.Context, notes []*kgo.Record) {
+	const wait = time.Second
+	var failures []*kgo.Record
+	for _, note := range notes {
+		var r audit.Record
+		if topic.Unmarshal(note.Value, &r) != nil { // auditRecord has encoded it
+			continue
+		}
+		fields, errFields := auditFields(map[string]any{"id": r.ID, "action": r.Action})
+		who := access.Principal{Name: r.By, Role: r.Role, Via: r.Via, From: r.From}
+		failure, err := s.auditRecord(who, s.instant(), audit.Record{Action: audit.ChangeFailed, Job: r.Job, After: fields})
+		if err == nil && errFields == nil {
+			failures = append(failures, failure)
+		}
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait)
+	defer cancel()
+	_ = s.produce(ctx, s.writer, failures) // see above
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -39,6 +40,9 @@ func (s *writer) ChangeBackfill(ctx context.Context, name, backfill string, step
 	if err != nil {
 		return admin.Receipt{}, err
 	}
+	if err := s.mayChangeParts(ctx, name, backfill); err != nil {
+		return admin.Receipt{}, err
+	}
 	sent, err := s.send(ctx, q)
 	if err != nil {
 		return sent, err
@@ -47,7 +51,7 @@ func (s *writer) ChangeBackfill(ctx context.Context, name, backfill string, step
 	if errors.As(err, new(*admin.NoChainError)) {
 		return sent, nil
 	}
-	if id != backfill || !slices.ContainsFunc(parts, func(r run.Request) bool { return r.Job == name && r.ID == id }) {
+	if id != backfill || !startsWith(parts, name, id) {
 		return sent, err
 	}
 	for _, part := range slices.DeleteFunc(parts, func(r run.Request) bool { return r.Job == name || r.Type != run.RequestBackfill }) {
@@ -59,6 +63,33 @@ func (s *writer) ChangeBackfill(ctx context.Context, name, backfill string, step
 		}
 	}
 	return sent, nil
+}
+
+// mayChangeParts refuses the change of a backfill before its first part is sent, if a further
+// part is of a job that the principal can only read. That takes several grants.
+func (s *writer) mayChangeParts(ctx context.Context, name, backfill string) error {
+	if len(s.who.Grants) == 0 || !s.who.Scope.LimitsRights() {
+		return nil
+	}
+	id, parts, err := s.topics.ChainRequests(ctx, backfill)
+	if errors.As(err, new(*admin.NoChainError)) {
+		return nil
+	}
+	if id != backfill || !startsWith(parts, name, id) {
+		return err
+	}
+	for i := range parts {
+		_, err := s.allowed(ctx, parts[i].Job)
+		if parts[i].Type == run.RequestBackfill && errors.As(err, new(*access.DeniedError)) {
+			return err
+		}
+	}
+	return nil
+}
+
+// startsWith reports whether the chain with that ID is the one of the job's backfill.
+func startsWith(parts []run.Request, name, id string) bool {
+	return slices.ContainsFunc(parts, func(r run.Request) bool { return r.Job == name && r.ID == id })
 }
 
 func backfillStep(name, backfill string, step admin.BackfillStep) (draft, error) {

@@ -116,7 +116,7 @@ func (s *writer) inScope(changes []admin.Change) []admin.Change {
 
 // changes returns the jobs that the principal can see, and what a set would change. A dry
 // run says nothing about hidden jobs and values, because these could be guessed. Otherwise
-// hidden jobs count, so that the change is refused.
+// the principal must be allowed to write each job of the set, whether or not that differs.
 func (s *writer) changes(ctx context.Context, set admin.JobSet, dryRun bool) (map[string]topic.Job, []admin.Change, error) {
 	if err := s.who.May(access.Viewer); err != nil {
 		return nil, nil, err
@@ -127,6 +127,11 @@ func (s *writer) changes(ctx context.Context, set admin.JobSet, dryRun bool) (ma
 	have, err := s.topics.Definitions(ctx)
 	if err != nil {
 		return nil, nil, err
+	}
+	if !dryRun {
+		if err := s.mayWriteAll(have, set.Jobs); err != nil {
+			return nil, nil, err
+		}
 	}
 	visible := func(j *job.Job) bool { return s.who.Scope.Covers(j.Cluster, j.Labels) }
 	all := have
@@ -144,12 +149,25 @@ func (s *writer) changes(ctx context.Context, set admin.JobSet, dryRun bool) (ma
 	}
 	prune := FromPaths(set.Prune...)
 	changes := Changes(have, set.Jobs, func(j job.Job) bool { return visible(&j) && prune(j) })
-	for i := 0; i < len(changes) && !dryRun; i++ { // problems of needs would say something about a hidden job
-		if err := mayMake(s.who, &changes[i]); err != nil {
-			return nil, nil, err
+	return have, changes, refuseNeeds(all, changes, s.who)
+}
+
+// mayWriteAll checks the scope before anything is compared. Otherwise "unchanged", or a problem
+// with needs, would confirm a guess about a hidden job.
+func (s *writer) mayWriteAll(have map[string]topic.Job, want []job.Job) error {
+	if err := s.who.For(access.Editor).May(access.Editor); err != nil || !s.who.For(access.Editor).Scope.LimitsRights() {
+		return err
+	}
+	for i := range want {
+		c := admin.Change{Name: want[i].Name, Job: want[i]}
+		if stored, exists := have[c.Name]; exists {
+			c.Before = &stored.Job
+		}
+		if err := mayMake(s.who, &c); err != nil {
+			return err
 		}
 	}
-	return have, changes, refuseNeeds(all, changes, s.who)
+	return nil
 }
 
 // keepHidden gives a the values of was that viewers may not see.
@@ -182,7 +200,32 @@ func (s *Mutator) Write(ctx context.Context, who access.Principal, changes []adm
 		return err
 	}
 	s.reportProgress(len(changes), len(changes))
-	return s.write(ctx, records...)
+	return s.writeInParts(ctx, records)
+}
+
+// jobsPerWrite limits the jobs whose audit records are written before the jobs themselves.
+// If the process is killed in between, the audit log is wrong about no more than these.
+const jobsPerWrite = 1000
+
+// writeInParts writes the records of jobs, each of which is followed by its audit record.
+func (s *Mutator) writeInParts(ctx context.Context, records []*kgo.Record) error {
+	if len(records) <= 2*jobsPerWrite {
+		return s.write(ctx, records...)
+	}
+	ctx, done := admin.CompleteChange(ctx, completeWithin)
+	defer done()
+	stored := 0
+	for part := range slices.Chunk(records, 2*jobsPerWrite) {
+		err := s.write(ctx, part...)
+		if err != nil && stored > 0 {
+			return fmt.Errorf("at least %d of %d changes were made; apply again for the rest: %w", stored, len(records)/2, err)
+		}
+		if err != nil {
+			return err
+		}
+		stored += jobsPerWrite
+	}
+	return nil
 }
 
 func (s *Mutator) reportProgress(prepared, all int) {

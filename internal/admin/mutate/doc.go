@@ -3,7 +3,8 @@
 //
 // A writer belongs to a principal (As) and checks its role and scope, so callers
 // cannot forget to do so. Each change has an audit record, which is written
-// before the change or in the same transaction.
+// before the change or in the same transaction. A change that has begun to write is
+// completed although its caller has gone (admin.CompleteChange).
 //
 // PutJob and DeleteJob write a job and its audit record in a transaction. All
 // editors of a shard share a transactional ID, so a later editor fences an

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/acl"
@@ -44,6 +45,7 @@ func (s *Hosts) grant(ctx context.Context, h *host.Host, f *host.File, rights []
 	if h.Certificate != "" || h.External {
 		return nil
 	}
+	admin.BeginWriting(ctx)
 	err := s.acls.GrantSafely(ctx, "User:"+h.User, rights, acl.GrantOptions{Connection: s.writer.topics.Kafka, Warn: s.warn})
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return fmt.Errorf("this Kafka has no authorizer, so a host could neither be limited nor removed; turn on SASL and ACLs (docs/operating/kafka.md), "+
@@ -88,6 +90,7 @@ func (s *Hosts) revokeFile(ctx context.Context, h *host.Host) error {
 	if h.Certificate != "" {
 		return nil
 	}
+	admin.BeginWriting(ctx)
 	rights, err := acl.HostRights(s.writer.topics.Names, h)
 	if !h.External {
 		err = s.acls.DeleteUser(ctx, h.Mechanism, h.User)

@@ -185,6 +185,9 @@ func (s *writer) allowed(ctx context.Context, name string) (job.Job, error) {
 	return j.Job, nil
 }
 
+// completeWithin is how long a write goes on after Ctrl-C or the shutdown of a role. A server gives its requests longer.
+const completeWithin = 5 * time.Second
+
 // write writes records and returns when all are acknowledged. Records of the
 // same partition stay in order. Audit records are written first. If that fails,
 // write does not make the change.
@@ -198,12 +201,20 @@ func (s *Mutator) write(ctx context.Context, records ...*kgo.Record) error {
 	ofAudit := func(r *kgo.Record) bool { return r.Topic == s.topics.Names.Audit() }
 	notes := slices.DeleteFunc(slices.Clone(records), func(r *kgo.Record) bool { return !ofAudit(r) })
 	changes := slices.DeleteFunc(records, ofAudit)
-	for _, part := range [][]*kgo.Record{notes, changes} {
-		if err := s.produce(ctx, s.writer, part); err != nil {
-			return err
-		}
-		s.onWritten(ctx, part)
+	if len(notes) > 0 {
+		var done func()
+		ctx, done = admin.CompleteChange(ctx, completeWithin)
+		defer done()
 	}
+	if err := s.produce(ctx, s.writer, notes); err != nil {
+		return err
+	}
+	s.onWritten(ctx, notes)
+	if err := s.produce(ctx, s.writer, changes); err != nil {
+		s.auditFailure(ctx, notes)
+		return err
+	}
+	s.onWritten(ctx, changes)
 	return nil
 }
 

@@ -16,6 +16,9 @@ func (s *Mutator) produce(ctx context.Context, with topicadmin.Producer, records
 	if err := s.refuseIfMoved(ctx, records); err != nil {
 		return err
 	}
+	if len(records) > 0 {
+		admin.BeginWriting(ctx)
+	}
 	failed, err := topicadmin.NewAdmin(s.topics.Client, s.topics.Names).Produce(ctx, with, records, s.onStall)
 	if failed != nil {
 		return unwritten(failed, err)

@@ -39,8 +39,8 @@ func (s *writer) PutJob(ctx context.Context, j job.Job, seen string) (admin.Put,
 	if problems := j.Validate(); len(problems) > 0 {
 		return admin.Put{}, &admin.InvalidError{Job: j.Name, Problems: problems}
 	}
-	if !s.who.Scope.CoversCluster(j.Cluster) { // before its topics are created
-		return admin.Put{}, &access.DeniedError{Principal: s.who, Needed: access.Editor, Job: j.Name}
+	if err := s.who.MayWith(access.Editor, j.Name, j.Cluster, j.Labels); err != nil { // before its topics are created
+		return admin.Put{}, err
 	}
 	if err := s.ensureTopics(ctx, s.who, []string{j.Cluster}); err != nil {
 		return admin.Put{}, err

@@ -143,8 +143,11 @@ func (s *Mutator) writeTimers(ctx context.Context, requests []run.TimerRequest) 
 func (s *writer) checkTimers(ctx context.Context, find func(context.Context, string) (topic.Job, error), name string, requests []run.TimerRequest) (*job.Job, error) {
 	found, err := s.find(ctx, find, name)
 	j := &found.Job
-	if err != nil || !s.who.Scope.Covers(j.Cluster, j.Labels) {
-		return nil, cmp.Or[error](err, &admin.NoJobError{Job: name})
+	if err != nil {
+		return nil, err
+	}
+	if !s.who.Scope.Covers(j.Cluster, j.Labels) {
+		return nil, outOfScope(s.who, access.Operator, j)
 	}
 	for i, r := range requests {
 		if r.Job = name; r.Type == run.TimerSet && j.Timers == nil {

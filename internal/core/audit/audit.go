@@ -45,6 +45,10 @@ const (
 	WorkerDrain   Action = "worker.drain"
 	WorkerUndrain Action = "worker.undrain"
 	ClockAccept   Action = "clock.accept"
+	TargetTest    Action = "target.test"
+
+	// ChangeFailed follows a record whose change Kafka has not confirmed. After has that record's ID and action.
+	ChangeFailed Action = "change.failed"
 
 	// RunDeleteOutput is more than a note: readers hide the output because of this record.
 	RunDeleteOutput Action = "run.delete_output"

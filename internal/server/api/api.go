@@ -308,6 +308,10 @@ func (s *server) known() http.Handler {
 			write(w, huma.Error422UnprocessableEntity("a path cannot carry the key /; use POST or GET on the job's timers"))
 			return
 		}
+		if hasSlashAroundTimers(r) {
+			write(w, huma.Error422UnprocessableEntity("write each / in a job's name and in a timer's key as %2F, and check that no proxy decodes it"))
+			return
+		}
 		var allowed []string
 		for _, m := range methods() {
 			probe := &http.Request{Method: m, URL: r.URL, Host: r.Host}
@@ -325,6 +329,14 @@ func (s *server) known() http.Handler {
 	})
 }
 
+// hasSlashAroundTimers reports whether a request without a route is about a timer whose key or job has a plain
+// slash, as after a proxy has decoded the path. An application would take 404 for "there is no such timer".
+func hasSlashAroundTimers(r *http.Request) bool {
+	rest, aboutJob := strings.CutPrefix(r.URL.EscapedPath(), Prefix+"/jobs/")
+	name, key, aboutTimer := strings.Cut(rest, "/timers/")
+	return aboutJob && aboutTimer && strings.Contains(name+key, "/")
+}
+
 // slashHint returns the end of a message with the path that a request probably means, if it has a
 // job's name with plain slashes. The server does not follow that guess, because /jobs/a/next can be
 // the job a/next or the next due times of a.
@@ -338,7 +350,7 @@ func (s *server) slashHint(r *http.Request) string {
 	for n := max(2, len(segments)-mostAfterName); n <= len(segments); n++ {
 		meant := strings.Join(slices.Concat([]string{jobs + strings.Join(segments[:n], "%2F")}, segments[n:]), "/")
 		if _, pattern := s.mux.Handler(&http.Request{Method: r.Method, URL: &url.URL{Path: r.URL.Path, RawPath: meant}}); pattern != "" {
-			return "; write each / in a job's name as %2F: " + s.BasePath + meant
+			return "; check that no proxy decodes the path, and write each / in a job's name as %2F: " + s.BasePath + meant
 		}
 	}
 	return ""

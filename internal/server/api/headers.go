@@ -44,11 +44,7 @@ func undeclared(op *huma.Operation, method, name string) bool {
 func (c conditions) check(what string, modified time.Time, tags ...string) error {
 	matches := func(name string) bool {
 		return slices.ContainsFunc(strings.Split(c[name], ","), func(tag string) bool {
-			tag = strings.TrimSpace(tag)
-			if name == ifNoneMatch { // it compares weakly
-				tag = strings.TrimPrefix(tag, "W/")
-			}
-			return slices.Contains(tags, tag)
+			return slices.Contains(tags, strings.TrimPrefix(strings.TrimSpace(tag), "W/")) // as in chooseTag
 		})
 	}
 	var failed string
@@ -83,6 +79,11 @@ func (s *server) checkHeaders(o *operation, op *huma.Operation, w http.ResponseW
 		return emptyLimit("header." + ifMatch)
 	}
 	c := conditionsOf(op, r.Method, r.Header.Get)
+	if len(c) > 0 {
+		if err := s.checkGrants(r.Context(), o.role, r.PathValue("job")); err != nil {
+			return err
+		}
+	}
 	switch name, key := r.PathValue("job"), r.PathValue("key"); {
 	case len(c) == 0, o.timers && key == "": // changeTimers checks each key of a batch
 		return nil
@@ -101,6 +102,21 @@ func (s *server) checkHeaders(o *operation, op *huma.Operation, w http.ResponseW
 		}
 	}
 	return conditions{ifMatch: c[ifMatch]}.check("an operation without an ETag", time.Time{}, "*")
+}
+
+// checkGrants refuses a principal who only has the role for other jobs, before conditions are compared.
+// With a single grant, such a job is hidden anyway.
+func (s *server) checkGrants(ctx context.Context, role access.Role, name string) error {
+	who := access.Of(ctx)
+	if len(who.Grants) == 0 || name == "" {
+		return nil
+	}
+	stored, err := s.Kafka.Job(ctx, name)
+	j := &stored.Job
+	if visible := err == nil && who.Scope.Covers(j.Cluster, j.Labels); visible {
+		return who.MayWith(role, name, j.Cluster, j.Labels)
+	}
+	return nil // the operation reports it
 }
 
 // checkNumberHeaders refuses an empty header that the document declares as an integer. huma takes it for a missing one.

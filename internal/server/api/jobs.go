@@ -225,12 +225,16 @@ func (s *server) deleteJob(ctx context.Context, who access.Principal, in *delete
 }
 
 // chooseTag returns the ETag of a list that the job has now, or else the first. The edit checks it again.
+// A proxy that compresses responses marks their ETags as weak, but they still name one version.
 func (s *server) chooseTag(ctx context.Context, name, list string) string {
+	list = strings.ReplaceAll(list, `W/"`, `"`)
 	tags := strings.Split(strings.ReplaceAll(list, " ", ""), ",")
 	if len(tags) == 1 {
 		return list
 	}
-	if stored, err := s.Kafka.Job(ctx, name); err == nil && slices.Contains(tags, quoted(stored.Job.Digest())) {
+	stored, err := s.Kafka.Job(ctx, name)
+	inScope := err == nil && access.Of(ctx).Scope.Covers(stored.Job.Cluster, stored.Job.Labels) // or the refusal would confirm a version
+	if inScope && slices.Contains(tags, quoted(stored.Job.Digest())) {
 		return quoted(stored.Job.Digest())
 	}
 	return tags[0]

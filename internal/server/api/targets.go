@@ -7,6 +7,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/belfry-cron/belfry/internal/admin/mutate"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/server/notify"
 )
@@ -37,11 +38,18 @@ func (s *server) targets() {
 	route(s, operation{
 		id: "test-target", method: http.MethodPost, path: "/targets/{target}/test", tag: tag, role: access.Operator, status: http.StatusNoContent,
 		summary: "Send a test notice to a target", errors: []int{http.StatusNotFound, http.StatusBadGateway},
-	}, func(ctx context.Context, _ access.Principal, in *targetInput) (*struct{}, error) {
+	}, func(ctx context.Context, who access.Principal, in *targetInput) (*struct{}, error) {
 		if s.Notices == nil {
 			return nil, huma.Error404NotFound("this server sends no notices, because it was started without --notices")
 		}
-		err := s.Notices.Test(ctx, in.Target)
+		var errAudit error
+		err := s.Notices.AuditedTest(ctx, in.Target, func() error {
+			errAudit = mutate.AuditTestNotice(ctx, s.Kafka, who, in.Target)
+			return errAudit
+		})
+		if errAudit != nil {
+			return nil, errAudit
+		}
 		if errors.As(err, new(*notify.NoTargetError)) {
 			return nil, huma.Error404NotFound(err.Error())
 		}

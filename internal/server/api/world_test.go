@@ -25,6 +25,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/server/api"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/ingest"
+	"github.com/belfry-cron/belfry/internal/server/notify"
 	"github.com/belfry-cron/belfry/internal/server/web"
 )
 
@@ -47,7 +48,9 @@ const whoHeader = "Test-Who"
 
 func newWorld(t *testing.T) *world { return newWorldAt(t, time.Now) }
 
-func newWorldAt(t *testing.T, now func() time.Time) *world {
+func newWorldAt(t *testing.T, now func() time.Time) *world { return newWorldWith(t, now, nil) }
+
+func newWorldWith(t *testing.T, now func() time.Time, notices *notify.Service) *world {
 	t.Helper()
 	broker, err := kfake.NewCluster(kfake.NumBrokers(1))
 	require.NoError(t, err)
@@ -77,11 +80,11 @@ func newWorldAt(t *testing.T, now func() time.Time) *world {
 		_, err := brokers.EnsureTopics(ctx, clusters, 0, topicadmin.EnsureOptions{})
 		return err
 	}})
-	w.pages, err = web.New(web.Options{Reader: db, History: db, Ingester: follower, Topics: w.topics, Writer: mutator.As, Now: now})
+	w.pages, err = web.New(web.Options{Reader: db, History: db, Ingester: follower, Topics: w.topics, Writer: mutator.As, Now: now, Notices: notices})
 	require.NoError(t, err)
 	w.api, err = api.New(api.Options{
 		Reader: db, Kafka: w.topics, Client: w.topics.Client, History: db, Ingester: follower, Shards: w.topics.Shards, Version: "test", Log: log,
-		Writer: mutator.As, Now: now,
+		Writer: mutator.As, Now: now, Notices: notices,
 	})
 	require.NoError(t, err)
 	mux := http.NewServeMux()

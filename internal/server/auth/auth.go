@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -85,6 +86,9 @@ const DefaultRate, burstSeconds = 50, 4
 
 // recheckEvery is how often the credentials of an open request are checked again.
 const recheckEvery = 15 * time.Second
+
+// completeWithin is how long a change that has begun to write goes on after its client has gone.
+const completeWithin = 15 * time.Minute
 
 // Logins says which logins the login page should offer.
 type Logins struct {
@@ -225,11 +229,13 @@ func (g *Authenticator) authenticate(w http.ResponseWriter, r *http.Request, fro
 	slot := &streamSlot{streams: &g.streams, name: p.Name}
 	defer slot.release()
 	ctx := context.WithValue(access.With(r.Context(), p), streamSlotKey{}, slot)
-	if r.Method == http.MethodGet { // a change that has begun is completed
-		var done func()
+	var done func()
+	if r.Method == http.MethodGet {
 		ctx, done = g.watchCredentials(ctx, r, from)
-		defer done()
+	} else {
+		ctx, done = admin.CompleteChange(ctx, completeWithin)
 	}
+	defer done()
 	next.ServeHTTP(w, r.WithContext(ctx))
 }
 

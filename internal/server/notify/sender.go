@@ -13,14 +13,12 @@ import (
 	"net/mail"
 	"net/url"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/egress"
-	"github.com/belfry-cron/belfry/internal/core/text/redact"
 )
 
 // maxResponse is the maximum size of a response that is read, and maxQuoted of
@@ -154,10 +152,12 @@ func (s sender) send(ctx context.Context, t *Target, header http.Header, body []
 		Timeout: s.timeout, Transport: transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
-	secrets := t.secrets(s.proxy)
 	response, err := client.Do(req)
+	if blocked, ok := errors.AsType[notPublicError](err); ok {
+		return &sendError{message: blocked.Error()}
+	}
 	if err != nil {
-		return &sendError{message: secrets.Mask(redactURL(err))} // the error about a malformed response quotes it
+		return &sendError{message: t.mask(redactURL(err), s.proxy)} // the error about a malformed response quotes it
 	}
 	defer func() { _ = response.Body.Close() }()
 	// An http:// request has no CONNECT that the proxy could refuse.
@@ -165,20 +165,9 @@ func (s sender) send(ctx context.Context, t *Target, header http.Header, body []
 		return &sendError{message: egress.ProxyRefusal(response.StatusCode).Error()}
 	}
 	text, _ := io.ReadAll(io.LimitReader(response.Body, maxResponse))
-	response.Status = secrets.Mask(response.Status)
-	return checkResponse(response, []byte(secrets.Mask(string(text))))
-}
-
-// secrets returns what a target's answer must not pass on. The addresses of chats hold tokens, and
-// the error page of a proxy may quote the request with the proxy's login.
-func (t *Target) secrets(proxy egress.Proxy) *redact.Secrets {
-	const shortestToken = 16
-	parts := strings.Split(t.URL.Path, "/")
-	for _, values := range t.URL.Query() {
-		parts = append(parts, values...)
-	}
-	parts = slices.DeleteFunc(parts, func(part string) bool { return len(part) < shortestToken })
-	return redact.New(slices.Concat(parts, t.custom.secrets, proxy.Secrets(), []string{string(t.Secret), t.URL.RawQuery})...)
+	code, reason, _ := strings.Cut(response.Status, " ")
+	response.Status = strings.TrimSpace(code + " " + t.mask(reason, s.proxy))
+	return checkResponse(response, []byte(t.mask(string(text), s.proxy)))
 }
 
 // redactURL removes the address from an error, because it can be secret.

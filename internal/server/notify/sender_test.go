@@ -75,7 +75,7 @@ func TestRefusalWithRetryAfterPasses(t *testing.T) {
 		w.Header().Set("Retry-After", "7")
 		http.Error(w, r.URL.Path+` hush\/key`, http.StatusBadRequest)
 	})
-	require.Equal(t, &sendError{message: "answered 400 Bad Request: /hooks/*** ***", retryAfter: 7 * time.Second},
+	require.Equal(t, &sendError{message: "answered 400 Bad Request: *** ***", retryAfter: 7 * time.Second},
 		o.send(t.Context(), []*item{{notice: failing("n")}}))
 }
 

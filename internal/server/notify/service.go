@@ -157,10 +157,18 @@ func (e *NoTargetError) Error() string {
 // NoTargetError or the error of the target. For PagerDuty, it opens and closes
 // an incident.
 func (s *Service) Test(ctx context.Context, name string) error {
+	return s.AuditedTest(ctx, name, func() error { return nil })
+}
+
+// AuditedTest is like Test, and calls audit once the target is known. If that fails, nothing is sent.
+func (s *Service) AuditedTest(ctx context.Context, name string, audit func() error) error {
 	s.reload(ctx)
 	b := s.outboxOf(name)
 	if b == nil || b.missingFor(0) {
 		return &NoTargetError{Name: name, File: filepath.Base(s.File()), Known: s.Names()}
+	}
+	if err := audit(); err != nil {
+		return err
 	}
 	now := time.Now().UTC()
 	incident := run.NoticeID("test", s.o.Name, name, now.Format(time.RFC3339Nano))

@@ -3,6 +3,7 @@ package forms
 import (
 	"cmp"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -52,12 +53,27 @@ func AdviceOf(s *site.Env, given advice.Advice, rd site.Reader, next string) Adv
 		if b.role == access.Admin {
 			allowed = rd.Administers()
 		}
+		if b.role == access.Operator {
+			allowed = operatesTargets(rd, action, b.Form)
+		}
 		possible := s.Writer != nil || b.role == access.Viewer
 		if b.Label != "" && allowed && possible {
 			a.Buttons = append(a.Buttons, b)
 		}
 	}
 	return a
+}
+
+// operatesTargets reports whether the reader may operate the jobs or the run of an action. Advice
+// about a dependency, or about the whole installation, can concern the job of another team.
+func operatesTargets(rd site.Reader, action advice.Action, form url.Values) bool {
+	if mark, ok := action.(advice.MarkSucceeded); ok {
+		return rd.OperatesRun(mark.Run)
+	}
+	if form.Has("run") {
+		return rd.OperatesRun(form.Get("run"))
+	}
+	return rd.Operates() && !slices.ContainsFunc(form["job"], func(name string) bool { return !rd.OperatesJob(name) })
 }
 
 // buttonFor returns the button for an action, or the zero value if the pages cannot do it. If the
@@ -153,7 +169,11 @@ func ActionButton(s *site.Env, rd site.Reader, label, action, field, name, next 
 func DrainNotes(s *site.Env, drains []member.Drain, rd site.Reader, next string) (notes []Advice) {
 	for _, d := range drains {
 		text := "Worker " + d.Text() + ". It does not start new runs."
-		notes = append(notes, Advice{text, ActionButton(s, rd, "Undrain", "undrain", "worker", d.Worker, next)})
+		note := Advice{Text: text}
+		if rd.OperatesWorkers(d.Cluster) {
+			note.Buttons = ActionButton(s, rd, "Undrain", "undrain", "worker", d.Worker, next)
+		}
+		notes = append(notes, note)
 	}
 	return notes
 }

@@ -31,11 +31,14 @@ type Reader struct {
 	Clock view.Clock
 	Label string // filters the pages about many jobs; empty for all jobs
 	Turn  int64  // the latest change when the page began to be made
+
+	operable operable
 }
 
 // ReaderOf reads a request. Without a cookie times are those of UTC.
 func (s *Env) ReaderOf(r *http.Request) Reader {
 	rd := Reader{Who: access.Of(r.Context()), theme: "auto", Label: labelOf(r), Clock: view.Clock{Now: s.Now(), Zone: time.UTC}}
+	rd.operable = s.operableFor(r.Context())
 	if s.Ingester != nil {
 		rd.Turn = s.Ingester.Sequence()
 	}

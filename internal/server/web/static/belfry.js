@@ -76,12 +76,23 @@
       $("#main .acts input[name=job]:checked, #main .acts input[name=run]:checked, #main .acts input[name=all]:checked") ||
       $("dialog[open], #main details[open]:not([data-kept]), #main textarea, #main #confirm") || String(getSelection()) !== "";
   }
-  // The error page of a proxy does not replace a page.
+  // An outage or the error page of a proxy does not replace a page, which asks again later.
+  const unconfirmed = "The server did not answer. Check whether the change was made before you try again.";
+  function unanswered(ctx) {
+    if (ctx.request?.method === "POST" && ctx.select === "#confirm") {
+      $("#toast").replaceChildren(Object.assign(document.createElement("div"), { className: "note bad", role: "alert", textContent: unconfirmed }));
+    } else if (ctx.select === "#main") setTimeout(changed, 5000);
+  }
+  document.addEventListener("htmx:error", (e) => { if (e.detail.ctx) unanswered(e.detail.ctx); });
   document.addEventListener("htmx:before:swap", (e) => {
-    const { select, text } = e.detail.ctx;
-    if (select !== "#main" || !text || text.includes('<main id="main"')) return;
+    const { select, text, response, sourceElement } = e.detail.ctx;
+    const isPage = text?.includes('<main id="main"');
+    const proxyFailed = response?.status >= 500 && !isPage;
+    const otherAnswer = select === "#main" && !isPage && (text || response?.status >= 400);
+    const serverBusy = response?.status === 503 && sourceElement === main();
+    if (!proxyFailed && !otherAnswer && !serverBusy) return;
     e.preventDefault();
-    setTimeout(changed, 5000);
+    unanswered(e.detail.ctx);
   });
   function refresh() {
     waits = false;
@@ -234,7 +245,7 @@
       htmx.process(again);
     } else {
       const alert = Object.assign(document.createElement("p"), { className: "note bad", role: "alert" });
-      alert.textContent = (page && $("#error", page)?.textContent) || "The server did not answer. Check whether the change was made before you try again.";
+      alert.textContent = (page && $("#error", page)?.textContent) || unconfirmed;
       $("#asked .note[role=alert]")?.remove();
       $("#asked h1").after(alert);
     }

@@ -36,6 +36,9 @@ type Job struct {
 	InFile            bool   // only an edit resumes it
 	Asks              bool   // a run needs a form for its parameters
 	Blocked           string // what its needs keep from running
+
+	// Operates and Edits say what the reader of the list of jobs may do with this one.
+	Operates, Edits bool
 }
 
 // JobOf summarises a job.

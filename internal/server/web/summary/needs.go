@@ -60,7 +60,10 @@ func ChainOf(ctx context.Context, s *site.Env, r *ledger.Run, rd site.Reader) (C
 		return ChainNote{}, nil
 	}
 	c := rd.Clock
-	note := ChainNote{Text: chain.Text(c.Short), Until: c.Moment(chain.Until), Cause: chain.Blockers[len(chain.Blockers)-1], Rerun: rerunOfChain(&chain)}
+	note := ChainNote{Text: chain.Text(c.Short), Until: c.Moment(chain.Until), Cause: chain.Blockers[len(chain.Blockers)-1]}
+	if rerun := rerunOfChain(&chain); rerun != nil && rd.OperatesRun(string(rerun.Run)) {
+		note.Rerun = rerun
+	}
 	for _, remedy := range chain.Advice() {
 		note.Advice = append(note.Advice, forms.AdviceOf(s, remedy, rd, "/runs/"+string(r.ID)))
 	}

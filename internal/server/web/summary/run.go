@@ -86,7 +86,7 @@ func Runs(s *site.Env, runs []history.RunRow, rd site.Reader) (rows []Run) {
 	for i := range runs {
 		r := &runs[i]
 		row := RunOf(r, rd.Clock)
-		if s.Writer != nil && rd.Operates() && r.ID != "" {
+		if s.Writer != nil && r.ID != "" && rd.OperatesJob(r.Job) {
 			row.Cancels, row.Requeues, row.Replays = !r.State.Final(), r.State == run.StateDead, r.State.Final() && r.Version != ""
 		}
 		rows = append(rows, row)

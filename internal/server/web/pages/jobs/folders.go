@@ -27,7 +27,7 @@ type folderLine struct {
 	Jobs       int
 	Paused     int
 	Marks      []view.Mark // how many of them need attention
-	Acts       bool        // one form can change all of them
+	Acts       bool        // one form can change all of them that are the reader's
 }
 
 // jobEntry is a row of the list of jobs: a job, or all those of a folder.
@@ -56,8 +56,9 @@ func fold(jobs []history.JobBrief, within string) []jobEntry {
 	return append(folders, rest...)
 }
 
-func (e *jobEntry) line(l *listing.List) folderLine {
-	line := folderLine{Name: e.folder, Href: l.With("folder", e.folder), Jobs: len(e.jobs), Acts: len(e.jobs) <= forms.MaxTargets}
+func (e *jobEntry) line(l *listing.List, rd site.Reader) folderLine {
+	line := folderLine{Name: e.folder, Href: l.With("folder", e.folder), Jobs: len(e.jobs)}
+	line.Acts = len(e.jobs) <= forms.MaxTargets && slices.ContainsFunc(e.jobs, func(j history.JobBrief) bool { return rd.OperatesJob(j.Name) })
 	var aside, failing, blocked, overdue, notInTime, stalled int
 	for i := range e.jobs {
 		j := &e.jobs[i]
@@ -111,7 +112,7 @@ func (s Pages) arrangeJobs(ctx context.Context, rd site.Reader, b *jobsBody, f h
 	}
 	var names []string
 	if b.Folded {
-		names, err = b.foldedPage(briefs, f.Folder)
+		names, err = b.foldedPage(briefs, f.Folder, rd)
 	} else {
 		names, err = b.sortedPage(briefs, ahead, rd.Clock.Now)
 	}
@@ -125,11 +126,11 @@ func (s Pages) arrangeJobs(ctx context.Context, rd site.Reader, b *jobsBody, f h
 	return page.Jobs, err
 }
 
-func (b *jobsBody) foldedPage(briefs []history.JobBrief, within string) (names []string, err error) {
+func (b *jobsBody) foldedPage(briefs []history.JobBrief, within string, rd site.Reader) (names []string, err error) {
 	entries, err := listing.PageOf(&b.List, fold(briefs, within))
 	for _, e := range entries {
 		if e.folder != "" {
-			b.Folders = append(b.Folders, e.line(&b.List))
+			b.Folders = append(b.Folders, e.line(&b.List, rd))
 		} else {
 			names = append(names, e.jobs[0].Name)
 		}

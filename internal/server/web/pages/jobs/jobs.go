@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/server/web/forecast"
@@ -28,6 +29,11 @@ type jobsBody struct {
 	Hidden         map[string]string // the filter without its folder, for a change of all that match
 	Group          bool              // the filter names a folder or labels, whose jobs one form can change
 	Any            bool              // there are jobs, even if none matches the filter
+	Selects        bool              // the reader may operate some of Rows
+}
+
+func (b *jobsBody) operatesAny() bool {
+	return b.Selects || slices.ContainsFunc(b.Folders, func(f folderLine) bool { return f.Acts })
 }
 
 // List shows the jobs that match a filter.
@@ -59,8 +65,11 @@ func (s Pages) List(ctx context.Context, r *http.Request, rd site.Reader) (site.
 		b.List.Continues(page.Next)
 	}
 	for i := range page.Jobs {
-		b.Rows = append(b.Rows, summary.JobOf(&page.Jobs[i], rd.Clock).WithoutRepeats())
+		row, own := summary.JobOf(&page.Jobs[i], rd.Clock).WithoutRepeats(), rd.On(&page.Jobs[i].Job.Job)
+		row.Operates, row.Edits = own.Operates(), own.Edits()
+		b.Rows, b.Selects = append(b.Rows, row), b.Selects || row.Operates
 	}
+	b.Group = b.Group && b.operatesAny()
 	return site.Frame{Page: "jobs", Title: "Jobs", Nav: "/jobs", Live: "all=1", Body: b}, nil
 }
 

@@ -74,7 +74,7 @@ func (s Pages) Chain(ctx context.Context, r *http.Request, rd site.Reader) (site
 	if err != nil {
 		return site.Frame{}, err
 	}
-	b := chainBody{Status: &status, Mark: chainMark(status.State), At: rd.Clock.Moment(status.At), Operates: s.Writer != nil && rd.Operates()}
+	b := chainBody{Status: &status, Mark: chainMark(status.State), At: rd.Clock.Moment(status.At), Operates: s.Writer != nil}
 	b.Open = status.Done() < status.Total
 	for i := range status.Steps {
 		step := &status.Steps[i]
@@ -84,7 +84,7 @@ func (s Pages) Chain(ctx context.Context, r *http.Request, rd site.Reader) (site
 				row.Runs = append(row.Runs, chainRun{one.ID, rd.Clock.Moment(one.Due), chainMark(one.State)})
 			}
 		}
-		b.Steps = append(b.Steps, row)
+		b.Steps, b.Operates = append(b.Steps, row), b.Operates && rd.OperatesJob(step.Job)
 	}
 	f := site.Frame{Page: "chain", Title: fmt.Sprintf("Chain %.8s", status.ID), Nav: "/runs", Body: b}
 	if b.Open {

@@ -29,6 +29,7 @@ type deadBody struct {
 	Clusters, Reasons              listing.Picker
 	Unreadable                     history.UnreadablePage
 	Latest                         []unreadableRow
+	Selects                        bool // the reader may operate some of Rows
 }
 
 // unreadableRow is a record that could not be read.
@@ -49,6 +50,7 @@ func (s Pages) DeadLetters(ctx context.Context, r *http.Request, rd site.Reader)
 	if err != nil {
 		return site.Frame{}, err
 	}
+	b.Selects = slices.ContainsFunc(b.Rows, func(l summary.DeadLetter) bool { return rd.OperatesJob(l.Job) })
 	if rd.Who.Scope.Whole() && b.Label == "" {
 		if b.Unreadable, err = s.History.Unreadable(ctx); err != nil {
 			return site.Frame{}, fmt.Errorf("reading what could not be read: %w", err)

@@ -128,7 +128,7 @@ func (s Pages) Run(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 	if s.Installation != "" {
 		b.TraceID = d.Row.ID.TraceID(s.Installation).String()
 	}
-	operates := s.Writer != nil && rd.Operates()
+	operates := s.Writer != nil && rd.Operates() && rd.OperatesJob(d.Row.Job)
 	b.Cancels = operates && !d.Row.State.Final()
 	b.Again = operates
 	b.DeletesOutput = operates && d.Run.Ended() && !d.Row.StartedAt.IsZero()

@@ -67,7 +67,7 @@ func (s Pages) Host(ctx context.Context, r *http.Request, rd site.Reader) (site.
 	drain := member.FindDrain(all.Drained, b.Name)
 	if drain != nil {
 		b.Drained = forms.DrainNotes(s.Env, []member.Drain{*drain}, rd, r.URL.EscapedPath())
-	} else if worker != nil {
+	} else if worker != nil && rd.OperatesWorkers(worker.Cluster) {
 		b.Actions = forms.ActionButton(s.Env, rd, "Drain…", "drain", "worker", b.Name, r.URL.EscapedPath())
 	}
 	page, err := s.SearchRuns(ctx, history.RunSearch{Worker: b.Name, Limit: hostPageRuns})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/mutate"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/server/notify"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
@@ -72,8 +73,13 @@ func (s Pages) TestTarget(w http.ResponseWriter, r *http.Request) {
 		s.Refuse(w, r, site.NotFound("This server does not deliver notices, because it was started without --notices."))
 		return
 	}
+	if s.Topics == nil {
+		s.Refuse(w, r, site.NotFound("This server is read-only."))
+		return
+	}
 	f := site.Flash{Tone: view.Good, Text: "Sent a test to " + name + "."}
-	if err := s.Notices.Test(r.Context(), name); err != nil {
+	audit := func() error { return mutate.AuditTestNotice(r.Context(), s.Topics, s.ReaderOf(r).Author(), name) }
+	if err := s.Notices.AuditedTest(r.Context(), name, audit); err != nil {
 		f = site.Flash{Tone: view.Bad, Text: "The test failed: " + err.Error() + "."}
 	}
 	site.SetFlash(w, f)

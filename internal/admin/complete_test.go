@@ -1,0 +1,31 @@
+package admin_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+)
+
+func TestOnlyAChangeThatHasBegunOutlastsItsCaller(t *testing.T) {
+	for writing, want := range map[bool]time.Duration{false: 0, true: time.Minute + time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			caller, leave := context.WithCancel(t.Context())
+			request, doneRequest := admin.CompleteChange(caller, time.Minute)
+			defer doneRequest()
+			write, doneWrite := admin.CompleteChange(request, time.Second)
+			defer doneWrite()
+			if writing {
+				admin.BeginWriting(write)
+			}
+			left := time.Now()
+			leave()
+			<-write.Done()
+			require.Equal(t, want, time.Since(left))
+		})
+	}
+}
