@@ -51,6 +51,19 @@ test-beside-cron: ## Run one crontab under Debian's cron and under a static buil
 	CGO_ENABLED=0 $(GO) build -o bin/belfry-static ./cmd/belfry
 	BELFRY_TEST_BINARY="$(CURDIR)/bin/belfry-static" BELFRY_TEST_HOSTS=1 $(GOTEST) -v -run BesideCron ./test/e2e/hosts/
 
+KEYCLOAK_VERSION := 26.7.3
+KEYCLOAK := $(TOOLS)/keycloak-$(KEYCLOAK_VERSION)
+
+$(KEYCLOAK):
+	rm -rf '$@.partial' && mkdir -p '$@.partial'
+	cd '$@.partial' && mvn -q -B org.apache.maven.plugins:maven-dependency-plugin:3.8.1:unpack \
+	  -Dartifact=org.keycloak:keycloak-quarkus-dist:$(KEYCLOAK_VERSION):tar.gz -DoutputDirectory=.
+	mv '$@.partial/$(@F)' '$@' && rm -rf '$@.partial'
+
+.PHONY: test-login
+test-login: build $(KEYCLOAK) ## Log in at a real Keycloak, and follow runs through a real nginx (Java, Maven; apt: nginx chromium).
+	$(WITH_BINARY) BELFRY_TEST_KEYCLOAK='$(KEYCLOAK)' $(GOTEST) -v ./test/e2e/login/
+
 .PHONY: test-mail
 test-mail: ## Test e-mail on a real Exim that only queues it (apt: exim4-daemon-light; run as root).
 	BELFRY_TEST_EXIM=/usr/sbin/exim4 $(GO) test -count=1 -v -run Exim ./internal/server/notify/
