@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/test/harness/site"
@@ -27,8 +28,8 @@ func TestBehindKeycloakAndNginx(t *testing.T) {
 	t.Run("two teams", w.twoTeams)
 	t.Run("a refusal", w.refusal)
 	t.Run("a restart", w.restart)
-	t.Run("Keycloak stops", w.keycloakStops)
 	t.Run("a timeout", w.timeout)
+	t.Run("Keycloak stops", w.keycloakStops)
 }
 
 // runJob starts a job on its page, and waits until the page of the run shows its output.
@@ -122,7 +123,8 @@ func (w *world) timeout(t *testing.T) {
 		file = append(file, fmt.Sprintf("- {name: bulk%d, schedule: '@yearly', command: 'true'}", i))
 	}
 	names := topic.Names{Prefix: topic.DefaultPrefix}
-	kafka, err := kgo.NewClient(kgo.SeedBrokers(w.brokers), kgo.ConsumeTopics(names.Jobs(), names.Audit()))
+	login := scram.Auth{User: "belfry", Pass: strings.TrimSpace(w.read("data/secret"))}.AsSha256Mechanism()
+	kafka, err := kgo.NewClient(kgo.SeedBrokers(w.brokers), kgo.SASL(login), kgo.ConsumeTopics(names.Jobs(), names.Audit()))
 	require.NoError(t, err)
 	defer kafka.Close()
 	stored := map[string]int{}
