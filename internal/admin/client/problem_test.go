@@ -87,6 +87,7 @@ func (s *script) client(t *testing.T) *Client {
 func TestFollowingOutlastsOutages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var s script
+		var resumedAfter string
 		s.add(1, answer(200, "id: 1-0\nevent: output\ndata: {\"seq\": 0}\n\nid: 1-1\nevent: output\ndata: {\"se"))
 		s.add(100, answer(200, ":\n\n")) // a quiet run, behind a proxy that ends each response
 		s.add(3600, answer(502, ""))
@@ -94,7 +95,7 @@ func TestFollowingOutlastsOutages(t *testing.T) {
 		s.add(2, problem(503, "the server has not read the tokens from Kafka yet"))
 		s.add(2, problem(404, "there is no run")) // its history is new
 		s.add(1, func(w http.ResponseWriter, r *http.Request) {
-			require.Equal(t, "1-0", r.Header.Get("Last-Event-ID"))
+			resumedAfter = r.Header.Get("Last-Event-ID")
 			_, _ = io.WriteString(w, "id: 1-1\nevent: output\ndata: {\"seq\": 1}\n\nevent: end\ndata: {\"state\": \"succeeded\"}\n\n")
 		})
 		s.add(100, answer(504, ""))
@@ -109,6 +110,7 @@ func TestFollowingOutlastsOutages(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, run.StateSucceeded, end.State)
 		require.Equal(t, []int{0, 1}, chunks)
+		require.Equal(t, "1-0", resumedAfter)
 		status, err := c.Chain(ctx, "abcd")
 		require.NoError(t, err)
 		require.Equal(t, "abcd", status.ID)

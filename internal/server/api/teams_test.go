@@ -38,6 +38,20 @@ func TestListsOfferOnlyAllowedActions(t *testing.T) {
 	}
 }
 
+func TestLoadLinksToTheEditorOnlyForEditors(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	for _, name := range []string{"shop", "data"} {
+		body := `{"cluster":"cluster-a","command":["true"],"schedule":"0 3 * * *","labels":{"team":"` + name + `"}}`
+		require.Equal(t, http.StatusCreated, w.ask(as(access.Editor), "PUT", "/api/v1/jobs/"+name, body, "If-None-Match: *").status)
+	}
+	w.settled()
+	page := w.ask(withGrants(access.Grant{Role: access.Editor, Scope: team("shop")}, access.Grant{Role: access.Viewer}), "GET", "/load", "").body
+	require.Contains(t, page, `href="/edit/shop?`)
+	require.Contains(t, page, `href="/jobs/data"`)
+	require.NotContains(t, page, `href="/edit/data`)
+}
+
 func TestRequestsThatAProxyHasChanged(t *testing.T) {
 	t.Parallel()
 	w, editor := newWorld(t), as(access.Editor)

@@ -66,6 +66,7 @@ type suggestion struct {
 	Schedule string
 	Instead  string // a schedule, or empty
 	Href     string // the editor with it, or the job
+	Edits    bool   // the reader may open the editor for the job
 }
 
 // minutes counts runs by minute, and keeps which schedules are due there.
@@ -148,7 +149,7 @@ func loadOf(name string, m *minutes, from time.Time, slots int, rd site.Reader) 
 	}
 	l.Chart = charts.Runs(cols, from, loadHours*time.Hour, rd.Clock,
 		fmt.Sprintf("Runs due in %s in the next %d hours: %s in all, at most %d in a minute.", name, loadHours, view.Grouped(l.Total), highest))
-	l.Busy = busiest(name, m, from, rd.Clock)
+	l.Busy = busiest(name, m, from, rd)
 	for g, n := range m.often {
 		if n >= steadyMinutes {
 			l.Steady += len(g.Jobs)
@@ -158,7 +159,8 @@ func loadOf(name string, m *minutes, from time.Time, slots int, rd site.Reader) 
 }
 
 // busiest returns the minutes in which the most jobs of a cluster are due, without steady jobs.
-func busiest(cluster string, m *minutes, from time.Time, c view.Clock) []collision {
+func busiest(cluster string, m *minutes, from time.Time, rd site.Reader) []collision {
+	c := rd.Clock
 	var order []int
 	var jobs [len(m.groups)]int
 	for i := range m.groups {
@@ -185,7 +187,9 @@ func busiest(cluster string, m *minutes, from time.Time, c view.Clock) []collisi
 		}
 		slices.SortFunc(first, func(a, b *job.Job) int { return strings.Compare(a.Name, b.Name) })
 		for _, j := range first[:min(suggestedJobs, len(first))] {
-			one.Jobs = append(one.Jobs, suggest(j))
+			sg := suggest(j)
+			sg.Edits = rd.On(j).Edits()
+			one.Jobs = append(one.Jobs, sg)
 		}
 		if out, listed = append(out, one), append(listed, i); len(out) == collisions {
 			break
