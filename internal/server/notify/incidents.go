@@ -20,6 +20,8 @@ type incidents struct {
 	byNotice map[string]*incident
 	// read has the next offset of each partition, or is nil.
 	read map[int32]int64
+	// kept has the incidents of hosts that the access topic has, by ID. See keptAs.
+	kept map[string]string
 	// cut says that there were more than maxIncidents.
 	cut bool
 }
@@ -33,7 +35,7 @@ type incident struct {
 }
 
 func newIncidents() *incidents {
-	return &incidents{open: map[string]*incident{}, byNotice: map[string]*incident{}}
+	return &incidents{open: map[string]*incident{}, byNotice: map[string]*incident{}, kept: map[string]string{}}
 }
 
 // fold adds the next record.

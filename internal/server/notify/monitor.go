@@ -201,6 +201,12 @@ func (m *Monitor) readHosts(ctx context.Context, f *hostFacts) (err error) {
 // catchUp reads the topic into known, and writes the notices that it lacks.
 func (m *Monitor) catchUp(ctx context.Context, known *incidents, hosts *hostFacts, repeat bool) error {
 	name := m.Topics.Names.Notices()
+	if known.read == nil {
+		if err := m.readKept(ctx, known); err != nil {
+			*known = *newIncidents()
+			return err
+		}
+	}
 	var err error
 	known.read, err = fetch.ReadFrom(ctx, m.Topics.Kafka, name, known.read, fetch.ReadCommitted, func(r *kgo.Record) error {
 		if n, err := topic.DecodeNotice(r.Value); err == nil {
@@ -232,7 +238,11 @@ func (m *Monitor) catchUp(ctx context.Context, known *incidents, hosts *hostFact
 		records = append(records, &kgo.Record{Topic: name, Partition: topic.Partition(n.Job, int32(len(known.read))), Key: []byte(n.Job), Value: value})
 		known.fold(n)
 	}
-	if err = m.produce(ctx, records...); err != nil {
+	err = m.produce(ctx, records...)
+	if err == nil {
+		err = m.keep(ctx, known)
+	}
+	if err != nil {
 		*known = *newIncidents()
 	}
 	return err

@@ -49,7 +49,7 @@ func newWorld(t *testing.T) *world {
 	require.NoError(t, err)
 	t.Cleanup(w.cl.Close)
 	adm := kadm.NewClient(w.cl)
-	for name, partitions := range map[string]int32{w.names.Notices(): 2, w.names.Dead(): 1} {
+	for name, partitions := range map[string]int32{w.names.Notices(): 2, w.names.Dead(): 1, w.names.Access(): 1} {
 		_, err := adm.CreateTopic(t.Context(), partitions, 1, nil, name)
 		require.NoError(t, err)
 	}
