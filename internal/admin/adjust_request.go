@@ -40,6 +40,9 @@ type AdjustRequest struct {
 	SendOptions
 }
 
+// MaxHoldAll is how many jobs a request to the API may hold or release.
+const MaxHoldAll = 1000
+
 // The values of the header Prefer. Older servers ignore them.
 const (
 	// PreferKeepLonger stands for AdjustRequest.Bulk.

@@ -106,6 +106,9 @@ type JobWriter interface {
 type Requester interface {
 	// Adjust pauses, skips or mutes a job, or undoes that.
 	Adjust(ctx context.Context, h AdjustRequest) (Receipt, error)
+	// HoldAll begins or ends a hold of many jobs at once, and ignores h.Job. It returns the receipts of the jobs for
+	// which that has worked. The caller sends the other requests with Adjust, which says what is wrong with them.
+	HoldAll(ctx context.Context, h AdjustRequest, jobs []string) []Receipt
 	// Drain has a worker start no more runs, and Undrain ends that. They return a *NoWorkerError.
 	Drain(ctx context.Context, worker string) error
 	Undrain(ctx context.Context, worker string) error

@@ -20,7 +20,7 @@ type Explained struct {
 	Invalid    string     `json:"invalid,omitempty"`
 	// Aside is the reason why the job is set aside, or empty.
 	Aside string `json:"set_aside,omitempty"`
-	// Postponed says that due times stay undecided because too many runs wait for their needs.
+	// Postponed says that due times stay undecided because too many runs wait.
 	Postponed bool      `json:"postponed,omitzero"`
 	Verdicts  []Verdict `json:"verdicts"`
 	// Period is the span, in the job's zone.

@@ -53,7 +53,7 @@ func (j *JobState) Judge(c *job.Compiler, st *jobstate.JobState, now time.Time) 
 	}
 	j.PendingTimers, j.UnstartedTimers = st.Timers.Count(), st.UnstartedTimers()
 	plan := health.PlanOf(c, &j.Job.Job, j.AppliedAt)
-	unstarted := health.Unstarted{Run: health.FirstStartBy(st), DueTime: plan.DecideBy(st.Through), Timer: st.Timers.NextDue()}
+	unstarted := health.Unstarted{Run: health.FirstStartBy(st), DueTime: plan.DecideBy(st.Through), Timer: st.Timers.NextDue(), Held: st.IsHeld()}
 	j.Late = j.Health().WithUnstarted(unstarted, now).Late
 	j.QueuedRequests, j.Backfilling = st.QueuedRequests(), st.Backfilling()
 	j.SetStall(health.StallOf(st))

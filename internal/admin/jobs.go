@@ -2,6 +2,7 @@ package admin
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/host"
@@ -300,7 +301,8 @@ type Forecast struct {
 func (f *Forecast) Findings() int {
 	n := len(f.Warnings) - len(f.Unchecked)
 	for i := range f.Jobs {
-		if !slices.Contains([]string{"", DeletesPause, DeletesHold}, f.Jobs[i].Warning) {
+		warning := f.Jobs[i].Warning
+		if !slices.Contains([]string{"", DeletesPause, DeletesHold}, warning) && !strings.HasPrefix(warning, AddsUnheld) { // that one comes last
 			n++
 		}
 		if p := f.Jobs[i].Placement; p != nil && p.Warning != "" {

@@ -41,6 +41,9 @@ const (
 	DeletesHold  = "the job is held, and its deletion ends the hold. It will run if it is applied again"
 )
 
+// AddsUnheld begins the warning about a job that is added beside held ones. It is no finding either, because the job file is right.
+const AddsUnheld = "the job is new, so unlike similar jobs it is not held for"
+
 // MaxHeldListed bounds the holds in a Status, and the jobs that each of them names.
 const MaxHeldListed = 20
 
@@ -76,8 +79,9 @@ func (g *HeldJobs) Command() string {
 
 // HoldCounter groups held jobs by their holds. The result does not depend on their order. The zero value is ready.
 type HoldCounter struct {
-	Jobs   int
-	byName map[string]*HeldJobs
+	// Jobs counts the held jobs, and Forgotten those of them with a forgotten hold.
+	Jobs, Forgotten int
+	byName          map[string]*HeldJobs
 }
 
 // Add counts the holds of a job, if it has any.
@@ -89,6 +93,9 @@ func (c *HoldCounter) Add(name string, holds []jobstate.NamedHold, now time.Time
 		c.byName = map[string]*HeldJobs{}
 	}
 	c.Jobs++
+	if slices.ContainsFunc(holds, func(h jobstate.NamedHold) bool { return health.Forgotten(&h, now) }) {
+		c.Forgotten++
+	}
 	for _, h := range holds {
 		shown := jobstate.NamedHold{Name: h.Name, By: h.By, Reason: h.Reason, Since: h.Since, Until: h.Until}
 		g := cmp.Or(c.byName[h.Name], &HeldJobs{Hold: shown})

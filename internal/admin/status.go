@@ -39,7 +39,7 @@ type Status struct {
 	Locks    []Lock        `json:"locks,omitempty" doc:"The locks that are held."`
 	// Drained workers do not change the level.
 	Drained []member.Drain `json:"drained,omitempty" doc:"Workers that do not start runs until they are undrained."`
-	// Held, Expiring and RetryError do not change it either.
+	// Held only changes it if a hold is forgotten. Expiring and RetryError never do.
 	Held       []HeldJobs  `json:"held,omitempty" doc:"The holds of jobs, the forgotten ones first."`
 	Expiring   Expiring    `json:"expiring,omitzero" required:"false" doc:"What expires soon or has expired, and then stops work."`
 	RetryError *RetryError `json:"retry_error,omitzero" required:"false" doc:"The most common error of the jobs that wait for a retry."`
@@ -60,6 +60,7 @@ type Counts struct {
 	Unmet       int `json:"not_in_time" doc:"Jobs that miss done_by or expect_success_within."`
 	Stalled     int `json:"stalled,omitzero" required:"false" doc:"Jobs that are not doing their work, and have no other condition."`
 	Held        int `json:"held,omitzero" required:"false" doc:"Jobs with a hold."`
+	Forgotten   int `json:"held_too_long,omitzero" required:"false" doc:"Those of them with a hold that has no end, and has lasted for an hour or cost a due time."`
 	Retrying    int `json:"retrying,omitzero" required:"false" doc:"Jobs with a run that waits for a retry."`
 	Ended       int `json:"calendar_ended,omitzero" required:"false" doc:"Jobs whose calendars have ended."`
 	Paused      int `json:"paused"`
@@ -159,6 +160,7 @@ func (c *Counts) sentences() (worse, warn []string) {
 		failures = "At least " + failures
 	}
 	warn = appendCount(warn, c.Stalled, "1 job is stalled.", "%d jobs are stalled.")
+	warn = appendCount(warn, c.Forgotten, "1 job is held, and its hold may be forgotten.", "%d jobs are held, and their holds may be forgotten.")
 	warn = appendCount(warn, c.Partial,
 		"The last run of 1 job was incomplete or skipped, because of a host or a lock.",
 		"The last runs of %d jobs were incomplete or skipped, because of hosts or locks.")
@@ -173,7 +175,7 @@ func (c *Counts) sentences() (worse, warn []string) {
 // notes returns what does not change the level, although not all jobs are fine.
 func (c *Counts) notes() []string {
 	notes := appendCount(nil, c.Retrying, "1 job is waiting for a retry.", "%d jobs are waiting for a retry.")
-	notes = appendCount(notes, c.Held, "1 job is held.", "%d jobs are held.")
+	notes = appendCount(notes, c.Held-c.Forgotten, "1 job is held.", "%d jobs are held.")
 	return appendCount(notes, c.Ended, "1 job will never run again, because its calendar has ended.", "%d jobs will never run again, because their calendars have ended.")
 }
 

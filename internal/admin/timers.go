@@ -29,6 +29,7 @@ type TimerResult struct {
 	At     time.Time    `json:"at,omitzero"`
 	Run    run.ID       `json:"run,omitempty" doc:"The run of a timer that has fired."`
 	Paused bool         `json:"paused,omitzero" doc:"The job is paused, so its timers wait."`
+	Held   []string     `json:"held,omitempty" doc:"The holds of the job, for which its timers wait."`
 
 	Warning string `json:"warning,omitempty" doc:"Set if the ID of the request was used for a different one, or if the Kafka is passive."`
 }

@@ -1,6 +1,7 @@
 package clock
 
 import (
+	"math"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -14,4 +15,13 @@ func between(behind, ahead int32) time.Duration {
 		return 0
 	}
 	return time.Duration(b.Nano() - a.Nano()).Round(time.Second)
+}
+
+// sinceBoot reads a clock of the system that began at its boot. It returns the longest duration if it cannot.
+func sinceBoot(id int32) time.Duration {
+	var t unix.Timespec
+	if err := unix.ClockGettime(id, &t); err != nil {
+		return math.MaxInt64
+	}
+	return time.Duration(t.Nano())
 }

@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/shard"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 	"github.com/belfry-cron/belfry/internal/core/wallclock"
 )
 
@@ -34,11 +36,13 @@ func (w *watcher) checkClockQuorum() (aside bool) {
 	return off != 0
 }
 
-// wallTime returns the time by which a shard decides. After a jump of the clock it waits for the
-// watcher, which either accepts the new time or ends ctx.
+// wallTime returns the time by which a shard decides. It waits while the time is in doubt. After any jump of the
+// clock it also waits for the watcher, which either accepts the new time or ends ctx.
 func (s *scheduler) wallTime(ctx context.Context) (time.Time, error) {
 	for {
-		if now := time.Now(); (s.drift(now) - time.Duration(s.acceptedDrift.Load())).Abs() < member.ClockTolerance {
+		now, doubt := s.readClock()
+		accepted := (s.drift(now) - time.Duration(s.acceptedDrift.Load())).Abs() < member.ClockTolerance
+		if accepted && doubt.Left == 0 {
 			return now.Round(0), nil // due times have no monotonic reading
 		}
 		select {
@@ -51,16 +55,22 @@ func (s *scheduler) wallTime(ctx context.Context) (time.Time, error) {
 
 // clockReadings has what the shards of a scheduler learn about its clock and that of the brokers.
 type clockReadings struct {
-	mu      sync.Mutex
-	watch   wallclock.Watch
-	brokers member.BrokerClock
+	mu   sync.Mutex
+	gate wallclock.Gate
+	// doubt is the gate's last answer.
+	doubt wallclock.Doubt
+	watch wallclock.Watch
+	// brokers is what this scheduler has read of their clock, and reported what other schedulers have.
+	brokers, reported member.BrokerClock
 	// drift is that of the wall clock when the brokers' was read.
 	drift time.Duration
 }
 
 // withClockNews puts what this scheduler has seen of its clock before the inputs, unless the core knows it.
 func (t *term) withClockNews(inputs []shard.Input) []shard.Input {
-	seen := t.readClock()
+	t.readings.mu.Lock()
+	seen := t.readings.watch.Evidence
+	t.readings.mu.Unlock()
 	if seen == t.clockSeen {
 		return inputs
 	}
@@ -68,17 +78,60 @@ func (t *term) withClockNews(inputs []shard.Input) []shard.Input {
 	return append([]shard.Input{shard.ClockSeen{Evidence: seen}}, inputs...)
 }
 
-func (s *scheduler) readClock() wallclock.Evidence {
+// startClock is called once, when the members are read and before any shard is loaded.
+func (w *watcher) startClock() {
+	var lastAlive time.Time
+	for _, m := range w.view.Schedulers() {
+		lastAlive = instant.Latest(lastAlive, m.At)
+	}
+	w.readings.mu.Lock()
+	w.readings.gate.Start(time.Since(w.born)+clock.Suspended(), clock.Uptime(), lastAlive)
+	w.readings.mu.Unlock()
+	w.readClock()
+}
+
+// readClock returns the time, and whether it is in doubt. The shards only learn of the times that are not.
+func (s *scheduler) readClock() (time.Time, wallclock.Doubt) {
+	r := &s.readings
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now, suspended := time.Now(), clock.Suspended()
+	wall, awake := now.Round(0), now.Sub(s.born)
+	was := r.doubt
+	r.doubt = r.gate.Observe(wallclock.Reading{
+		Wall: wall, Elapsed: awake + suspended,
+		Brokers:        cmp.Or(r.reported.Time(awake), r.brokers.Time(awake)),
+		Unsynchronised: r.gate.Booting() && clock.Unsynchronised(),
+	})
+	switch {
+	case r.doubt.Left > 0 && was.Left == 0:
+		s.o.Log.Warn("jobs wait, because the clock of this host may be wrong. Check time synchronization (NTP)", "at_most", r.doubt.Left.Round(time.Second).String(), "after_boot", r.doubt.AfterBoot)
+	case r.doubt.Left == 0 && was.Left > 0:
+		s.o.Log.Info("jobs no longer wait for the clock")
+	}
+	if r.doubt.Left == 0 {
+		r.watch.ObserveSuspended(wall, suspended)
+		r.watch.Observe(wall, awake+suspended)
+	}
+	return now, r.doubt
+}
+
+// noteReportedTime takes the heartbeat of another scheduler. If a virtual machine is resumed, its own
+// reading of the brokers' clock has stood still too, and it gets no new one while its shards wait.
+func (s *scheduler) noteReportedTime(b *member.Heartbeat) {
 	s.readings.mu.Lock()
 	defer s.readings.mu.Unlock()
-	now, suspended := time.Now(), clock.Suspended()
-	s.readings.watch.ObserveSuspended(now.Round(0), suspended)
-	s.readings.watch.Observe(now.Round(0), now.Sub(s.born)+suspended)
-	return s.readings.watch.Evidence
+	if b.ID != s.o.Name && !b.BrokerTime.IsZero() {
+		s.readings.reported = member.BrokerClock{}
+		s.readings.reported.Observe(b.BrokerTime, time.Since(s.born))
+	}
 }
 
 // noteBrokerTime takes the timestamp of a marker that Kafka has just written.
 func (s *scheduler) noteBrokerTime(stamp time.Time) {
+	if _, doubt := s.readClock(); doubt.Left > 0 {
+		return // the brokers may share the clock that has jumped, as in `belfry up`, and must not confirm it
+	}
 	s.readings.mu.Lock()
 	defer s.readings.mu.Unlock()
 	now := time.Now()
@@ -114,6 +167,9 @@ func (s *scheduler) noteWrongClock(b *member.Heartbeat) {
 // describeClock adds what this scheduler knows about its clock to a heartbeat.
 func (s *scheduler) describeClock(b *member.Heartbeat) {
 	b.ClockJump = s.recentJump()
+	if now, doubt := s.readClock(); doubt.Left > 0 {
+		b.ClockDoubt = &member.ClockDoubt{Until: now.Add(doubt.Left).UTC(), AfterBoot: doubt.AfterBoot}
+	}
 	if brokers, current := s.brokerTime(); current {
 		b.BrokerTime = brokers
 	}

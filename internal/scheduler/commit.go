@@ -254,18 +254,34 @@ func describeDeadLetter(l run.DeadLetter) string {
 	return "job " + string(l.Key)
 }
 
+// skipLabel returns the reason under which the metrics count ev as skipped due times, or "". Whatever a hold
+// costs is missed, so that DueTimesMissed fires for a forgotten one.
+func skipLabel(ev *run.Event) string {
+	reason := run.Reason(ev.Reason)
+	ends := ev.Type == run.EventSkipped || ev.Type == run.EventEnded
+	switch {
+	case !ends, ev.Parent != "": // its parent counts
+		return ""
+	case ev.LostInHold, reason.Is(run.ReasonHeld):
+		return run.ReasonMissed
+	case ev.Type == run.EventSkipped:
+		return run.ReasonLabel(ev.Reason)
+	case reason == run.ReasonMissed, ev.State == run.StateSkipped && reason.Is(run.ReasonHostsMissed): // it had waited for a worker
+		return run.ReasonMissed
+	}
+	return ""
+}
+
 func (t *term) count(ev *run.Event) {
+	if reason := skipLabel(ev); reason != "" {
+		t.metrics.skipped.WithLabelValues(reason).Add(float64(max(ev.Count, 1)))
+	}
 	switch ev.Type {
-	case run.EventSkipped:
-		t.metrics.skipped.WithLabelValues(run.ReasonLabel(ev.Reason)).Add(float64(max(ev.Count, 1)))
 	case run.EventEnded:
 		if ev.Parent != "" { // its parent counts
 			return
 		}
 		t.metrics.ended.WithLabelValues(t.metrics.clusters.label(ev.Cluster), ev.State.Label()).Inc()
-		if ev.Reason == run.ReasonMissed || ev.State == run.StateSkipped && run.BareReason(ev.Reason) == run.ReasonHostsMissed { // it had waited for a worker
-			t.metrics.skipped.WithLabelValues(run.ReasonMissed).Inc()
-		}
 	case run.EventRetrying:
 		t.metrics.retries.Inc()
 	case run.EventLost:
@@ -275,7 +291,7 @@ func (t *term) count(ev *run.Event) {
 	case run.EventLate:
 		t.metrics.countLate(ev)
 		t.late.note(ev, time.Now())
-	case run.EventEnqueued, run.EventDeferred, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventClockSetBack, run.EventSignal, run.EventBackfill, run.EventClaimed, run.EventStarting,
+	case run.EventSkipped, run.EventEnqueued, run.EventDeferred, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventClockSetBack, run.EventSignal, run.EventBackfill, run.EventClaimed, run.EventStarting,
 		run.EventFinished, run.EventReturned, run.EventDropped:
 	}
 }

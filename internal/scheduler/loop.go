@@ -109,6 +109,9 @@ func (l *loop) run(ctx context.Context) {
 // serve takes the shard over and runs it until ctx ends or an error occurs. It
 // returns the offset up to which the definitions were read.
 func (l *loop) serve(ctx context.Context) (jobs int64, err error) {
+	if _, err := l.wallTime(ctx); err != nil { // a load also decides by the time, such as which records have expired
+		return 0, err
+	}
 	began := time.Now()
 	t, err := l.takeOver(ctx)
 	if err != nil {
@@ -300,5 +303,5 @@ var errNotOurs = errors.New("another scheduler has taken over the shard, or a tr
 // These end a term, because only a load reads the pauses and edits of an outage before it catches up.
 var (
 	errFrozen     = errors.New("this process was suspended or frozen, and its jobs may have changed meanwhile")
-	errFellBehind = errors.New("this process was frozen or has waited long for Kafka, and its jobs may have changed meanwhile")
+	errFellBehind = errors.New("this process was frozen or has waited long for Kafka or its clock, and its jobs may have changed meanwhile")
 )

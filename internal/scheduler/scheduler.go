@@ -178,7 +178,7 @@ func (s *scheduler) run(ctx context.Context) error {
 	}
 	s.incarnation = w.view.Incarnation(s.o.Name, s.born)
 	w.clocks = member.NewClocks(s.o.Name, s.o.Host, w.view.Members(), time.Now(), time.Since(s.born))
-	w.readClock()
+	w.startClock()
 	w.checkClockQuorum()
 	w.checkClockSinceLastStart(time.Now())
 	heartbeats := make(chan struct{})

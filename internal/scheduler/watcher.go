@@ -104,6 +104,7 @@ func (w *watcher) observe(r *kgo.Record) bool {
 	w.view.ObserveAt(r.Partition, b, time.Since(w.born))
 	w.clocks.Observe(&b, time.Since(w.born))
 	w.noteWrongClock(&b)
+	w.noteReportedTime(&b)
 	w.skew.observe(&b, time.Now())
 	w.notifyReplaced(b)
 	if w.isOutside(b.ID) { // another scheduler takes over after a pause of member.IdleEvery

@@ -4,16 +4,18 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 )
 
-// adjustBody is the body of a pause or a mute.
+// adjustBody is the body of a pause, a hold or a mute.
 type adjustBody struct {
 	Name   string    `json:"name,omitempty"`
 	Reason string    `json:"reason,omitempty"`
 	Until  time.Time `json:"until,omitzero"`
+	Jobs   []string  `json:"jobs,omitempty"`
 }
 
 // Adjust implements admin.Writer.
@@ -36,6 +38,30 @@ func (c *Client) Adjust(ctx context.Context, h admin.AdjustRequest) (admin.Recei
 		h.Recalls.Add(c.dispatchedRuns, admin.Recall{Job: h.Job, Cause: admin.BySkip, At: sent.Skip})
 	}
 	return sent, err
+}
+
+// HoldAll implements admin.Writer. Servers up to 0.10 lack the routes, and then no job has a receipt.
+func (c *Client) HoldAll(ctx context.Context, h admin.AdjustRequest, jobs []string) (receipts []admin.Receipt) {
+	p := post{path: "/holds", keepLonger: h.Bulk, SendOptions: h.SendOptions}
+	if h.Verb == admin.AdjustRelease {
+		p.path = "/holds/release"
+	}
+	for some := range slices.Chunk(jobs, admin.MaxHoldAll) {
+		p.body = adjustBody{Name: h.Name, Reason: h.Reason, Until: h.Until.UTC(), Jobs: some}
+		var answer struct {
+			Receipts []admin.Receipt `json:"receipts"`
+		}
+		if err := c.postOrCheck(ctx, p, &answer); err != nil {
+			break
+		}
+		receipts = append(receipts, answer.Receipts...)
+	}
+	for i := range receipts {
+		if h.Verb == admin.AdjustHold && !receipts[i].Unchanged {
+			h.Recalls.Add(c.dispatchedRuns, admin.Recall{Job: receipts[i].Job, Cause: admin.ByHold})
+		}
+	}
+	return receipts
 }
 
 // Drain implements admin.Writer.

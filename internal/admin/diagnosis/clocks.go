@@ -12,7 +12,7 @@ import (
 const (
 	// ClocksCheck compares the clocks of the members with that of the reader.
 	ClocksCheck = "clocks"
-	// ClockWaitCheck finds the jobs that wait because a scheduler's clock is behind their last decision.
+	// ClockWaitCheck finds the jobs that wait because a scheduler's clock may be wrong, or is behind their last decision.
 	ClockWaitCheck = "jobs waiting for a clock"
 )
 
@@ -70,6 +70,10 @@ func aheadOrBehind(ahead time.Duration) string {
 // clockWaits returns a problem for each scheduler that cannot know whether its clock is behind, or was ahead before.
 func (f *Facts) clockWaits() (all []problem) {
 	for _, m := range f.live(member.RoleScheduler) {
+		if m.ClockDoubt != nil {
+			all = append(all, clockDoubt(&m))
+			continue
+		}
 		if m.ClockWait.Jobs == 0 {
 			continue
 		}
@@ -85,4 +89,15 @@ func (f *Facts) clockWaits() (all []problem) {
 		all = append(all, problem{what, `if that time is wrong, correct the clock. If it is right, continue the jobs with "belfry clock accept"`})
 	}
 	return all
+}
+
+// clockDoubt describes a scheduler whose shards decide nothing for now.
+func clockDoubt(m *member.Listed) problem {
+	cause := "has jumped"
+	if m.ClockDoubt.AfterBoot {
+		cause = "is not synchronized after a boot"
+	}
+	what := fmt.Sprintf("jobs wait, because the clock of %s on %s %s, and shows %s. They continue when it is corrected, or in %s",
+		m.ID, m.Host, cause, m.At.UTC().Format(time.RFC3339), m.ClockDoubt.Until.Sub(m.At).Round(time.Second))
+	return problem{what, "if that time is wrong, correct the clock. If it is right, wait"}
 }

@@ -81,7 +81,7 @@ func outcomeStep(o *run.Outcome, span func(time.Duration) string) Step {
 	if s.Detail != "" || o.StartedAt.IsZero() {
 		return s
 	}
-	s.Detail = "took " + span(o.EndedAt.Sub(o.StartedAt))
+	s.Detail = "took " + span(o.Duration())
 	if o.Status != "" {
 		s.Detail += ", " + o.Status
 	} else if o.ExitCode != 0 {

@@ -78,6 +78,9 @@ func (s *writer) StartChain(ctx context.Context, o admin.ChainOptions) (admin.Ch
 		result.Warnings = append(result.Warnings, admin.KeyReused)
 	}
 	drafts = slices.DeleteFunc(drafts, func(q draft) bool { return q.again || q.request.Type == "" })
+	if jobs := jobsOfDrafts(drafts); len(jobs) > 0 {
+		result.Warnings = append(result.Warnings, s.warnIfHeld(ctx, jobs...)...)
+	}
 	if err := s.checkLimits(ctx, f, drafts); err != nil || o.DryRun {
 		return result, err
 	}
@@ -91,6 +94,16 @@ func (s *writer) StartChain(ctx context.Context, o admin.ChainOptions) (admin.Ch
 		}
 	}
 	return result, err
+}
+
+// jobsOfDrafts returns the names of the jobs that get requests, each once.
+func jobsOfDrafts(drafts []draft) []string {
+	names := make([]string, len(drafts))
+	for i := range drafts {
+		names[i] = drafts[i].request.Job
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // pausedAdvice says how to do without the due times that a pause has skipped. Once a repair has started, it is too late for a flag.

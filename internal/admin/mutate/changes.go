@@ -70,10 +70,12 @@ func (s *writer) Apply(ctx context.Context, set admin.JobSet, dryRun bool) ([]ad
 		changes[i].Warning = joinWarnings(changes[i].Warning, warning)
 	}
 	timers := s.StateWarnings(ctx, changes...)
+	unheld := s.addedBesideHeld(ctx, have, changes)
 	machines := s.readMachines(ctx, changes, false)
 	for i := range changes {
 		c := &changes[i]
 		c.Warning = joinWarnings(c.Warning, timers[c.Name])
+		c.Warning = joinWarnings(c.Warning, unheld[c.Name])
 		c.Warning = joinWarnings(c.Warning, machines.upWarning(c))
 		c.Commit, c.Replaces, c.Warning = set.Commit, replaced(have, c), joinWarnings(c.Warning, s.missingTargets(c))
 	}

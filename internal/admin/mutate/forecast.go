@@ -40,6 +40,7 @@ func (s *writer) Plan(ctx context.Context, set admin.JobSet, w plan.Window) (adm
 	why, err := s.unreadable(ctx, s.inScope(changes))
 	stranded := strandedRuns(have, states.Jobs, changes, s.now())
 	timers := s.StateWarnings(ctx, changes...)
+	unheld := s.addedBesideHeld(ctx, have, changes)
 	for i := range f.Jobs {
 		f.Jobs[i].Warning = joinWarnings(f.Jobs[i].Warning, timers[f.Jobs[i].Job])
 		if p := &f.Jobs[i]; stranded[p.Job] != "" {
@@ -48,6 +49,7 @@ func (s *writer) Plan(ctx context.Context, set admin.JobSet, w plan.Window) (adm
 		if p := &f.Jobs[i]; why[p.Job] != "" {
 			p.Warning = strings.TrimSuffix("it "+why[p.Job]+"; "+p.Warning, "; ")
 		}
+		f.Jobs[i].Warning = joinWarnings(f.Jobs[i].Warning, unheld[f.Jobs[i].Job])
 	}
 	return f, err
 }

@@ -3,8 +3,14 @@ package mutate
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/audit"
@@ -28,6 +34,37 @@ func (s *writer) namedHold(ctx context.Context, h *admin.AdjustRequest) (admin.R
 	q := adjustmentDraft(h, audit.JobHold, run.RequestHold)
 	q.request.Hold, q.request.Until, q.request.KeepLonger = h.Name, h.Until.UTC(), h.Bulk
 	return s.sendWithReason(ctx, q)
+}
+
+// holdsAtOnce is how many requests of HoldAll are on their way. Each waits for Kafka twice, and they share its batches.
+const holdsAtOnce = 250
+
+// HoldAll implements admin.Writer.
+func (s *writer) HoldAll(ctx context.Context, h admin.AdjustRequest, jobs []string) []admin.Receipt {
+	receipts := make([]admin.Receipt, len(jobs))
+	var group errgroup.Group
+	group.SetLimit(holdsAtOnce)
+	var failed atomic.Bool
+	for i := 0; i < len(jobs) && !failed.Load(); i++ {
+		one := h
+		one.Job, one.Recalls = jobs[i], &admin.Recalls{} // not safe for concurrent use, so those of h follow below
+		group.Go(func() error {
+			sent, err := s.Adjust(ctx, one)
+			concernsOneJob := errors.As(err, new(*admin.NoJobError)) || errors.As(err, new(*admin.InvalidError))
+			if err == nil {
+				receipts[i] = sent
+			} else if !concernsOneJob {
+				failed.Store(true)
+			}
+			return nil
+		})
+	}
+	_ = group.Wait() // none returns an error
+	receipts = slices.DeleteFunc(receipts, func(r admin.Receipt) bool { return r.Job == "" })
+	for i := 0; h.Verb == admin.AdjustHold && i < len(receipts); i++ {
+		h.Recalls.Add(s.recalledRuns, admin.Recall{Job: receipts[i].Job, Cause: admin.ByHold})
+	}
+	return receipts
 }
 
 // checkRoomForHold refuses what the shard would, and warns if two senders share a name.
@@ -79,6 +116,29 @@ func (s *writer) describeOtherHolds(st *jobstate.JobState, except string, sent *
 			sent.Warnings = append(sent.Warnings, fmt.Sprintf(`%s is still %s. To end that hold, run "%s"`, st.Job, s.holdText(h), admin.ReleaseCommand(st.Job, h.Name)))
 		}
 	}
+}
+
+// heldWarnings says, for each hold of a job, that the runs which a request makes wait for it.
+func (s *writer) heldWarnings(st *jobstate.JobState) (warnings []string) {
+	for i := range st.Held {
+		h := &st.Held[i]
+		warnings = append(warnings, fmt.Sprintf(`%s is %s. Its runs wait until that ends. To end the hold, run "%s"`,
+			st.Job, strings.TrimSuffix(s.holdText(h), "."), admin.ReleaseCommand(st.Job, h.Name)))
+	}
+	return warnings
+}
+
+// warnIfHeld is heldWarnings for the jobs of a request. An error only costs the warnings.
+func (s *writer) warnIfHeld(ctx context.Context, names ...string) (warnings []string) {
+	if len(names) == 1 { // a batch shares this read
+		st, _ := s.stateInTime(ctx, names[0])
+		return s.heldWarnings(&st.JobState)
+	}
+	states, _ := admin.AdvisoryRead(ctx, s.topics.StatesOf, slices.Values(names))
+	for _, name := range names {
+		warnings = append(warnings, s.heldWarnings(new(states.Jobs[name]))...)
+	}
+	return warnings
 }
 
 // describeResume names the holds that remain after a resume, and the due times that the pause has skipped.

@@ -122,7 +122,14 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 	case !needed:
 		return admin.Receipt{Job: r.Job, Unchanged: true, Until: sent.Until, Warnings: sent.Warnings}, nil
 	}
+	if s.changesNothing(ctx, &q) {
+		q.action = ""
+	}
 	err = s.writeRequests(ctx, q)
+	accepted := err == nil || errors.Is(err, admin.ErrWouldSend)
+	if made, _, _ := r.NewRun(); accepted && made != "" {
+		sent.Warnings = append(sent.Warnings, s.warnIfHeld(ctx, r.Job)...)
+	}
 	if errors.Is(err, admin.ErrWouldSend) {
 		sent.Warnings = slices.Concat(sent.Warnings, s.adjustmentWarnings(ctx, r, &j))
 		s.describeStart(ctx, r, &j, &sent)

@@ -226,7 +226,7 @@ func (s *Mutator) askShard(ctx context.Context, name string, requests []run.Time
 			return results, nil
 		case a := <-answers:
 			if i, err := strconv.Atoi(strings.TrimPrefix(a.Reply, caller+".")); err == nil && i >= 0 && i < len(results) {
-				results[i] = admin.TimerResult{Key: requests[i].Key, Result: a.Result, Why: a.Why, State: a.State, At: a.At, Run: a.Run, Paused: a.Paused}
+				results[i] = admin.TimerResult{Key: requests[i].Key, Result: a.Result, Why: a.Why, State: a.State, At: a.At, Run: a.Run, Paused: a.Paused, Held: a.Held}
 			}
 		}
 	}
@@ -261,7 +261,7 @@ func (s *writer) triggerAt(ctx context.Context, name string, o *admin.RunOptions
 		return s.writeRequests(ctx, q)
 	})
 	if errors.Is(err, admin.ErrWouldSend) {
-		return admin.Receipt{Job: name, Params: r.Params}, err
+		return admin.Receipt{Job: name, Params: r.Params, Warnings: s.warnIfHeld(ctx, name)}, err
 	} else if err != nil {
 		return admin.Receipt{}, err
 	}

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
@@ -105,7 +107,7 @@ func (t *Topics) Explain(ctx context.Context, name string, s admin.Span) (admin.
 	}
 	hasEvents = hasEvents || len(keptSkips) > 0 || len(l.Entries(name, s.From, s.To)) > 0
 	x := admin.Explained{Job: name, Definition: def.Job, Zone: def.Zone.String(), Aside: states.Jobs[name].Aside, Refused: l.Refusals(name)}
-	x.Postponed = states.Jobs[name].Links != nil && len(states.Jobs[name].Links.Postponed.Ranges) > 0
+	x.Postponed = def.Job != nil && postpones(&def.Job.Job, new(states.Jobs[name]))
 	x.Period = admin.NewPeriod(s.From, s.To, def.Zone)
 	if def.Job == nil && !hasEvents {
 		return admin.Explained{}, &admin.NoJobError{Job: name, Since: s.From}
@@ -241,4 +243,13 @@ func (e *explanation) unrecorded(due time.Time) admin.Fate {
 		return admin.SetAside
 	}
 	return admin.Undecided
+}
+
+// postpones reports whether the due times of a job stay undecided because too many of its runs wait.
+func postpones(def *job.Job, st *jobstate.JobState) bool {
+	if def.Waits() {
+		return st.Links != nil && len(st.Links.Postponed.Ranges) > 0
+	}
+	queue := (&admission.Job{Def: def}).QueueLength(len(st.Roster.Expected()))
+	return admission.KeepsAllDueTimes(def) && st.Unfinished() >= queue
 }

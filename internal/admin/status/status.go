@@ -142,12 +142,12 @@ func blameKafkaIfLate(jobs []admin.JobTrouble) {
 	}
 }
 
-// addNotes adds what does not change the level: expiry, holds and retries.
+// addNotes adds expiry, holds and retries. Of these, only a forgotten hold changes the level.
 func addNotes(v *Survey, s *admin.Status) {
 	if v.Ends != nil {
 		s.Expiring = Expiring(v.Ends, &v.Facts, v.Access)
 		s.Counts.Ended = v.Ends.JobsEnded()
 	}
-	s.Held, s.Counts.Held = v.Held.Groups(), v.Held.Jobs
+	s.Held, s.Counts.Held, s.Counts.Forgotten = v.Held.Groups(), v.Held.Jobs, v.Held.Forgotten
 	s.RetryError = admin.CommonRetryError(v.Retries, v.Facts.Now)
 }

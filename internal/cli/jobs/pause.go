@@ -34,9 +34,9 @@ func (c *PauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return err
 	}
-	verb, send := "pause", c.pause
+	verb := "pause"
 	if c.Hold != "" {
-		verb, send = "hold", c.hold
+		verb = "hold"
 		if err := admin.CheckHoldName(c.Hold); err != nil {
 			return err
 		}
@@ -50,7 +50,13 @@ func (c *PauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return err
 	}
-	err = c.Each(ctx, s, verb, jobs, func(j *admin.JobStatus) (cmdutil.JobResult, error) { return send(ctx, s, k, j, until) })
+	act := func(j *admin.JobStatus) (cmdutil.JobResult, error) { return c.pause(ctx, s, k, j, until) }
+	if c.Hold != "" {
+		holds := &holdSender{targets: &c.JobTargets, to: k, request: admin.AdjustRequest{Verb: admin.AdjustHold, Name: c.Hold, Reason: c.Reason, Until: until}}
+		holds.sendAll(ctx, s, jobs)
+		act = func(j *admin.JobStatus) (cmdutil.JobResult, error) { return c.hold(ctx, s, holds, j.Job.Job.Name) }
+	}
+	err = c.Each(ctx, s, verb, jobs, act)
 	if err != nil || c.DryRun || !c.WaitForRuns {
 		return err
 	}
@@ -82,19 +88,18 @@ func (c *PauseCmd) pause(ctx context.Context, s *cmdutil.Session, to admin.Write
 	return r, err
 }
 
-func (c *PauseCmd) hold(ctx context.Context, s *cmdutil.Session, to admin.Writer, j *admin.JobStatus, until time.Time) (cmdutil.JobResult, error) {
-	h := c.AdjustRequest(admin.AdjustHold, j.Job.Job.Name)
-	h.Name, h.Reason, h.Until = c.Hold, c.Reason, until
-	sent, err := to.Adjust(ctx, h)
+func (c *PauseCmd) hold(ctx context.Context, s *cmdutil.Session, holds *holdSender, name string) (cmdutil.JobResult, error) {
+	until := holds.request.Until
+	sent, err := holds.send(ctx, name)
 	s.NoteAll(sent.Warnings)
-	r := cmdutil.JobResult{Result: "held", Until: until.UTC(), Warnings: sent.Warnings, Text: h.Job + " is held for " + h.Name}
+	r := cmdutil.JobResult{Result: "held", Until: until.UTC(), Warnings: sent.Warnings, Text: name + " is held for " + c.Hold}
 	switch {
 	case sent.Unchanged:
-		r.Result, r.Until, r.Text = "unchanged", sent.Until, h.Job+" keeps its longer hold "+h.Name
+		r.Result, r.Until, r.Text = "unchanged", sent.Until, name+" keeps its longer hold "+c.Hold
 	case !until.IsZero():
 		r.Text += " until " + render.When(until)
 	case c.Single():
-		r.Text += fmt.Sprintf(`. To end the hold, run "%s"`, admin.ReleaseCommand(h.Job, h.Name))
+		r.Text += fmt.Sprintf(`. To end the hold, run "%s"`, admin.ReleaseCommand(name, c.Hold))
 	}
 	return r, err
 }

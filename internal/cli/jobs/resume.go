@@ -25,10 +25,10 @@ func (ResumeCmd) Help() string {
 
 // Run sends the requests.
 func (c *ResumeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
+	if c.Hold != "" {
+		return c.releaseAll(ctx, s)
+	}
 	return c.Act(ctx, s, "resume", func(k admin.Backend, j *admin.JobStatus) (_ cmdutil.JobResult, err error) {
-		if c.Hold != "" {
-			return c.release(ctx, s, k, j.Job.Job.Name)
-		}
 		withState := c.KnowsState()
 		if c.Single() {
 			*j, withState, err = statusInTime(ctx, k, c.Jobs[0])
@@ -64,10 +64,24 @@ func (c *ResumeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	})
 }
 
-func (c *ResumeCmd) release(ctx context.Context, s *cmdutil.Session, to admin.Writer, name string) (cmdutil.JobResult, error) {
-	h := c.AdjustRequest(admin.AdjustRelease, name)
-	h.Name = c.Hold
-	sent, err := to.Adjust(ctx, h)
+// releaseAll ends the hold of the selected jobs.
+func (c *ResumeCmd) releaseAll(ctx context.Context, s *cmdutil.Session) error {
+	k, err := c.Open(ctx, s)
+	if err != nil {
+		return err
+	}
+	defer k.Close()
+	jobs, err := c.Choose(ctx, s, k, "resume")
+	if err != nil {
+		return err
+	}
+	holds := &holdSender{targets: &c.JobTargets, to: k, request: admin.AdjustRequest{Verb: admin.AdjustRelease, Name: c.Hold}}
+	holds.sendAll(ctx, s, jobs)
+	return c.Each(ctx, s, "resume", jobs, func(j *admin.JobStatus) (cmdutil.JobResult, error) { return c.release(ctx, s, holds, j.Job.Job.Name) })
+}
+
+func (c *ResumeCmd) release(ctx context.Context, s *cmdutil.Session, holds *holdSender, name string) (cmdutil.JobResult, error) {
+	sent, err := holds.send(ctx, name)
 	s.NoteAll(sent.Warnings)
 	r := cmdutil.JobResult{Result: "released", Warnings: sent.Warnings, Held: sent.Held, Waiting: sent.Waiting, Skipped: sent.Skipped}
 	r.Text = name + " is no longer held for " + c.Hold

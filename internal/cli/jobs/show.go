@@ -170,7 +170,7 @@ func (a *showAnswer) print(s *cmdutil.Session, now time.Time) error {
 		last, _ := r.Last()
 		took := "-"
 		if o := last.Outcome; o != nil && !o.StartedAt.IsZero() {
-			took = render.Span(o.EndedAt.Sub(o.StartedAt))
+			took = render.Span(o.Duration())
 		}
 		t.Add(render.RunCell(r.ID), r.Due, string(admin.ShownPhase(r, now).Given(a.Runs[i].Wait)), took, cmp.Or(a.Runs[i].Wait.String(), render.WhyCell(r.Reason, last.Outcome)))
 	}

@@ -26,7 +26,7 @@ type StatusCmd struct {
 
 func (StatusCmd) Help() string {
 	return "Show a summary of job health, any problems that prevent jobs from running, and the jobs that are failing, blocked, late or stalled. " +
-		"The exit code is 7 if a job is failing, is blocked by a dependency or cannot run. It is 8 for warnings: a job is late, overdue or stalled, a host is down, failed runs need attention or a join file is about to expire. Otherwise it is 0. " +
+		"The exit code is 7 if a job is failing, is blocked by a dependency or cannot run. It is 8 for warnings: a job is late, overdue or stalled, a hold is forgotten, a host is down, failed runs need attention or a join file is about to expire. Otherwise it is 0. " +
 		"Jobs that wait for a retry, and other things that expire, are printed without changing it. " +
 		"Problems with notices and hooks are printed too, but only \"belfry doctor\" fails for them.\n\n" +
 		"Examples:\n\n    belfry status\n    belfry status --watch\n    belfry status -o json"

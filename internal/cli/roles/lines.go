@@ -116,7 +116,7 @@ func (l *lines) ran(e run.Event, r run.Run) {
 		}
 		if !o.StartedAt.IsZero() {
 			n.late, n.timed = o.StartedAt.Sub(r.NotBefore), true
-			n.took, n.exit = o.EndedAt.Sub(o.StartedAt), render.Exit(o)
+			n.took, n.exit = o.Duration(), render.Exit(o)
 		}
 	case run.EventReturned:
 		n.what = "returned"

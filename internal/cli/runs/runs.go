@@ -77,7 +77,7 @@ func runsTable(runs []ledger.Run, waits admin.Waits, now time.Time) *render.Tabl
 			late = render.Span(d)
 		}
 		if o := a.Outcome; o != nil && !o.StartedAt.IsZero() {
-			took = render.Span(o.EndedAt.Sub(o.StartedAt))
+			took = render.Span(o.Duration())
 		}
 		why := cmp.Or(explain.NeedsText(r, render.When), waits[r.ID].String(), render.WhyCell(r.Reason, a.Outcome))
 		t.Add(render.RunCell(r.ID), r.Job, r.Due, render.Wording{Piped: r.State, Shown: admin.ShownPhase(r, now).Given(waits[r.ID])}, attempt, render.OrDash(cmp.Or(a.Worker, r.Host, admin.HostsText(len(r.Hosts)))), late, took, render.Exit(a.Outcome), render.OrDash(r.TimerKey), why)

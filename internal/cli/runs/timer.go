@@ -59,6 +59,10 @@ func (c *timerArgs) change(ctx context.Context, s *cmdutil.Session, r run.TimerR
 // timerText describes the result of a request that was not refused.
 func timerText(job string, r *admin.TimerResult) string {
 	name := fmt.Sprintf("timer %q of %s", r.Key, job)
+	var holds string
+	for _, hold := range r.Held {
+		holds += fmt.Sprintf(`. The job is held for %s. To end the hold, run "%s"`, hold, admin.ReleaseCommand(job, hold))
+	}
 	switch {
 	case r.Result == admin.TimerAccepted:
 		return "the request for " + name + ` is stored, but no scheduler has answered yet; "belfry timer show" shows its result`
@@ -67,7 +71,9 @@ func timerText(job string, r *admin.TimerResult) string {
 	case r.State == timer.StateCancelled:
 		return name + " is cancelled"
 	case r.Paused:
-		return name + " is set to " + render.When(r.At) + `, but does not fire while the job is paused. To resume the job, run "belfry resume ` + job + `"`
+		return name + " is set to " + render.When(r.At) + `, but does not fire while the job is paused. To resume the job, run "belfry resume ` + job + `"` + holds
+	case holds != "":
+		return name + " is set to " + render.When(r.At) + ", but does not fire during a hold" + holds
 	case r.Result == timer.Replaced:
 		return name + " is replaced, and fires at " + render.When(r.At)
 	}

@@ -79,6 +79,12 @@ func (p *pass) whyRefused(r *Run) run.Reason {
 // leftByOutage reports whether o may be unfinished only because of an outage, so that r waits for it.
 // obstructed says that a due time on their host has an obstacle. The due times that wait behind that one have it too.
 func (p *pass) leftByOutage(o, r *Run, obstructed bool) bool {
+	// A due time that has come during a hold only gets its children afterwards, when the interrupted run continues too.
+	fansOutAfterHold := r.Child && o.Child && r.Due.Before(p.Released)
+	ranAtDueTime := o.Phase == phase.Running && !o.Started.After(r.Due)
+	if fansOutAfterHold && !ranAtDueTime {
+		return true
+	}
 	if o.Phase == phase.Running {
 		mayHaveEnded := o.Doubtful && r.Origin == CaughtUp
 		// When Kafka comes back, a worker may start the run from before the outage before the shard has caught up.
@@ -129,15 +135,32 @@ func (p *pass) replaces(r *Run) bool {
 
 // replace cancels the rivals of r. An older due time never replaces a newer one.
 func (p *pass) replace(r *Run) {
-	newer := func(o *Run) bool { return o.rights.Expires && o.present() && o.Due.After(r.Due) && !o.ahead(p.now) }
+	newer := func(o *Run) bool {
+		return o.rights.Expires && o.present() && o.Due.After(r.Due) && !o.ahead(p.now) && !o.Orphaned
+	}
 	if r.rights.Expires && slices.ContainsFunc(r.host.runs, newer) {
 		r.decide(skip(run.ReasonReplaced))
 		return
 	}
 	for o := range p.rivals(r) {
-		if r.Obstacle.OfJob() && !o.Obstacle.OfJob() { // nothing could start in its place
-			continue
+		nothingCouldStart := r.Obstacle.OfJob() && !o.Obstacle.OfJob() // see replaceAfterHold
+		if !nothingCouldStart && !o.Orphaned {
+			o.decide(Decision{Do: Cancel, Reason: run.ReasonReplaced})
 		}
-		o.decide(Decision{Do: Cancel, Reason: run.ReasonReplaced})
+	}
+}
+
+// replaceAfterHold is called for each run that has arrived earlier. If a hold kept r from starting then, replace
+// has left the run in progress alone. r cancels that one now, as it would if it arrived after an outage.
+func (p *pass) replaceAfterHold(r *Run) {
+	waitedForHold := r.Ready.Before(p.Released) && !r.Obstacle.OfJob()
+	if !waitedForHold || !p.replaces(r) || r.keepsPlace() || r.ahead(p.now) {
+		return
+	}
+	for o := range p.rivals(r) {
+		older := o.Ready.Before(r.Ready) || o.Due.Before(r.Due)
+		if o.keepsPlace() && older && !o.Orphaned {
+			o.decide(Decision{Do: Cancel, Reason: run.ReasonReplaced})
+		}
 	}
 }

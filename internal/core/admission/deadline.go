@@ -59,6 +59,8 @@ func (p *pass) expiry(r *Run, reason run.Reason) time.Time {
 	switch deadline := p.Deadline(r); {
 	case !r.Phase.Ready() || !r.Phase.InShard():
 		return time.Time{}
+	case obstacle.StopsDeadline && r.Child: // other hosts may have run, and this one must follow
+		return time.Time{}
 	case !deadline.IsZero():
 		return deadline
 	case obstacle.StopsDeadline && !r.expires():
@@ -90,6 +92,9 @@ func (p *pass) workerWait(r *Run) time.Duration {
 
 // whyTooLate returns why start_deadline or catch_up ends r, or "". The reason names what r still lacks.
 func (p *pass) whyTooLate(r *Run) run.Reason {
+	if r.Child && r.Obstacle.StopsDeadline {
+		return ""
+	}
 	reached := func(t time.Time) bool { return !t.IsZero() && !p.now.Before(t) }
 	stillObstructed := r.Obstacle.Exists() && r.Reason.IsObstacle()
 	lacksTurn := !r.Permit && r.Reason.AwaitsTurn()
@@ -121,7 +126,7 @@ func (p *pass) whyTooLate(r *Run) run.Reason {
 // follows, unless other hosts have run it.
 func (p *pass) superseded(r *Run) bool {
 	switch {
-	case !r.inOutage(), !r.host.newest.After(r.Due):
+	case !r.inOutage(), !r.host.newest.After(r.Due), r.Child && r.Obstacle.StopsDeadline:
 		return false
 	case r.OneOfMany && p.Def.CatchUp.Policy != job.CatchUpAll: // the other hosts' result need not wait
 		return true

@@ -84,8 +84,12 @@ func Decide(j Job, runs []Run, now time.Time) []Decision {
 		}
 	}
 	for _, r := range turns {
-		if r.Phase.Arriving() && r.present() {
+		switch {
+		case !r.present():
+		case r.Phase.Arriving():
 			p.arrive(r)
+		default:
+			p.replaceAfterHold(r)
 		}
 	}
 	p.assignPlaces(turns)

@@ -55,6 +55,22 @@ func (j *Job) Uncontended(unfinished int) bool {
 	return j.Def.Each == "" && unfinished <= min(j.places(false), j.maxUnfinished(false))
 }
 
+// KeepsAllDueTimes reports whether the job's due times stay undecided while its queue is full, because catch_up: all
+// asks for each of them. max_unfinished and overlap: replace ask for skips.
+func KeepsAllDueTimes(def *job.Job) bool {
+	hostsRunFreely := def.Each != "" && def.Overlap == job.OverlapAllow
+	return def.CatchUp.Policy == job.CatchUpAll && def.MaxUnfinished == 0 && def.Overlap != job.OverlapReplace && !hostsRunFreely
+}
+
+// QueueLength returns how many runs that compete may be unfinished before a further due time is skipped as
+// queue_full. With each, it is for the host that is furthest ahead, and leaves room for the others to be slower.
+func (j *Job) QueueLength(hosts int) int {
+	if j.Def.Each != "" {
+		return min(MaxQueued*3/4, max(sharedRoom/(hosts+1)-1, 2))
+	}
+	return min(MaxQueued+j.places(false), job.MaxUnfinished)
+}
+
 // DispatchAt returns from when an attempt that is planned for start may be dispatched. A run takes
 // no permit ahead of its time, and does not fan out before it is known which hosts there are then.
 func (j *Job) DispatchAt(start time.Time) time.Time {

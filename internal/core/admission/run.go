@@ -18,6 +18,8 @@ type Run struct {
 	Retry, Takeover bool
 	// Active means that the run counts in Job.Active.
 	Active bool
+	// Orphaned means that a deleted job of the same name has made it. It takes a place, but no rule ends it.
+	Orphaned bool
 	// NeedsMet means that the run has waited for needs, or ignores them.
 	NeedsMet bool
 	// NeedsAsked is when a due time began to wait for them. NextDue is the due time after it, if there is one.

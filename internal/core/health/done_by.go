@@ -79,11 +79,14 @@ func (j Job) NoteDecidedEarly(due time.Time) {
 	}
 }
 
-// NotePassedOver is called for due times whose events are lost. A paused job owes no run for them.
-func (j Job) NotePassedOver(dues run.Range) (stateChanged bool) {
-	if j.Pause() != PausedOnRequest {
+// ExcusePassedOver follows the loading of the definitions, which also say whether a job is paused. Such a job owes
+// no run for the due times whose events are lost, and would otherwise be overdue after its resume.
+func (j Job) ExcusePassedOver() (stateChanged bool) {
+	w := j.State.Watch
+	if w == nil || w.Unknown == nil || w.Unknown.PassedTo.IsZero() || j.Pause() != PausedOnRequest {
 		return false
 	}
+	dues := run.Range{From: w.Unknown.PassedFrom, To: w.Unknown.PassedTo}
 	if end := j.State.Adjustments.PausedUntil; !j.Def.Paused {
 		dues.To = instant.Sooner(dues.To, end)
 	}

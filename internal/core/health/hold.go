@@ -30,7 +30,7 @@ func Forgotten(h *jobstate.NamedHold, now time.Time) bool {
 	return !at.IsZero() && !now.Before(at)
 }
 
-// NoteLostInHold counts the due times that ev gives up while the job is held.
+// NoteLostInHold counts the due times that ev gives up while the job is held, and marks ev.
 func (j Job) NoteLostInHold(ev *run.Event) (stateChanged bool) {
 	if !j.State.IsHeld() {
 		return false
@@ -41,6 +41,7 @@ func (j Job) NoteLostInHold(ev *run.Event) (stateChanged bool) {
 	if skippedAnyway && !heldUntilPause {
 		return false
 	}
+	ev.LostInHold = true
 	for i := range j.State.Held {
 		h := &j.State.Held[i]
 		h.Lost += max(ev.Count, 1)

@@ -89,3 +89,30 @@ func (c *check) checkSkips() {
 	n := run.Notice{When: job.WhenSkipped, Due: w.SkipsFrom, State: run.StateSkipped, Reason: run.ReasonOverlap, Count: w.Skips, Since: w.SkipsFrom}
 	c.add(Condition{Notice: n, Key: KeyOf(w.SkipsFrom), Began: w.SkipsFrom})
 }
+
+// AboutUnknownWork describes what a shard has given up because its events have expired: failed for each run, and
+// missed for all other due times. It counts at most so many of these.
+func (j Job) AboutUnknownWork(u *jobstate.UnknownWork, most int) (all []Condition) {
+	for _, r := range u.Runs {
+		all = append(all, Condition{Key: string(r.ID), New: true, Notice: run.Notice{
+			When: job.WhenFailed, Run: r.ID, Due: r.Due, Trigger: r.Trigger, Attempt: r.Attempt, TimerKey: r.TimerKey,
+			State: run.StateCancelled, Reason: run.ReasonEventsLost, Count: 1,
+		}})
+	}
+	first, count := u.FirstWaiting, u.Waiting
+	from := u.PassedFrom
+	if j.Pause() == PausedOnRequest {
+		from = u.PassedTo
+		if end := j.State.Adjustments.PausedUntil; !j.Def.Paused {
+			from = instant.Sooner(from, end)
+		}
+	}
+	for due := j.nextDue(instant.Latest(from, u.PassedFrom).Add(-1)); !due.IsZero() && due.Before(u.PassedTo) && count < most; due = j.nextDue(due) {
+		first, count = instant.Sooner(first, due), count+1
+	}
+	if count > 0 {
+		n := run.Notice{When: job.WhenMissed, Due: first, State: run.StateSkipped, Reason: run.ReasonEventsLost, Count: count}
+		all = append(all, Condition{Notice: n, Key: KeyOf(first), New: true})
+	}
+	return all
+}

@@ -53,7 +53,7 @@ func (j Job) owedDues(yield func(owedDue) bool) {
 		}
 	}
 	for i := range st.Active {
-		if a := &st.Active[i]; !a.IsChild() {
+		if a := &st.Active[i]; !a.IsChild() && !a.Orphaned {
 			offer(a.ID, a.Trigger, a.Due, a.Ready)
 		}
 	}

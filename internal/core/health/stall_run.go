@@ -19,7 +19,7 @@ const (
 func (j Job) firstToHang() (first *jobstate.Active, at time.Time) {
 	for i := range j.State.Active {
 		a := &j.State.Active[i]
-		if !a.Running() || a.FanOut != nil || !a.Silent.IsZero() {
+		if !a.Running() || a.FanOut != nil || !a.Silent.IsZero() || a.Orphaned {
 			continue
 		}
 		from := instant.Sooner(j.hangsAt(a), j.blocksHostAt(a))

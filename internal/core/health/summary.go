@@ -18,6 +18,8 @@ type Unstarted struct {
 	Run     time.Time // see StartBy
 	DueTime time.Time // see Plan.DecideBy
 	Timer   time.Time
+	// Held says that the job has a hold, so that its due times and timers are meant to wait.
+	Held bool
 }
 
 // LateBefore returns the time before which unstarted work is late.
@@ -26,7 +28,7 @@ func LateBefore(now time.Time) time.Time { return now.Add(-LateAfter) }
 // WithUnstarted sets Late. The due times and timers of a paused or suspended job are not meant to start.
 func (h Summary) WithUnstarted(u Unstarted, now time.Time) Summary {
 	first := u.Run
-	if !h.Paused && !h.Suspended {
+	if !h.Paused && !h.Suspended && !u.Held {
 		first = instant.Sooner(first, instant.Sooner(u.DueTime, u.Timer))
 	}
 	h.Late = !first.IsZero() && first.Before(LateBefore(now))

@@ -91,6 +91,9 @@ type Active struct {
 	// Permit is set while the attempt waits for a lock or holds it. It is replaced and never changed in place.
 	Permit *Permit `json:"permit,omitzero" clock:"keep" copy:"shared"`
 
+	// Orphaned says that its job was deleted, and another has taken the name. No setting of that one applies to it.
+	Orphaned bool `json:"orphaned,omitzero"`
+
 	// Backfill is the ID of the run's backfill. Own contains the settings that
 	// replace those of its job.
 	Backfill string    `json:"backfill,omitempty" bound:"maxWho"`
@@ -179,5 +182,5 @@ func Took(o *run.Outcome, recordedAt time.Time) time.Duration {
 	if o.EndedAt.Sub(recordedAt) > ClockTolerance { // the clock may have jumped while the command ran
 		return 0
 	}
-	return min(max(o.EndedAt.Sub(o.StartedAt).Truncate(time.Millisecond), time.Millisecond), job.MaxDuration)
+	return min(max(o.Duration().Truncate(time.Millisecond), time.Millisecond), job.MaxDuration)
 }

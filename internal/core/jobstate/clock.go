@@ -47,6 +47,8 @@ type Cause string
 const (
 	CauseMissed     Cause = "missed"
 	CauseTimedPause Cause = "timed_pause"
+	// CauseNotApplied is the time before the job was created. Releases up to 0.10 write CauseMissed for it.
+	CauseNotApplied Cause = "not_applied"
 	// CauseOther is a pause without an end, or a loss of events.
 	CauseOther Cause = ""
 )
@@ -116,6 +118,23 @@ func (c Clock) UndecidedUntil(from, limit time.Time) time.Time {
 		}
 	}
 	return from.Add(-Tick)
+}
+
+// UndecidedUpTo returns the periods after Through and up to an instant whose due times are not decided, in order.
+// Each begins at its earliest possible due time. There is one, unless the job is Rewound.
+func (st *JobState) UndecidedUpTo(until time.Time) (all []run.Range) {
+	add := func(after, to time.Time) {
+		from := instant.Latest(after, st.Through).Truncate(time.Second).Add(time.Second)
+		if to = instant.Earliest(to, until); !to.Before(from) || !st.Rewound() {
+			all = append(all, run.Range{From: from, To: to})
+		}
+	}
+	for i := 0; st.Rewound() && i < len(st.Clock.Reopened); i++ {
+		add(st.Clock.Reopened[i].From.Add(-Tick), st.Clock.Reopened[i].To)
+	}
+	add(st.Clock.Reached, until)
+	slices.SortFunc(all, func(a, b run.Range) int { return a.From.Compare(b.From) })
+	return all
 }
 
 // ForgetUnstarted removes periods from Unstarted.

@@ -26,6 +26,33 @@ type FanOut struct {
 	NewFailure bool `json:"new_failure,omitzero"`
 	// EndedAt is when the last child ended that has run.
 	EndedAt time.Time `json:"ended_at,omitzero"`
+	// Held is for how long no child ran because of holds, up to HeldUntil.
+	Held      time.Duration `json:"held_ms,omitzero" bound:"count"`
+	HeldUntil time.Time     `json:"held_until,omitzero"`
+}
+
+// stopDurations is called when an obstacle ends that has lasted since an instant. The time in which a parent
+// had no running child because of it does not count as its duration.
+func (st *JobState) stopDurations(since, now time.Time) {
+	for i := range st.Active {
+		parent := &st.Active[i]
+		if parent.FanOut == nil || st.WatchedPart(parent, (*Active).HasStarted) != nil {
+			continue
+		}
+		f := *parent.FanOut
+		idleSince := instant.Latest(parent.Started, f.EndedAt)
+		from := instant.Latest(idleSince, instant.Latest(since, f.HeldUntil))
+		if now.After(from) {
+			f.Held, f.HeldUntil = f.Held+now.Sub(from).Truncate(time.Millisecond), now.UTC()
+			parent.FanOut = &f
+		}
+	}
+}
+
+// HeldBeforeEnd returns the part of Held that lies before EndedAt. If no host has run after a hold, that hold is no part of the run.
+func (f *FanOut) HeldBeforeEnd() time.Duration {
+	afterEnd := max(f.HeldUntil.Sub(f.EndedAt), 0)
+	return max(f.Held-afterEnd, 0).Truncate(time.Millisecond)
 }
 
 // WatchedPart returns the run whose delay counts as that of a. For a parent, that is the child that has

@@ -139,6 +139,8 @@ type Summary struct {
 	OtherParams bool `json:"other_params,omitzero"`
 	// Repeat marks a requeue, a replay or the run of a backfill. Releases up to 0.8 drop it.
 	Repeat bool `json:"repeat,omitzero"`
+	// Orphaned is as in Active. A failure then does not make the job failing.
+	Orphaned bool `json:"orphaned,omitzero"`
 }
 
 // MaxRecent is how many results of a job are kept.
@@ -273,10 +275,11 @@ func (st *JobState) KnownRuns(yield func(run.ID, time.Time) bool) {
 // bring them back, and then they must run.
 func (st *JobState) Remember(sum Summary, reason string) {
 	a := st.Find(sum.ID)
-	if a != nil {
+	sum.Orphaned = a != nil && a.Orphaned
+	if a != nil && !a.Orphaned {
 		st.noteHealth(a, sum, reason)
 	}
-	if a != nil && sum.Succeeded() {
+	if a != nil && !a.Orphaned && sum.Succeeded() {
 		st.learnFrom(a, &sum)
 	}
 	if a != nil && a.IsChild() {
@@ -306,6 +309,17 @@ func (st *JobState) Remember(sum Summary, reason string) {
 		return true
 	})
 	st.forgetSettled()
+}
+
+// Orphan is called when a job is created. The unfinished runs in its state belong to a deleted job of the same name,
+// perhaps one of another team.
+func (st *JobState) Orphan() {
+	for i := range st.Active {
+		st.Active[i].Orphaned = !st.Active[i].Phase.InShard() // the deletion has ended all others
+	}
+	for i := range st.LostCommands {
+		st.LostCommands[i].Orphaned = true
+	}
 }
 
 // Succeed ends a according to the worker's report of its success.

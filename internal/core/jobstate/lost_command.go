@@ -30,6 +30,8 @@ type LostCommand struct {
 	Cancelled bool `json:"cancelled,omitzero"`
 	// NonCompeting says that it is the run of a timer, a requeue or a backfill, for which due times wait and are not skipped.
 	NonCompeting bool `json:"non_competing,omitzero"`
+	// Orphaned is as in Active.
+	Orphaned bool `json:"orphaned,omitzero"`
 }
 
 // Key returns the key of the dispatch that has started the command.
@@ -40,7 +42,7 @@ func (st *JobState) AddLostCommand(a *Active, origin admission.Origin, now time.
 	st.LostCommands = append(st.LostCommands, LostCommand{
 		ID: a.ID, Fence: a.Fence, Due: a.Due.UTC(), Cluster: a.Cluster, Host: a.Host,
 		Holder: a.Holder, Incarnation: a.Incarnation, Claim: a.Claim,
-		LostAt: now.UTC(), Cancelled: a.Cancel != "", NonCompeting: !origin.Rights().Competes,
+		LostAt: now.UTC(), Cancelled: a.Cancel != "", NonCompeting: !origin.Rights().Competes, Orphaned: a.Orphaned,
 	})
 	st.LostCommands = st.LostCommands[max(0, len(st.LostCommands)-MaxLostCommands):]
 }

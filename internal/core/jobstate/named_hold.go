@@ -43,6 +43,14 @@ func (h *NamedHold) Outlasts(until time.Time) bool {
 	return endsLater && !until.IsZero()
 }
 
+// HoldNames returns the names of the job's holds, oldest first.
+func (st *JobState) HoldNames() (names []string) {
+	for i := range st.Held {
+		names = append(names, st.Held[i].Name)
+	}
+	return names
+}
+
 // FindHold returns the hold of that name, or nil.
 func (st *JobState) FindHold(name string) *NamedHold {
 	for i := range st.Held {
@@ -74,6 +82,9 @@ func (st *JobState) addHold(r *run.Request) {
 func (st *JobState) Release(name string, now time.Time) {
 	if st.FindHold(name) == nil {
 		return
+	}
+	if st.Obstacle().StopsDuration {
+		st.stopDurations(st.Held[0].Since, now)
 	}
 	st.Held = slices.DeleteFunc(st.Held, func(h NamedHold) bool { return h.Name == name })
 	if !st.IsHeld() {

@@ -14,7 +14,8 @@ func (r *Summary) Succeeded() bool { return r.State == run.StateSucceeded && !r.
 
 // Failed reports whether r is a failure. A reader also sees runs whose attempt has just failed.
 func (r *Summary) Failed() bool {
-	return r.State == run.StateDead || r.State == run.StateFailed || r.State == run.StateTimedOut || r.State == run.StateLost
+	failed := r.State == run.StateDead || r.State == run.StateFailed || r.State == run.StateTimedOut || r.State == run.StateLost
+	return failed && !r.Orphaned
 }
 
 // Early reports whether r has ended long before its due time, because a clock was ahead.

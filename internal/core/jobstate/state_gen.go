@@ -50,6 +50,7 @@ type ActiveRecord struct {
 	Parent           run.ID        `json:"parent,omitempty"`
 	Host             string        `json:"host,omitempty"`
 	Permit           *Permit       `json:"permit,omitzero"`
+	Orphaned         bool          `json:"orphaned,omitzero"`
 	Backfill         string        `json:"backfill,omitempty"`
 	Override         *Override     `json:"own,omitempty"`
 }
@@ -91,6 +92,7 @@ func (v *Active) plainFields() ActiveRecord {
 		Parent:           v.Parent,
 		Host:             v.Host,
 		Permit:           v.Permit,
+		Orphaned:         v.Orphaned,
 		Backfill:         v.Backfill,
 		Override:         v.Override,
 	}
@@ -133,6 +135,7 @@ func (v *ActiveRecord) plainFields() Active {
 		Parent:           v.Parent,
 		Host:             v.Host,
 		Permit:           v.Permit,
+		Orphaned:         v.Orphaned,
 		Backfill:         v.Backfill,
 		Override:         v.Override,
 	}

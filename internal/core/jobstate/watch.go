@@ -67,6 +67,45 @@ type Watch struct {
 
 	// MutedFailure is nil unless the job is muted, and has failed since. It is never changed in place.
 	MutedFailure *MutedFailure `json:"muted_failure,omitzero" clock:"keep" copy:"shared" pack:"busy"`
+
+	// Unknown is nil unless events have expired, and the targets have yet to be told. It is never changed in place.
+	Unknown *UnknownWork `json:"unknown,omitzero" clock:"keep" copy:"shared" pack:"busy"`
+}
+
+// UnknownWork is what a shard has given up because its events have expired. That happens before it has read the
+// job's notify rules.
+type UnknownWork struct {
+	// Runs has the first MaxSent runs that may have started, or that no due time stands for.
+	Runs []UnknownRun `json:"runs,omitempty" bound:"maxNotify"`
+	// Waiting counts the due times whose runs had not left the shard, and FirstWaiting is the first of them.
+	Waiting      int       `json:"waiting,omitzero" bound:"count"`
+	FirstWaiting time.Time `json:"first_waiting,omitzero"`
+	// PassedFrom and PassedTo are the period whose due times may have been decided, or zero.
+	PassedFrom time.Time `json:"passed_from,omitzero"`
+	PassedTo   time.Time `json:"passed_to,omitzero"`
+}
+
+// UnknownRun is a run of UnknownWork.
+type UnknownRun struct {
+	ID       run.ID      `json:"run"`
+	Due      time.Time   `json:"due"`
+	Trigger  run.Trigger `json:"trigger" bound:"word"`
+	Attempt  int         `json:"attempt" bound:"small"`
+	TimerKey string      `json:"timer_key,omitempty" bound:"run.MaxTimerKey"`
+}
+
+// NoteUnknown changes the UnknownWork of a job. w may be nil.
+func (w *Watch) NoteUnknown(change func(*UnknownWork)) {
+	if w == nil {
+		return
+	}
+	var u UnknownWork
+	if w.Unknown != nil {
+		u = *w.Unknown
+		u.Runs = slices.Clone(u.Runs)
+	}
+	change(&u)
+	w.Unknown = &u
 }
 
 // MaxStops bounds Watch.Stops and Watch.Excused. Beyond it, the oldest two are joined.
@@ -149,9 +188,10 @@ func Union(a, b []string) []string {
 	return a
 }
 
-// Watches reports whether a counts for notices. The runs of backfills do not, nor their requeues with other parameters.
+// Watches reports whether a counts for notices. The runs of backfills do not, nor their requeues with other parameters,
+// nor the runs of an earlier job of that name.
 func (st *JobState) Watches(a *Active) bool {
-	return a.Trigger != run.TriggerBackfill && !st.Root(a).Override.HasOtherParams()
+	return !a.Orphaned && a.Trigger != run.TriggerBackfill && !st.Root(a).Override.HasOtherParams()
 }
 
 // ended handles the end of a run that belongs to no backfill.

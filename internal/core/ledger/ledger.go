@@ -154,6 +154,7 @@ func (l *Ledger) run(e *run.Event) *Run {
 	r.Original = cmp.Or(e.Original, r.Original)
 	r.TimerKey = cmp.Or(e.TimerKey, r.TimerKey)
 	r.OtherParams = r.OtherParams || e.OtherParams
+	r.Orphaned = r.Orphaned || e.Orphaned
 	r.MissedBy = cmp.Or(e.MissedBy, r.MissedBy)
 	if len(e.Params) > 0 || e.Type == run.EventEnqueued {
 		r.Params = e.Params

@@ -38,7 +38,8 @@ type Run struct {
 	Params map[string]string `json:"params,omitempty"`
 	// OtherParams says that the run repeats a due time with other parameters, so that its end is not the result of that.
 	OtherParams bool `json:"other_params,omitzero"`
-	// MissedBy is as in run.Event.
+	// Orphaned and MissedBy are as in run.Event.
+	Orphaned bool         `json:"orphaned,omitzero"`
 	MissedBy run.MissedBy `json:"missed_by,omitempty"`
 	// TimerKey is the key of the timer that has made the run, or its original.
 	TimerKey string `json:"timer_key,omitempty"`

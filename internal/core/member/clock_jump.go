@@ -24,3 +24,11 @@ func (w *ClockWait) Add(other ClockWait) {
 	w.Jobs += other.Jobs
 	w.Until = instant.Latest(w.Until, other.Until)
 }
+
+// ClockDoubt says that the shards of a scheduler decide nothing, because its time may be wrong.
+type ClockDoubt struct {
+	// Until is when they continue by that clock, unless it is corrected or confirmed before.
+	Until time.Time `json:"until"`
+	// AfterBoot says that the machine has just booted, and NTP has not set the clock. Otherwise the clock has jumped.
+	AfterBoot bool `json:"after_boot,omitzero" required:"false"`
+}

@@ -91,6 +91,8 @@ type Heartbeat struct {
 	LateStarts []LateStart `json:"late_starts,omitempty" bound:"member.MaxLateStarts"`
 	// ClockJump is the latest jump of this scheduler's clock within a day, or nil.
 	ClockJump *ClockJump `json:"clock_jump,omitzero" required:"false"`
+	// ClockDoubt is nil unless this scheduler waits because its time may be wrong.
+	ClockDoubt *ClockDoubt `json:"clock_doubt,omitzero" required:"false"`
 	// BrokerTime is what the clock of Kafka's brokers showed at At, or zero if this scheduler does not know.
 	BrokerTime time.Time `json:"broker_time,omitzero" required:"false"`
 	// Outvoted says that this scheduler owns no shards because its clock is wrong. Leaving is set too, for earlier releases.

@@ -148,6 +148,18 @@ func (j Job) Skipped(ev *run.Event, now time.Time) Result {
 	return s.Result
 }
 
+// sendUnknownWork tells the targets once of what was given up because its events have expired.
+func (s *sender) sendUnknownWork() {
+	w := s.State.Watch
+	if w.Unknown == nil {
+		return
+	}
+	for _, c := range s.AboutUnknownWork(w.Unknown, MaxSkippedAtOnce) {
+		s.send(c)
+	}
+	w.Unknown, s.StateChanged = nil, true
+}
+
 // MaxSkippedAtOnce is how many missed due times one event has at most. Further events follow.
 const MaxSkippedAtOnce = 10_000
 

@@ -176,6 +176,23 @@ func (s *sender) closeEarlyIncidents() {
 	}
 }
 
+// closeHoldIncident resolves the incident of forgotten holds once they have ended. The job may not run for a month,
+// so it cannot wait for a success. One that is also about a late run stays open.
+func (s *sender) closeHoldIncident() {
+	w := s.State.Watch
+	open := w.FindIncident(job.WhenLate)
+	reported := func(h jobstate.NamedHold) bool { return h.Late > 0 }
+	if open == nil || len(open.Sent) == 0 || slices.ContainsFunc(s.State.Held, reported) {
+		return
+	}
+	ofHold := subject(&health.Condition{Notice: run.Notice{When: job.WhenLate}}) // it has neither a run nor a due time
+	if slices.ContainsFunc(open.Sent, func(sent jobstate.SentNotice) bool { return sent.About != ofHold }) {
+		return
+	}
+	s.close([]jobstate.Incident{*open})
+	w.Open = slices.DeleteFunc(slices.Clone(w.Open), func(in jobstate.Incident) bool { return in.When == job.WhenLate })
+}
+
 func isDeadline(when job.When) bool { return when == job.WhenNoSuccess || when == job.WhenNotDone }
 
 // knowsOfDeadline reports whether c is a missed deadline that was announced already. The job finds it again after a wrong clock.

@@ -35,6 +35,8 @@ func (j Job) Sync(now time.Time) Result {
 	s := j.sender(now)
 	s.StateChanged = found.StateChanged
 	s.closeEarlyIncidents()
+	s.closeHoldIncident()
+	s.sendUnknownWork()
 	var lasting []*health.Condition
 	for i := range found.Conditions {
 		c := &found.Conditions[i]
@@ -79,7 +81,8 @@ func (j Job) SyncAt(now time.Time) time.Time {
 func (j Job) Unsettled() bool {
 	w := j.State.Watch
 	mayOweNotice := w != nil && len(w.Throttles)+len(w.Recheck)+w.Failures > 0
-	return mayOweNotice || j.State.Stall != nil || j.WatchIsOutdated()
+	hasUnknownWork := w != nil && w.Unknown != nil
+	return mayOweNotice || hasUnknownWork || j.State.Stall != nil || j.WatchIsOutdated()
 }
 
 // Edited follows a new definition. old is the one from before, or nil, and was the pause.

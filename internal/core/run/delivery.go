@@ -3,6 +3,9 @@ package run
 // DeliveryKeyPrefix and a server's name are the key of its DeliveryReport in the access topic.
 const DeliveryKeyPrefix = "~notices/"
 
+// HostIncidentKeyPrefix and the ID of an open incident about a host are the key of its latest Notice in the access topic.
+const HostIncidentKeyPrefix = "~incident/"
+
 // DeliveryReport is what a server says about its targets of notices. It contains no address and no secret.
 type DeliveryReport struct {
 	Server string `json:"server"`

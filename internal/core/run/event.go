@@ -189,9 +189,13 @@ type Event struct {
 	// OtherParams, on the shard's events, says that the run repeats a due time with other parameters than
 	// the job's defaults. Its end is not the result of that due time.
 	OtherParams bool `json:"other_params,omitzero"`
+	// Orphaned, on ended, says that the run's job was deleted, and another has taken its name.
+	Orphaned bool `json:"orphaned,omitzero"`
 
 	// MissedBy, on the skip or the end of a due time, says why it counts as missed if Reason alone does not.
 	MissedBy MissedBy `json:"missed_by,omitempty" bound:"word"`
+	// LostInHold marks due times that a hold has cost. It is only for the metrics of the shard that writes the event.
+	LostInHold bool `json:"-"`
 
 	// Until, on a deferred event with ReasonNeeds, is the end of needs_timeout. Need, on such an event
 	// after the first, is the news about one need. On a skipped event, it is the need that is the reason.

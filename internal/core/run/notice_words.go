@@ -62,7 +62,7 @@ func occasion(n *Notice, clock func(time.Time) string) string {
 		return text
 	case job.WhenRecovered:
 		if n.Due.IsZero() {
-			return "the alert is closed, because the job or its notify rules were deleted, or a wrong clock was corrected"
+			return "the alert is closed, because a hold has ended, the job or its notify rules were deleted, or a wrong clock was corrected"
 		}
 		text := "succeeded with the run due at " + due
 		if n.Count > 0 {

@@ -45,6 +45,8 @@ type Outcome struct {
 	StartedAt time.Time     `json:"started_at,omitzero"`
 	EndedAt   time.Time     `json:"ended_at,omitzero"`
 	CPUTime   time.Duration `json:"cpu_ms,omitzero" bound:"count"`
+	// Held is for how long in between a hold kept a run on several hosts from continuing.
+	Held time.Duration `json:"held_ms,omitzero" bound:"count"`
 
 	// PeakMemoryBytes is the peak resident memory of all processes of the
 	// command. If the host cannot measure that, it is the peak of the largest
@@ -100,3 +102,6 @@ type Output struct {
 
 	Unknown map[string]any `json:",embed"`
 }
+
+// Duration returns how long the attempt took.
+func (o *Outcome) Duration() time.Duration { return o.EndedAt.Sub(o.StartedAt) - o.Held }

@@ -303,8 +303,8 @@ func (a *auditor) name(jobName string, due time.Time) {
 	a.named[jobName][due.UTC()] = true
 }
 
-// complete requires that the ledger contains every past due time.
-func (a *auditor) complete(now time.Time) {
+// complete requires that the ledger contains every past due time, apart from those that wait for room in a full queue.
+func (a *auditor) complete(now time.Time, awaitsRoom func(name string, def *job.Job, due time.Time) bool) {
 	for name, defs := range a.defs {
 		for _, d := range defs {
 			until := d.until
@@ -315,7 +315,7 @@ func (a *auditor) complete(now time.Time) {
 				continue
 			}
 			for due, ok := d.sched.Next(d.from); ok && !due.After(until); due, ok = d.sched.Next(due) {
-				waits := due.Add(maxJitter).After(now)
+				waits := due.Add(maxJitter).After(now) || awaitsRoom(name, defs[len(defs)-1].def, due)
 				require.True(a.t, waits || a.named[name][due.UTC()] || a.isUnknown(name, due),
 					"the ledger of %s says nothing of %s (%q from %s until %s)", name, due, d.def.Schedule, d.from, d.until)
 			}

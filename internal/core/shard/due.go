@@ -18,6 +18,8 @@ type dueTimes struct {
 	runs      *runs.Runs
 	backfills *backfills.Backfills
 
+	// awaitRoom has the jobs whose due times have stayed undecided because their queue was full.
+	awaitRoom store.Index
 	// awaitClock has the jobs that wait because the clock is behind their last decision, at most until awaitUntil.
 	awaitClock store.Index
 	awaitUntil time.Time
@@ -34,6 +36,10 @@ func (dt *dueTimes) nextDecision(j *store.Job) time.Time {
 	}
 	if dt.runs.WaitingRoom(j) > 0 {
 		return dt.decidable(j, due)
+	}
+	if !runs.AwaitsNeeds(j, nil) {
+		dt.awaitRoom[j.Name] = j
+		return dt.missedAt(j, due)
 	}
 	if due, ok = nextPostponed(j); ok {
 		return due
@@ -65,6 +71,10 @@ func (dt *dueTimes) decidable(j *store.Job, due time.Time) time.Time {
 // decideCome decides the due times that have come, as far as there is room. It returns true if a Step
 // cannot look at all missed ones.
 func (dt *dueTimes) decideCome(j *store.Job, now time.Time) (behind bool) {
+	if dt.awaitRoom[j.Name] != nil {
+		defer dt.noteCaughtUp(j, now)
+		dt.skipMissedWithoutRoom(j, now)
+	}
 	if room := dt.runs.WaitingRoom(j); room > 0 && dt.decideMissed(j, now, min(room, runs.MaxBurst), now) {
 		return true
 	}
@@ -113,7 +123,7 @@ func (dt *dueTimes) decideAs(j *store.Job, due time.Time, trigger run.Trigger, r
 		dt.store.Write(j)
 		return // it was staged before an edit; the answer to its recall decides
 	}
-	full := dt.runs.WaitingRoom(j) <= 0
+	full := runs.AwaitsNeeds(j, nil) && dt.runs.WaitingRoom(j) <= 0 // without needs, admission skips it as queue_full
 	asksFirst := reason != "" && !full && asksFirst(j, reason)
 	if reason != "" && !asksFirst {
 		dt.skip(j, span{due, due, 1}, reason, now)

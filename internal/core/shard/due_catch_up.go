@@ -28,7 +28,9 @@ func (dt *dueTimes) decideMissed(j *store.Job, until time.Time, burst int, now t
 	if len(missed) == 0 {
 		return false
 	}
-	dt.store.Outage.ResumedAt = now
+	if dt.awaitRoom[j.Name] == nil { // a full queue is no outage of the shard
+		dt.store.Outage.ResumedAt = now
+	}
 	dt.store.Write(j)
 	dt.store.Clock(j).NoteCatchUp(missed[0], now)
 	if end, reason := dt.uncountedUntil(j, missed, until, now); reason != "" {

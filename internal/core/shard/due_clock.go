@@ -201,6 +201,9 @@ func (dt *dueTimes) shortenWaits(j *store.Job, now time.Time) {
 }
 
 func (dt *dueTimes) shortenWait(j *store.Job, a *jobstate.Active, now time.Time) {
+	if a.Orphaned {
+		return
+	}
 	start := now
 	if a.IsRetry() {
 		start = now.Add(runs.Backoff(j, a, &run.Outcome{}))

@@ -51,15 +51,17 @@ func (dt *dueTimes) includeAt(j *store.Job, d store.Definition, since, now time.
 	return before
 }
 
-// staysBehind reports whether the new definition d takes over the undecided due times of j. With needs,
-// they may be more than can wait at once. Without, a job that was corrected during an outage
+// staysBehind reports whether the new definition d takes over the undecided due times of j. With needs or
+// catch_up: all, they may be more than can wait at once. Also, a job that was corrected during an outage
 // must not catch up as it was before.
 func (dt *dueTimes) staysBehind(j *store.Job, d store.Definition, since time.Time) bool {
 	if due, ok := j.Next(); !ok || !due.Before(since) || j.Paused() || j.Def.Waits() != d.Def.Waits() || j.Def.Follows() != d.Def.Follows() {
 		return false
 	}
 	sameTimes := j.Follows() || job.TimingOf(j.Schedule) == job.TimingOf(d.Schedule)
-	return sameTimes && (j.Def.Waits() || !dt.store.Loaded && reflect.DeepEqual(j.Exclusions, d.Exclusions))
+	hasBacklog := !dt.store.Loaded || dt.awaitRoom[j.Name] != nil
+	keepsBacklog := j.Def.Waits() || hasBacklog && reflect.DeepEqual(j.Exclusions, d.Exclusions)
+	return sameTimes && keepsBacklog
 }
 
 // leaveOld decides the remaining due times of the old definition. The new one
@@ -116,11 +118,9 @@ func (dt *dueTimes) skipRest(j *store.Job, until time.Time, reason string, now t
 		}
 	}
 	if j.Schedule == nil || ok && !due.After(until) {
-		dt.store.ApplyResult(run.Event{
-			Type: run.EventSkipped, Job: j.State.Job, Through: until,
-			Due:    j.State.Through.Truncate(time.Second).Add(time.Second), // the earliest possible one
-			Reason: reason, State: run.StateSkipped,
-		}, now)
+		for _, r := range j.State.UndecidedUpTo(until) {
+			dt.store.ApplyResult(run.Event{Type: run.EventSkipped, Job: j.State.Job, Due: r.From, Through: r.To, Reason: reason, State: run.StateSkipped}, now)
+		}
 	} else {
 		dt.skipAll(j, rest, reason, now)
 	}

@@ -19,7 +19,7 @@ func nextPostponed(j *store.Job) (time.Time, bool) {
 
 // postpone notes the undecided due times of j that have just come, and forgets those that are decided.
 func (dt *dueTimes) postpone(j *store.Job, now time.Time) {
-	if j.State.Links == nil || j.Schedule == nil {
+	if j.State.Links == nil || j.Schedule == nil || dt.awaitRoom[j.Name] != nil {
 		return
 	}
 	p := &j.State.Links.Postponed
@@ -76,6 +76,29 @@ func (dt *dueTimes) skipCarried(j *store.Job, now time.Time) {
 
 // excused reports whether a due time is late by Belfry's own doing, so that it runs whatever catch_up says.
 func (dt *dueTimes) excused(j *store.Job, due, now time.Time) bool {
-	const afterMove = time.Hour
 	return postponed(j, due, now) || now.Before(dt.store.Gaps.EndOfMove(due).Add(afterMove))
+}
+
+// afterMove is for how long after a planned move its due times are excused.
+const afterMove = time.Hour
+
+// missedAt returns when catch_up gives up a due time that has found no room in the queue.
+func (dt *dueTimes) missedAt(j *store.Job, due time.Time) time.Time {
+	windowEnds := due.Add(dt.runs.AdmissionJob(j).Window() + jobstate.Tick)
+	return instant.Latest(windowEnds, dt.store.Gaps.EndOfMove(due).Add(afterMove))
+}
+
+// skipMissedWithoutRoom skips the due times whose window has passed while the queue is full. If a run hangs, no
+// notice or metric would otherwise tell of them.
+func (dt *dueTimes) skipMissedWithoutRoom(j *store.Job, now time.Time) {
+	if dt.runs.WaitingRoom(j) <= 0 {
+		dt.decideMissed(j, now.Add(-dt.runs.AdmissionJob(j).Window()-jobstate.Tick), 0, now)
+	}
+}
+
+// noteCaughtUp forgets that the queue of j was full once all due times that have come are decided.
+func (dt *dueTimes) noteCaughtUp(j *store.Job, now time.Time) {
+	if due, ok := j.Next(); !ok || due.After(now) {
+		delete(dt.awaitRoom, j.Name)
+	}
 }

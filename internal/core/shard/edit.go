@@ -38,6 +38,9 @@ func (s *Shard) applyJob(in JobChanged, d store.Definition, now time.Time) {
 	j, version := s.store.JobOrNew(in.Name, now), in.Job.Version()
 	changed, since := j.State.Version != version, s.due.appliesFrom(in.AppliedAt, now)
 	before, created := runs.CaptureBeforeEdit(j), j.State.Version == ""
+	if created {
+		j.State.Orphan()
+	}
 	if changed {
 		s.store.Write(j)
 		since = s.due.includeAt(j, d, since, now)
@@ -58,6 +61,9 @@ func (s *Shard) applyJob(in JobChanged, d store.Definition, now time.Time) {
 	}
 	s.runs.Link(j, now)
 	s.store.Notify(j, s.store.Notices(j).Edited(before.Def, oldPause, now))
+	if w := j.State.Watch; created && w != nil { // its targets must not hear of the failures of a deleted job of that name
+		w.Failures, w.FailuresBeforeResume = 0, 0
+	}
 	if _, listed := s.unsettled[in.Name]; !s.store.Loaded && !listed && s.store.Notices(j).Unsettled() {
 		s.unsettled[in.Name] = ""
 	}
@@ -123,6 +129,7 @@ func (s *Shard) deleteJob(j *store.Job, now time.Time) {
 	}
 	s.runs.SkipInactive(j, now)
 	s.due.skipCarried(j, now)
+	delete(s.due.awaitRoom, j.Name)
 	s.backfills.CancelAll(j, run.ReasonDeleted, now)
 	if j.State.Through.After(now) {
 		// If the job is created again, its new schedule may have earlier due times.

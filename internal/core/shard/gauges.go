@@ -97,7 +97,7 @@ func (s *Shard) Busiest() map[string]Busiest {
 // hasDedicatedSlot reports whether a runs in a call slot or a heavy slot.
 func (s *Shard) hasDedicatedSlot(j *store.Job, a *jobstate.Active) bool {
 	w := s.store.Workers[a.Holder]
-	if w == nil || j.Def == nil {
+	if w == nil || !j.Defines(a) {
 		return false
 	}
 	def := j.RulesFor(a)

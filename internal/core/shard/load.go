@@ -85,7 +85,6 @@ func (s *Shard) replayJob(in JobChanged, d store.Definition, now time.Time) {
 func (s *Shard) finishLoading(now time.Time) {
 	s.store.Loaded, s.store.LoadedAt, s.store.Outage.ResumedAt = true, now, now
 	s.store.Outage.SteadySince = now
-	s.excusePaused()
 	for name, j := range s.store.All() {
 		if j.Def == nil {
 			s.unsettled[name] = ""
@@ -109,6 +108,7 @@ func (s *Shard) finishLoading(now time.Time) {
 			j.State.Version = s.unsettled[name]
 		}
 		if n := s.store.Notices(j); n.Unsettled() {
+			s.store.WriteIf(j, n.ExcusePassedOver())
 			s.store.Touch(j)
 			s.store.Notify(j, n.Edited(j.Def, n.Pause(), now))
 		}

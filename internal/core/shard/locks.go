@@ -54,7 +54,7 @@ func (ls *locks) renewTickets(j *store.Job, now time.Time) {
 			j.State.Fence++
 			a.Permit.Number = j.State.Fence
 		}
-		if j.Def != nil && j.Def.Lock == a.Permit.Lock {
+		if j.Defines(a) && j.Def.Lock == a.Permit.Lock {
 			a.Permit.Permits = j.Def.LockPermits
 		}
 		ls.store.Write(j)

@@ -1,8 +1,7 @@
 package shard
 
 import (
-	"maps"
-	"slices"
+	"cmp"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -63,25 +62,13 @@ func (s *Shard) passOverUnknown(j *store.Job, until, now time.Time) {
 	st := j.State
 	s.backfills.CancelAll(j, run.ReasonEventsLost, now)
 	s.store.Clock(j).NoteUnknown(until)
-	if st.Watch != nil {
-		s.passedOver[j.Name] = run.Range{From: st.Through.Add(jobstate.Tick), To: until}
-	}
+	st.Watch.NoteUnknown(func(u *jobstate.UnknownWork) {
+		u.PassedFrom, u.PassedTo = cmp.Or(u.PassedFrom, st.Through.Add(jobstate.Tick).UTC()), until
+	})
 	st.Through = instant.Latest(st.Through, until)
 	st.Fence = max(st.Fence, now.UnixMicro())
 	st.Owed, st.Stall = nil, nil
 	st.Links.Reset(now)
 	s.store.MarkDirty(j)
 	s.store.Close(j)
-}
-
-// excusePaused follows the loading of the definitions, which also say whether a job is paused. Such a job
-// would otherwise be overdue after its resume, for due times at which it would not have run.
-func (s *Shard) excusePaused() {
-	for _, name := range slices.Sorted(maps.Keys(s.passedOver)) {
-		if j := s.store.Job(name); j != nil {
-			s.store.WriteIf(j, s.store.Health(j).NotePassedOver(s.passedOver[name]))
-			s.store.CloseOpened()
-		}
-	}
-	clear(s.passedOver)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -491,5 +492,9 @@ func requireSame(t require.TestingT, last, next *shard.Shard, name string) {
 // end lets the shard decide all due times and checks that they are complete.
 func (w *world) end() {
 	w.settle()
-	w.ledger.complete(w.now)
+	w.ledger.complete(w.now, func(name string, def *job.Job, due time.Time) bool {
+		st, _ := w.core.State(name)
+		inWindow := def != nil && def.CatchUp.Policy == job.CatchUpAll && w.now.Sub(due) <= def.CatchUp.Window
+		return inWindow && st.Unfinished() >= admission.MaxQueued && due.After(st.Through)
+	})
 }

@@ -74,7 +74,7 @@ func (rp *reports) noteEndOfLost(j *store.Job, ev *run.Event) {
 // cancelIfSuperseded tells the worker of a lost attempt to end it, if its retry or the next holder of its lock may start.
 // A worker that is cut off does so by itself. But the clock of a paused machine stops, so its worker never notices the silence.
 func (rp *reports) cancelIfSuperseded(j *store.Job, a *jobstate.Active, now time.Time) {
-	retriedElsewhere := j.Def != nil && j.RulesFor(a).OnLost == job.LostRetry && !runs.Pinned(j, a)
+	retriedElsewhere := j.Defines(a) && j.RulesFor(a).OnLost == job.LostRetry && !runs.Pinned(j, a)
 	superseded := retriedElsewhere || a.Permit != nil
 	if superseded && a.Cancel == "" {
 		rp.store.TellWorkers(run.Control{

@@ -66,7 +66,7 @@ func tracked(j *store.Job, a *jobstate.Active, pending map[run.Key]bool, now tim
 	r := dispatch.Run{
 		Key: a.Key(), Phase: a.Phase, NotBefore: a.NotBefore, Holder: holderOf(a),
 		Pin:      pinOf(j, a, now),
-		Outlives: j.Def != nil && j.RulesFor(a).OnWorkerExit == job.ExitKeep,
+		Outlives: j.Defines(a) && j.RulesFor(a).OnWorkerExit == job.ExitKeep,
 		Unknown:  !a.Silent.IsZero(),
 	}
 	switch {
@@ -201,7 +201,7 @@ func pinOf(j *store.Job, a *jobstate.Active, now time.Time) *dispatch.Pin {
 	}
 	cancelCounts := a.Permit == nil || a.CancelledUnknown
 	pin := &dispatch.Pin{Cancelled: a.Cancel == run.ReasonCancelled && cancelCounts, Exclusive: a.Permit != nil}
-	if j.Def != nil && j.RulesFor(a).Timeout > 0 {
+	if j.Defines(a) && j.RulesFor(a).Timeout > 0 {
 		pin.Until = cmp.Or(a.Started, a.Silent, now).Add(j.RulesFor(a).Timeout + killTakes)
 	}
 	return pin

@@ -61,8 +61,6 @@ type Shard struct {
 	// unsettled contains the jobs to check after all definitions were read. It
 	// has the version of the definition if the state contains none.
 	unsettled map[string]string
-	// passedOver has the due times that watched jobs have passed over because of lost events, until the definitions are read.
-	passedOver map[string]run.Range
 	// steppedAt is the time of the last Step.
 	steppedAt time.Time
 }
@@ -70,14 +68,14 @@ type Shard struct {
 // New returns a shard with the states from the state topic. The definitions
 // follow as JobChanged inputs, and then JobsLoaded.
 func New(cfg Config, states []jobstate.JobState) *Shard {
-	s := &Shard{tracker: dispatch.NewTracker(), placer: placement.New(), unsettled: map[string]string{}, passedOver: map[string]run.Range{}}
+	s := &Shard{tracker: dispatch.NewTracker(), placer: placement.New(), unsettled: map[string]string{}}
 	s.store = store.New(cfg)
 	s.runs = runs.New(s.store.Store, s.tracker, s.placer)
 	s.timers = timers.New(s.store.Store, s.runs)
 	s.backfills = backfills.New(s.store.Store, s.runs)
 	s.locks = &locks{store: s.store.Store}
 	s.drains = &drains{store: s.store.Store, workers: store.Index{}}
-	s.due = &dueTimes{store: s.store.Store, runs: s.runs, backfills: s.backfills, awaitClock: store.Index{}}
+	s.due = &dueTimes{store: s.store.Store, runs: s.runs, backfills: s.backfills, awaitRoom: store.Index{}, awaitClock: store.Index{}}
 	s.reports = &reports{
 		store: s.store.Store, runs: s.runs, due: s.due, tracker: s.tracker, placer: s.placer,
 		late: map[run.Key]*store.Job{}, recalled: store.Index{}, withLostCommands: store.Index{},

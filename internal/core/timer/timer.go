@@ -261,4 +261,6 @@ type Answer struct {
 	Run   run.ID    `json:"run,omitempty"`
 	// Paused says that the job is paused, so that its timers wait.
 	Paused bool `json:"paused,omitzero"`
+	// Held has the names of the job's holds, for which its timers wait too.
+	Held []string `json:"held,omitempty"`
 }

@@ -242,6 +242,12 @@ func (b *bounds) checkMemberHeartbeat(v *member.Heartbeat) {
 			b.inside("clock_jump")
 		}
 	}
+	if v.ClockDoubt != nil {
+		if b.err == nil {
+			b.checkMemberClockDoubt(v.ClockDoubt)
+			b.inside("clock_doubt")
+		}
+	}
 	b.instant("broker_time", v.BrokerTime)
 	if b.err == nil {
 		b.checkMemberClockWait(&v.ClockWait)
@@ -934,6 +940,12 @@ func (b *bounds) checkWatch(v *jobstate.Watch) {
 			b.inside("muted_failure")
 		}
 	}
+	if v.Unknown != nil {
+		if b.err == nil {
+			b.checkUnknownWork(v.Unknown)
+			b.inside("unknown")
+		}
+	}
 }
 
 func (b *bounds) checkBackfill(v *jobstate.Backfill) {
@@ -1098,6 +1110,10 @@ func (b *bounds) checkMemberClockJump(v *member.ClockJump) {
 	b.instant("to", v.To)
 }
 
+func (b *bounds) checkMemberClockDoubt(v *member.ClockDoubt) {
+	b.instant("until", v.Until)
+}
+
 func (b *bounds) checkMemberClockWait(v *member.ClockWait) {
 	b.count("jobs", int64(v.Jobs))
 	b.instant("until", v.Until)
@@ -1175,6 +1191,7 @@ func (b *bounds) checkRunOutcome(v *run.Outcome) {
 	b.instant("started_at", v.StartedAt)
 	b.instant("ended_at", v.EndedAt)
 	b.count("cpu_ms", int64(v.CPUTime))
+	b.count("held_ms", int64(v.Held))
 	b.count("peak_memory_bytes", v.PeakMemoryBytes)
 	b.count("output_bytes", v.OutputBytes)
 	b.count("output_cut_bytes", v.OutputCutBytes)
@@ -1361,6 +1378,8 @@ func (b *bounds) checkFanOut(v *jobstate.FanOut) {
 	b.text("cause", string(v.Cause), maxText)
 	b.instant("failed_at", v.FailedAt)
 	b.instant("ended_at", v.EndedAt)
+	b.count("held_ms", int64(v.Held))
+	b.instant("held_until", v.HeldUntil)
 }
 
 func (b *bounds) checkPermit(v *jobstate.Permit) {
@@ -1444,6 +1463,20 @@ func (b *bounds) checkMutedFailure(v *jobstate.MutedFailure) {
 			b.inside("outcome")
 		}
 	}
+}
+
+func (b *bounds) checkUnknownWork(v *jobstate.UnknownWork) {
+	b.length("runs", len(v.Runs), maxNotify)
+	for i := range v.Runs {
+		if b.err == nil {
+			b.checkUnknownRun(&v.Runs[i])
+			b.inside("runs")
+		}
+	}
+	b.count("waiting", int64(v.Waiting))
+	b.instant("first_waiting", v.FirstWaiting)
+	b.instant("passed_from", v.PassedFrom)
+	b.instant("passed_to", v.PassedTo)
 }
 
 func (b *bounds) checkRunInherited(v *run.Inherited) {
@@ -1641,6 +1674,14 @@ func (b *bounds) checkSentNotice(v *jobstate.SentNotice) {
 	for i := range v.To {
 		b.word("to", v.To[i])
 	}
+}
+
+func (b *bounds) checkUnknownRun(v *jobstate.UnknownRun) {
+	b.id("run", string(v.ID))
+	b.instant("due", v.Due)
+	b.word("trigger", string(v.Trigger))
+	b.small("attempt", v.Attempt)
+	b.text("timer_key", string(v.TimerKey), run.MaxTimerKey)
 }
 
 func (b *bounds) checkUnmet(v *jobstate.Unmet) {

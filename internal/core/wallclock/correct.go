@@ -31,18 +31,25 @@ func (j Job) wasAhead(shown, now time.Time) bool {
 	return steppedBack || j.returned(now) || j.accepted(now)
 }
 
-// reopens applies the three rules to a period.
+// reopens applies the rules to a period.
 func (j Job) reopens(p jobstate.Period, now time.Time) bool {
 	switch {
 	case !p.To.After(now), p.Cause == jobstate.CauseTimedPause, !j.wasAhead(p.At, now):
 		return false
 	case j.accepted(now):
 		return true
+	case beforeJob(p): // a step back alone may be wrong, and the job may have run then under another name
+		return j.returned(now)
 	case p.Cause != jobstate.CauseMissed: // a pause that has lasted through both jumps decides again when the time comes
 		return p.Skipped && j.Paused && j.steppedBackExactly(now)
 	}
-	// A step back to before the creation of an old job is a wrong one.
-	return !p.From.IsZero() || j.Seen.BackFrom.Sub(p.At) < jobstate.ClockTrusted
+	return true
+}
+
+// beforeJob reports whether the job did not exist in p.
+func beforeJob(p jobstate.Period) bool {
+	ofEarlierRelease := p.Cause == jobstate.CauseMissed && p.From.IsZero()
+	return p.Cause == jobstate.CauseNotApplied || ofEarlierRelease
 }
 
 // NeedsCorrection reports whether Correct has something to do.
@@ -158,11 +165,10 @@ func (j Job) Undo() (undone bool) {
 	for _, p := range undecided(st) {
 		if passed(p) {
 			j.note(p)
+			st.Clock.Jump = j.Seen.Ahead // the evidence on which it was reopened
 		}
 	}
 	st.Clock.Reopened = without(st.Clock.Reopened, passed)
-	if !j.Seen.Repeats { // a clock that is ahead again and again must not postpone the deadlines each time
-		restoreDeadlines(st.Watch, j.Seen)
-	}
+	restoreDeadlines(st.Watch, j.Seen)
 	return true
 }

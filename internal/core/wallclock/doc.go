@@ -1,5 +1,7 @@
 // Package wallclock decides what a wrong clock means for the due times of a job.
 //
+// Shards wait while a time is in doubt (Gate), so most wrong times decide nothing. The rest is for those that last.
+//
 // A shard cannot tell a clock that is ahead from an outage, and skips the due times in between. If the clock
 // comes back, the job would not run until it has reached them again. So the shard notes these periods, and may
 // reopen them: their due times are then decided again. A due time is reopened only if all of these hold.
@@ -8,10 +10,12 @@
 //     back, or an operator has accepted the present time.
 //  2. The due time still lies ahead by the corrected clock.
 //  3. It was only missed. Nobody chose to skip it, and no backfill or requeue has run it.
+//  4. It is not from before the job was applied, unless the jump ahead was seen too. The job may have run it under another name.
 //
 // A clock that is merely behind at a start proves nothing, because the earlier time may have been the right one.
 // The job then waits (WaitsUntil), and nothing in its state changes.
 //
+//	gate.go      when a scheduler doubts its clock
 //	evidence.go  what a scheduler has seen of its clock
 //	note.go      which periods may be reopened
 //	correct.go   the rule, and what it does to the due times

@@ -46,12 +46,16 @@ func (j Job) NoteCatchUp(first, now time.Time) {
 
 // NoteNotDue notes that the job had no due time between Through and until. An edit may give it some.
 func (j Job) NoteNotDue(until, now time.Time) {
+	cause := jobstate.CauseMissed
+	if isNew := j.State.Version == ""; isNew {
+		cause = jobstate.CauseNotApplied
+	}
 	st, ahead := j.State, j.Seen.Ahead
 	// If the job was waiting for the clock, the jump has corrected one that was behind.
 	if now.Sub(ahead.To).Abs() < jobstate.ClockSettles && !st.Through.After(Horizon(ahead.From)) {
 		st.Clock.Jump = ahead
 	}
-	j.notePassed(until, now, jobstate.CauseMissed)
+	j.notePassed(until, now, cause)
 }
 
 // NoteUnknown notes that the due times after Through are passed over because the events are lost. Only an operator can reopen them.
@@ -111,7 +115,8 @@ func (j Job) NoteRecreated(since, now time.Time) (skipped []run.Range) {
 	}
 	j.State.Clock.Reopened = reopened
 	for _, p := range j.State.Clock.Unstarted {
-		unrecorded := !p.Skipped && p.Cause == jobstate.CauseMissed && p.To.After(Horizon(now))
+		passedOver := p.Cause == jobstate.CauseMissed || p.Cause == jobstate.CauseNotApplied
+		unrecorded := !p.Skipped && passedOver && p.To.After(Horizon(now))
 		if j.Schedule == nil || !unrecorded || j.reopens(p, now) {
 			continue
 		}
@@ -133,7 +138,13 @@ func (j Job) NoteStepBack(now time.Time) (noted bool) {
 	if !seen || len(j.State.Clock.Unstarted) == 0 || j.returned(now) || !j.NeedsCorrection(now) {
 		return false
 	}
-	j.State.Clock.Jump = jobstate.Jump{From: now.UTC(), To: j.Seen.BackFrom}
+	all := slices.Clone(j.State.Clock.Unstarted)
+	for i := range all {
+		if beforeJob(all[i]) { // the note below would count as a jump ahead that was seen
+			all[i].Cause = jobstate.CauseOther
+		}
+	}
+	j.State.Clock.Unstarted, j.State.Clock.Jump = all, jobstate.Jump{From: now.UTC(), To: j.Seen.BackFrom}
 	return true
 }
 
@@ -225,10 +236,10 @@ func (j Job) scheduleBetween(from, to time.Time) *schedule.Schedule {
 	})
 	neverSetBack := st.Clock.Reached.IsZero()
 	switch {
-	case reopenedSince, st.Rescheduled.Before(from):
-		return j.Schedule
 	case e != nil && neverSetBack && e.From.Before(from) && to.Before(e.To):
 		return e.Times
+	case reopenedSince, st.Rescheduled.Before(from):
+		return j.Schedule
 	}
 	return nil
 }

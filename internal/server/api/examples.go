@@ -80,6 +80,8 @@ func exampleBodies() map[string]object {
 		"put-job":       exampleJob(),
 		"mute-job":      {"for": "2h"},
 		"hold-job":      {"name": "deploy-4711"},
+		"hold-jobs":     {"name": "deploy-4711", "jobs": []string{"reports/nightly"}},
+		"release-jobs":  {"name": "deploy-4711", "jobs": []string{"reports/nightly"}},
 		"release-job":   {"name": "deploy-4711"},
 		"plan-jobs":     {"jobs": jobs, "hours": 48},
 		"apply-jobs":    {"jobs": jobs, "dry_run": true},

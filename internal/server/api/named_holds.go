@@ -34,6 +34,36 @@ type releaseInput struct {
 	Body HoldName
 }
 
+// HeldNames names the jobs of a request about many.
+type HeldNames struct {
+	Jobs []string `json:"jobs" minItems:"1" maxItems:"1000" doc:"The names of the jobs."`
+}
+
+type holdAllInput struct {
+	Prefer string `header:"Prefer" doc:"With keep-longer, a job keeps a hold of that name that ends later."`
+	Body   holdAllBody
+}
+
+type holdAllBody struct {
+	HoldName
+	Reason string `json:"reason,omitempty" doc:"Why, in at most 500 bytes."`
+	HoldEnd
+	HeldNames
+}
+
+type releaseAllInput struct{ Body releaseAllBody }
+
+type releaseAllBody struct {
+	HoldName
+	HeldNames
+}
+
+type receiptsOutput struct{ Body receiptsBody }
+
+type receiptsBody struct {
+	Receipts []admin.Receipt `json:"receipts" doc:"One for each job for which the request was sent. Repeat it for any other job alone, to learn why not."`
+}
+
 // namedHolds adds routes of their own, because an older server could take a field of a pause for an ordinary one.
 func (s *server) namedHolds() {
 	hold := adjustOperation("hold", "Hold a job: start none of its commands until the hold ends",
@@ -51,5 +81,33 @@ func (s *server) namedHolds() {
 	route(s, adjustOperation("release", "End a hold of a job", ""), func(ctx context.Context, who access.Principal, in *releaseInput) (*receiptOutput, error) {
 		h := admin.AdjustRequest{Verb: admin.AdjustRelease, Job: in.Job, Name: in.Body.Name, Key: in.Key, SendOptions: s.sendOptions(in.Checked)}
 		return receiptResponse(s.Writer(who).Adjust(ctx, h))
+	})
+	s.holdsOfMany()
+}
+
+// holdsOfMany adds the routes for a deployment. With a request for each job, the limit on a token's requests would take minutes.
+func (s *server) holdsOfMany() {
+	send := func(ctx context.Context, who access.Principal, h admin.AdjustRequest, jobs []string) (*receiptsOutput, error) {
+		if err := admin.CheckHoldName(h.Name); err != nil {
+			return nil, err
+		}
+		h.Batch = admin.NewBatch()
+		return &receiptsOutput{receiptsBody{s.Writer(who).HoldAll(ctx, h, jobs)}}, nil
+	}
+	hold := adjustOperation("hold", "Hold many jobs", "It does not wait until workers have given back the runs that they already have.")
+	hold.id, hold.path, hold.errors = "hold-jobs", "/holds", nil
+	route(s, hold, func(ctx context.Context, who access.Principal, in *holdAllInput) (*receiptsOutput, error) {
+		until, err := in.Body.at(s.Now())
+		if err != nil {
+			return nil, err
+		}
+		h := admin.AdjustRequest{Verb: admin.AdjustHold, Name: in.Body.Name, Reason: in.Body.Reason, Until: until}
+		h.Bulk = strings.Contains(in.Prefer, admin.PreferKeepLonger)
+		return send(ctx, who, h, in.Body.Jobs)
+	})
+	release := adjustOperation("release", "End a hold of many jobs", "")
+	release.id, release.path, release.errors = "release-jobs", "/holds/release", nil
+	route(s, release, func(ctx context.Context, who access.Principal, in *releaseAllInput) (*receiptsOutput, error) {
+		return send(ctx, who, admin.AdjustRequest{Verb: admin.AdjustRelease, Name: in.Body.Name}, in.Body.Jobs)
 	})
 }

@@ -26,7 +26,7 @@ func needs() map[string]access.Role {
 
 		"pause-job": access.Operator, "resume-job": access.Operator, "run-job": access.Operator, "cancel-backlog": access.Operator,
 		"skip-job": access.Operator, "unskip-job": access.Operator, "mute-job": access.Operator, "unmute-job": access.Operator,
-		"hold-job": access.Operator, "release-job": access.Operator,
+		"hold-job": access.Operator, "release-job": access.Operator, "hold-jobs": access.Operator, "release-jobs": access.Operator,
 		"accept-clock": access.Operator, "drain-worker": access.Operator, "undrain-worker": access.Operator,
 		"backfill-job": access.Operator, "steer-backfill": access.Operator,
 		"start-chain": access.Operator, "change-chain": access.Operator, "get-chain": access.Viewer,
@@ -53,6 +53,8 @@ func bodies() map[string]string {
 		"mute-job":     `{"until":"2026-12-01T00:00:00Z"}`,
 		"hold-job":     `{"name":"deploy"}`,
 		"release-job":  `{"name":"deploy"}`,
+		"hold-jobs":    `{"name":"deploy","jobs":["absent"]}`,
+		"release-jobs": `{"name":"deploy","jobs":["absent"]}`,
 		"start-chain":  `{"kind":"repair","jobs":["absent"]}`,
 		"requeue-dead": `{"job":"absent","dry_run":true}`,
 		"discard-dead": `{"job":"absent","dry_run":true}`,

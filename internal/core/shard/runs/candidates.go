@@ -114,6 +114,7 @@ func (rs *Runs) candidate(j *store.Job, a *jobstate.Active, facts jobFacts, now 
 		Phase:    a.Phase,
 		Reason:   a.Reason,
 		Active:   true,
+		Orphaned: a.Orphaned,
 		Retry:    a.IsRetry(),
 		Takeover: a.Takeovers > 0,
 		NeedsMet: root.Override.MetNeeds(),
@@ -130,7 +131,8 @@ func (rs *Runs) candidate(j *store.Job, a *jobstate.Active, facts jobFacts, now 
 	if !a.Reason.Obstacle().OfJob() {
 		r.Stranded = instant.Latest(a.Stranded, rs.store.Gaps.EndOfMove(a.Due))
 	}
-	r.DueInOutage = r.Origin.Rights().Expires && a.Due.Before(rs.store.Outage.ResumedAt)
+	decidedLate := r.Origin == admission.CaughtUp || a.Due.Before(rs.store.Outage.ResumedAt)
+	r.DueInOutage = r.Origin.Rights().Expires && decidedLate
 	if !r.Retry {
 		r.Planned = a.NotBefore.Add(-a.Waited)
 	} else if retriesWithLock(j, a) {
@@ -167,6 +169,10 @@ func (rs *Runs) candidate(j *store.Job, a *jobstate.Active, facts jobFacts, now 
 	}
 	if f := root.FanOut; f != nil {
 		r.OneOfMany = f.Left+f.Results.Total() > 1 || len(root.RequestedHosts()) > 0
+	}
+	if released := j.State.Released; r.Child && !r.Retry && released.After(instant.Earliest(root.Started, r.Planned)) {
+		// A hold has delayed or interrupted the run. The time of its remaining hosts begins again, and no newer due time takes it.
+		r.Planned, r.Stranded = instant.Latest(r.Planned, released), instant.Latest(r.Stranded, released)
 	}
 	if h := j.State.Roster.Find(a.Host); h != nil {
 		r.Starved = h.Starved
@@ -324,7 +330,7 @@ func RunningLost(j *store.Job) (runs []admission.Run) {
 			origin = admission.Requeued
 		}
 		runs = append(runs, admission.Run{
-			ID: c.ID, Origin: origin, Phase: phase.Running, Active: true,
+			ID: c.ID, Origin: origin, Phase: phase.Running, Active: true, Orphaned: c.Orphaned,
 			Child: c.Host != "", Host: c.Host, Due: c.Due, Ready: c.Due, Planned: c.Due, Started: c.Due,
 		})
 	}

@@ -91,7 +91,7 @@ func (rs *Runs) giveUp(j *store.Job, a *jobstate.Active, outcome *run.Outcome, r
 			Values: run.Values{ParamValues: j.State.RequestedParams(a), TimerKey: a.Override.Timer()},
 		},
 	}
-	if j.Def != nil {
+	if j.Defines(a) {
 		action, _ := actionFor(j, a)
 		letter.Run.Action = action.Outline()
 	}
@@ -119,7 +119,7 @@ func (rs *Runs) keepDeletedTimer(j *store.Job, own *jobstate.Override, due, now 
 func (rs *Runs) End(j *store.Job, a *jobstate.Active, fin run.Event, now time.Time) {
 	ev := rs.EventOn(j, a, run.EventEnded)
 	ev.Trigger, ev.State, ev.Reason, ev.Outcome = a.Trigger, fin.State, fin.Reason, fin.Outcome
-	ev.Repairs = makesUpForDueTime(j, a)
+	ev.Repairs, ev.Orphaned = makesUpForDueTime(j, a), a.Orphaned
 	if a.FanOut != nil {
 		ev.HostResults = &a.FanOut.Results
 	}
@@ -162,7 +162,7 @@ func makesUpForDueTime(j *store.Job, a *jobstate.Active) bool {
 // recoverByBackfill ends the failures of j if a, which has just succeeded, is a backfill that makes up for one. A dry
 // run with other parameters does not. A new owner replays without the job's defaults, so the state is written.
 func (rs *Runs) recoverByBackfill(j *store.Job, a *jobstate.Active, endedAt time.Time) {
-	if !a.IsChild() && makesUpForDueTime(j, a) && rs.store.Health(j).RecoversBy(a.Due) {
+	if !a.IsChild() && !a.Orphaned && makesUpForDueTime(j, a) && rs.store.Health(j).RecoversBy(a.Due) {
 		j.State.Watch.NoteSuccess(a.Due, endedAt.UTC())
 		rs.store.Write(j)
 	}

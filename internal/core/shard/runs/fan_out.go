@@ -19,7 +19,7 @@ import (
 
 // fansOut reports whether a is to become a parent. A run that had started before its job got each is not.
 func fansOut(j *store.Job, a *jobstate.Active) bool {
-	return j.Def != nil && (j.Def.Each != "" || len(a.RequestedHosts()) > 0) && !a.IsChild() && a.Attempt == 1 && a.Takeovers == 0
+	return j.Defines(a) && (j.Def.Each != "" || len(a.RequestedHosts()) > 0) && !a.IsChild() && a.Attempt == 1 && a.Takeovers == 0
 }
 
 // whyNoHosts returns why a cannot fan out now, or "".
@@ -84,7 +84,7 @@ func (rs *Runs) endParent(j *store.Job, a *jobstate.Active, now time.Time) {
 	r, missed := &f.Results, run.Detailed(run.ReasonHostsMissed, f.Results.String())
 	outcome := &run.Outcome{
 		State: run.StateCancelled, ExitCode: run.NoExitCode, Status: f.Status(),
-		StartedAt: a.Started, EndedAt: instant.Latest(a.Started, f.EndedAt), StderrLine: f.Cause,
+		StartedAt: a.Started, EndedAt: instant.Latest(a.Started, f.EndedAt), Held: f.HeldBeforeEnd(), StderrLine: f.Cause,
 	}
 	switch {
 	case a.Cancel != "":

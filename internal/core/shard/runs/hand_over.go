@@ -48,7 +48,7 @@ func (rs *Runs) locate(j *store.Job, a *jobstate.Active, now time.Time) bool {
 // A cancel goes along as Stop, because workers drop a cancelled run without looking at it.
 func (rs *Runs) HandOver(j *store.Job, a *jobstate.Active, now time.Time) bool {
 	a.Cancel = cmp.Or(a.Stop, a.Cancel)
-	if a.Location == "" || a.Takeovers >= maxTakeovers || j.Def == nil {
+	if a.Location == "" || a.Takeovers >= maxTakeovers || !j.Defines(a) {
 		return false
 	}
 	rs.store.Write(j)
@@ -89,7 +89,7 @@ func (rs *Runs) stopsLater(j *store.Job, a *jobstate.Active, reason string, now 
 
 // cancelReason returns the reason with which a waiting run ends. It says so if its attempt may go on.
 func cancelReason(j *store.Job, a *jobstate.Active, reason string) string {
-	if a.Takeovers == 0 || j.Def == nil || reason != run.ReasonCancelled {
+	if a.Takeovers == 0 || !j.Defines(a) || reason != run.ReasonCancelled {
 		return reason
 	}
 	def := j.RulesFor(a)

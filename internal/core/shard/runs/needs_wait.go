@@ -19,7 +19,7 @@ const MaxBurst = 500
 // until there is room. Blocked runs do not count, because they give way.
 func (rs *Runs) WaitingRoom(j *store.Job) int {
 	if !AwaitsNeeds(j, nil) {
-		return MaxBurst
+		return rs.queueRoom(j)
 	}
 	l := j.State.Links
 	return rs.store.Config.Limits.Waiting - l.CountWaiting(func(w *jobstate.Waiting) bool { return !w.MadeByBackfill() && !l.GivesWay(w) })

@@ -33,13 +33,13 @@ func (rs *Runs) pin(j *store.Job, a *jobstate.Active, r *run.Run, q placement.Ta
 
 // Pinned reports whether the shard waits for the host of a, however long that is silent.
 func Pinned(j *store.Job, a *jobstate.Active) bool {
-	if a.Location != "" || j.Def != nil && j.RulesFor(a).Kind().Transactional() {
+	if a.Location != "" || j.Defines(a) && j.RulesFor(a).Kind().Transactional() {
 		return false
 	}
 	if !a.IsChild() {
 		return a.PinnedTo != ""
 	}
-	if h := j.State.Roster.Find(a.Host); h != nil {
+	if h := j.State.Roster.Find(a.Host); h != nil && !a.Orphaned {
 		return !h.Temporary && h.Removed.IsZero()
 	}
 	return a.PinnedTo != "" || a.Permit != nil // an edit or a deletion has dropped the host, whose command may still use the lock

@@ -65,7 +65,7 @@ func Affects(j *store.Job, change string, a *jobstate.Active, now time.Time) boo
 // TakeBack lets an attempt wait that no worker can start any more. startableUntil is up to when its
 // worker was able to start it, or zero if that is not known.
 func (rs *Runs) TakeBack(j *store.Job, a *jobstate.Active, startableUntil, now time.Time) {
-	if j.Def == nil {
+	if !j.Defines(a) {
 		rs.EndUnstarted(j, a, whyUndefined(j), now)
 		return
 	}

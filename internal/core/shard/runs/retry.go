@@ -23,7 +23,7 @@ const maxResends = 1000
 // up.
 func (rs *Runs) retryFailed(j *store.Job, a *jobstate.Active, outcome *run.Outcome, now time.Time) {
 	switch {
-	case j.Def == nil:
+	case !j.Defines(a):
 		rs.giveUp(j, a, outcome, whyUndefined(j), now)
 	case outcome.Permanent:
 		rs.giveUp(j, a, outcome, run.ReasonPermanent, now)
@@ -46,11 +46,11 @@ func (rs *Runs) RetryLost(j *store.Job, a *jobstate.Active, outcome *run.Outcome
 		rs.End(j, a, run.Event{State: run.StateCancelled, Reason: a.Cancel, Outcome: outcome}, now)
 		return
 	}
-	if j.Def != nil && j.RulesFor(a).Kind().Transactional() && a.Attempt < maxResends {
+	if j.Defines(a) && j.RulesFor(a).Kind().Transactional() && a.Attempt < maxResends {
 		rs.retry(j, a, outcome, now.Add(outcome.RetryAfter), now)
 		return
 	}
-	if j.Def == nil || onLoss(j.RulesFor(a), outcome.Reason) != job.LostRetry {
+	if !j.Defines(a) || onLoss(j.RulesFor(a), outcome.Reason) != job.LostRetry {
 		rs.giveUp(j, a, outcome, cmp.Or(outcome.Reason, run.ReasonWorkerLost), now)
 		return
 	}

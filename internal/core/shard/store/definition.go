@@ -84,13 +84,19 @@ func (s *Store) intern(kept *job.Job) *job.Job {
 }
 
 // RulesFor returns the definition for a, without the command. It is that of the
-// run or that of its job.
+// run or that of its job. It is nil if neither has one, which Defines rules out.
 func (j *Job) RulesFor(a *jobstate.Active) *job.Job {
 	if a = j.State.Root(a); a.Override != nil && a.Override.Definition != nil {
 		return a.Override.Definition
 	}
+	if a.Orphaned {
+		return nil
+	}
 	return j.Def
 }
+
+// Defines reports whether the job of a still exists. A new job of the same name is another one.
+func (j *Job) Defines(a *jobstate.Active) bool { return j.Def != nil && !a.Orphaned }
 
 // OwnDefinition returns the definition that a run keeps in place of that of its job. rules is a result of the
 // function of that name. The job's present needs, calendars, hosts and lock apply to the run.

@@ -283,6 +283,9 @@ func busyWatch(v *jobstate.Watch) bool {
 	if v.MutedFailure != nil {
 		return true
 	}
+	if v.Unknown != nil {
+		return true
+	}
 	return false
 }
 
@@ -375,6 +378,9 @@ func (p *packer) packSummary(v *jobstate.Summary) {
 	}
 	if v.Repeat != false {
 		set |= 1 << 8
+	}
+	if v.Orphaned != false {
+		set |= 1 << 9
 	}
 	p.bits(set)
 	if set&(1<<0) != 0 {
@@ -743,6 +749,9 @@ func (u *unpacker) unpackSummary(v *jobstate.Summary) {
 	}
 	if set&(1<<8) != 0 {
 		v.Repeat = true
+	}
+	if set&(1<<9) != 0 {
+		v.Orphaned = true
 	}
 }
 

@@ -113,6 +113,9 @@ func (j *Job) entryFor(ev *run.Event, state run.State) needs.Entry {
 		e.Result = run.ResultSucceeded
 	case run.StateDead, run.StateFailed, run.StateTimedOut, run.StateLost:
 		told := notice.Job{Job: health.Job{Def: j.Def, State: j.State}}.TargetsOfNextFailure(ev.Trigger, ev.At)
+		if a := j.State.Find(ev.Run); a != nil && a.Orphaned {
+			told = nil
+		}
 		e.Result, e.Failure = run.ResultFailed, &run.Failure{Job: j.Name, Run: ev.Run, Due: e.Due, At: e.At, Notified: len(told) > 0, Told: told}
 	case run.StateSkipped, run.StateCancelled:
 		if e.Result, e.Reason = run.ResultSkipped, run.BareReason(ev.Reason); jobstate.Excluded(ev.Reason) {

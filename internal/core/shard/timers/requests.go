@@ -129,7 +129,7 @@ func (ts *Timers) apply(record *timer.Record, command bool, now time.Time) timer
 	if result == timer.Replaced || result == timer.Cancelled {
 		ts.skipRequeue(j, before, run.ReasonCancelled, now)
 	}
-	return timer.Answer{Result: result, State: t.State(), At: t.Last().At, Run: t.Last().Run, Paused: j.Def != nil && j.Paused()}
+	return timer.Answer{Result: result, State: t.State(), At: t.Last().At, Run: t.Last().Run, Paused: j.Def != nil && j.Paused(), Held: j.State.HoldNames()}
 }
 
 // whyNoTimer returns why a request is invalid, or "". j may be nil. A timer that exists can always be cancelled.

@@ -15,7 +15,7 @@ type Columns struct {
 	State   run.State
 	Begun   bool // part of the strip
 	Child   bool // its parent counts for it
-	Aside   bool // it has succeeded with other parameters, which says nothing about its job
+	Aside   bool // it says nothing about its job, as a success with other parameters does not
 	Waits   int64
 	Waiting bool
 	Ended   int64 // 0 if it has not ended
@@ -53,7 +53,8 @@ func ColumnsOf(r *ledger.Run) Columns {
 	}
 	c.Begun = c.Begun || r.Ended() && ClassOf(r.State) != ClassSkipped
 	didOtherWork := r.OtherParams && r.State == run.StateSucceeded
-	if didOtherWork || r.RanEarly() { // an early run would stay the newest, and hide later failures
+	failedForOtherJob := r.Orphaned && r.State != run.StateSucceeded
+	if didOtherWork || failedForOtherJob || r.RanEarly() { // an early run would stay the newest, and hide later failures
 		c.Begun, c.Aside = false, true
 	}
 	a, _ := r.Last()
@@ -66,7 +67,7 @@ func ColumnsOf(r *ledger.Run) Columns {
 			c.Exit = &exit
 		}
 		if !o.StartedAt.IsZero() && !o.EndedAt.Before(o.StartedAt) {
-			c.Duration, c.HasDuration = o.EndedAt.Sub(o.StartedAt), true
+			c.Duration, c.HasDuration = o.Duration(), true
 		}
 	}
 	c.Lateness, c.HasLateness = r.LatenessOf(a)

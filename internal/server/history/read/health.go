@@ -12,8 +12,8 @@ import (
 
 // healthFacts are the stored facts from which the conditions of a job follow.
 type healthFacts struct {
-	failures                                 int
-	paused, aside, blocked, overdue, stalled bool
+	failures                                       int
+	paused, aside, blocked, overdue, stalled, held bool
 	// firstRun, firstDueTime and firstTimer are when the earliest unstarted run, undecided due time and pending timer should start.
 	firstRun, firstDueTime, firstTimer sql.NullInt64
 	encodedAdjustments                 []byte
@@ -22,18 +22,18 @@ type healthFacts struct {
 // healthColumns are those of healthFacts, for jobs j and stands s.
 const healthColumns = `s.failures, j.paused <> 0, j.aside <> '', j.name IN (SELECT name FROM blocked), j.name IN (SELECT name FROM not_in_time),
 	j.name IN (SELECT name FROM verdicts WHERE since IS NOT NULL), s.oldest, s.overdue, (SELECT next FROM timers WHERE timers.job = j.name),
-	(SELECT body FROM holds WHERE name = j.name)`
+	(SELECT body FROM holds WHERE name = j.name), j.name IN (SELECT name FROM held)`
 
 // columns returns where to scan healthColumns, and then more.
 func (f *healthFacts) columns(more ...any) []any {
-	return append([]any{&f.failures, &f.paused, &f.aside, &f.blocked, &f.overdue, &f.stalled, &f.firstRun, &f.firstDueTime, &f.firstTimer, &f.encodedAdjustments}, more...)
+	return append([]any{&f.failures, &f.paused, &f.aside, &f.blocked, &f.overdue, &f.stalled, &f.firstRun, &f.firstDueTime, &f.firstTimer, &f.encodedAdjustments, &f.held}, more...)
 }
 
 // summary returns the conditions at now, except for Running.
 func (f *healthFacts) summary(holds jobstate.Adjustments, now time.Time) health.Summary {
 	meantToRun := !f.paused || holds.PausedAfterFailures > 0
 	h := health.Summary{Suspended: f.aside, Failing: f.failures > 0, Blocked: f.blocked, Paused: f.paused, NotInTime: f.overdue && meantToRun}
-	unstarted := health.Unstarted{Run: instantOr0(f.firstRun.Int64), DueTime: instantOr0(f.firstDueTime.Int64), Timer: instantOr0(f.firstTimer.Int64)}
+	unstarted := health.Unstarted{Run: instantOr0(f.firstRun.Int64), DueTime: instantOr0(f.firstDueTime.Int64), Timer: instantOr0(f.firstTimer.Int64), Held: f.held}
 	return h.WithUnstarted(unstarted, now).WithStall(f.stalled)
 }
 

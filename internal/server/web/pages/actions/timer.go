@@ -127,6 +127,8 @@ func timerText(r *admin.TimerResult, c view.Clock) string {
 		return fmt.Sprintf("Timer %s has fired.", r.Key)
 	case r.Paused:
 		return fmt.Sprintf("Timer %s is set to %s. The job is paused, so the timer waits until the job is resumed.", r.Key, c.Moment(r.At).Full)
+	case len(r.Held) > 0:
+		return fmt.Sprintf("Timer %s is set to %s. The job is held for %s, so the timer waits until that ends.", r.Key, c.Moment(r.At).Full, r.Held[0])
 	}
 	return fmt.Sprintf("Timer %s fires on %s.", r.Key, c.Moment(r.At).Full)
 }

@@ -261,7 +261,7 @@ func tries(r *ledger.Run, c view.Clock) []try {
 		began, ended := a.StartedAt, end
 		if o := a.Outcome; o != nil && !o.EndedAt.IsZero() {
 			ended, t.Why = o.EndedAt, run.Ending(o)
-			t.Took = view.Lasting(o.EndedAt.Sub(o.StartedAt))
+			t.Took = view.Lasting(o.Duration())
 		}
 		if began.IsZero() {
 			began = ended
