@@ -14,7 +14,7 @@ WITH_RAPID = $(shell $(GO) list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImp
 SEEDED_FILES = $(shell grep -rlwE --include='*_test.go' 'pgregory.net/rapid|seeded' .)
 SEEDED_TESTS = $(shell grep -hoE '^func Test[[:alnum:]_]*' $(SEEDED_FILES) | cut -d' ' -f2 | paste -sd'|' -)
 # The flags for the simulator's kinds of world, besides the plain one.
-WORLDS := -messages -graph -hosts -timers -admission -holds -slow-commits -pauses -clocks -overload
+WORLDS := -messages -graph -hosts -timers -admission -holds -slow-commits -pauses -clocks -deployments -overload
 
 .PHONY: test-seeds seeds-properties seeds-sim seeds-model
 test-seeds: ## Run the property tests, the simulator and the model with new seeds; SEED=7 repeats a run.

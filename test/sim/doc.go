@@ -42,7 +42,8 @@
 // # Wrong times
 //
 // In the worlds of WithWrongTimes, clocks are wrong by minutes, hours or years, machines are suspended, and topics
-// expire during long stops (wrong_times.go). check.JudgeTime judges them by the true time.
+// expire during long stops (wrong_times.go). check.JudgeTime judges them by the true time. Those of
+// WithDeployments mix short jumps with holds, each, overlap: replace and reused names (deployments.go).
 //
 // # Graphs
 //

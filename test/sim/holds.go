@@ -75,9 +75,15 @@ func (p *users) drain(k *worker) {
 // holdJob holds a job for up to a minute. The holds of a job may overlap.
 func (p *users) holdJob(name string) {
 	w := p.w
-	request := run.Request{Type: run.RequestHold, Job: name, Hold: fmt.Sprint("deploy-", w.serial())}
 	lasts := time.Second + w.upTo(min(pick(w, 5*time.Second, time.Minute), w.cfg.Span-w.now))
 	w.recordFault(check.FaultDrain, lasts)
+	p.holdFor(name, lasts)
+}
+
+// holdFor begins a hold that ends after a time, by itself or on request.
+func (p *users) holdFor(name string, lasts time.Duration) {
+	w := p.w
+	request := run.Request{Type: run.RequestHold, Job: name, Hold: fmt.Sprint("deploy-", w.serial())}
 	if w.coin() {
 		request.Until = w.real(w.now + lasts)
 	} else {

@@ -26,6 +26,7 @@ type scheduler struct {
 	incarnation  int64
 	born         time.Duration
 	suspended    time.Duration // how long its machine was suspended, as far as that knows
+	gate         wallclock.Gate
 	clock        wallclock.Watch
 	view         member.View
 	loops        map[int32]*loop
@@ -47,7 +48,7 @@ func (s *scheduler) start() {
 	s.bootID++
 	s.alive, s.frozen = true, 0
 	s.incarnation = s.w.real(s.w.now).UnixNano()
-	s.view, s.loops, s.clock = member.View{}, map[int32]*loop{}, wallclock.Watch{}
+	s.view, s.loops, s.gate, s.clock = member.View{}, map[int32]*loop{}, wallclock.Gate{}, wallclock.Watch{}
 	s.readClock()
 	s.inFlight, s.own, s.sent = make([]bool, s.w.cfg.Lanes), make([]time.Duration, s.w.cfg.Lanes), map[int64]time.Duration{}
 	s.snapshotting, s.stopping, s.seq, s.search = false, false, 0, nil
@@ -101,11 +102,15 @@ func (s *scheduler) observe(lane *partition, r *record, heard bool) {
 // mono returns the time since the scheduler began to read.
 func (s *scheduler) mono() time.Duration { return s.w.now - s.born }
 
-// readClock returns what the scheduler has seen of its clock.
-func (s *scheduler) readClock() wallclock.Evidence {
+// readClock reports whether the time is in doubt. Otherwise s.clock takes it.
+func (s *scheduler) readClock() (inDoubt bool) {
+	doubt := s.gate.Observe(wallclock.Reading{Wall: s.wall(), Elapsed: s.w.now + s.suspended})
+	if doubt.Left > 0 {
+		return true
+	}
 	s.clock.ObserveSuspended(s.wall(), s.suspended)
 	s.clock.Observe(s.wall(), s.w.now+s.suspended)
-	return s.clock.Evidence
+	return false
 }
 
 func (s *scheduler) reader() member.Reader {
@@ -254,6 +259,7 @@ func (s *scheduler) snapshot() bool {
 	if s.stopping {
 		return false
 	}
+	s.readClock() // also while it owns no shard
 	s.follow()
 	if s.snapshotting {
 		return true

@@ -40,6 +40,14 @@ func (l *loop) txn() *transactional {
 // takeOver fences the last owner, commits a barrier, and reads the state up to the
 // barrier.
 func (l *loop) takeOver() {
+	if inDoubt := l.s.readClock(); inDoubt {
+		l.s.after(time.Second, func() {
+			if !l.stopped {
+				l.takeOver()
+			}
+		})
+		return
+	}
 	t := &term{loop: l, w: l.s.w, intake: shard.NewIntake(l.s.w.cfg.Lead)}
 	l.s.request(l.txn().at, func(answer func(func())) {
 		l.txn().init(func(epoch int) {
@@ -371,7 +379,11 @@ func (t *term) scheduleStep() {
 // step decides and commits until there is nothing left to decide.
 func (t *term) step(inputs []shard.Input, then func()) {
 	now := t.s.wall()
-	if seen := t.s.readClock(); seen != t.clockSeen {
+	if inDoubt := t.s.readClock(); inDoubt { // a real shard waits, and is loaded again if that takes long
+		t.retry(errClockInDoubt)
+		return
+	}
+	if seen := t.s.clock.Evidence; seen != t.clockSeen {
 		inputs, t.clockSeen = append([]shard.Input{shard.ClockSeen{Evidence: seen}}, inputs...), seen
 	}
 	effects := t.core.Step(t.w.mutant.inputs(t, inputs), now)
@@ -406,6 +418,8 @@ func (t *term) step(inputs []shard.Input, then func()) {
 		finish()
 	})
 }
+
+var errClockInDoubt = errors.New("the time is in doubt")
 
 // ErrSpins is the result of a world in which noteSpin has stopped a shard.
 var ErrSpins = errors.New("a shard keeps stepping without a decision")

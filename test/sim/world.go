@@ -60,6 +60,8 @@ type Config struct {
 	Pauses bool
 	// WrongTimes replaces random jobs and faults by wrong clocks, suspended machines and long stops.
 	WrongTimes bool
+	// Deployments replaces them by long holds, reused names and short jumps of the clock.
+	Deployments bool
 	// Overload, if set, replaces random jobs and faults by its own.
 	Overload *Overload
 	Mutant   Mutant
@@ -167,6 +169,9 @@ func (w *world) judge(e check.Evidence) (check.Report, error) {
 	if w.times != nil {
 		return check.JudgeTime(w.times.evidence(e)), nil
 	}
+	if w.cfg.Deployments {
+		return check.JudgeDeployments(e), nil
+	}
 	return check.Judge(e)
 }
 
@@ -252,6 +257,9 @@ func (w *world) begin() {
 	}
 	if w.cfg.WrongTimes {
 		w.beginWrongTimes()
+	}
+	if w.cfg.Deployments {
+		w.beginDeployments()
 	}
 	w.recordFault("start", 0)
 	if w.cfg.SlowCommits {

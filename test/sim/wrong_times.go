@@ -7,6 +7,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/core/wallclock"
 	"github.com/belfry-cron/belfry/test/sim/check"
 )
 
@@ -18,7 +19,7 @@ func WithWrongTimes(seed uint64) Config {
 	c := Small(seed)
 	c.WrongTimes, c.Jobs, c.FaultEvery, c.ChangeEvery, c.Clocks = true, 0, 0, 0, 0
 	c.Schedulers, c.Workers, c.Clusters, c.Slots, c.Lanes = 2, 2, 1, 16, 1
-	c.Span, c.Settle = 8*time.Minute, 8*time.Minute
+	c.Span, c.Settle = 14*time.Minute, 10*time.Minute
 	if seed%3 != 0 {
 		c.Schedulers, c.Workers = 1, 1
 	}
@@ -39,6 +40,9 @@ type timeFaults struct {
 
 	// savedAll says that the last stop was a clean one, in which the schedulers have outlived the workers.
 	savedAll bool
+
+	// releases end all holds.
+	releases []run.Request
 
 	watched, misled []run.Range
 	calmSince       time.Time
@@ -61,11 +65,14 @@ func (f *timeFaults) later(do func()) { f.w.after(15*time.Second+f.w.upTo(45*tim
 
 func (f *timeFaults) oneMachine() bool { return f.w.cfg.Schedulers == 1 }
 
-func (f *timeFaults) nodes() (all []*node) {
-	for _, s := range f.w.schedulers {
+// outlastDoubt calls do when the schedulers have accepted a jump of their clock.
+func (f *timeFaults) outlastDoubt(do func()) { f.w.after(wallclock.JumpLasts+5*time.Second, do) }
+
+func (w *world) nodes() (all []*node) {
+	for _, s := range w.schedulers {
 		all = append(all, s.node)
 	}
-	for _, k := range f.w.workers {
+	for _, k := range w.workers {
 		all = append(all, k.node)
 	}
 	return all
@@ -96,7 +103,7 @@ func (f *timeFaults) someTime() time.Duration {
 
 // wrongClock makes the clock of one process wrong, or those of all, and corrects it later.
 func (f *timeFaults) wrongClock(then func()) {
-	w, nodes := f.w, f.nodes()
+	w, nodes := f.w, f.w.nodes()
 	if !f.oneMachine() && w.chance(0.7) {
 		nodes = []*node{pick(w, nodes...)}
 	}
@@ -109,6 +116,10 @@ func (f *timeFaults) wrongClock(then func()) {
 	}
 	seen, seenReturn := w.coin(), w.chance(0.7)
 	f.wrongSince = f.now()
+	if seen && w.chance(0.3) {
+		f.jumpBriefly(nodes, by, then)
+		return
+	}
 	f.needsOperator = f.needsOperator || !f.oneMachine() || by > 0 && !seen && !seenReturn || f.anyPaused()
 	misled := by < 0 && (seen || f.sawJumpAhead)
 	f.setClocks(nodes, by, seen, func() {
@@ -124,24 +135,42 @@ func (f *timeFaults) wrongClock(then func()) {
 	})
 }
 
+// jumpBriefly corrects the clocks before a scheduler accepts their time.
+func (f *timeFaults) jumpBriefly(nodes []*node, by time.Duration, then func()) {
+	f.setSkew(nodes, by)
+	f.w.rereadClocks(nodes...)
+	f.later(func() {
+		f.setSkew(nodes, 0)
+		f.w.rereadClocks(nodes...)
+		f.wrongSince = time.Time{}
+		then()
+	})
+}
+
+func (f *timeFaults) setSkew(nodes []*node, skew time.Duration) {
+	for _, n := range nodes {
+		n.skew = skew
+		f.w.trace("fault", "", "", "the clock of %s is off by %s: %s", n.name, skew, date(n.wall()))
+	}
+	if len(nodes) > 1 {
+		f.w.users.skew = skew
+	}
+}
+
 // setClocks sets clocks while their processes run, or else between two starts.
 func (f *timeFaults) setClocks(nodes []*node, skew time.Duration, running bool, then func()) {
 	w, all := f.w, len(nodes) > 1
 	set := func() {
 		for _, n := range nodes {
 			f.sawJumpAhead = f.sawJumpAhead || running && skew > n.skew+time.Second
-			n.skew = skew
-			w.trace("fault", "", "", "the clock of %s is off by %s: %s", n.name, skew, date(n.wall()))
 		}
-		if all {
-			w.users.skew = skew
-		}
+		f.setSkew(nodes, skew)
 	}
 	switch {
 	case running:
 		set()
 		w.rereadClocks(nodes...)
-		then()
+		f.outlastDoubt(then)
 	case all:
 		f.stopAll(pick(w, 0, f.someTime()), set, then)
 	default:
@@ -173,7 +202,11 @@ func (f *timeFaults) suspend(then func()) {
 			s.suspended += long
 		}
 	}
-	f.w.rereadClocks(f.nodes()...)
+	f.w.rereadClocks(f.w.nodes()...)
+	if asGuest {
+		f.outlastDoubt(then)
+		return
+	}
 	then()
 }
 
@@ -230,7 +263,7 @@ func (f *timeFaults) evidence(e check.Evidence) check.TimeEvidence {
 	until := f.now().Add(-longestRun)
 	f.watched[len(f.watched)-1].To = until
 	out := check.TimeEvidence{
-		Events: e.Events, Gaps: map[string]run.Gaps{},
+		Events: e.Events, Notices: e.Notices, SawJumpAhead: f.sawJumpAhead, Gaps: map[string]run.Gaps{},
 		Watched: f.watched, Misled: f.misled, Calm: run.Range{From: f.calmSince, To: until},
 	}
 	gaps := map[int32]run.Gaps{}

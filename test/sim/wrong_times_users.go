@@ -34,6 +34,7 @@ func (f *timeFaults) beginJobs() {
 		j.Overlap = pick(w, job.OverlapAllow, job.OverlapAllow, job.OverlapSkip, job.OverlapQueue)
 		j.CatchUp.Policy, j.CatchUp.Window = pick(w, job.CatchUpNone, job.CatchUpLast, job.CatchUpLast, job.CatchUpAll), 5*time.Minute
 		j.Retries, j.RetryBackoff = pick(w, 0, 1), job.Backoff{Initial: 2 * time.Second, Factor: 1, Max: 2 * time.Second}
+		j.Notify = []job.Notify{{When: []job.When{job.WhenFailed, job.WhenMissed}, To: []string{"chat"}}}
 		facts := check.TimedJob{Name: j.Name, Every: every}
 		switch i {
 		case 1:
@@ -49,6 +50,13 @@ func (f *timeFaults) beginJobs() {
 
 func (f *timeFaults) create(def job.Job, facts check.TimedJob) {
 	j := &timedJob{TimedJob: facts}
+	j.Created = instant.Earliest(f.now(), f.w.users.wall())
+	for _, s := range f.w.schedulers {
+		j.Created = instant.Earliest(j.Created, s.wall())
+	}
+	if !f.wrongSince.IsZero() { // a wrong clock may be the one that reads it
+		j.Created = time.Time{}
+	}
 	f.jobs, f.w.users.jobs[j.Name] = append(f.jobs, j), def.WithDefaults()
 	f.beginLife(j)
 }
@@ -109,6 +117,8 @@ func (f *timeFaults) act() {
 		f.endLife(j)
 	case kind == 7 && !linked:
 		f.rename(j)
+	case kind == 8:
+		f.hold(j)
 	case kind >= 9:
 		from := p.wall().Add(-w.upTo(f.someTime())).Truncate(j.Every)
 		p.request(run.Request{Type: run.RequestBackfill, Job: j.Name, From: from, To: from.Add(j.Every), Parallel: 2})
@@ -132,6 +142,16 @@ func (f *timeFaults) rename(j *timedJob) {
 	def.Name = fmt.Sprint("renamed-", f.w.serial())
 	f.endLife(j)
 	f.create(def, check.TimedJob{Name: def.Name, Every: j.Every})
+}
+
+// hold holds a job for up to a minute. The judge of these worlds requires nothing of the due times in it but a record.
+func (f *timeFaults) hold(j *timedJob) {
+	w := f.w
+	request := run.Request{Type: run.RequestHold, Job: j.Name, Hold: fmt.Sprint("deploy-", w.serial())}
+	w.users.request(request)
+	request.Type = run.RequestRelease
+	f.releases = append(f.releases, request)
+	w.after(w.upTo(time.Minute), func() { w.users.request(request) })
 }
 
 func (f *timeFaults) pause(j *timedJob) {
@@ -176,6 +196,9 @@ func (f *timeFaults) anyPaused() bool {
 
 // endPauses resumes all jobs. Each that exists must run from now on.
 func (f *timeFaults) endPauses() {
+	for _, r := range f.releases { // the first request may have expired
+		f.w.users.request(r)
+	}
 	for _, j := range f.jobs {
 		if f.w.users.there[j.Name] {
 			f.resume(j)

@@ -16,6 +16,10 @@ type TimeEvidence struct {
 	Starts []Start
 	// Events has all committed events, including those that Kafka has deleted since.
 	Events []run.Event
+	// Notices has all committed notices. Each job has a rule for failed and missed.
+	Notices []run.Notice
+	// SawJumpAhead says that a running scheduler has seen a jump ahead, which may explain any step back.
+	SawJumpAhead bool
 	// Choices has those of them that say that a due time was paused, skipped or cancelled.
 	Choices []Choice
 	// Gaps has the periods of which the shard of a job says that it has lost the events.
@@ -35,6 +39,8 @@ type TimedJob struct {
 	Every time.Duration
 	// Needs is the name of the job that it depends on, or "".
 	Needs string
+	// Created is when it was first applied, or zero if a clock was wrong then.
+	Created time.Time
 	// Lives has the periods in which it certainly existed.
 	Lives  []run.Range
 	Pauses []*Pause
@@ -89,7 +95,9 @@ func JudgeTime(e TimeEvidence) Report {
 		j.ledger.Fold(e.Events[i])
 	}
 	j.judgeRepeats()
+	j.judgeGivenUp()
 	for _, job := range e.Jobs {
+		j.judgeCreation(job)
 		j.judgePauses(job)
 		j.judgeChoices(job)
 		j.judgeOrder(job)
@@ -160,16 +168,53 @@ func endsUnstarted(ev *run.Event, due time.Time) bool {
 	return ends && unstarted && covers && !ev.Trigger.Manual() && ev.Reason != run.ReasonEdited
 }
 
+// judgeGivenUp requires a notice about each run that was given up because its events have expired. A due time that
+// had no worker yet may be one of several in a notice. Nobody is told of backfills, or of the runs of deleted jobs.
+func (j *timeJudge) judgeGivenUp() {
+	for i := range j.Events {
+		ev := &j.Events[i]
+		givenUp := ev.Type == run.EventEnded && ev.Reason == run.ReasonEventsLost
+		if !givenUp || ev.Trigger == run.TriggerBackfill || ev.Orphaned || !j.exists(ev.Job, ev.At) {
+			continue
+		}
+		told := slices.ContainsFunc(j.Notices, func(n run.Notice) bool {
+			return n.Job == ev.Job && n.Reason == run.ReasonEventsLost && n.At.Sub(ev.At).Abs() < punctual
+		})
+		if !told {
+			j.fail(RuleNotices, ev.Job, ev.Due, ev.At, "it was given up, and there is no notice")
+		}
+	}
+}
+
+func (j *timeJudge) exists(name string, at time.Time) bool {
+	return slices.ContainsFunc(j.Jobs, func(job *TimedJob) bool { return job.Name == name && within(job.Lives, at) })
+}
+
+// judgeCreation requires that a step back alone does not let a job run for the time before it was applied. It may have
+// run then under another name.
+func (j *timeJudge) judgeCreation(job *TimedJob) {
+	for _, s := range j.scheduledStarts(job.Name) {
+		if !j.SawJumpAhead && job.Created.Sub(s.Run.Due) > punctual {
+			j.fail(RuleNotDue, job.Name, s.Run.Due, s.At, "the job was applied at %s", stamp(job.Created))
+		}
+	}
+}
+
 // judgePauses requires that no due time is dispatched while its job is paused.
 func (j *timeJudge) judgePauses(job *TimedJob) {
 	for _, s := range j.scheduledStarts(job.Name) {
 		for _, p := range job.Pauses {
 			applied := p.Request != nil && !p.Request.Acted.IsZero() && s.Dispatched.After(p.Request.Acted)
-			if applied && s.Dispatched.Before(p.To) {
+			if applied && s.Dispatched.Before(p.To) && !j.adopted(&s.Run) {
 				j.fail(RuleHeld, job.Name, s.Run.Due, s.At, "the job was paused since %s", stamp(p.From))
 			}
 		}
 	}
+}
+
+// adopted reports whether a backfill has taken over a run of the schedule. Backfills continue during a pause.
+func (j *timeJudge) adopted(r *run.Run) bool {
+	return slices.ContainsFunc(j.Events, func(ev run.Event) bool { return ev.Key() == r.Key() && ev.Backfill != "" })
 }
 
 // pausedAt reports whether a pause that has begun by now is meant to skip a due time.

@@ -73,6 +73,10 @@ const (
 	RuleRevived     Rule = "revived"                // it was paused, skipped, cancelled or backfilled, and started later
 	RuleBackwards   Rule = "caught up backwards"    // an old due time started after a newer one
 	RuleStopped     Rule = "stopped by a clock"     // it did not run after the clock was corrected
+	RuleCutInTwo    Rule = "cut in two"             // a hold has kept a run from some of its hosts
+	RuleDuration    Rule = "duration"               // a hold counts as time that a run took
+	RuleNotReplaced Rule = "not replaced"           // a run waits behind one that it should replace
+	RuleInherited   Rule = "inherited run"          // a job has retried, ended or reported the run of a deleted one
 	RuleTimerLost   Rule = "timer lost"             // it stood, and did not run
 	RuleTimerTwice  Rule = "timer fired twice"      // for one request, or a repeated one
 	RuleTimerGone   Rule = "timer fired in vain"    // it was aborted, or cancelled or replaced in time

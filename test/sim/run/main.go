@@ -40,6 +40,7 @@ func run() int {
 		slow    = flag.Bool("slow-commits", false, "with transactions that stall for seconds")
 		pauses  = flag.Bool("pauses", false, "with paused machines, expiring heartbeats and replaced workers")
 		clocks  = flag.Bool("clocks", false, "with wrong clocks, suspended machines and long stops")
+		deploys = flag.Bool("deployments", false, "with long holds, reused names and short jumps of the clock")
 		load    = flag.Bool("overload", false, "with too few slots, slow commits and an outage")
 	)
 	flag.Parse()
@@ -55,6 +56,8 @@ func run() int {
 			c = sim.WithOverload(s)
 		case *clocks:
 			c = sim.WithWrongTimes(s)
+		case *deploys:
+			c = sim.WithDeployments(s)
 		case *timers:
 			c = sim.WithTimers(s)
 		case *mixed:
