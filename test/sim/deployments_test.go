@@ -30,7 +30,7 @@ func TestDeploymentBugsAreFound(t *testing.T) {
 		breaks                   check.Rule
 	}{
 		{"a short jump is followed", "wallclock/gate.go", "if jumped && !confirmed &&", "if false && !confirmed &&", check.RuleHeld},
-		{"a hold ends single hosts", "admission/deadline.go", "if r.Child && r.Obstacle.StopsDeadline {", "if false {", check.RuleCutInTwo},
+		{"a hold ends single hosts", "admission/deadline.go", "return r.Child && obstacle.StopsDeadline", "return false", check.RuleCutInTwo},
 		{"a hold counts as duration", "shard/runs/fan_out.go", "Held: f.HeldBeforeEnd(),", "", check.RuleDuration},
 		{"a hold disables replace", "admission/decide.go", "p.replaceAfterHold(r)", "", check.RuleNotReplaced},
 		{"a full queue skips due times", "shard/runs/needs_wait.go", "return rs.queueRoom(j)", "return MaxBurst", check.RuleLostDue},

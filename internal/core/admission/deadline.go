@@ -51,6 +51,12 @@ func (j *Job) Missed(due time.Time, newer bool, now time.Time) bool {
 	return newer && j.Def.CatchUp.Policy == job.CatchUpLast
 }
 
+// outwaits reports whether r waits for an obstacle however long that lasts. Other hosts may have run the
+// same run before a hold began, and this one must follow.
+func (r *Run) outwaits(obstacle run.Obstacle) bool {
+	return r.Child && obstacle.StopsDeadline
+}
+
 // expiry returns when r is skipped if it goes on waiting for this reason, or zero.
 func (p *pass) expiry(r *Run, reason run.Reason) time.Time {
 	// A machine that starts in 1970 must not give up its waiting runs when its clock is corrected.
@@ -59,7 +65,7 @@ func (p *pass) expiry(r *Run, reason run.Reason) time.Time {
 	switch deadline := p.Deadline(r); {
 	case !r.Phase.Ready() || !r.Phase.InShard():
 		return time.Time{}
-	case obstacle.StopsDeadline && r.Child: // other hosts may have run, and this one must follow
+	case r.outwaits(obstacle):
 		return time.Time{}
 	case !deadline.IsZero():
 		return deadline
@@ -92,7 +98,7 @@ func (p *pass) workerWait(r *Run) time.Duration {
 
 // whyTooLate returns why start_deadline or catch_up ends r, or "". The reason names what r still lacks.
 func (p *pass) whyTooLate(r *Run) run.Reason {
-	if r.Child && r.Obstacle.StopsDeadline {
+	if r.outwaits(r.Obstacle) {
 		return ""
 	}
 	reached := func(t time.Time) bool { return !t.IsZero() && !p.now.Before(t) }
@@ -126,7 +132,7 @@ func (p *pass) whyTooLate(r *Run) run.Reason {
 // follows, unless other hosts have run it.
 func (p *pass) superseded(r *Run) bool {
 	switch {
-	case !r.inOutage(), !r.host.newest.After(r.Due), r.Child && r.Obstacle.StopsDeadline:
+	case !r.inOutage(), !r.host.newest.After(r.Due), r.outwaits(r.Obstacle):
 		return false
 	case r.OneOfMany && p.Def.CatchUp.Policy != job.CatchUpAll: // the other hosts' result need not wait
 		return true
