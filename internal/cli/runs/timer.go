@@ -59,10 +59,11 @@ func (c *timerArgs) change(ctx context.Context, s *cmdutil.Session, r run.TimerR
 // timerText describes the result of a request that was not refused.
 func timerText(job string, r *admin.TimerResult) string {
 	name := fmt.Sprintf("timer %q of %s", r.Key, job)
-	var holds string
+	var sentences []string
 	for _, hold := range r.Held {
-		holds += fmt.Sprintf(`. The job is held for %s. To end the hold, run "%s"`, hold, admin.ReleaseCommand(job, hold))
+		sentences = append(sentences, fmt.Sprintf(`. The job is held for %s. To end the hold, run "%s"`, hold, admin.ReleaseCommand(job, hold)))
 	}
+	holds := strings.Join(sentences, "")
 	switch {
 	case r.Result == admin.TimerAccepted:
 		return "the request for " + name + ` is stored, but no scheduler has answered yet; "belfry timer show" shows its result`
