@@ -147,6 +147,7 @@ linters:
           allow:
             - github.com/belfry-cron/belfry/internal/core
             - github.com/belfry-cron/belfry/internal/telemetry
+            - github.com/belfry-cron/belfry/internal/blocking
             - github.com/belfry-cron/belfry/internal/clock
             - github.com/belfry-cron/belfry/internal/tokencache
             - github.com/belfry-cron/belfry/internal/kafka
@@ -168,6 +169,7 @@ linters:
           allow:
             - github.com/belfry-cron/belfry/internal/core
             - github.com/belfry-cron/belfry/internal/telemetry
+            - github.com/belfry-cron/belfry/internal/blocking
             - github.com/belfry-cron/belfry/internal/clock
             - github.com/belfry-cron/belfry/internal/tokencache
             - github.com/belfry-cron/belfry/internal/kafka
@@ -209,6 +211,7 @@ linters:
           allow:
             - github.com/belfry-cron/belfry/internal/core
             - github.com/belfry-cron/belfry/internal/telemetry
+            - github.com/belfry-cron/belfry/internal/blocking
             - github.com/belfry-cron/belfry/internal/clock
             - github.com/belfry-cron/belfry/internal/kafka
             - github.com/belfry-cron/belfry/internal/admin
@@ -223,6 +226,7 @@ linters:
           allow:
             - github.com/belfry-cron/belfry/internal/core
             - github.com/belfry-cron/belfry/internal/telemetry
+            - github.com/belfry-cron/belfry/internal/blocking
             - github.com/belfry-cron/belfry/internal/clock
             - github.com/belfry-cron/belfry/internal/kafka
             - github.com/belfry-cron/belfry/internal/admin

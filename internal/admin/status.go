@@ -70,6 +70,7 @@ type Counts struct {
 	Hosts       int `json:"hosts_to_renew,omitzero" required:"false" doc:"Hosts whose join files do not work, or expire within 30 days."`
 	Partial     int `json:"partial,omitzero" required:"false" doc:"Jobs whose last run failed on a host, or was skipped while it waited for other hosts or a lock."`
 	Undelivered int `json:"notice_problems,omitzero" required:"false" doc:"Problems that keep notices from arriving."`
+	PartsDown   int `json:"parts_down,omitzero" required:"false" doc:"Optional parts that do not work, such as the history or single sign-on."`
 
 	Unserved  []string `json:"clusters_without_worker,omitempty"`
 	HostsDown []string `json:"hosts_down,omitempty" doc:"Hosts that are down, and on which a job with each: worker should run."`
@@ -111,7 +112,7 @@ func (c *Counts) Summary(stopped bool) (Level, string) {
 		return LevelError, strings.Join(slices.Concat(worse, warn, notes), " ")
 	case stopped:
 		return LevelError, "A problem prevents jobs from running or being updated."
-	case c.Jobs == 0 && c.Hosts+c.Dead > 0:
+	case c.Jobs == 0 && c.Hosts+c.Dead+c.PartsDown > 0:
 		return LevelWarning, strings.Join(warn, " ")
 	case c.Jobs == 0:
 		return LevelEmpty, "There are no jobs yet."
@@ -169,6 +170,7 @@ func (c *Counts) sentences() (worse, warn []string) {
 	warn = appendCount(warn, len(c.HostsDown), "1 host is down.", "%d hosts are down.")
 	warn = appendCount(warn, c.Dead, "1 failure from the last 24 hours needs attention (belfry dead list).", failures)
 	warn = appendCount(warn, c.Hosts, "The join file of 1 host needs attention.", "The join files of %d hosts need attention.")
+	warn = appendCount(warn, c.PartsDown, "1 optional part is down.", "%d optional parts are down.")
 	return worse, warn
 }
 

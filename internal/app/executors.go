@@ -2,11 +2,14 @@ package app
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 	"path/filepath"
+	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
@@ -23,12 +26,53 @@ func (n *process) openExecutors(ctx context.Context, rules Rules, up *UpOptions)
 			return err
 		}
 	}
-	n.executors, err = n.Drivers.Open(ctx, false, executor.Host{
+	host := executor.Host{
 		Name: n.Name, Keeper: n.Keeper, Registry: n.Registry, Log: n.Log, Policy: rules.Policy, Up: up != nil, Settings: n.Settings,
-		Kafka: n.Kafka, Names: n.Names, Installation: installation, DataDir: dir,
-	})
+		Kafka: n.Kafka, Names: n.Names, Installation: installation, DataDir: dir, Instance: rand.Text(),
+	}
+	n.executors, err = n.Drivers.Open(ctx, false, host)
 	n.stack.push("executors", func(context.Context) error { return n.executors.Close() })
-	return err
+	if err != nil {
+		return err
+	}
+	for kind, d := range n.Drivers {
+		if d.Plan == nil {
+			continue
+		}
+		plan, err := d.Plan(host)
+		if err != nil {
+			return err
+		}
+		if plan != nil {
+			deferred := executor.Defer(*plan)
+			n.executors[kind] = deferred
+			n.parts.open(ctx, n.stack, executorPart(kind, d.Open, host, deferred, plan.Setting))
+		}
+	}
+	return n.parts.await(ctx, coreWait)
+}
+
+// executorPatience leaves time to boot a virtual machine.
+const executorPatience = 30 * time.Second
+
+// executorPart opens an executor that depends on a service. The workers report its health.
+func executorPart(kind job.Kind, open executor.Opener, host executor.Host, deferred *executor.Deferred, setting []string) part {
+	return part{
+		partKind: kindOf(string(kind)), setting: setting, isOutage: executor.IsNoAnswer, patience: executorPatience,
+		try: func(ctx context.Context, _ *roles) error {
+			if deferred.IsOpen() {
+				return alreadyReported(deferred.Health())
+			}
+			h, registry := host, &removable{Registerer: host.Registry}
+			h.Registry = registry
+			e, err := open(ctx, h)
+			if err != nil {
+				registry.remove() // the next try registers the same metrics
+			}
+			deferred.Set(e, err)
+			return alreadyReported(err)
+		},
+	}
 }
 
 // identifyTraces tells the tracer, if there is one, which installation its runs belong to.

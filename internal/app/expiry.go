@@ -6,26 +6,19 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/text/textfile"
-	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// reportWait is how long a server waits for Kafka to take its report.
-const reportWait = 2 * time.Second
-
-// watchEnds calls find regularly until ctx ends, and returns a function that has the ends to report. A heartbeat must not wait for a disk.
+// watchEnds calls find regularly until ctx ends, and returns a function that has the ends to report. Neither a heartbeat nor a start may wait for a disk.
 func watchEnds(ctx context.Context, find func() []expiry.End) func() []expiry.End {
 	var near atomic.Pointer[[]expiry.End]
-	check := func() { near.Store(new(expiry.ToReport(find(), time.Now()))) }
-	check()
+	near.Store(new([]expiry.End))
 	go func() {
-		for clock.Tick(ctx, expiry.CheckEvery) {
-			check()
+		for again := true; again; again = clock.Tick(ctx, expiry.CheckEvery) {
+			near.Store(new(expiry.ToReport(find(), time.Now())))
 		}
 	}()
 	return func() []expiry.End { return *near.Load() }
@@ -65,35 +58,25 @@ func textOf(file string) string {
 // reportEnds keeps the expiry.Report of a server current, because a server has no heartbeat.
 func (n *process) reportEnds(ctx context.Context, find func() []expiry.End) {
 	n.roles.start(ctx, "report of expiring settings", func(ctx context.Context) error {
-		stored := false
+		key, stored := expiry.ReportKeyPrefix+n.Name, false
 		for again := true; again; again = clock.Tick(ctx, expiry.CheckEvery) {
 			near := expiry.ToReport(find(), time.Now())
 			if len(near) == 0 && !stored {
 				continue
 			}
 			stored = len(near) > 0
-			err := n.writeReport(ctx, near)
+			var report any
+			if stored {
+				report = expiry.Report{Server: n.Name, At: time.Now().UTC(), Ends: near}
+			}
+			err := n.writeReport(ctx, key, report)
 			if err != nil && ctx.Err() == nil {
 				n.Log.Warn("cannot write to Kafka which certificates expire soon, so belfry status may be out of date", "error", err)
 			}
 		}
 		if stored {
-			_ = n.writeReport(context.WithoutCancel(ctx), nil) // otherwise it lapses
+			_ = n.writeReport(context.WithoutCancel(ctx), key, nil) // otherwise it lapses
 		}
 		return nil
 	})
-}
-
-// writeReport removes the report if nothing is near its end.
-func (n *process) writeReport(ctx context.Context, near []expiry.End) (err error) {
-	record := &kgo.Record{Topic: n.Names.Access(), Key: []byte(expiry.ReportKeyPrefix + n.Name)}
-	if len(near) > 0 {
-		if record.Value, err = topic.Marshal(expiry.Report{Server: n.Name, At: time.Now().UTC(), Ends: near}); err != nil {
-			return err
-		}
-	}
-	ctx, cancel := context.WithTimeout(ctx, reportWait)
-	defer cancel()
-	_, err = n.admin.Produce(ctx, n.writer, []*kgo.Record{record}, nil)
-	return err
 }

@@ -36,12 +36,12 @@ func (m expiryMetrics) set(totals map[expiry.Kind]int) {
 }
 
 // exportExpiring updates the metric once a minute, if the process serves metrics. It begins when the history is complete.
-func (n *process) exportExpiring(ctx context.Context, db *history.DB, complete func() bool) {
+func (n *process) exportExpiring(ctx context.Context, own *roles, db *history.DB, complete func() bool) {
 	m := newExpiryMetrics(n.Registry)
 	if n.MetricsAddr == "" {
 		return
 	}
-	n.roles.start(ctx, "metric of what expires", func(ctx context.Context) error {
+	own.start(ctx, "metric of what expires", func(ctx context.Context) error {
 		ctx = access.With(ctx, access.Principal{Name: n.Name, Role: access.Admin}) // so that tokens count
 		for wait := time.Second; clock.Sleep(ctx, wait); {
 			if !complete() {

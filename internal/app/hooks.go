@@ -4,96 +4,90 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/admin/mutate"
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/hook"
 	"github.com/belfry-cron/belfry/internal/server/ingest"
 )
 
-// hooksInterval is how often a server looks for faults of its hooks, and how long it waits for Kafka to take a report.
+// hooksInterval is how often a server looks for repeated deliveries, and how long it waits for Kafka while it looks for faults.
 const hooksInterval = 2 * time.Second
 
-// hookMonitor makes the faults of hooks known: in the log, and in the report that status and doctor read.
-type hookMonitor struct {
-	*process
-	hooks    *hook.Handler
-	db       *history.DB
-	ingester *ingest.Ingester
+// startHooks returns the handler of webhooks. While the history is down, it looks up their jobs in Kafka,
+// because most senders do not repeat a delivery that has failed.
+func (s *server) startHooks(ctx context.Context) http.Handler {
+	withoutHistory := mutate.New(mutate.Options{Topics: s.topics, Moved: s.hasMoved()})
+	mutator := func() *mutate.Mutator {
+		if h := s.history.Load(); h != nil {
+			return h.mutator
+		}
+		return withoutHistory
+	}
+	hooks := hook.New(hook.Options{
+		File: s.Hooks, Now: time.Now, Log: s.Log,
+		Send: func(ctx context.Context, r run.TimerRequest) (admin.TimerResult, error) {
+			return mutator().SendTimer(ctx, r)
+		},
+		Refuse: func(ctx context.Context, job string, r *run.TimerRequest, why string) error {
+			return mutator().RefuseTimer(ctx, job, r, why)
+		},
+	})
+	if s.Hooks != "" {
+		s.roles.start(ctx, "hooks", func(ctx context.Context) error { return s.reportHooks(ctx, hooks) })
+		s.roles.start(ctx, "repeated hooks", func(ctx context.Context) error { return s.closeRepeatedHooks(ctx, mutator) })
+	}
+	return hooks
 }
 
-func (m *hookMonitor) run(ctx context.Context) error {
-	var logged, reported []string
-	var reportedAt time.Time
-	for clock.Tick(ctx, hooksInterval) {
-		faults := m.faults(ctx)
+// reportHooks makes the faults of hooks known until ctx ends: in the log, and in the report that status and doctor read.
+func (s *server) reportHooks(ctx context.Context, hooks *hook.Handler) error {
+	var logged []string
+	find := func() []string {
+		faults := s.hookFaults(ctx, hooks)
 		for _, fault := range faults {
 			if !slices.Contains(logged, fault) {
-				m.Log.Error("the webhooks file (--hooks) has an error", "error", fault, "do", diagnosis.HooksRemedy)
+				s.Log.Error("the webhooks file (--hooks) has an error", "error", fault, "do", diagnosis.HooksRemedy)
 			}
 		}
 		logged = faults
-		expires := len(faults) > 0 && time.Since(reportedAt) > run.HookReportEvery
-		if !reportedAt.IsZero() && !expires && slices.Equal(faults, reported) {
-			continue
-		}
-		if err := m.report(ctx, faults); err != nil {
-			m.Log.Warn("cannot write the state of the webhooks to Kafka, so belfry status may be out of date; retrying", "error", err)
-			clock.Sleep(ctx, run.HookReportEvery)
-			continue
-		}
-		reported, reportedAt = faults, time.Now()
+		return faults
 	}
-	if len(reported) > 0 {
-		_ = m.report(context.WithoutCancel(ctx), nil) // otherwise it expires
-	}
-	return nil
-}
-
-func (m *hookMonitor) faults(ctx context.Context) []string {
-	bounded, cancel := context.WithTimeout(ctx, hooksInterval)
-	defer cancel()
-	passive, _ := m.admin.Passive(bounded) // a standby gets its jobs later
-	jobsKnown := !passive && m.ingester.Progress().Ready
-	return m.hooks.Faults(func(name string) (topic.Job, error) {
-		if !jobsKnown {
-			return topic.Job{}, ingest.ErrBehind
-		}
-		return m.db.Job(ctx, name)
-	})
-}
-
-// report writes the report, or removes it if there are no faults.
-func (m *hookMonitor) report(ctx context.Context, faults []string) (err error) {
-	record := &kgo.Record{Topic: m.Names.Access(), Key: []byte(run.HookReportKeyPrefix + m.Name)}
-	if len(faults) > 0 {
-		r := run.HookReport{Server: m.Name, At: time.Now().UTC(), More: max(len(faults)-run.MaxHookFaults, 0)}
+	publish(ctx, s.process, run.HookReportKeyPrefix+s.Name, find, func(faults []string) any {
+		r := run.HookReport{Server: s.Name, At: time.Now().UTC(), More: max(len(faults)-run.MaxHookFaults, 0)}
 		for _, fault := range faults[:len(faults)-r.More] {
 			r.Faults = append(r.Faults, fmt.Sprintf("%.*s", run.MaxHookFault, strings.ToValidUTF8(fault, "?")))
 		}
-		if record.Value, err = topic.Marshal(r); err != nil {
-			return err
-		}
-	}
-	ctx, cancel := context.WithTimeout(ctx, hooksInterval)
+		return r
+	})
+	return nil
+}
+
+func (s *server) hookFaults(ctx context.Context, hooks *hook.Handler) []string {
+	bounded, cancel := context.WithTimeout(ctx, hooksInterval)
 	defer cancel()
-	_, err = m.admin.Produce(ctx, m.writer, []*kgo.Record{record}, nil)
-	return err
+	passive, _ := s.admin.Passive(bounded) // a standby gets its jobs later
+	jobsKnown := !passive && s.progress().Ready
+	return hooks.Faults(func(name string) (topic.Job, error) {
+		if !jobsKnown {
+			return topic.Job{}, ingest.ErrBehind
+		}
+		return s.database().Job(ctx, name)
+	})
 }
 
 // closeRepeatedHooks closes the dead letters of deliveries that their senders have repeated, until ctx ends.
-func (n *process) closeRepeatedHooks(ctx context.Context, mutator *mutate.Mutator) error {
+func (n *process) closeRepeatedHooks(ctx context.Context, mutator func() *mutate.Mutator) error {
 	for clock.Tick(ctx, hooksInterval) {
-		err := mutator.CloseRepeatedHooks(ctx)
+		err := mutator().CloseRepeatedHooks(ctx)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, ingest.ErrBehind) {
 			n.Log.Warn("failed webhook deliveries were sent again, but belfry dead list still shows them. Remove them with belfry dead discard", "error", err)
 		}

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -14,12 +15,11 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/expiry"
-	"github.com/belfry-cron/belfry/internal/server/api"
-	"github.com/belfry-cron/belfry/internal/server/auth"
 	"github.com/belfry-cron/belfry/internal/server/basepath"
 )
 
@@ -54,8 +54,10 @@ type HTTPOptions struct {
 	// Listen replaces the network in tests.
 	Listen func(network, address string) (net.Listener, error)
 
-	// certificate returns the one to present. It is nil without TLS.
-	certificate func() *tls.Certificate
+	// certificate is nil without TLS.
+	certificate *renewed[tls.Certificate]
+	// bound is the address on which the server listens, or will listen once that is free.
+	bound string
 }
 
 // Check returns an error if options contradict each other, or if passwords
@@ -126,41 +128,13 @@ func (o *HTTPOptions) names() []string {
 	return names
 }
 
-// handler returns the handler of all requests. /healthz and /readyz need no
-// login.
-func handler(authn *auth.Authenticator, health http.Handler, programs, pages http.Handler) *http.ServeMux {
-	inside := http.NewServeMux()
-	inside.Handle(api.Prefix+"/", programs)
-	inside.Handle("/", pages)
-	all := http.NewServeMux()
-	all.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusOK, "ok\n") })
-	all.Handle("GET /readyz", health)
-	all.Handle("/", authn.Wrap(inside))
-	return all
-}
-
-// loadCertificate reads the certificate, if there is to be one.
-func (o *HTTPOptions) loadCertificate(log *slog.Logger) (err error) {
-	if o.CertFile == "" {
-		return nil
-	}
-	o.certificate, err = Renewed(log, func() (*tls.Certificate, error) {
-		pair, err := tls.LoadX509KeyPair(o.CertFile, o.KeyOfCert)
-		if err != nil {
-			return nil, fmt.Errorf("reading --http-cert and --http-key: %w", err)
-		}
-		return &pair, nil
-	}, o.CertFile, o.KeyOfCert)
-	return err
-}
-
-// certificateEnd is about the certificate that is presented. After a renewal that went wrong, that is not the one in the file.
-func (o *HTTPOptions) certificateEnd() expiry.End {
+// httpsEnd is about the certificate that is presented. After a renewal that went wrong, that is not the one in the file.
+func (o *HTTPOptions) httpsEnd() expiry.End {
 	if o.certificate == nil {
 		return expiry.End{}
 	}
 	var chain []*x509.Certificate
-	for _, der := range o.certificate().Certificate {
+	for _, der := range cmp.Or(o.certificate.current(), &tls.Certificate{}).Certificate {
 		if c, err := x509.ParseCertificate(der); err == nil {
 			chain = append(chain, c)
 		}
@@ -168,13 +142,50 @@ func (o *HTTPOptions) certificateEnd() expiry.End {
 	return expiry.OfChain(expiry.HTTPSCertificate, "", chain)
 }
 
-// listen opens the listener and returns its URL. Requests wait until answer is
-// called.
-func (o *HTTPOptions) listen(ctx context.Context) (net.Listener, string, error) {
-	scheme := "http"
-	if o.CertFile != "" {
-		scheme = "https"
+// presentCertificate fails the handshake while there is no certificate. The server never falls back to plain HTTP.
+func (o *HTTPOptions) presentCertificate(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+	if certificate := o.certificate.current(); certificate != nil {
+		return certificate, nil
 	}
+	return nil, errors.New("--http-cert and --http-key cannot be read")
+}
+
+// url returns the URL of the server.
+func (o *HTTPOptions) url() string {
+	switch {
+	case o.PublicURL != "":
+		return strings.TrimSuffix(o.PublicURL, "/")
+	case o.CertFile != "":
+		return "https://" + o.bound
+	}
+	return "http://" + o.bound
+}
+
+// webAddress is the optional part that listens on --http.
+type webAddress struct {
+	wanted HTTPOptions
+	// listener gets the listener once. Requests wait until serveHTTP takes it.
+	listener chan net.Listener
+	got      atomic.Pointer[HTTPOptions]
+}
+
+func newWebAddress(o HTTPOptions) *webAddress {
+	o.bound = o.Addr
+	if strings.HasPrefix(o.Addr, ":") {
+		o.bound = "[::]" + o.Addr
+	}
+	return &webAddress{wanted: o, listener: make(chan net.Listener, 1)}
+}
+
+// options returns the options with the address that was bound, or else with the one that is wanted.
+func (a *webAddress) options() HTTPOptions { return *cmp.Or(a.got.Load(), &a.wanted) }
+
+// listen is the try of the part.
+func (a *webAddress) listen(ctx context.Context, own *roles) error {
+	if a.got.Load() != nil {
+		return nil
+	}
+	o := a.wanted
 	listen := o.Listen
 	if listen == nil {
 		listen = func(network, address string) (net.Listener, error) {
@@ -188,12 +199,13 @@ func (o *HTTPOptions) listen(ctx context.Context) (net.Listener, string, error) 
 		o.PublicURL = "" // it leads to whatever has the port
 	}
 	if err != nil {
-		return nil, "", fmt.Errorf("serving the web interface and the API: %w; choose another --http", err)
+		return fmt.Errorf("serving the web interface and the API: %w; choose another --http", err)
 	}
-	if o.PublicURL != "" {
-		return listener, strings.TrimSuffix(o.PublicURL, "/"), nil
-	}
-	return listener, scheme + "://" + listener.Addr().String(), nil
+	own.stack.push("address", func(context.Context) error { _ = listener.Close(); return nil }) // the HTTP server closes it first
+	o.bound = listener.Addr().String()
+	a.got.Store(&o)
+	a.listener <- listener
+	return nil
 }
 
 // withHostName replaces an address that stands for all interfaces, at which no other host
@@ -209,9 +221,8 @@ func withHostName(address string) string {
 	return u.String()
 }
 
-// serveHTTP serves requests until the role is stopped.
-func (n *process) serveHTTP(ctx context.Context, o HTTPOptions, listener net.Listener, h http.Handler) {
-	listener = bounded(listener, maxConnections)
+// serveHTTP serves requests from when it gets a listener until the role is stopped.
+func (n *process) serveHTTP(ctx context.Context, o HTTPOptions, listeners <-chan net.Listener, h http.Handler) {
 	live, end := context.WithCancel(context.WithoutCancel(ctx))
 	server := &http.Server{
 		Handler: withBodyTimeout(h), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: maxHeader,
@@ -221,14 +232,19 @@ func (n *process) serveHTTP(ctx context.Context, o HTTPOptions, listener net.Lis
 	// Streams do not end by themselves.
 	server.RegisterOnShutdown(end)
 	n.roles.start(ctx, "pages and API", func(ctx context.Context) error {
+		var listener net.Listener
+		select {
+		case listener = <-listeners:
+			listener = bounded(listener, maxConnections)
+		case <-ctx.Done():
+			end()
+			return nil
+		}
 		shut := make(chan struct{})
 		context.AfterFunc(ctx, func() { shutDown(server); close(shut) })
 		serve := func() error { return server.Serve(listener) }
 		if o.CertFile != "" {
-			server.TLSConfig = &tls.Config{
-				MinVersion:     tls.VersionTLS12,
-				GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return o.certificate(), nil },
-			}
+			server.TLSConfig = &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: o.presentCertificate}
 			serve = func() error { return server.ServeTLS(listener, "", "") }
 		}
 		if err := serve(); !errors.Is(err, http.ErrServerClosed) {

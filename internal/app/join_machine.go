@@ -1,6 +1,8 @@
 package app
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"github.com/belfry-cron/belfry/internal/blocking"
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/text/terminal"
 )
@@ -52,7 +55,7 @@ func (f *machineFile) claim(checkFree func() (usedOn string, err error)) error {
 		return err
 	}
 	var noted host.Machine
-	text, err := os.ReadFile(f.path)
+	text, err := blocking.Call(context.Background(), new(blocking.Guard), "", fileWait, func() ([]byte, error) { return os.ReadFile(f.path) })
 	known := err == nil && json.Unmarshal(text, &noted) == nil
 	if known && !f.own.Is(noted) {
 		return fmt.Errorf("the join file of host %s belongs to the machine %q, but this is a different machine, perhaps a clone\n"+
@@ -72,10 +75,9 @@ func (f *machineFile) claim(checkFree func() (usedOn string, err error)) error {
 func (f *machineFile) write(m host.Machine) {
 	text, err := json.Marshal(m)
 	if err == nil {
-		err = os.MkdirAll(filepath.Dir(f.path), 0o700)
-	}
-	if err == nil {
-		err = os.WriteFile(f.path, text, 0o600)
+		err = blocking.Run(context.Background(), new(blocking.Guard), "", fileWait, func() error {
+			return cmp.Or(os.MkdirAll(filepath.Dir(f.path), 0o700), os.WriteFile(f.path, text, 0o600))
+		})
 	}
 	if err != nil {
 		f.log.Warn("cannot save this machine's identity, so a clone of it could take over its jobs. Set XDG_STATE_HOME to a folder that the worker may write", "error", err)

@@ -20,7 +20,7 @@ type boot struct {
 }
 
 func (b boot) file(dir string) *machineFile {
-	o := WorkerOptions{StateDir: dir, Temporary: b.temporary}
+	o := WorkerOptions{Node: Node{StateDir: dir}, Temporary: b.temporary}
 	o.Host, o.Join, o.Log = b.hostname, &host.File{Name: "web1", Checksum: b.checksum}, slog.New(slog.DiscardHandler)
 	return o.machineFile(fstest.MapFS{
 		"etc/machine-id": {Data: []byte(b.id + "\n")}, "run/machine-id": {Data: []byte(b.transientID)},

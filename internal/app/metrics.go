@@ -2,8 +2,6 @@ package app
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"net"
 	"net/http"
 	"sync"
@@ -13,19 +11,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// serveMetrics listens on the metrics address, if one is set. /healthz succeeds as
-// long as the process is alive, whatever the state of Kafka, and /readyz while
-// every part can work.
-func (n *process) serveMetrics(ctx context.Context) error {
-	if n.MetricsAddr == "" {
-		return nil
-	}
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", n.MetricsAddr)
-	if err != nil {
-		return fmt.Errorf("serving metrics: %w; choose another --metrics-addr", err)
-	}
+// serveMetrics opens the metrics address, if one is set. /healthz succeeds as long as the process is alive,
+// whatever the state of Kafka, and /readyz while it can do its main work.
+func (n *process) serveMetrics(ctx context.Context) {
 	mux := http.NewServeMux()
 	n.metricsMux = mux
+	if n.MetricsAddr == "" {
+		return
+	}
 	mux.Handle("GET /metrics", metricsHandler(n.Registry))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusOK, "ok\n") })
 	mux.Handle("GET /readyz", n.health)
@@ -33,14 +26,9 @@ func (n *process) serveMetrics(ctx context.Context) error {
 		Handler: mux, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second,
 		WriteTimeout: 30 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10,
 	}
-	go func() {
-		if err := server.Serve(listener); err != nil && !errors.Is(err, http.ErrServerClosed) {
-			n.Log.Error("the metrics server has stopped, so /metrics and the health checks do not answer until a restart", "error", err)
-		}
-	}()
-	n.stack.push("metrics", server.Shutdown)
-	n.Log.Info("serving metrics", "addr", listener.Addr().String())
-	return nil
+	n.parts.open(ctx, n.stack, n.sideAddress(partMetrics, "--metrics-addr", n.MetricsAddr, server, server.Shutdown, func(addr net.Addr) {
+		n.Log.Info("serving metrics", "addr", addr.String())
+	}))
 }
 
 // maxScrapes limits the concurrent scrapes. Further ones get a 503, so that

@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker/front"
 	"github.com/belfry-cron/belfry/internal/scheduler"
@@ -47,7 +48,7 @@ func Metrics(drivers executor.Drivers) ([]Part, error) {
 			newExpiryMetrics(reg).maker.Descs(), newHostMetrics(reg).maker.Descs(), newTokenMetrics(reg, auth.NewTokens()).Descs())},
 		{"jobs", jobMetricsPath, []string{"server", "up"}, newJobMetrics(reg).maker.Descs()},
 		{"Kafka clients", path, []string{"scheduler", "worker", "server", "up"}, clients},
-		{"process", path, []string{"scheduler", "worker", "server", "up"}, (&process{Node: Node{Registry: reg}, health: &health{}}).registerMetrics()},
+		{"process", path, []string{"scheduler", "worker", "server", "up"}, (&process{Node: Node{Registry: reg, parts: &parts{}}, health: &health{}}).registerMetrics()},
 	}
 	for _, kind := range slices.Sorted(maps.Keys(drivers)) {
 		d, roles := drivers[kind], []string{"worker", "up"}
@@ -77,10 +78,21 @@ func (n *process) registerMetrics() []metric.Desc {
 			}
 			return codes
 		})
+	k.GaugesFunc(metric.Errors, "belfry_part_down", "1 for each optional part that does not work now, else 0.",
+		metric.OneOf("part", partNames()...), n.partGauges)
 	k.GaugeFunc(metric.Fact, "belfry_certificate_end_timestamp_seconds",
 		"When the client certificate for Kafka expires, or 0.", n.certificateEnd)
 	ownCgroup("/").registerMetrics(k)
 	return k.Descs()
+}
+
+// partGauges also counts job files as down if their paths exist, but what is in them cannot be read.
+func (n *process) partGauges() map[string]float64 {
+	values := n.parts.gauges()
+	if files := n.jobFiles.Load(); files != nil && files.Reason == member.FilesUnreadable {
+		values[partJobFiles] = 1
+	}
+	return values
 }
 
 // certificateEnd reads the certificate at each scrape, because it may have been

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/blocking"
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -81,6 +83,14 @@ type Node struct {
 	Log       *slog.Logger
 	// Crashed is when the process before this one crashed, zero if it did not.
 	Crashed time.Time
+	// LogProblem returns why the lines of Log do not reach their reader, or nil. It may be nil itself.
+	LogProblem func() error
+	// StateDir is a folder of this machine that outlasts a reboot, or empty. A worker records its restarts there,
+	// and the machine of its join file. Schedulers and workers record which settings have worked.
+	StateDir string
+
+	// parts is set by startParts.
+	parts *parts
 }
 
 // process is a node with its connections.
@@ -89,7 +99,7 @@ type process struct {
 	stack  *stack
 	roles  *roles
 	health *health
-	// metricsMux serves the metrics address. It is nil if there is none.
+	// metricsMux serves the metrics address. It is unused if there is none.
 	metricsMux *http.ServeMux
 	// startup counts as starting until all roles have been started.
 	startup *component
@@ -112,22 +122,30 @@ type process struct {
 	folderMoved bool
 }
 
+// startParts must be called before the first optional part is opened. folder is the data or state folder.
+func (o *Node) startParts(ctx context.Context, st *stack, folder string) {
+	o.parts = newParts(ctx, o.Name, folder, o.Log)
+	if problem := o.LogProblem; problem != nil {
+		o.parts.open(ctx, st, part{partKind: kindOf(partLog), try: func(context.Context, *roles) error { return problem() }})
+	}
+}
+
 // open connects to Kafka, checks that Kafka has the necessary features, and
 // creates missing topics of the clusters if allowed. It pushes what it opens
 // onto the stack.
 func (o Node) open(ctx context.Context, st *stack, clusters []string) (*process, error) {
 	o.Kafka.Metrics, o.Kafka.DialLimiter = kafka.NewMetrics(o.Registry), new(kafka.DialLimiter)
 	o.Kafka.Refusals = new(kafka.Refusals)
-	n := &process{Node: o, stack: st, roles: newRoles(st), health: &health{}}
+	n := &process{Node: o, stack: st, roles: &roles{stack: st, failed: o.parts.refused}, health: &health{}}
 	n.registerMetrics()
 	n.startup = n.health.begin(o.Name)
 	n.health.begin(o.Name).observe(func(now time.Time) []readiness.Reason {
 		return readiness.Writes{Name: o.Name, Refusals: o.Kafka.Refusals.List()}.Reasons(now)
 	})
-	if err := n.serveMetrics(ctx); err != nil {
-		return nil, err
-	}
-	if err := n.servePprof(ctx); err != nil {
+	n.health.begin(o.Name).observe(n.parts.reasons)
+	n.serveMetrics(ctx)
+	n.servePprof(ctx)
+	if err := n.parts.await(ctx, coreWait); err != nil {
 		return nil, err
 	}
 	if err := o.await(ctx); err != nil {
@@ -162,6 +180,7 @@ func (o Node) open(ctx context.Context, st *stack, clusters []string) (*process,
 		n.checkSettings(ctx, clusters)
 	}
 	n.topics = &query.Topics{Kafka: o.Kafka, Client: client, Writer: n.writer, Names: o.Names, Shards: shards}
+	n.parts.worked.startSaving(ctx)
 	return n, nil
 }
 
@@ -212,4 +231,29 @@ func (n *process) watch(ctx context.Context, paths []string, depth Depth, prepar
 		log: n.Log, metrics: newSourceMetrics(n.Registry), status: &n.jobFiles, settled: &n.filesSettled,
 	}
 	n.roles.start(ctx, "job files", s.run)
+}
+
+// openJobPaths refuses a path of --jobs that has never existed. The source reports a path that has gone since.
+func (o *Node) openJobPaths(ctx context.Context, st *stack, paths []string) {
+	ps := o.parts
+	for _, path := range paths {
+		ps.open(ctx, st, part{partKind: kindOf(partJobFiles), setting: absolutePaths(path), usage: true, try: func(ctx context.Context, _ *roles) error {
+			_, err := blocking.Call(ctx, &ps.files, path, fileWait, func() (os.FileInfo, error) { return os.Stat(path) })
+			if err != nil {
+				return alreadyReported(fmt.Errorf("--jobs: %w", err))
+			}
+			return nil
+		}})
+	}
+}
+
+// awaitedJobFiles keeps an Up unready until it has applied its job files, or has reported why it cannot.
+// A script that waits for /readyz may run one of their jobs next.
+func (n *process) awaitedJobFiles(since time.Time) func(time.Time) []readiness.Reason {
+	return func(time.Time) []readiness.Reason {
+		if n.filesSettled.Load() != nil {
+			return nil
+		}
+		return []readiness.Reason{{Code: readiness.Starting, Of: n.Name, Detail: "applying the job files", Since: since.UTC()}}
+	}
 }

@@ -1,41 +1,75 @@
 package app
 
 import (
-	"log/slog"
+	"context"
+	"errors"
+	"fmt"
 	"os"
 	"slices"
-	"sync"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/blocking"
 )
 
-// Renewed calls load, and returns a function that has the result. That calls load again when one of the
-// files has changed. If it fails, the earlier result stays: a certificate and its key are not renewed in one step.
-func Renewed[T any](log *slog.Logger, load func() (T, error), files ...string) (current func() T, err error) {
-	loaded := regularFiles(files)
-	value, err := load()
-	if err != nil {
-		return nil, err
-	}
-	var mu sync.Mutex
-	var logged string
-	return func() T {
-		mu.Lock()
-		defer mu.Unlock()
-		found := regularFiles(files)
-		if found == nil || slices.EqualFunc(found, loaded, sameVersion) {
-			return value
-		}
-		renewed, err := load()
-		if err == nil {
-			value, loaded, logged = renewed, found, ""
-		} else if err.Error() != logged {
-			logged = err.Error()
-			log.Warn("cannot use a changed certificate file, so the previous certificate stays in use", "error", err)
-		}
-		return value
-	}, nil
+// renewWait is how long a TLS handshake or an HTTP call waits for a look at its files.
+const renewWait = time.Second
+
+// renewed has a value that is read from files, and read again when one of them has changed. If that fails,
+// the earlier value stays: a certificate and its key are not renewed in one step. It is safe for concurrent use.
+type renewed[T any] struct {
+	load  func() (*T, error)
+	files []string
+
+	guard  blocking.Guard
+	loaded atomic.Pointer[loadedValue[T]]
 }
 
-// regularFiles returns nil if a file is missing, or is a pipe, which can only be read once.
+type loadedValue[T any] struct {
+	value *T
+	from  []os.FileInfo // nil if a file is a pipe, which can only be read once
+}
+
+// current returns the newest value that could be read, or nil.
+func (r *renewed[T]) current() *T {
+	if r.loaded.Load() == nil { // the part keeps trying
+		return nil
+	}
+	_ = r.refreshWithin(context.Background(), renewWait) // the part reports it
+	return r.loaded.Load().value
+}
+
+// refresh is the try of a part.
+func (r *renewed[T]) refresh(ctx context.Context, _ *roles) error {
+	return r.refreshWithin(ctx, fileWait)
+}
+
+func (r *renewed[T]) refreshWithin(ctx context.Context, limit time.Duration) error {
+	err := blocking.Run(ctx, &r.guard, "", limit, r.loadIfChanged)
+	if errors.Is(err, blocking.ErrTimedOut) {
+		return fmt.Errorf("reading %s: %w", strings.Join(r.files, " and "), err)
+	}
+	return err
+}
+
+func (r *renewed[T]) loadIfChanged() error {
+	have := r.loaded.Load()
+	if have != nil && have.from == nil {
+		return nil
+	}
+	found := regularFiles(r.files)
+	if have != nil && slices.EqualFunc(found, have.from, sameVersion) {
+		return nil
+	}
+	value, err := r.load()
+	if err == nil {
+		r.loaded.Store(&loadedValue[T]{value, found})
+	}
+	return err
+}
+
+// regularFiles returns nil if a file is missing or is a pipe.
 func regularFiles(names []string) (all []os.FileInfo) {
 	for _, name := range names {
 		info, err := os.Stat(name)

@@ -1,10 +1,8 @@
 package app
 
 import (
-	"log/slog"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -16,23 +14,24 @@ func TestCertificateChangesOnceItsKeyFits(t *testing.T) {
 	dir := t.TempDir()
 	o := HTTPOptions{CertFile: filepath.Join(dir, "cert"), KeyOfCert: filepath.Join(dir, "key")}
 	write := func(file, text string) { require.NoError(t, os.WriteFile(file, []byte(text), 0o600)) }
-	presented := func() string { return o.certificate().Leaf.Subject.CommonName }
-	var logged strings.Builder
-	log := slog.New(slog.NewTextHandler(&logged, nil))
-	require.ErrorContains(t, o.loadCertificate(log), "--http-cert")
+	presented := func() string { return o.certificate.current().Leaf.Subject.CommonName }
+	o.certificate = certificateIn(o.CertFile, o.KeyOfCert)
+	require.ErrorContains(t, o.certificate.refresh(t.Context(), nil), "--http-cert")
+	_, err := o.presentCertificate(nil)
+	require.Error(t, err)
 
 	certificate, key, err := host.NewCertificate("old", "1")
 	require.NoError(t, err)
 	write(o.CertFile, certificate)
 	write(o.KeyOfCert, key)
-	require.NoError(t, o.loadCertificate(log))
+	require.NoError(t, o.certificate.refresh(t.Context(), nil))
 
 	certificate, key, err = host.NewCertificate("renewed", "2")
 	require.NoError(t, err)
 	write(o.CertFile, certificate)
 	require.Equal(t, "old", presented())
 	require.Equal(t, "old", presented())
-	require.Equal(t, 1, strings.Count(logged.String(), "does not match"))
+	require.ErrorContains(t, o.certificate.refresh(t.Context(), nil), "does not match")
 	write(o.KeyOfCert, key)
 	require.Equal(t, "renewed", presented())
 	require.NoError(t, os.Remove(o.CertFile))

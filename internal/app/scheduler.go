@@ -35,6 +35,9 @@ type SchedulerOptions struct {
 func Scheduler(ctx context.Context, o SchedulerOptions) (err error) {
 	st := &stack{log: o.Log}
 	defer func() { err = errors.Join(err, st.close(stopMargin)) }()
+	o.startParts(ctx, st, o.StateDir)
+	o.Kafka.Down = o.parts.down
+	o.openJobPaths(ctx, st, o.Jobs)
 	n, err := o.open(ctx, st, o.Clusters)
 	if err != nil {
 		return unlessEnded(ctx, err)

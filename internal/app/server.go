@@ -8,31 +8,25 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/blocking"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/text/textfile"
-	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
-	"github.com/belfry-cron/belfry/internal/server/api"
 	"github.com/belfry-cron/belfry/internal/server/auth"
 	"github.com/belfry-cron/belfry/internal/server/basepath"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/hook"
 	"github.com/belfry-cron/belfry/internal/server/ingest"
 	"github.com/belfry-cron/belfry/internal/server/notify"
-	"github.com/belfry-cron/belfry/internal/server/web"
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 )
 
@@ -49,8 +43,8 @@ type ServerOptions struct {
 	KeyFile string
 	// HistoryFolders are where other commands of the same user look for the history.
 	HistoryFolders []string
-	// OIDC is the login provider, or nil.
-	OIDC *auth.OIDC
+	// Login is nil without single sign-on.
+	Login *Login
 	// Notices are the targets of notices. If it is nil, this server delivers
 	// none.
 	Notices *notify.Settings
@@ -63,6 +57,12 @@ type ServerOptions struct {
 func Server(ctx context.Context, o ServerOptions) (err error) {
 	st := &stack{log: o.Log}
 	defer func() { err = errors.Join(err, st.close(stopMargin)) }()
+	o.startParts(ctx, st, o.Data)
+	targets := o.openNotices(ctx, st, o.Notices)
+	provider, err := o.openWebParts(ctx, st, &o.HTTPOptions, o.Login)
+	if err != nil {
+		return err
+	}
 	n, err := o.open(ctx, st, nil)
 	if err != nil {
 		return unlessEnded(ctx, err)
@@ -71,7 +71,8 @@ func Server(ctx context.Context, o ServerOptions) (err error) {
 	if err != nil {
 		return err
 	}
-	so := serving{HTTPOptions: o.HTTPOptions, data: o.Data, key: key, oidc: o.OIDC, notices: o.Notices, ensure: n.ensure}
+	so := serving{HTTPOptions: o.HTTPOptions, data: o.Data, key: key, provider: provider, targets: targets, ensure: n.ensure}
+	n.reportParts(ctx)
 	url, err := n.startServer(ctx, so)
 	if err != nil {
 		return unlessEnded(ctx, err)
@@ -87,12 +88,20 @@ func (o *ServerOptions) announceHistory(st *stack) {
 	if len(o.HistoryFolders) == 0 {
 		return
 	}
-	withdraw, err := broker.Announce(o.HistoryFolders, o.Names.Prefix+o.Name, filepath.Join(o.Data, history.FileName))
+	err := announce(st, o.HistoryFolders, o.Names.Prefix+o.Name, filepath.Join(o.Data, history.FileName))
 	if err != nil {
 		o.Log.Info("other belfry commands on this machine only find the history if BELFRY_DATA names its folder", "error", err)
-		return
 	}
-	st.push("announcement of the history", func(context.Context) error { return withdraw() })
+}
+
+// announce is broker.Announce until the process stops. The folders are temporary ones, which may hang.
+func announce(st *stack, folders []string, name, path string) error {
+	var guard blocking.Guard
+	withdraw, err := blocking.Call(context.Background(), &guard, name, coreWait, func() (func() error, error) { return broker.Announce(folders, name, path) })
+	if err == nil {
+		st.push("announcement of "+path, func(limit context.Context) error { return blocking.Run(limit, &guard, name, coreWait, withdraw) })
+	}
+	return err
 }
 
 // keyBytes is the length of a session key.
@@ -131,165 +140,111 @@ func (o *ServerOptions) key() ([]byte, error) {
 	return key, nil
 }
 
-// serving contains the parts of a server role.
+// serving has what a role gives to its server.
 type serving struct {
 	HTTPOptions
 	data string
 	key  []byte
-	oidc *auth.OIDC
+	// provider is nil without single sign-on.
+	provider *auth.Provider
 	// local is the principal of people who open a one-time URL; nil if there is
 	// none.
 	local   *access.Principal
-	notices *notify.Settings
+	targets *noticeTargets
 	ensure  func(context.Context, []string) error
 	// endsAtStart is as in ingest.Options.
 	endsAtStart broker.Offsets
+	// inUp says that the main work of the process is to run jobs, so it is ready without its web address and its history.
+	inUp bool
 }
 
-// startServer starts the history and everything that answers from it, and
-// returns the URL.
-func (n *process) startServer(ctx context.Context, o serving) (string, error) {
-	began := time.Now()
-	health := n.health.begin(n.Name + "-server")
+// server answers HTTP requests. startServer sets its fields before the first request, except for history.
+type server struct {
+	*process
+	serving
+	notices *notify.Service
+	tokens  *auth.Tokens
+	authn   *auth.Authenticator
+
+	webState, historyState *partState
+	// history is nil until its part has opened it.
+	history atomic.Pointer[openHistory]
+}
+
+// startServer starts the web interface, the API, the webhooks and the delivery of notices, and returns the URL.
+// It only fails for a mistake in the settings.
+func (n *process) startServer(ctx context.Context, o serving) (url string, err error) {
+	s := &server{process: n, serving: o, tokens: auth.NewTokens()}
+	address := newWebAddress(o.HTTPOptions)
+	s.webState = n.parts.open(ctx, n.stack, part{partKind: kindOf(partWeb), setting: []string{o.Addr}, try: address.listen})
+	if err := n.parts.await(ctx, coreWait); err != nil {
+		return "", err
+	}
+	s.HTTPOptions = address.options()
 	n.exportHosts(ctx)
-	if err := os.MkdirAll(o.data, 0o700); err != nil {
-		return "", fmt.Errorf("creating the data folder: %w", err)
-	}
-	disk.IgnoreInGit(o.data)
-	db, err := history.Open(ctx, history.Options{
-		Path: filepath.Join(o.data, history.FileName), Names: n.Names, Shards: n.topics.Shards, Log: n.Log,
-		KeepFor: n.HistoryRetention, KafkaProblems: n.topics.KafkaProblems(n.Log), Delivery: n.topics.CachedDelivery(n.Log),
-		Standby: n.topics.CachedStandby(n.Log), AccessEnds: n.topics.CachedAccessEnds(),
-	})
-	if err != nil {
+	s.notices = n.deliver(ctx, o.targets, withHostName(s.url()), o.data, s.database)
+	n.reportEnds(ctx, func() []expiry.End { return append(slices.Concat(n.kafkaEnds(), s.notices.Ends()), s.httpsEnd()) })
+	if err := s.startAuthenticator(ctx); err != nil {
 		return "", err
 	}
-	n.stack.push("history", func(context.Context) error { return db.Close() })
-	ingester := ingest.New(ingest.Options{Kafka: n.Kafka, Names: n.Names, History: db, Log: n.Log, EndsAtStart: o.endsAtStart, Burst: n.bursts.remaining})
-	n.roles.start(ctx, "history", ingester.Run)
-	health.observe(func(now time.Time) []readiness.Reason {
-		p := ingester.Progress()
-		return readiness.Server{Name: n.Name, StartedAt: began, Complete: p.Ready, LastError: p.LastError}.Reasons(now)
-	})
-	metrics := newServerMetrics(n.Registry, ingester.Progress)
-	n.exportExpiring(ctx, db, func() bool { return ingester.Progress().Ready })
-	if n.metricsMux != nil {
-		n.metricsMux.Handle("GET "+jobMetricsPath, jobMetricsHandler(db, n.Log))
-	}
-	if err := o.loadCertificate(n.Log); err != nil {
-		return "", err
-	}
-	listener, url, err := o.listen(ctx)
-	if err != nil {
-		return "", err
-	}
-	n.stack.push("address", func(context.Context) error { _ = listener.Close(); return nil }) // the HTTP server closes it first
-	notices := n.deliver(ctx, o.notices, withHostName(url), o.data, db)
-	n.reportEnds(ctx, func() []expiry.End { return append(slices.Concat(n.kafkaEnds(), notices.Ends()), o.certificateEnd()) })
-	tokens := auth.NewTokens()
-	newTokenMetrics(n.Registry, tokens)
-	mutator := mutate.New(mutate.Options{
-		Topics: n.topics.WithHistory(db), Ensure: o.ensure, Job: jobFrom(db, n.topics, ingester),
-		History: db.RanBy, HiddenSkip: db.HiddenSkip, Letters: lettersFrom(db, ingester),
-		MaxPlanned: maxPlanned, Targets: notices.Names, OnWritten: n.readOwnWrites(ingester, tokens), Moved: n.hasMoved(),
-	})
-	authn, err := n.authenticator(ctx, o, listener, tokens)
-	if err != nil {
-		return "", err
-	}
-	topics := n.topics.WithServerBudget()
-	topics.Claimed, topics.TimerCache = db.ClaimedRuns, &query.TimerCache{}
-	n.stack.push("cache of timers", func(context.Context) error { topics.TimerCache.Close(); return nil })
-	installation, err := n.installation(ctx)
-	if err != nil {
-		n.Log.Warn("the web interface will not show the trace IDs of runs", "error", err)
-	}
-	pages, err := web.New(web.Options{
-		Installation: installation, Hosts: mutator,
-		Reader: db, History: db, Ingester: ingester, Topics: topics, Writer: mutator.As, TimerWarning: mutator.TimerWarningOf, Notices: notices, Auth: authn, Log: n.Log,
-	})
-	if err != nil {
-		return "", err
-	}
-	programs, err := api.New(api.Options{
-		Reader: db, Kafka: topics, Client: n.topics.Client, Writer: mutator.As, History: db, Ingester: ingester,
-		Shards: n.topics.Shards, Notices: notices, Version: n.Version, Log: n.Log, BasePath: o.basePath(),
-	})
-	if err != nil {
-		return "", err
-	}
-	routes := handler(authn, n.health, programs, pages)
-	hooks := hook.New(hook.Options{File: o.Hooks, Send: mutator.SendTimer, Refuse: mutator.RefuseTimer, Now: time.Now, Log: n.Log})
-	routes.Handle(hook.Pattern, authn.WithoutLogin(hooks))
-	if o.Hooks != "" {
-		n.roles.start(ctx, "hooks", (&hookMonitor{n, hooks, db, ingester}).run)
-		n.roles.start(ctx, "repeated hooks", func(ctx context.Context) error { return n.closeRepeatedHooks(ctx, mutator) })
-	}
-	n.serveHTTP(ctx, o.HTTPOptions, listener, basepath.Mount(o.basePath(), metrics.count(routes)))
-	return url, nil
+	metrics := newServerMetrics(n.Registry, s.progress)
+	s.historyState = n.parts.open(ctx, n.stack, s.historyPart())
+	n.health.begin(n.Name + "-server").observe(s.reasons)
+
+	routes := http.NewServeMux()
+	routes.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusOK, "ok\n") })
+	routes.Handle("GET /readyz", n.health)
+	routes.Handle(hook.Pattern, s.authn.WithoutLogin(s.startHooks(ctx)))
+	routes.Handle("/", s.authn.Wrap(http.HandlerFunc(s.fromHistory)))
+	n.serveHTTP(ctx, s.HTTPOptions, address.listener, basepath.Mount(s.basePath(), metrics.count(routes)))
+	return s.url(), n.parts.await(ctx, coreWait)
 }
 
-// readOwnWrites returns the function that makes a server answer with the changes that it has acknowledged.
-func (n *process) readOwnWrites(ingester *ingest.Ingester, tokens *auth.Tokens) func(context.Context, []*kgo.Record) {
-	return func(ctx context.Context, records []*kgo.Record) {
-		ingester.NoteWrites(records)
-		for _, r := range records {
-			if r.Topic == n.Names.Access() {
-				tokens.AwaitOffset(ctx, r.Offset)
-			}
-		}
+// database returns the history, or nil while it is not open.
+func (s *server) database() *history.DB {
+	if h := s.history.Load(); h != nil {
+		return h.db
 	}
+	return nil
 }
 
-// authenticator returns the gate that authenticates requests.
-func (n *process) authenticator(ctx context.Context, o serving, at net.Listener, tokens *auth.Tokens) (*auth.Authenticator, error) {
-	_, port, _ := net.SplitHostPort(at.Addr().String()) // cannot fail
-	g := auth.Options{
-		Key: o.key, Local: o.local, Tokens: tokens, Hosts: o.names(), Proxies: o.Proxies, Encrypted: o.encrypted(), Log: n.Log,
-		Port: o.publicPort(port), ListenPort: port,
-		Kafka: n.writer, Names: n.Names, UnderPath: o.basePath() != "", Rate: o.Rate,
+func (s *server) progress() ingest.Progress {
+	if h := s.history.Load(); h != nil {
+		return h.ingester.Progress()
 	}
-	n.roles.start(ctx, "tokens", func(ctx context.Context) error { return g.Tokens.Follow(ctx, n.Kafka, n.Names) })
-	if o.oidc != nil {
-		settings := *o.oidc
-		settings.Log = n.Log
-		provider, err := auth.NewProvider(settings)
-		if err != nil {
-			return nil, err
-		}
-		if err := provider.Connect(ctx, settings.ClientSecret); err != nil {
-			return nil, err
-		}
-		g.OIDC = provider
-	}
-	return auth.New(g)
+	return ingest.Progress{}
 }
 
-// maxPlanned limits how many due times a plan may look at in a server. It is some seconds
-// of work.
-const maxPlanned = 50_000_000
-
-// jobFrom returns a function that looks for a job in the history, and then in
-// Kafka, because the history may not contain the latest changes yet. For the same reason,
-// a scope is only checked against Kafka.
-func jobFrom(db, topics admin.Reader, ingester *ingest.Ingester) func(context.Context, string) (topic.Job, error) {
-	return func(ctx context.Context, name string) (topic.Job, error) {
-		if !access.Of(ctx).Scope.Whole() || !ingester.AwaitOwnDefinitions(ctx) {
-			return topics.Job(ctx, name)
-		}
-		if j, err := db.Job(ctx, name); err == nil {
-			return j, nil
-		}
-		return topics.Job(ctx, name)
+// reasons says why the server cannot answer requests.
+func (s *server) reasons(now time.Time) []readiness.Reason {
+	progress := s.progress()
+	state := readiness.Server{Name: s.Name, StartedAt: s.historyState.openedAt, Complete: progress.Ready, LastError: progress.LastError}
+	if err := s.historyState.problem(); err != nil && s.history.Load() == nil {
+		state.LastError = err.Error()
 	}
+	if s.inUp {
+		state.Complete = state.Complete || state.LastError != ""
+		state.LastError = ""
+		return state.Reasons(now)
+	}
+	if err := s.webState.problem(); err != nil {
+		state.NotServing = err.Error()
+	}
+	if s.certificate != nil && s.certificate.loaded.Load() == nil {
+		state.NotServing = "the TLS certificate cannot be read"
+	}
+	return state.Reasons(now)
 }
 
-// lettersFrom returns a function that reads the dead letters of the history, once that has those of this server.
-func lettersFrom(db admin.Reader, ingester *ingest.Ingester) func(context.Context, admin.DeadFilter) (admin.DeadPage, error) {
-	return func(ctx context.Context, f admin.DeadFilter) (admin.DeadPage, error) {
-		if !ingester.Progress().Ready || !ingester.AwaitOwnLetters(ctx) {
-			return admin.DeadPage{}, ingest.ErrBehind
-		}
-		return db.DeadLetters(ctx, f)
-	}
+// startAuthenticator sets the gate that authenticates requests.
+func (s *server) startAuthenticator(ctx context.Context) (err error) {
+	newTokenMetrics(s.Registry, s.tokens)
+	s.roles.start(ctx, "tokens", func(ctx context.Context) error { return s.tokens.Follow(ctx, s.Kafka, s.Names) })
+	_, port, _ := net.SplitHostPort(s.bound) // cannot fail
+	s.authn, err = auth.New(auth.Options{
+		Key: s.key, Local: s.local, Tokens: s.tokens, Hosts: s.names(), Proxies: s.Proxies, Encrypted: s.encrypted(), Log: s.Log,
+		Port: s.publicPort(port), ListenPort: port, OIDC: s.provider,
+		Kafka: s.writer, Names: s.Names, UnderPath: s.basePath() != "", Rate: s.Rate,
+	})
+	return err
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/mutate"
 	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/blocking"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
@@ -75,6 +76,9 @@ type source struct {
 	settled *atomic.Pointer[time.Time]
 	// recalls has the calls of warnOfOldRuns.
 	recalls sync.WaitGroup
+	// reads and lastSlow belong to scan.
+	reads    blocking.Guard
+	lastSlow bool
 
 	seen    uint64             // the fingerprint at the last look
 	stood   int                // how many looks in a row found it
@@ -149,7 +153,7 @@ func (s *source) run(ctx context.Context) error {
 // poll reads the files and applies them if they have stopped changing. If that
 // fails for a reason outside the files, the next look tries again.
 func (s *source) poll(ctx context.Context) {
-	files, err := scanFiles(ctx, s.depth, s.paths...)
+	files, err := s.scan(ctx)
 	if ctx.Err() != nil {
 		return
 	}
@@ -168,7 +172,7 @@ func (s *source) poll(ctx context.Context) {
 		}
 	case err != nil:
 		s.restful, s.held = true, false
-		s.failed(member.JobFiles{Reason: member.FilesUnreadable}, err)
+		s.failed(unreadable(err), err)
 	case s.waiting == member.FilesOldMembers && s.stood%upgradeEvery != 0:
 	case s.waiting == member.FilesBroken && s.stood%upgradeEvery != 0:
 		s.renew(ctx)
@@ -265,13 +269,8 @@ func (s *source) logSkipped(files *Files) {
 
 // failed reports that files are not applied: in the log with the error, and in heartbeats without.
 func (s *source) failed(status member.JobFiles, err error) {
-	status.Path = shortPath(s.name())
-	if all, err := s.absolute(); err == nil {
-		status.Path = shortPath(strings.Join(all, ", "))
-	}
-	s.status.Store(&status)
+	s.setStatus(status)
 	s.metrics.errors.Inc()
-	s.metrics.valid.Set(0)
 	s.log.Error("job files were not applied. The previous jobs keep running",
 		"why", status.Reason, "others_applied", status.Partial, "path", s.name(), "error", err)
 }

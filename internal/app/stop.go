@@ -34,6 +34,11 @@ func (s *stack) push(name string, stop func(context.Context) error) {
 func (s *stack) close(limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
+	return s.closeWithin(ctx)
+}
+
+// closeWithin is close with the limit of another stack.
+func (s *stack) closeWithin(ctx context.Context) error {
 	var failed []error
 	for {
 		last, ok := s.pop()
@@ -66,8 +71,6 @@ type roles struct {
 	stack  *stack
 	failed chan error
 }
-
-func newRoles(s *stack) *roles { return &roles{stack: s, failed: make(chan error, 1)} }
 
 // start runs a function and pushes the step that stops it.
 func (r *roles) start(ctx context.Context, name string, body func(context.Context) error) {

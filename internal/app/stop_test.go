@@ -46,7 +46,7 @@ func TestStackStopsWhatIsPushedMeanwhile(t *testing.T) {
 func TestRolesEndInOrderAndInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		st := &stack{log: slog.New(slog.DiscardHandler)}
-		r := newRoles(st)
+		r := &roles{stack: st, failed: make(chan error, 1)}
 		ctx, cancel := context.WithCancel(t.Context())
 		var order []string
 		for _, name := range []string{"scheduler", "worker"} {
@@ -76,7 +76,7 @@ func TestRolesTellOfTheFirstFailure(t *testing.T) {
 	for name, fail := range map[string]error{"error": errors.New("boom"), "silent end": nil} {
 		t.Run(name, func(t *testing.T) {
 			st := &stack{log: slog.New(slog.DiscardHandler)}
-			r := newRoles(st)
+			r := &roles{stack: st, failed: make(chan error, 1)}
 			r.start(t.Context(), "worker", func(context.Context) error { return fail })
 			require.ErrorContains(t, r.wait(t.Context()), "worker: ")
 			require.NoError(t, st.close(time.Minute))

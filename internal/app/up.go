@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/blocking"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
@@ -66,8 +67,8 @@ type UpOptions struct {
 	// empty address there is neither. People who open the URL passed to OnServe
 	// act as Who.
 	HTTP HTTPOptions
-	// OIDC is the login provider, or nil.
-	OIDC *auth.OIDC
+	// Login is nil without single sign-on.
+	Login *Login
 	// Notices are the targets of notices. If it is nil, none are delivered.
 	Notices *notify.Settings
 	Who     access.Principal
@@ -81,6 +82,10 @@ type UpOptions struct {
 	OnRun      func(run.Event, run.Run)
 	// OnReady, if set, is called when all roles have started, after OnListen and OnServe.
 	OnReady func()
+
+	// provider and targets are set by openParts.
+	provider *auth.Provider
+	targets  *noticeTargets
 }
 
 // embeddedFetchWait spares an idle Up and its hosts most of their empty fetches. A fetch still returns with the
@@ -94,6 +99,11 @@ const embeddedFetchWait = 2 * time.Second
 // If the disk fails, Up returns at once, and the process must exit. The roles could record nothing
 // while they stop, and the folder must stay locked for as long as a worker lives.
 func Up(ctx context.Context, o UpOptions) error {
+	early := &stack{log: o.Log}
+	defer func() { _ = early.close(stopMargin) }() // these parts only read files
+	if err := o.openParts(ctx, early); err != nil {
+		return unlessEnded(ctx, err)
+	}
 	b, err := broker.Start(ctx, o.brokerOptions())
 	if err != nil {
 		return unlessEnded(ctx, err)
@@ -106,6 +116,19 @@ func Up(ctx context.Context, o UpOptions) error {
 	case <-b.Failed():
 		return b.Err()
 	}
+}
+
+// openParts opens the optional parts that need no broker, so that a mistake is refused before a data folder is made.
+func (o *UpOptions) openParts(ctx context.Context, st *stack) (err error) {
+	o.startParts(ctx, st, o.Dir)
+	o.openJobPaths(ctx, st, o.Jobs)
+	o.openWorkerParts(ctx, st, &o.Commands.Secrets)
+	o.targets = o.openNotices(ctx, st, o.Notices)
+	o.provider, err = o.openWebParts(ctx, st, &o.HTTP, o.Login)
+	if err != nil {
+		return err
+	}
+	return o.parts.await(ctx, coreWait)
 }
 
 // runOn runs the roles on a broker, and closes it.
@@ -133,6 +156,7 @@ func (o *UpOptions) runOn(ctx context.Context, b *broker.Broker) (err error) {
 		full, failing := b.WriteFailures()
 		return readiness.Broker{Accepting: b.Accepting(), Full: full, Failing: failing}.Reasons(now)
 	})
+	n.reportParts(ctx)
 	switch passive, err := n.admin.Passive(ctx); {
 	case err != nil:
 		return unlessEnded(ctx, err)
@@ -177,6 +201,7 @@ func (o *UpOptions) runActive(ctx context.Context, n *process, b *broker.Broker,
 	w.warnExcluded(used...)
 	n.roles.start(ctx, "clusters of new jobs", func(ctx context.Context) error { return w.follow(ctx, after) })
 	if len(o.Jobs) > 0 {
+		n.health.begin(n.Name).observe(n.awaitedJobFiles(time.Now()))
 		n.watch(ctx, o.Jobs, o.Depth, w.ensure)
 	}
 	if o.HTTP.Addr != "" {
@@ -184,7 +209,7 @@ func (o *UpOptions) runActive(ctx context.Context, n *process, b *broker.Broker,
 			return unlessEnded(ctx, err)
 		}
 	} else {
-		notices := n.deliver(ctx, o.Notices, "", o.serverData(), nil)
+		notices := n.deliver(ctx, o.targets, "", o.serverData(), nil)
 		n.reportEnds(ctx, notices.Ends)
 	}
 	o.startCleaner(ctx, n, b)
@@ -233,7 +258,8 @@ func (o *UpOptions) serve(ctx context.Context, n *process, b *broker.Broker, ens
 		n.stack.push("folder of the history", func(context.Context) error { return os.RemoveAll(data) })
 	}
 	url, err := n.startServer(ctx, serving{
-		HTTPOptions: o.HTTP, data: data, key: key, oidc: o.OIDC, local: &o.Who, notices: o.Notices, ensure: ensure, endsAtStart: b.EndsAtStart(),
+		HTTPOptions: o.HTTP, data: data, key: key, provider: o.provider, local: &o.Who, targets: o.targets,
+		ensure: ensure, endsAtStart: b.EndsAtStart(), inUp: true,
 	})
 	if err != nil {
 		return err
@@ -245,7 +271,8 @@ func (o *UpOptions) serve(ctx context.Context, n *process, b *broker.Broker, ens
 	}
 	path := filepath.Join(o.Dir, addressFile)
 	if err := os.WriteFile(path, []byte(url+"\n"), 0o600); err != nil {
-		return fmt.Errorf("storing the address of the web interface: %w", err)
+		o.Log.Warn("cannot store the address of the web interface, so belfry open does not work", "error", err)
+		return nil
 	}
 	n.stack.push("address of the pages", func(context.Context) error { return os.Remove(path) })
 	return nil
@@ -283,13 +310,11 @@ func OpenUp(dir string) (string, error) {
 // If that fails, users must pass the secret themselves.
 func (o *UpOptions) announce(st *stack, b *broker.Broker) {
 	for _, addr := range b.Addrs() {
-		withdraw, err := broker.Announce(o.SecretFolders, addr, b.SecretFile())
+		err := announce(st, o.SecretFolders, addr, b.SecretFile())
 		if err != nil {
 			o.Log.Warn("other belfry commands cannot find the broker's password automatically. Pass it with --sasl-password-file", "error", err, "sasl_mechanism", broker.Mechanism,
 				"sasl_user", broker.User, "sasl_password_file", b.SecretFile())
-			continue
 		}
-		st.push("word of the secret", func(context.Context) error { return withdraw() })
 	}
 }
 
@@ -305,13 +330,14 @@ func EmbeddedSASL(folders []string, addr string) kafka.SASL {
 }
 
 // firstClusters returns the clusters in the options, or else those in the job
-// files. It ignores files that cannot be read, because the source reports them.
+// files. It ignores files that cannot be read in time, because the source reports them.
 func (o *UpOptions) firstClusters(ctx context.Context) []string {
 	if len(o.Clusters) > 0 {
 		return o.Clusters
 	}
 	if len(o.Jobs) > 0 {
-		if files, err := ReadFiles(ctx, o.Depth, o.Jobs...); err == nil {
+		files, err := blocking.Call(ctx, new(blocking.Guard), "", coreWait, func() (Files, error) { return ReadFiles(ctx, o.Depth, o.Jobs...) })
+		if err == nil {
 			if set, err := jobfile.Parse(files.Read); err == nil {
 				return set.Clusters
 			}

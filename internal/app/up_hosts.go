@@ -2,7 +2,6 @@ package app
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"maps"
@@ -83,7 +82,8 @@ func (o HostsOptions) addresses(bound netip.AddrPort, machine string) (all []str
 type upHosts struct {
 	n        *process
 	workers  *upWorkers
-	listener *front.HostListener
+	listener *front.HostListener  // nil until takeListener has got it
+	opened   chan hostListener    // gets the listener from its optional part, once
 	users    map[string]string    // the mechanisms of those that it has made
 	said     map[string]string    // the last problem that was logged, by host
 	removed  map[string]bool      // the clusters whose jobs no longer expect its worker
@@ -106,21 +106,20 @@ func (o *UpOptions) serveHosts(ctx context.Context, n *process, b *broker.Broker
 	if u.reserved, err = o.stillReserved(ctx, n.topics, &r, used); err != nil {
 		return err
 	}
-	var value []byte
-	if o.Hosts.Listen != "" {
-		if value, err = u.listen(ctx, o, b); err != nil {
-			return err
-		}
+	switch {
+	case o.Hosts.Listen != "":
+		u.opened = make(chan hostListener, 1)
+		n.parts.open(ctx, n.stack, u.listenerPart(o, b))
+		err = n.parts.await(ctx, coreWait)
+	case r.Listener != nil:
+		err = u.storeListener(ctx, &r, nil)
 	}
-	if value != nil || r.Listener != nil {
-		if err := u.store(ctx, &r, host.ListenerKey, value); err != nil {
-			return fmt.Errorf("storing the address for hosts: %w", err)
-		}
-	}
-	if err := u.apply(ctx, &r); err != nil || u.listener == nil {
+	if err != nil {
 		return err
 	}
-	go u.listener.Serve(context.WithoutCancel(ctx))
+	if err := u.apply(ctx, &r); err != nil || o.Hosts.Listen == "" {
+		return err
+	}
 	if o.HTTP.Addr == "" { // otherwise the server does it
 		n.exportHosts(ctx)
 	}
@@ -150,29 +149,6 @@ func (o *UpOptions) stillReserved(ctx context.Context, t *query.Topics, r *host.
 		}
 	}
 	return reserved, nil
-}
-
-// listen opens the listener and returns its record. Its key follows from the broker's secret, and so is in every backup.
-func (u *upHosts) listen(ctx context.Context, o *UpOptions, b *broker.Broker) ([]byte, error) {
-	certificate, key, err := host.NewCertificate("belfry up", b.Secret())
-	if err != nil {
-		return nil, err
-	}
-	pair, err := tls.X509KeyPair([]byte(certificate), []byte(key))
-	if err != nil {
-		return nil, err
-	}
-	if u.listener, err = b.ListenForHosts(ctx, front.HostsOptions{Listen: o.Hosts.Listen, Certificate: pair, Identify: host.FingerprintOf}); err != nil {
-		// With the cause's type, the advice would be about --listen.
-		return nil, fmt.Errorf("listening for hosts: %s; choose another --hosts-listen", err.Error())
-	}
-	u.n.stack.push("listener for hosts", func(context.Context) error { return u.listener.Close() })
-	addresses, err := o.Hosts.addresses(u.listener.Addr(), o.Host)
-	if err != nil {
-		return nil, err
-	}
-	o.Log.Info("listening for hosts", "addr", u.listener.Addr().String(), "advertised", addresses)
-	return topic.EncodeListener(host.Listener{Addresses: addresses, Certificate: certificate, Clusters: o.Clusters, NoWorkers: o.NoWorkers})
 }
 
 // follow applies each change of the records after an offset. It also applies them once a second, for
@@ -215,7 +191,11 @@ func (u *upHosts) follow(ctx context.Context, r host.Registry, after map[int32]i
 }
 
 func (u *upHosts) apply(ctx context.Context, r *host.Registry) (err error) {
-	err = u.reserve(ctx, r)
+	taken, err := u.takeListener(ctx, r)
+	if taken { // a host that came before its user exists would be refused for good
+		defer func() { go u.listener.Serve(context.WithoutCancel(ctx)) }()
+	}
+	err = errors.Join(err, u.reserve(ctx, r))
 	now, hosts, said, wanted := time.Now(), map[string]front.Host{}, map[string]string{}, map[string]host.Host{}
 	for _, h := range r.Hosts {
 		what, remedy := r.Problem(&h, now)

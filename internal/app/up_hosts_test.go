@@ -44,6 +44,7 @@ func newHosting(t *testing.T) *hosting {
 	st.push("broker", func(context.Context) error { return b.Close() })
 	t.Cleanup(func() { require.NoError(t, st.close(time.Minute)) })
 	o.Kafka = recovery.OptionsFor(b)
+	o.startParts(t.Context(), st, "")
 	h.process, err = o.open(t.Context(), st, []string{"a", "b"})
 	require.NoError(t, err)
 	require.NoError(t, o.serveHosts(t.Context(), h.process, b, &upWorkers{n: h.process, ofHosts: map[string]bool{}}, nil))

@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/belfry-cron/belfry/internal/core/expiry"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 	"github.com/belfry-cron/belfry/internal/worker"
@@ -36,8 +38,6 @@ type WorkerOptions struct {
 	Labels map[string]string
 	// Temporary says that no job waits for the worker once it is gone.
 	Temporary bool
-	// StateDir is where the worker records its restarts, and the machine of its join file. If it is empty, that file works on any machine.
-	StateDir string
 
 	// Drain is how long running commands may continue after ctx has ended.
 	Drain time.Duration
@@ -59,6 +59,9 @@ type WorkerOptions struct {
 func Worker(ctx context.Context, o WorkerOptions) (err error) {
 	st := &stack{log: o.Log}
 	defer func() { err = errors.Join(err, st.close(o.Drain+stopMargin)) }()
+	o.startParts(ctx, st, o.StateDir)
+	o.Kafka.Down = o.parts.down
+	o.openWorkerParts(ctx, st, &o.Commands.Secrets)
 	n, err := o.open(ctx, st, []string{o.Cluster})
 	if err == nil && o.Join != nil {
 		err = o.machineFile(os.DirFS("/")).claim(func() (string, error) { return n.checkNameFree(ctx) })
@@ -101,7 +104,7 @@ func (n *process) runWorker(ctx context.Context, o WorkerOptions) (stop func(con
 		Registry: reg, Log: n.Log, OnEvent: o.OnEvent, MemoryPressure: worker.HostMemoryPressure,
 		Ready: func() { n.Log.Info("worker connected", "worker", o.Name, "cluster", o.Cluster) },
 		Observe: func(state func() readiness.Worker) {
-			health.observe(func(now time.Time) []readiness.Reason { return state().Reasons(now) })
+			health.observe(func(now time.Time) []readiness.Reason { return withoutOptionalExecutors(state()).Reasons(now) })
 		},
 	}
 	n.workers.Store(o.Name, struct{}{})
@@ -120,4 +123,10 @@ func (n *process) runWorker(ctx context.Context, o WorkerOptions) (stop func(con
 		}
 		return end(limit)
 	}
+}
+
+// withoutOptionalExecutors leaves out the executors whose failure does not keep a worker from running commands.
+func withoutOptionalExecutors(w readiness.Worker) readiness.Worker {
+	w.Unhealthy = slices.DeleteFunc(w.Unhealthy, func(e readiness.Executor) bool { return e.Kind != string(job.KindExec) })
+	return w
 }

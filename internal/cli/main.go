@@ -9,7 +9,9 @@ import (
 	"os/signal"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
+	"time"
 
 	kongcompletion "github.com/jotaen/kong-completion"
 	"github.com/posener/complete"
@@ -196,9 +198,14 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 		}
 		return code
 	}
-	ctx, stop := interruptible()
-	defer stop()
 	s := cmdutil.NewSession(g.LogLevel, g.LogFormat, stdout, stderr)
+	if command := parsed.Selected(); command != nil && command.Group != nil && command.Group.Key == "roles" {
+		s.QueueLogs()
+	}
+	flush := sync.OnceValue(func() bool { return s.Flush(cmdutil.FlushWait) })
+	defer flush()
+	ctx, stop := interruptible(func() { s.Flush(time.Second) })
+	defer stop()
 	defer s.Progress.Stop()
 	s.Output = cmdutil.OutputOf(parsed)
 	if err := useZones(g.Zones); err != nil {
@@ -229,7 +236,8 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 		return cmdutil.ExitInterrupted
 	}
 	code := cmdutil.Complain(s.Err, err)
-	if pointToManual {
+	flushed := flush()
+	if pointToManual && flushed {
 		offerManual(stderr, s.Err, s.Out)
 	}
 	return code
@@ -245,8 +253,8 @@ func cloned(args []string) []string {
 }
 
 // interruptible returns a context that ends with the first SIGINT or SIGTERM.
-// The second one ends the process.
-func interruptible() (context.Context, func()) {
+// The second one ends the process, after calling beforeExit.
+func interruptible(beforeExit func()) (context.Context, func()) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, func() {
 		// The default action is not enough: a shell has the commands that a script
@@ -255,6 +263,7 @@ func interruptible() (context.Context, func()) {
 		signal.Notify(again, os.Interrupt, syscall.SIGTERM)
 		stop()
 		<-again
+		beforeExit()
 		os.Exit(cmdutil.ExitInterrupted)
 	})
 	return ctx, stop

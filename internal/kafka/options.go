@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/core/expiry"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/text/textfile"
 )
 
@@ -110,6 +111,8 @@ type Options struct {
 
 	// Expiring, if set, returns the certificates and keys of the member that its heartbeats warn of.
 	Expiring func() []expiry.End `json:"-"`
+	// Down, if set, returns the optional parts of the member that its heartbeats report as down.
+	Down func() []member.DownPart `json:"-"`
 
 	// Refusals is told by all Writers what Kafka refuses. It may be nil.
 	Refusals *Refusals `json:"-"`

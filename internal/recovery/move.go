@@ -328,5 +328,5 @@ func (m *move) checkEmpty(ctx context.Context) error {
 // isServerReport reports whether a record of the access topic is a server's, and no token.
 func isServerReport(r *kgo.Record) bool {
 	return bytes.HasPrefix(r.Key, []byte(run.DeliveryKeyPrefix)) || bytes.HasPrefix(r.Key, []byte(run.HookReportKeyPrefix)) ||
-		bytes.HasPrefix(r.Key, []byte(expiry.ReportKeyPrefix))
+		bytes.HasPrefix(r.Key, []byte(expiry.ReportKeyPrefix)) || bytes.HasPrefix(r.Key, []byte(member.PartsKeyPrefix))
 }

@@ -70,7 +70,7 @@ func cleanUp(drivers executor.Drivers, arguments map[job.Kind][]byte) error {
 func cleanupArguments(executors executor.Table) map[job.Kind][]byte {
 	arguments := map[job.Kind][]byte{}
 	for kind, e := range executors {
-		if external, ok := e.(executor.External); ok {
+		if external, ok := e.(executor.External); ok && external.CleanupArgument() != nil {
 			arguments[kind] = external.CleanupArgument()
 		}
 	}

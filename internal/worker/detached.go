@@ -112,7 +112,7 @@ func (w *worker) startDetached(ctx context.Context, r run.Run, a executor.Attemp
 		Keeper: w.o.Keeper, Resources: o.Room.Run, RequireLimits: o.RequireLimits, DropRoot: !o.Privileged, Sealed: !o.Setuid,
 	})
 	if err != nil {
-		w.cannotStart(r, err)
+		w.cannotStart(context.WithoutCancel(ctx), r, err)
 		return
 	}
 	w.followDetached(ctx, r, s)

@@ -1,16 +1,19 @@
 package worker
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/url"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/go-json-experiment/json"
 	"golang.org/x/sys/unix"
 
+	"github.com/belfry-cron/belfry/internal/blocking"
 	"github.com/belfry-cron/belfry/internal/core/member"
 )
 
@@ -19,6 +22,9 @@ import (
 
 // maxRestartsBytes is far more than the file's two numbers take.
 const maxRestartsBytes = 1024
+
+// restartsWait limits each use of the file, which may be in a home folder on a share that hangs.
+const restartsWait = 5 * time.Second
 
 // recordRestart learns which earlier incarnations have ended, and stores that for the next one.
 func (w *worker) recordRestart() {
@@ -44,8 +50,11 @@ func (w *worker) updateRestartsFile() (restarts member.Restarts, err error) {
 	}
 	name := url.PathEscape(w.o.Name + "-" + w.partitions.installation + ".restarts")
 	path := filepath.Join(w.o.StateDir, name)
-	restarts = member.RestartsOf(w.incarnation, readEndedRestarts(path), &w.previous)
-	w.restartsFile, err = writeLockedRestarts(path, restarts)
+	var guard blocking.Guard
+	ended, _ := blocking.Call(context.Background(), &guard, path, restartsWait, func() (member.Restarts, error) { return readEndedRestarts(path), nil })
+	restarts = member.RestartsOf(w.incarnation, ended, &w.previous)
+	found := restarts
+	w.restartsFile, err = blocking.Call(context.Background(), &guard, path, restartsWait, func() (*os.File, error) { return writeLockedRestarts(path, found) })
 	return restarts, err
 }
 

@@ -45,7 +45,7 @@ func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 		outcome.Reason = run.ReasonNeverFits
 		w.ended(r, outcome)
 	case missing != nil:
-		w.cannotStart(r, missing)
+		w.cannotStart(ctx, r, missing)
 	case e.Keep && (ctx.Err() == nil || errors.Is(context.Cause(ctx), shim.ErrLeft)):
 		w.startDetached(ctx, r, a)
 	case w.o.Executors[a.Kind()].Capabilities().Adoptable:
@@ -67,8 +67,8 @@ func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 }
 
 // cannotStart ends an attempt that has done nothing. If the worker has only run out of file descriptors, the run waits instead.
-func (w *worker) cannotStart(r run.Run, err error) {
-	outcome := executor.CannotStart(err)
+func (w *worker) cannotStart(ctx context.Context, r run.Run, err error) {
+	outcome := executor.NotPrepared(ctx, err)
 	returned := w.returnUnavailable(&r, &outcome)
 	if !returned {
 		w.ended(r, outcome)
@@ -103,8 +103,8 @@ type lookup struct {
 	missing error
 }
 
-// lookUp returns the secrets of r. It goes on if r is cancelled, because a command that
-// outlives this worker needs them all the same. If the last start was refused, because
+// lookUp returns the secrets of r. It ends with the job's timeout or when r is cancelled, but not when this
+// worker leaves a command that outlives it, which needs them all the same. If the last start was refused, because
 // looking them up took longer than a decision counts, it returns what was found then.
 func (w *worker) lookUp(ctx context.Context, r *run.Run) (map[string]string, error) {
 	if last, ok := w.lookedUp.LoadAndDelete(r.Key()); ok {
@@ -113,7 +113,18 @@ func (w *worker) lookUp(ctx context.Context, r *run.Run) (map[string]string, err
 		}
 	}
 	names := r.SecretNames()
-	values, err := w.o.Commands.Secrets.Resolve(context.WithoutCancel(ctx), names)
+	if len(names) == 0 {
+		return map[string]string{}, nil
+	}
+	limited, cancel := executor.StartContext(context.WithoutCancel(ctx), r.Timeout)
+	defer cancel()
+	stop := context.AfterFunc(ctx, func() {
+		if !errors.Is(context.Cause(ctx), shim.ErrLeft) {
+			cancel()
+		}
+	})
+	defer stop()
+	values, err := w.o.Commands.Secrets.Resolve(limited, names)
 	if chain := values[job.ClientCertSecret]; chain != "" && w.o.OnClientCertificate != nil {
 		w.o.OnClientCertificate(names[job.ClientCertSecret], chain)
 	}

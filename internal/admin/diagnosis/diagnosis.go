@@ -129,6 +129,7 @@ func Check(f *Facts) []topicadmin.Finding {
 		{"timers", members && f.timers() != nil, f.timers()},
 		{partitionsCheck, members, f.partitions()},
 		{executorsCheck, members, f.executors()},
+		{PartsCheck, members && f.parts() != nil, f.parts()},
 		{outputCheck, members && len(withoutOutput) > 0, withoutOutput},
 		{unservedCheck, members && jobs && active, f.unserved()},
 		{expectedCheck, jobs && len(onHosts) > 0, onHosts},
@@ -257,6 +258,9 @@ func jobFilesProblem(b *member.Heartbeat) problem {
 		}
 	case member.FilesUnreadable:
 		why = "the path cannot be read, contains no job file or exceeds a limit"
+		if files.Error != "" {
+			why += " (" + files.Error + ")"
+		}
 	case member.FilesChanging:
 		why, p.remedy = "the files keep changing", "stop the program that rewrites the files"
 	case member.FilesOldMembers:

@@ -99,7 +99,7 @@ func (t *Topics) blockers(ctx context.Context) (problems []admin.Problem, err er
 	if err != nil {
 		return nil, fmt.Errorf("checking whether Kafka accepts writes: %w", err)
 	}
-	for _, f := range slices.Concat(findings, brokers.CheckQueues(ctx, nil), t.CheckHosts(ctx), t.CheckHooks(ctx)) {
+	for _, f := range slices.Concat(findings, brokers.CheckQueues(ctx, nil), t.CheckHosts(ctx), t.CheckServers(ctx)) {
 		if f.Problem != "" {
 			problems = append(problems, admin.Problem(f))
 		}

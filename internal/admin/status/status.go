@@ -44,7 +44,7 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 			p.Problem = "a partition of a run queue is unavailable in Kafka, so some runs cannot start"
 		}
 		switch {
-		case p.Check != diagnosis.HostsCheck && p.Check != diagnosis.HooksCheck:
+		case !slices.Contains([]string{diagnosis.HostsCheck, diagnosis.HooksCheck, diagnosis.PartsCheck}, p.Check):
 			v.Facts.Kafka = append(v.Facts.Kafka, topicadmin.Finding(p))
 		case !v.Facts.Limited:
 			aboutAccess = append(aboutAccess, p)
@@ -71,6 +71,11 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 	}
 	afterKafka := min(len(v.Facts.Kafka), len(s.Problems))
 	s.Problems = slices.Insert(s.Problems, afterKafka, aboutAccess...)
+	for _, p := range s.Problems {
+		if p.Check == diagnosis.PartsCheck {
+			s.Counts.PartsDown++
+		}
+	}
 	addNotes(v, &s)
 	s.Level, s.Sentence = s.Counts.Summary(stopped)
 	if v.Facts.StandbyReady() == "" {

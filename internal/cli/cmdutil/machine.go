@@ -28,11 +28,11 @@ func (f *MachineFlags) Machines() (*executor.MicroVMSettings, error) {
 	if f.MicroVMKernel == "" {
 		return nil, UsageError(errors.New("--microvm requires --microvm-kernel. See docs/jobs/isolation.md for where to get one"))
 	}
-	images, err := f.Open()
+	dir, limit, err := f.cache()
 	if err != nil {
 		return nil, err
 	}
-	return &executor.MicroVMSettings{VMM: f.MicroVM, Jailer: f.MicroVMJailer, Kernel: f.MicroVMKernel, Images: images, Image: f.MicroVMImage}, nil
+	return &executor.MicroVMSettings{VMM: f.MicroVM, Jailer: f.MicroVMJailer, Kernel: f.MicroVMKernel, ImageDir: dir, ImageLimit: limit, Image: f.MicroVMImage}, nil
 }
 
 // ImageFlags say where a host keeps the images of virtual machines.
@@ -43,19 +43,28 @@ type ImageFlags struct {
 
 // Open opens the cache of images.
 func (f *ImageFlags) Open() (*image.Cache, error) {
-	limit, err := job.ParseSize(f.ImageCache)
+	dir, limit, err := f.cache()
 	if err != nil {
-		return nil, UsageError(fmt.Errorf("--image-cache: %w", err))
+		return nil, err
 	}
-	dir := f.ImageDir
+	return image.Open(dir, limit)
+}
+
+// cache returns the folder of the images and its limit in bytes.
+func (f *ImageFlags) cache() (dir string, limit int64, err error) {
+	size, err := job.ParseSize(f.ImageCache)
+	if err != nil {
+		return "", 0, UsageError(fmt.Errorf("--image-cache: %w", err))
+	}
+	dir = f.ImageDir
 	if dir == "" {
 		base, err := os.UserCacheDir()
 		if err != nil {
-			return nil, UsageError(fmt.Errorf("--image-dir: %w; choose a folder", err))
+			return "", 0, UsageError(fmt.Errorf("--image-dir: %w; choose a folder", err))
 		}
 		dir = filepath.Join(base, "belfry", "images")
 	}
-	return image.Open(dir, int64(limit))
+	return dir, int64(size), nil
 }
 
 // KeeperWord is the hidden subcommand that a worker starts as its keeper, and ShimWord the

@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/worker"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
+	"github.com/belfry-cron/belfry/internal/worker/outputlog"
 )
 
 // Session contains the outputs of a command and what is known about the
@@ -33,7 +34,10 @@ type Session struct {
 	Secrets        map[string]string // variables with secrets of jobs, which HideSecrets removes
 	Drivers        executor.Drivers
 	OpenTracer     worker.TracerOpener
+	// OutQueue is nil unless QueueLogs has been called.
+	OutQueue *outputlog.Log
 
+	errQueue  *outputlog.Log
 	unwritten error // the last error of Printf
 }
 

@@ -6,6 +6,7 @@ import (
 	"runtime"
 
 	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/blocking"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/claim"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -32,7 +33,7 @@ func (f *commandFlags) commands(s *cmdutil.Session) (app.Commands, error) {
 	c := app.Commands{
 		RequireLimits: f.Limits == "required",
 		Room:          claim.Capacity{CPU: cmp.Or(f.CPUs, float64(runtime.NumCPU())), Run: job.Resources{CPU: f.RunCPU, Pids: f.RunPids}},
-		Secrets:       secret.Source{Folder: f.SecretsDir, Helper: f.SecretsHelper, Variables: s.Secrets},
+		Secrets:       secret.Source{Folder: f.SecretsDir, Helper: f.SecretsHelper, Variables: s.Secrets, Guard: new(blocking.Guard)},
 	}
 	for _, size := range []struct {
 		flag, text string

@@ -1,6 +1,7 @@
 package roles
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/blocking"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/claim"
 	"github.com/belfry-cron/belfry/internal/core/shard"
@@ -52,8 +54,12 @@ func (r *role) node(s *cmdutil.Session, c *cmdutil.Connection, process string) (
 		Kafka: o, FindLogin: c.FindLogin, Wait: c.Wait, Names: c.Names(),
 		CreateTopics: r.CreateTopics, Shards: r.Shards,
 		MetricsAddr: r.MetricsAddr, PprofAddr: r.PprofAddr, Registry: registry, Log: s.Log, Crashed: crashed,
+		LogProblem: s.LogProblem, StateDir: stateDir(),
 	}, nil
 }
+
+// nameWait is how long claimName waits for the temporary folder.
+const nameWait = 30 * time.Second
 
 // claimName chooses the member's name if none is set: base, or base-2, base-3
 // and so on if other processes on this host use the earlier ones. A lock holds
@@ -63,7 +69,7 @@ func (r *role) claimName(base string) (release func(), err error) {
 		return func() {}, nil
 	}
 	dir := cmdutil.HostFolder()
-	if err := cmdutil.MakeHostFolder(); err != nil {
+	if err := blocking.Run(context.Background(), new(blocking.Guard), "", nameWait, cmdutil.MakeHostFolder); err != nil {
 		return nil, fmt.Errorf("choosing a name: %w; you can set one with --name", err)
 	}
 	const most = 1000
@@ -88,21 +94,14 @@ func (r *role) claimName(base string) (release func(), err error) {
 // jobPaths are the values of --jobs.
 type jobPaths []string
 
-// check makes sure that the paths exist. It splits the list of a settings file, which arrives as lines, and
-// removes empty and repeated paths.
-func (p *jobPaths) check() error {
-	var paths []string
-	for path := range strings.SplitSeq(strings.Join(*p, "\n"), "\n") {
-		if path == "" || slices.Contains(paths, path) {
-			continue
+// split splits the list of a settings file, which arrives as lines, and removes empty and repeated paths.
+func (p jobPaths) split() (paths []string) {
+	for path := range strings.SplitSeq(strings.Join(p, "\n"), "\n") {
+		if path != "" && !slices.Contains(paths, path) {
+			paths = append(paths, path)
 		}
-		if _, err := os.Stat(path); err != nil {
-			return cmdutil.UsageError(fmt.Errorf("--jobs: %w", err))
-		}
-		paths = append(paths, path)
 	}
-	*p = paths
-	return nil
+	return paths
 }
 
 // leadFlag is the flag for the lead.

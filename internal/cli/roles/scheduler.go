@@ -30,9 +30,6 @@ func (SchedulerCmd) Help() string {
 
 // Run runs a scheduler until it is interrupted.
 func (c *SchedulerCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	if err := c.Jobs.check(); err != nil {
-		return err
-	}
 	release, err := c.claimName("scheduler-" + cmdutil.Hostname())
 	if err != nil {
 		return err
@@ -43,7 +40,7 @@ func (c *SchedulerCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	return app.Scheduler(ctx, app.SchedulerOptions{
-		Node: node, Jobs: c.Jobs, Depth: c.Depth(), Clusters: c.Clusters, Lead: c.Lead, MaxQueuePartitions: int(c.MaxQueuePartitions),
+		Node: node, Jobs: c.Jobs.split(), Depth: c.Depth(), Clusters: c.Clusters, Lead: c.Lead, MaxQueuePartitions: int(c.MaxQueuePartitions),
 		OnEvent: newLines(s, c.Quiet).scheduled,
 	})
 }

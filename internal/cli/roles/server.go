@@ -5,14 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/access"
-	"github.com/belfry-cron/belfry/internal/core/text/textfile"
 	"github.com/belfry-cron/belfry/internal/server/auth"
 )
 
@@ -68,13 +66,9 @@ func (ServerCmd) Help() string {
 
 // Run runs a server until it is interrupted.
 func (c *ServerCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	http, oidc, err := c.web(c.HTTP)
+	http, login, err := c.web(c.HTTP)
 	if err != nil {
 		return cmdutil.UsageError(err)
-	}
-	notices, err := c.Load()
-	if err != nil {
-		return err
 	}
 	release, err := c.claimName("server-" + cmdutil.Hostname())
 	if err != nil {
@@ -87,24 +81,19 @@ func (c *ServerCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	node.HistoryRetention = time.Duration(c.HistoryRetention)
 	return app.Server(ctx, app.ServerOptions{
-		Node: node, HTTPOptions: http, Data: c.Data, HistoryFolders: cmdutil.HistoryFolders(), KeyFile: c.SessionKey, OIDC: oidc, Notices: notices,
+		Node: node, HTTPOptions: http, Data: c.Data, HistoryFolders: cmdutil.HistoryFolders(), KeyFile: c.SessionKey, Login: login, Notices: c.Settings(),
 		OnServe: func(url string) { s.Log.Info("serving the web interface and the API", "url", url, "data", c.Data) },
 	})
 }
 
 // web returns the HTTP options for an address, and the OIDC provider if there is one.
-func (c *webFlags) web(addr string) (app.HTTPOptions, *auth.OIDC, error) {
+func (c *webFlags) web(addr string) (app.HTTPOptions, *app.Login, error) {
 	o := app.HTTPOptions{
 		Addr: addr, CertFile: c.HTTPCert, KeyOfCert: c.HTTPKey, PublicURL: c.PublicURL, Hosts: c.Host, Plain: c.HTTPPlain,
 		Rate: c.APIRate, Hooks: c.Hooks,
 	}
 	if c.APIRate < 0 {
 		return o, nil, errors.New("--api-rate must not be negative")
-	}
-	if c.Hooks != "" { // the faults within the file stop no start
-		if _, err := os.ReadFile(c.Hooks); err != nil {
-			return o, nil, fmt.Errorf("--hooks: %w", err)
-		}
 	}
 	for _, text := range c.Proxy {
 		p, err := network(text)
@@ -117,7 +106,10 @@ func (c *webFlags) web(addr string) (app.HTTPOptions, *auth.OIDC, error) {
 		return o, nil, err
 	}
 	oidc, err := c.oidc(&o)
-	return o, oidc, err
+	if oidc == nil {
+		return o, nil, err
+	}
+	return o, &app.Login{OIDC: *oidc, SecretFile: c.OIDCSecretFile}, nil
 }
 
 // network parses an address or a network.
@@ -159,13 +151,6 @@ func (c *webFlags) oidc(http *app.HTTPOptions) (*auth.OIDC, error) {
 			return nil, err
 		}
 		o.Grants = append(o.Grants, g)
-	}
-	if c.OIDCSecretFile != "" {
-		secret, err := textfile.Load(os.Open, c.OIDCSecretFile)
-		if err != nil {
-			return nil, fmt.Errorf("--oidc-secret-file: %w", err)
-		}
-		o.ClientSecret = strings.TrimSpace(string(secret))
 	}
 	return o, nil
 }

@@ -2,6 +2,7 @@ package roles
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/jobs"
 	"github.com/belfry-cron/belfry/internal/cli/render"
@@ -178,8 +180,15 @@ func (c *TryCmd) trial(s *cmdutil.Session) (*worker.Trial, error) {
 	}
 	commands.Privileged, commands.Setuid = true, true // as in up
 	settings := executor.Settings{Kubernetes: c.kubernetes()}
-	if err := c.configureCalls(&settings, s.QuietLog()); err != nil {
+	if err := c.configureCalls(&settings); err != nil {
 		return nil, err
+	}
+	if c.CallCA != "" {
+		roots, err := app.CallRoots(c.CallCA)
+		if err != nil {
+			return nil, cmdutil.UsageError(err)
+		}
+		settings.CallRoots = func() *x509.CertPool { return roots }
 	}
 	if settings.MicroVM, err = c.Machines(); err != nil {
 		return nil, err

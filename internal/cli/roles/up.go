@@ -16,7 +16,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/cli/settings"
 	"github.com/belfry-cron/belfry/internal/core/host"
-	"github.com/belfry-cron/belfry/internal/server/auth"
 )
 
 // upWait is how long the embedded broker may take to start.
@@ -68,15 +67,12 @@ func (UpCmd) Help() string {
 
 // Run runs everything in this process until it is interrupted.
 func (c *UpCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	if err := c.Jobs.check(); err != nil {
-		return err
-	}
+	c.Jobs = c.Jobs.split()
 	telemetry, err := c.openTelemetry(ctx, s)
 	if err != nil {
 		return err
 	}
 	defer telemetry.close()
-	s = telemetry.session
 	calm := c.calm(s)
 	if calm {
 		s.Log = render.NewLogger(s.Err, max(s.Level, slog.LevelWarn), false)
@@ -89,20 +85,16 @@ func (c *UpCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	node.HistoryRetention = time.Duration(c.HistoryRetention)
-	if err := c.configureCalls(&node.Settings, node.Log); err != nil {
+	if err := c.configureCalls(&node.Settings); err != nil {
 		return err
 	}
 	node.Settings.Kubernetes = c.kubernetes()
 	if node.Settings.MicroVM, err = c.Machines(); err != nil {
 		return err
 	}
-	http, oidc, err := c.pages()
+	http, login, err := c.pages()
 	if err != nil {
 		return cmdutil.UsageError(err)
-	}
-	notices, err := c.LoadBeside(c.Jobs)
-	if err != nil {
-		return err
 	}
 	commands, err := c.commands(s)
 	if err != nil {
@@ -126,7 +118,7 @@ func (c *UpCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			s.Log.Info("listening", "brokers", brokers, "data", c.Dir)
 		},
 		OnSchedule: lines.scheduled, OnRun: lines.ran,
-		HTTP: http, OIDC: oidc, Who: cmdutil.LocalPrincipal(), Notices: notices,
+		HTTP: http, Login: login, Who: cmdutil.LocalPrincipal(), Notices: c.SettingsBeside(ctx, c.Jobs),
 		OnServe: func(url string) {
 			pages = url
 			s.Log.Info("open this URL for the web interface; it works once, and \"belfry open\" prints another", "pages", url)
@@ -141,16 +133,16 @@ func (c *UpCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 }
 
 // pages returns the settings of the web interface, which are empty if it is turned off.
-func (c *UpCmd) pages() (app.HTTPOptions, *auth.OIDC, error) {
+func (c *UpCmd) pages() (app.HTTPOptions, *app.Login, error) {
 	if c.HTTP == "" && c.Hooks != "" {
 		return app.HTTPOptions{}, nil, errors.New("--hooks needs an address in --http")
 	}
 	if c.HTTP == "" {
 		return app.HTTPOptions{}, nil, nil
 	}
-	http, oidc, err := c.web(c.HTTP)
+	http, login, err := c.web(c.HTTP)
 	http.AnyPort = c.HTTP == cmdutil.DefaultHTTP
-	return http, oidc, err
+	return http, login, err
 }
 
 func portOf(address string) string {
@@ -167,7 +159,11 @@ func (c *UpCmd) explain(err error) error {
 		}
 		return cmdutil.WithExitCode(cmdutil.ExitFailed, err)
 	}
-	if cmdutil.ExitCode(err) == cmdutil.ExitUnreachable { // the usual advice is to start this command
+	unreachable := cmdutil.ExitCode(err) == cmdutil.ExitUnreachable
+	if unreachable && errors.As(err, new(*app.PartError)) {
+		return cmdutil.WithExitCode(cmdutil.ExitFailed, err)
+	}
+	if unreachable { // the usual advice is to start this command
 		return cmdutil.WithExitCode(cmdutil.ExitFailed, fmt.Errorf("%w\n  The broker in this process did not answer in time. The host is very busy, or its disk is slow.", err))
 	}
 	return err

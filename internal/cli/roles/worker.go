@@ -50,7 +50,6 @@ func (c *WorkerCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer telemetry.close()
-	s = telemetry.session
 	join, err := c.join(s)
 	if err != nil {
 		return cmdutil.UsageError(err)
@@ -67,7 +66,7 @@ func (c *WorkerCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if join != nil {
 		node.Join, node.Kafka = join, node.Kafka.Joined(join)
 	}
-	if err := c.configureCalls(&node.Settings, node.Log); err != nil {
+	if err := c.configureCalls(&node.Settings); err != nil {
 		return err
 	}
 	node.Settings.Kubernetes = c.kubernetes()
@@ -88,10 +87,11 @@ func (c *WorkerCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	err = app.Worker(ctx, app.WorkerOptions{
 		Node: node, Cluster: c.Cluster, Queues: c.queues(),
 		Slots: c.Slots, RetrySlots: c.RetrySlots, HeavySlots: c.HeavySlots, CallSlots: c.CallSlots,
-		Labels: c.labels, Temporary: c.Temporary, StateDir: stateDir(), Drain: c.Drain, Commands: commands,
+		Labels: c.labels, Temporary: c.Temporary, Drain: c.Drain, Commands: commands,
 		OnEvent: lines.ran,
 	})
-	if join != nil && cmdutil.ExitCode(err) == cmdutil.ExitUnreachable {
+	ofPart := errors.As(err, new(*app.PartError))
+	if join != nil && !ofPart && cmdutil.ExitCode(err) == cmdutil.ExitUnreachable {
 		return cmdutil.WithExitCode(cmdutil.ExitUnreachable, fmt.Errorf("%s\n%w", err.Error(), cmdutil.ErrJoinAddress))
 	}
 	return err

@@ -184,7 +184,7 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 	wg.Go(func() { hosts = k.CheckHosts(ctx) })
 	var access admin.AccessEnds
 	wg.Go(func() { access = k.AccessEnds(ctx) })
-	wg.Go(func() { hooks = k.CheckHooks(ctx) })
+	wg.Go(func() { hooks = k.CheckServers(ctx) })
 	wg.Go(func() { facts.Standby, _ = k.Standby(ctx) }) // without it, the passive mark is still reported
 	now := facts.Now
 	ends := expiry.NewList(now)
@@ -360,7 +360,7 @@ func (c *DoctorCmd) tryMachine(ctx context.Context, s *cmdutil.Session, findings
 	host := executor.Host{Name: fmt.Sprintf("doctor-%d", os.Getpid()), Keeper: []string{"belfry", cmdutil.KeeperWord}, Log: s.QuietLog()}
 	host.Settings.MicroVM = o
 	f := topicadmin.Finding{Check: "virtual machines"}
-	machines, err := microvm.New(microvm.OptionsOf(host))
+	machines, err := microvm.NewFor(host)
 	if err == nil {
 		var t microvm.Times
 		t, err = machines.Probe(ctx)

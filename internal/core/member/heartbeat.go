@@ -72,6 +72,9 @@ type Heartbeat struct {
 	// Expiring has the settings of the member that expire soon or have expired.
 	Expiring []expiry.End `json:"expiring,omitempty" bound:"expiry.MaxReported"`
 
+	// Down has the optional parts of the member that do not work.
+	Down []DownPart `json:"down,omitempty" bound:"member.MaxDownParts"`
+
 	// Leaving says that this is the member's last heartbeat.
 	Leaving bool `json:"leaving,omitzero"`
 	// Died says that the member did not send it itself: it has died, and so has everything

@@ -6,6 +6,8 @@ type JobFiles struct {
 	// Path is the watched file or folder.
 	Path   string      `json:"path" bound:"member.MaxFilePath"`
 	Reason FilesReason `json:"reason" bound:"word"`
+	// Error says why the reason is FilesUnreadable. Releases up to 0.10 leave it out.
+	Error string `json:"error,omitempty" bound:"member.MaxPartText"`
 	// Errors are the first error of each broken file, for at most MaxFileErrors files. More
 	// counts the other broken files.
 	Errors []FileError `json:"errors,omitempty" bound:"member.MaxFileErrors"`

@@ -6,8 +6,6 @@ import "time"
 const HookReportKeyPrefix = "~hooks/"
 
 const (
-	// HookReportEvery is how often a server repeats its report.
-	HookReportEvery = 30 * time.Second
 	// HookReportValid is the age from which a report counts as that of a server that has died.
 	HookReportValid = 2 * time.Minute
 	// MaxHookFaults bounds the faults in a report.

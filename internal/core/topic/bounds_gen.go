@@ -210,6 +210,13 @@ func (b *bounds) checkMemberHeartbeat(v *member.Heartbeat) {
 			b.inside("expiring")
 		}
 	}
+	b.length("down", len(v.Down), member.MaxDownParts)
+	for i := range v.Down {
+		if b.err == nil {
+			b.checkMemberDownPart(&v.Down[i])
+			b.inside("down")
+		}
+	}
 	b.length("shards", len(v.Shards), maxPartitions)
 	for i := range v.Shards {
 		b.partition("shards", v.Shards[i])
@@ -1087,6 +1094,13 @@ func (b *bounds) checkExpiryEnd(v *expiry.End) {
 	b.instant("at", v.At)
 }
 
+func (b *bounds) checkMemberDownPart(v *member.DownPart) {
+	b.word("name", v.Name)
+	b.text("title", string(v.Title), member.MaxPartText)
+	b.text("error", string(v.Error), member.MaxPartText)
+	b.text("effect", string(v.Effect), member.MaxPartText)
+}
+
 func (b *bounds) checkMemberClosed(v *member.Closed) {
 	b.text("cluster", string(v.Cluster), job.MaxCluster)
 	b.word("reason", v.Reason)
@@ -1122,6 +1136,7 @@ func (b *bounds) checkMemberClockWait(v *member.ClockWait) {
 func (b *bounds) checkMemberJobFiles(v *member.JobFiles) {
 	b.text("path", string(v.Path), member.MaxFilePath)
 	b.word("reason", string(v.Reason))
+	b.text("error", string(v.Error), member.MaxPartText)
 	b.length("errors", len(v.Errors), member.MaxFileErrors)
 	for i := range v.Errors {
 		if b.err == nil {

@@ -86,6 +86,9 @@ func (b *Sender) Run(ctx context.Context) {
 			if b.o.Kafka.Expiring != nil {
 				heartbeat.Expiring = b.o.Kafka.Expiring()
 			}
+			if b.o.Kafka.Down != nil {
+				heartbeat.Down = b.o.Kafka.Down()
+			}
 			b.send(ctx, &heartbeat)
 		}
 		b.awaitNext(ctx, tick.C)

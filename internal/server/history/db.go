@@ -86,6 +86,12 @@ func Open(ctx context.Context, o Options) (*DB, error) {
 	return d, nil
 }
 
+// ErrInUse is wrapped by the error of Open if another server has the file.
+var ErrInUse = errors.New("another process uses the history file")
+
+// IsLocked reports whether Open has failed because a program such as sqlite3 has a transaction open.
+func IsLocked(err error) bool { return schema.IsBusy(err) }
+
 // lockFile locks the file against other processes.
 func (d *DB) lockFile() error {
 	if err := os.MkdirAll(filepath.Dir(d.o.Path), 0o700); err != nil {
@@ -96,7 +102,7 @@ func (d *DB) lockFile() error {
 		return fmt.Errorf("opening the history file: %w", err)
 	}
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		return errors.Join(fmt.Errorf("another process uses the history file %s; each server needs its own", d.o.Path), f.Close())
+		return errors.Join(fmt.Errorf("%w %s; each server needs its own", ErrInUse, d.o.Path), f.Close())
 	}
 	d.lock = f
 	return nil

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/blocking"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -34,6 +35,8 @@ const (
 	burstSeconds = 10
 	// reloadAfter is how long the file counts as unchanged.
 	reloadAfter = time.Second
+	// readWait is how long a delivery waits for the file to be read.
+	readWait = 2 * time.Second
 	// loggedAtOnce is how many refusals are logged before that happens only once a second.
 	loggedAtOnce = 100
 	// overRateAtOnce is the same for the dead letters of deliveries that exceed their rates.
@@ -66,6 +69,7 @@ type Handler struct {
 	limiters map[string]*rate.Limiter
 	faults   []string
 	loadedAt time.Time
+	reads    blocking.Guard
 }
 
 // New returns a Handler. Its Faults say what is wrong with its file.
@@ -174,8 +178,26 @@ func (h *Handler) verifyAndStart(ctx context.Context, name string, in *delivery)
 func (h *Handler) reload() {
 	if now := h.o.Now(); now.Sub(h.loadedAt).Abs() >= reloadAfter {
 		h.loadedAt = now
-		h.hooks, h.faults = load(h.o.File, h.hooks)
+		h.loadWithin(readWait)
 	}
+}
+
+// loadWithin keeps the previous hooks if the file or a secret is on a share that hangs.
+func (h *Handler) loadWithin(limit time.Duration) {
+	type loaded struct {
+		hooks  map[string]*definition
+		faults []string
+	}
+	previous := h.hooks
+	l, err := blocking.Call(context.Background(), &h.reads, "", limit, func() (l loaded, _ error) {
+		l.hooks, l.faults = load(h.o.File, previous)
+		return l, nil
+	})
+	if err != nil {
+		h.faults = []string{fmt.Sprintf("reading %s and the files that it names: %v", h.o.File, err)}
+		return
+	}
+	h.hooks, h.faults = l.hooks, l.faults
 }
 
 // find returns a hook as its file has it now, or nil.

@@ -34,9 +34,9 @@ const (
 // Monitor makes known what keeps notices from arriving: in the log, and in the report that status and doctor read.
 // It also writes the notices that no shard can: those about hosts, and those for a target that works again.
 type Monitor struct {
-	// Service is nil if this server delivers nothing, and History if it has none.
+	// Service is nil if this server delivers nothing, and History if it has none. History returns nil until that is open.
 	Service *Service
-	History *history.DB
+	History func() *history.DB
 	Topics  *query.Topics
 	Log     *slog.Logger
 
@@ -179,9 +179,14 @@ func (m *Monitor) hostTargets(name, cluster string) []string {
 
 func (m *Monitor) readHosts(ctx context.Context, f *hostFacts) (err error) {
 	var from admin.Reader = m.Topics
-	if f.joined, err = m.Topics.Hosts(ctx); err == nil && m.History != nil {
-		from = m.History
-		f.missed, _, err = m.History.HostsAndLocks(ctx)
+	var db *history.DB
+	if m.History != nil {
+		db = m.History()
+	}
+	f.joined, err = m.Topics.Hosts(ctx)
+	if err == nil && db != nil {
+		from = db
+		f.missed, _, err = db.HostsAndLocks(ctx)
 	}
 	roster, errMembers := from.Members(ctx, admin.MemberFilter{All: true})
 	f.now, f.workers = time.Now(), map[string]member.Listed{}

@@ -4,13 +4,18 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
+	"net/url"
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/blocking"
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -22,11 +27,49 @@ const (
 	reloadSettle   = 300 * time.Millisecond
 )
 
-// Optional returns the settings for a file that need not exist or be valid yet. Notices wait until it has a target.
+// readWait limits a reading of the file and of those that it names.
+const readWait = 5 * time.Second
+
+// InFile returns the settings for a file, which Read or a Service reads later. Notices wait until then.
+func InFile(path string) *Settings { return &Settings{path: absolute(path), given: path, unread: true} }
+
+// Optional is like InFile, for a file that need not exist.
 func Optional(path string) *Settings {
-	s, _ := Load(path) // the service reports the error
-	s.path, s.optional = absolute(path), true
-	return &s
+	s := InFile(path)
+	s.optional = true
+	return s
+}
+
+// File returns the absolute path of the file, or "" if the settings come from none.
+func (s *Settings) File() string { return s.path }
+
+// IsOptional reports whether the settings come from Optional.
+func (s *Settings) IsOptional() bool { return s.optional }
+
+// Read reads the file, unless that has succeeded before. Even with an error, it returns settings for a Service,
+// which have the targets that work.
+func (s *Settings) Read(ctx context.Context) (*Settings, error) {
+	if !s.unread {
+		return s, s.firstBroken()
+	}
+	read, err := loadWithin(ctx, new(blocking.Guard), s.given)
+	if s.optional && errors.Is(err, fs.ErrNotExist) {
+		return s, nil
+	}
+	if err != nil {
+		return s, err
+	}
+	read.optional = s.optional
+	return &read, read.firstBroken()
+}
+
+// loadWithin is loadUsable with a deadline.
+func loadWithin(ctx context.Context, guard *blocking.Guard, path string) (Settings, error) {
+	s, err := blocking.Call(ctx, guard, path, readWait, func() (Settings, error) { return loadUsable(path) })
+	if errors.Is(err, blocking.ErrTimedOut) {
+		err = fmt.Errorf("reading %s and the files that it names: %w", path, err)
+	}
+	return s, err
 }
 
 func absolute(path string) string {
@@ -60,35 +103,64 @@ func digestOf(f fileTarget, shared *file, folder string) (digest string, fixed b
 }
 
 func (s *Settings) equal(other *Settings) bool {
-	return reflect.DeepEqual(s.Hosts, other.Hosts) && maps.EqualFunc(s.Targets, other.Targets, func(a, b Target) bool { return a.digest == b.digest })
+	sameNames := s.unread == other.unread && slices.Equal(s.Names(), other.Names())
+	return sameNames && reflect.DeepEqual(s.Hosts, other.Hosts) && maps.EqualFunc(s.Targets, other.Targets, func(a, b Target) bool { return a.digest == b.digest })
 }
 
 // reload applies a change of the file. After an error, the previous targets stay.
 func (s *Service) reload(ctx context.Context) {
-	if s.File() == "" || s.o.Settings.fixed {
+	if s.File() == "" || s.current().fixed {
 		return
 	}
 	s.reloading.Lock()
 	defer s.reloading.Unlock()
 	have := s.current()
-	next, err := Load(s.File())
+	next, err := s.load(ctx, have)
 	if err == nil && !next.equal(have) {
 		clock.Sleep(ctx, reloadSettle)
-		if again, err := Load(s.File()); err == nil && again.equal(&next) {
+		if again, err := s.load(ctx, have); err == nil && again.equal(&next) {
 			s.apply(&next)
 			s.o.Log.Info("notice targets reloaded", "file", s.File(), "targets", len(next.Targets))
 		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if ctx.Err() != nil {
+		return
+	}
 	s.fileError = err
+	if s.o.Settings.optional && have.unread && errors.Is(err, fs.ErrNotExist) {
+		s.fileError = nil
+	}
 	for name, b := range s.outbox {
-		if b.missingFor(s.timing.maxAge) {
+		_, broken := s.settings.broken[name]
+		if !broken && b.missingFor(s.timing.maxAge) {
 			b.remove()
 			delete(s.outbox, name)
 		}
 	}
 }
+
+// load reads the file. It fails for a broken target, unless that has not worked in this process either.
+func (s *Service) load(ctx context.Context, have *Settings) (Settings, error) {
+	next, err := loadWithin(ctx, &s.reads, s.File())
+	for _, name := range slices.Sorted(maps.Keys(next.broken)) {
+		if _, wasBroken := have.broken[name]; !wasBroken && !have.unread {
+			return Settings{}, next.broken[name].err
+		}
+	}
+	return next, err
+}
+
+// FileError returns why the file, or a target in it, cannot be used. It returns nil if all of them can.
+func (s *Service) FileError() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return cmp.Or(s.fileError, s.settings.firstBroken())
+}
+
+// Reports reports whether status and doctor learn of FileError from the service's own report.
+func (s *Service) Reports() bool { return s.client.Load() != nil }
 
 // apply makes the outboxes match the settings. Waiting notices go to the new address of their target.
 func (s *Service) apply(next *Settings) {
@@ -102,16 +174,29 @@ func (s *Service) apply(next *Settings) {
 			b.setMissing()
 		}
 	}
+	for name, t := range next.broken {
+		if s.outbox[name] == nil {
+			b := s.addOutbox(name)
+			b.target = &Target{Name: name, Kind: t.kind, URL: &url.URL{}}
+			b.setMissing()
+		}
+	}
 	for name, t := range next.Targets {
 		b := s.outbox[name]
 		if b == nil {
-			b = newOutbox(origin{prefix: s.o.Names.Prefix, url: s.o.URL}, s.timing, s.metrics, s.mended)
-			b.output = outputSource{read: s.o.Output, deletions: s.o.Deletions, log: s.o.Log}
-			s.outbox[name] = b
-			s.metrics.addTarget(name)
+			b = s.addOutbox(name)
 		} else if was, _ := b.route(); was.digest == t.digest && !b.missingFor(0) {
 			continue
 		}
 		b.setRoute(&t, sender)
 	}
+}
+
+// addOutbox adds an outbox without a route. The caller holds mu.
+func (s *Service) addOutbox(name string) *outbox {
+	b := newOutbox(origin{prefix: s.o.Names.Prefix, url: s.o.URL}, s.timing, s.metrics, s.mended)
+	b.output = outputSource{read: s.o.Output, deletions: s.o.Deletions, log: s.o.Log}
+	s.outbox[name] = b
+	s.metrics.addTarget(name)
+	return b
 }

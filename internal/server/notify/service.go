@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -15,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/blocking"
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -50,6 +50,7 @@ type Service struct {
 	client    atomic.Pointer[kgo.Client]
 	writer    *kafka.Writer // set before client
 	reloading sync.Mutex
+	reads     blocking.Guard
 	// writeDenied says that Kafka's ACLs forbid writing to the topic of notices. A Monitor sets it.
 	writeDenied atomic.Bool
 
@@ -109,8 +110,11 @@ func (s *Service) Names() []string {
 func (s *Service) Targets() (all []Info) {
 	settings := s.current()
 	for _, name := range settings.Names() {
-		t := settings.Targets[name]
-		all = append(all, Info{Name: name, Kind: t.Kind, Host: t.URL.Host})
+		info := Info{Name: name, Kind: settings.broken[name].kind}
+		if t, works := settings.Targets[name]; works {
+			info.Kind, info.Host = t.Kind, t.URL.Host
+		}
+		all = append(all, info)
 	}
 	return all
 }
@@ -127,6 +131,9 @@ func (s *Service) report() *run.DeliveryReport {
 	r.FileError = errorText(s.fileError)
 	for name := range s.settings.Targets {
 		r.Targets[name] = errorText(s.outbox[name].lastError())
+	}
+	for name, t := range s.settings.broken {
+		r.Targets[name] = errorText(t.err)
 	}
 	return r
 }
@@ -163,6 +170,9 @@ func (s *Service) Test(ctx context.Context, name string) error {
 // AuditedTest is like Test, and calls audit once the target is known. If that fails, nothing is sent.
 func (s *Service) AuditedTest(ctx context.Context, name string, audit func() error) error {
 	s.reload(ctx)
+	if t, broken := s.current().broken[name]; broken {
+		return t.err
+	}
 	b := s.outboxOf(name)
 	if b == nil || b.missingFor(0) {
 		return &NoTargetError{Name: name, File: filepath.Base(s.File()), Known: s.Names()}
@@ -194,12 +204,11 @@ func (s *Service) AuditedTest(ctx context.Context, name string, audit func() err
 
 // Run delivers notices until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
-	for s.o.Settings.optional && !exists(s.File()) {
+	for s.reload(ctx); s.waitsForFile(); s.reload(ctx) {
 		if !clock.Tick(ctx, reloadInterval) {
 			return nil
 		}
 	}
-	s.reload(ctx)
 	d := &consumer{Service: s, partitions: map[int32]*partition{}, completed: map[string]bool{}}
 	cl, err := s.o.Kafka.Client(
 		kgo.ConsumerGroup(s.o.Names.NoticesGroup()), kgo.ConsumeTopics(s.o.Names.Notices()),
@@ -233,9 +242,13 @@ func (s *Service) Run(ctx context.Context) error {
 	return d.consume(ctx)
 }
 
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
+// waitsForFile reports whether the service must stay out of the group, in which it would take the notices
+// that another server can deliver. An optional file with an error lets it join, so that its report names the error.
+func (s *Service) waitsForFile() bool {
+	if !s.current().unread {
+		return false
+	}
+	return !s.o.Settings.optional || s.FileError() == nil
 }
 
 var errNoTarget error = &sendError{message: "no server has a target with this name; add it to the targets file"}

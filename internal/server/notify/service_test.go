@@ -317,6 +317,33 @@ func TestReloadRedirectsWaitingNotices(t *testing.T) {
 	running.Wait()
 }
 
+func TestATargetWithoutItsSecretStopsNoOther(t *testing.T) {
+	receiver := newReceiver(t, status(200))
+	path := writeSettings(t, map[string]string{
+		"targets.yaml": "{allow: [127.0.0.1], targets: {chat: {kind: slack, url_file: url}, other: {kind: slack, url: '" + receiver.URL + "'}}}",
+	})
+	settings, err := InFile(path).Read(t.Context())
+	require.ErrorContains(t, err, `target "chat": url_file`)
+	p := fastTiming()
+	p.initialBackoff = time.Hour
+	s, settled := newService(Options{Settings: *settings}, p), make(chan error, 1)
+	require.NoError(t, s.Test(t.Context(), "other"))
+	require.ErrorContains(t, s.Test(t.Context(), "chat"), "url_file")
+
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+	chat := s.outboxOf("chat")
+	running.Go(func() { chat.run(ctx) })
+	chat.put(newItem("n1", settled))
+	require.Eventually(t, func() bool { return chat.lastError() != nil }, time.Minute, time.Millisecond)
+	require.NoError(t, os.WriteFile(filepath.Join(filepath.Dir(path), "url"), []byte(receiver.URL), 0o600))
+	s.reload(t.Context())
+	require.NoError(t, next(t, settled), "the notice has waited for its target")
+	require.NoError(t, s.FileError())
+}
+
 // TestProgramsHearOfHostsOnlyOnRequest protects receivers that know only the occasions of their jobs.
 func TestProgramsHearOfHostsOnlyOnRequest(t *testing.T) {
 	r := newReceiver(t, status(200))

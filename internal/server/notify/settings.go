@@ -2,6 +2,7 @@ package notify
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -83,6 +84,16 @@ type Settings struct {
 	// path is the file. fixed says that it cannot be read again, as with a pipe, and optional that it need not exist.
 	path            string
 	fixed, optional bool
+	// unread says that the file has not been read yet. given is its path as the user has written it, for errors.
+	unread bool
+	given  string
+	// broken has the targets that the file defines wrongly, or whose own files cannot be read. Their notices wait.
+	broken map[string]brokenTarget
+}
+
+type brokenTarget struct {
+	kind Kind
+	err  error
 }
 
 // file is the format of the settings.
@@ -142,6 +153,23 @@ const maxTargets = 100
 // name the file and the mistake. They quote no value, since an address or a key
 // may have been written in the wrong place.
 func Load(path string) (Settings, error) {
+	s, err := loadUsable(path)
+	if err := cmp.Or(s.firstBroken(), err); err != nil {
+		return Settings{}, err
+	}
+	return s, nil
+}
+
+// firstBroken returns the error of the first broken target, or nil.
+func (s *Settings) firstBroken() error {
+	if len(s.broken) == 0 {
+		return nil
+	}
+	return s.broken[slices.Min(slices.Collect(maps.Keys(s.broken)))].err
+}
+
+// loadUsable is like Load, but a target with an error only becomes broken. One missing secret must not stop the other targets.
+func loadUsable(path string) (Settings, error) {
 	text, err := readFile(path, maxFile)
 	if err != nil {
 		return Settings{}, fmt.Errorf("reading the notice targets: %w", err)
@@ -154,7 +182,7 @@ func Load(path string) (Settings, error) {
 	if len(f.Targets) > maxTargets {
 		return Settings{}, fmt.Errorf("%s defines %d notice targets, but the limit is %d", path, len(f.Targets), maxTargets)
 	}
-	s := Settings{Targets: map[string]Target{}, path: absolute(path), fixed: isPipe(path)}
+	s := Settings{Targets: map[string]Target{}, broken: map[string]brokenTarget{}, path: absolute(path), fixed: isPipe(path)}
 	for _, name := range slices.Sorted(maps.Keys(f.Targets)) {
 		if len(name) > job.MaxTarget || strings.Trim(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-") != "" {
 			return Settings{}, fmt.Errorf("%s: target number %d: the name can only contain letters, digits and . _ -, at most %d characters",
@@ -165,7 +193,8 @@ func Load(path string) (Settings, error) {
 		digest, fixed := digestOf(f.Targets[name], &f, filepath.Dir(path))
 		t, err := parseTarget(name, f.Targets[name], filepath.Dir(path))
 		if err != nil {
-			return Settings{}, fmt.Errorf("%s: target %q: %w", path, name, err)
+			s.broken[name] = brokenTarget{t.Kind, fmt.Errorf("%s: target %q: %w", path, name, err)}
+			continue
 		}
 		t.digest, s.fixed = digest, s.fixed || fixed
 		t.NotifyHosts = f.Targets[name].NotifyHosts
@@ -177,7 +206,7 @@ func Load(path string) (Settings, error) {
 	if f.Hosts != nil {
 		s.Hosts = append([]string{}, *f.Hosts...)
 	}
-	if i := slices.IndexFunc(s.Hosts, func(name string) bool { return s.Targets[name].Name == "" }); i >= 0 {
+	if i := slices.IndexFunc(s.Hosts, func(name string) bool { return !slices.Contains(s.Names(), name) }); i >= 0 {
 		return Settings{}, fmt.Errorf("%s: notify_hosts: entry %d is not the name of a target", path, i+1)
 	}
 	if s.Allowed, err = egress.ParseList(f.Allow); err != nil {
@@ -191,10 +220,12 @@ func Load(path string) (Settings, error) {
 
 // Names returns the names of the targets, sorted. It is never nil, though s may be.
 func (s *Settings) Names() []string {
-	if s == nil || len(s.Targets) == 0 {
+	if s == nil || len(s.Targets)+len(s.broken) == 0 {
 		return []string{}
 	}
-	return slices.Sorted(maps.Keys(s.Targets))
+	names := slices.AppendSeq(slices.Collect(maps.Keys(s.Targets)), maps.Keys(s.broken))
+	slices.Sort(names)
+	return names
 }
 
 func parseTarget(name string, f fileTarget, folder string) (Target, error) {

@@ -2,8 +2,13 @@ package readiness
 
 import "time"
 
-// HistoryBehind: the server's history does not match the contents of Kafka.
-const HistoryBehind Code = "history_behind"
+// The codes of servers.
+const (
+	// HistoryBehind: the server's history does not match the contents of Kafka.
+	HistoryBehind Code = "history_behind"
+	// NotServing: the server cannot listen on its address, or has no certificate.
+	NotServing Code = "not_serving"
+)
 
 // Server contains the facts about a server.
 type Server struct {
@@ -14,12 +19,16 @@ type Server struct {
 	// empty.
 	Complete  bool
 	LastError string
+	// NotServing says why no request can arrive, or is empty.
+	NotServing string
 }
 
 // Reasons returns why the server is not ready.
 func (s Server) Reasons(time.Time) []Reason {
 	role := Role{Name: s.Name}
 	switch {
+	case s.NotServing != "":
+		return []Reason{role.reason(NotServing, s.StartedAt, "%s", s.NotServing)}
 	case s.LastError != "":
 		return []Reason{role.reason(HistoryBehind, s.StartedAt, "the run history is not being updated: %s", s.LastError)}
 	case !s.Complete:

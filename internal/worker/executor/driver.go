@@ -4,18 +4,19 @@ import (
 	"context"
 	"crypto/x509"
 	"errors"
-	"io"
 
 	"github.com/belfry-cron/belfry/internal/core/egress"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/telemetry/metric"
-	"github.com/belfry-cron/belfry/internal/worker/image"
 )
 
 // Driver is what the rest of the program needs of an executor's package. Packages cli and app get
 // drivers from main so that the scheduler's program does not link their libraries.
 type Driver struct {
 	Open Opener
+	// Plan is set for an executor that depends on a service. A worker's process then calls Open in the background,
+	// until it succeeds. Plan does no I/O, and returns nil if the host is not set up to offer the executor.
+	Plan func(Host) (*Plan, error)
 	// PerWorker says that each worker of a process opens an executor of its own.
 	PerWorker bool
 	// Metrics describes the executor's metrics, for the catalogue. It may be nil.
@@ -33,11 +34,11 @@ type Driver struct {
 // Drivers holds the drivers of a program.
 type Drivers map[job.Kind]Driver
 
-// Open opens the executors that a worker has for itself, or those that workers share.
+// Open opens the executors that a worker has for itself, or those that workers share. It leaves out those with a Plan.
 func (all Drivers) Open(ctx context.Context, perWorker bool, h Host) (Table, error) {
 	opened := Table{}
 	for kind, d := range all {
-		if d.PerWorker != perWorker {
+		if d.PerWorker != perWorker || d.Plan != nil {
 			continue
 		}
 		e, err := d.Open(ctx, h)
@@ -54,9 +55,7 @@ func (all Drivers) Open(ctx context.Context, perWorker bool, h Host) (Table, err
 // Close closes the executors that are an io.Closer.
 func (t Table) Close() (err error) {
 	for _, e := range t {
-		if closer, ok := e.(io.Closer); ok {
-			err = errors.Join(err, closer.Close())
-		}
+		err = errors.Join(err, closeExecutor(e))
 	}
 	return err
 }
@@ -68,10 +67,12 @@ type Settings struct {
 	MicroVM   *MicroVMSettings
 	Container ContainerSettings
 	// CallRoots returns the certificates that HTTP calls trust, which include those in the file CallCA. Nil means the system's.
-	CallRoots  func() *x509.CertPool
-	CallCA     string
-	CallProxy  egress.Proxy
-	Kubernetes KubernetesSettings
+	CallRoots func() *x509.CertPool
+	// CallRootsRead reports whether that file has been read. It may be nil.
+	CallRootsRead func() bool
+	CallCA        string
+	CallProxy     egress.Proxy
+	Kubernetes    KubernetesSettings
 }
 
 // ExecSettings are the fields of exec.Options that a worker's flags set.
@@ -83,7 +84,9 @@ type ExecSettings struct {
 // MicroVMSettings are the fields of microvm.Options that a worker's flags set.
 type MicroVMSettings struct {
 	VMM, Jailer, Kernel, Image string
-	Images                     *image.Cache
+	// ImageDir and ImageLimit are the arguments of image.Open.
+	ImageDir   string
+	ImageLimit int64
 }
 
 // DeathReporter is an executor whose keeper can tell the schedulers that the worker has died.

@@ -2,6 +2,7 @@ package executor
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"time"
@@ -40,6 +41,8 @@ type Host struct {
 	Name string
 	// Installation is eight hexadecimal digits that all processes of an installation share.
 	Installation string
+	// Instance differs between all processes, also those of the same name. If it is empty, executors choose one.
+	Instance string
 	// DataDir is the absolute data folder of belfry up. It tells copies of an installation apart.
 	DataDir string
 	// Keeper is the command line that makes this program a keeper of commands.
@@ -88,4 +91,28 @@ func (a *Attempt) ApplyExitCodes(o *run.Outcome) {
 	case slices.Contains(a.ExitCodes.NoRetry, o.ExitCode):
 		o.Permanent = true
 	}
+}
+
+// ErrStartTimedOut ends the context of StartContext.
+var ErrStartTimedOut = errors.New("the job's timeout passed before the command could start")
+
+// StartContext returns the context for looking up what an attempt needs, such as its secrets and its
+// program. timeout is the job's, or 0.
+func StartContext(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	if timeout == 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeoutCause(ctx, timeout, ErrStartTimedOut)
+}
+
+// NotPrepared returns the outcome of an attempt whose look-ups have failed with err. ctx is that of the attempt.
+func NotPrepared(ctx context.Context, err error) run.Outcome {
+	if ctx.Err() != nil {
+		return Cancelled(ctx)
+	}
+	o := CannotStart(err)
+	if errors.Is(err, ErrStartTimedOut) {
+		o.State = run.StateTimedOut
+	}
+	return o
 }

@@ -73,6 +73,10 @@
 // The worker makes the pipes and passes the command's ends on. So no output goes through
 // the keeper. While starts wait for their turn, answers are held back for up to holdMost.
 //
+// # Programs on network shares
+//
+// A keeper and a worker only start programs on local disks themselves. A Launcher stands in for the others.
+//
 // # Bounds
 //
 // A frame holds at most maxFrame bytes; the kernel would not execute a longer command. A

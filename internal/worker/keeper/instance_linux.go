@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -62,7 +63,7 @@ var errGone = errors.New("the keeper is gone")
 // start asks the keeper to start p, and waits for its answer. If the keeper dies before
 // it answers, p counts as started and lost.
 func (l *instance) start(p *Process, s Spec) error {
-	frame, files := s.encode(p.id, l.mark)
+	frame, files := s.encode(p.id, []string{treeEntry(l.mark, p.id)})
 	l.pending <- struct{}{}
 	defer func() { <-l.pending }()
 	answer := make(chan error, 1)
@@ -87,12 +88,12 @@ func sendError(err error) error {
 	}
 }
 
-// encode returns the frame that asks for s, and the descriptors to send with it.
-func (s *Spec) encode(id uint64, mark string) (frame []byte, files []int) {
+// encode returns the frame that asks for s with more variables, and the descriptors to send with it.
+func (s *Spec) encode(id uint64, moreEnv []string) (frame []byte, files []int) {
 	m := startMessage{
 		id: id, file: s.File, dir: s.Dir, args: s.Args, credential: s.Credential, inCgroup: s.Cgroup != nil,
 		groups: len(s.Groups), sealed: s.Sealed,
-		env: append(append([]string(nil), s.Env...), treeEntry(mark, id)),
+		env: slices.Concat(s.Env, moreEnv),
 	}
 	for _, f := range s.Files {
 		files = append(files, int(f.Fd()))

@@ -80,11 +80,7 @@ func (k *keeper) serve() error {
 			if err != nil {
 				return err
 			}
-			n := 3 + m.groups
-			if m.inCgroup {
-				n++
-			}
-			files, err := k.line.take(n)
+			files, err := k.line.take(m.fileCount())
 			if err != nil {
 				return err
 			}

@@ -16,6 +16,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// exitNotStarted is the exit code of a launcher that has not become its command, as that of a shell.
+const exitNotStarted = 127
+
 // workerFile is the descriptor of the worker's socket.
 const workerFile = 3
 
@@ -32,6 +35,7 @@ const (
 
 // Main runs a keeper until its worker is gone and no process is left below it. It
 // returns the exit code. The only argument is the keeper's mark, which Client appends.
+// Main also runs a Launcher.
 func Main(args []string, stderr io.Writer, onDeath DeathHandler) int {
 	if len(args) != 1 {
 		_, _ = fmt.Fprintln(stderr, "belfry: the keeper is an internal process that workers start. Do not run it by hand")
@@ -41,6 +45,12 @@ func Main(args []string, stderr io.Writer, onDeath DeathHandler) int {
 	// become children of the first thread, commands children of the thread that starts
 	// them: that tells them apart.
 	runtime.LockOSThread()
+	if args[0] == launcherWord {
+		if err := launchCommand(); err != nil {
+			_, _ = fmt.Fprintln(stderr, "belfry: starting the command:", err)
+		}
+		return exitNotStarted
+	}
 	ended := make(chan error)
 	go func(first bool) { ended <- keep(args[0], first, onDeath) }(unix.Gettid() == unix.Getpid())
 	if err := <-ended; err != nil {

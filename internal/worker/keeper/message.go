@@ -78,6 +78,14 @@ type endedMessage struct {
 	end End
 }
 
+// fileCount returns how many descriptors come with the message.
+func (m startMessage) fileCount() int {
+	if m.inCgroup {
+		return 4 + m.groups
+	}
+	return 3 + m.groups
+}
+
 func (m startMessage) encode() []byte {
 	w := writer{}
 	w.kind(kindStart)

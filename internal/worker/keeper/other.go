@@ -45,3 +45,21 @@ func Confine(_ []*os.File, _ bool, start func() error) error { return start() }
 
 // Seal does nothing: commands inherit the descriptors that the worker inherited.
 func Seal() error { return nil }
+
+// Launcher exists only on Linux.
+type Launcher struct{ Spec Spec }
+
+// NewLauncher returns an error.
+func NewLauncher([]string, Spec) (*Launcher, error) { return nil, errors.ErrUnsupported }
+
+// Send does nothing.
+func (*Launcher) Send() {}
+
+// Waiting returns false.
+func (*Launcher) Waiting() bool { return false }
+
+// Err returns nil.
+func (*Launcher) Err() error { return nil }
+
+// Close does nothing.
+func (*Launcher) Close() {}

@@ -20,8 +20,11 @@ const (
 	ownReserve = 1 << 20
 	// entryCost is what an entry counts for besides its text.
 	entryCost = 256
-	// linger is how long lines gather, so that a burst of runs costs few writes.
+	// linger is how long lines of output gather, so that a burst of runs costs few writes. The process's
+	// own lines are written at once, because they may be its last before a crash.
 	linger = 20 * time.Millisecond
+	// stalledAfter is how long one write may take before Problem reports it.
+	stalledAfter = 5 * time.Second
 	// maxRecord bounds a formatted line of output, with its newline. Docker splits longer ones,
 	// and a collector that does not join them again gets broken JSON.
 	maxRecord = 16 << 10
@@ -37,24 +40,27 @@ type entry struct {
 
 // Log is a queue in front of a writer. It is safe for concurrent use.
 type Log struct {
-	out    *bufio.Writer
-	format slog.Handler // writes to record
+	reader *watchedWriter
+	out    *bufio.Writer // writes to reader
+	format slog.Handler  // writes to record
 	record bytes.Buffer
 	wake   chan struct{}
-	done   chan struct{}
 
 	mu      sync.Mutex
 	entries []entry
 	queued  int // includes the entries that are being written
 	dropped int // lines since the last warning
-	closed  bool
+	// urgent says that entries has a line of the process, and flushes has the callers of Flush.
+	urgent  bool
+	flushes []chan struct{}
 }
 
-// New returns a log that writes to out, in the format of the handler that newFormat returns. The caller must close it.
+// New returns a log that writes to out, in the format of the handler that newFormat returns. It lasts as long as the process.
 func New(out io.Writer, newFormat func(io.Writer) slog.Handler) *Log {
-	l := &Log{out: bufio.NewWriterSize(out, 64<<10), wake: make(chan struct{}, 1), done: make(chan struct{})}
+	l := &Log{reader: &watchedWriter{w: out}, wake: make(chan struct{}, 1)}
+	l.out = bufio.NewWriterSize(l.reader, 64<<10)
 	l.format = newFormat(&l.record)
-	go l.drain(out)
+	go l.drain()
 	return l
 }
 
@@ -69,55 +75,83 @@ func (l *Log) add(e entry, limit int) (dropped int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	size := len(e.text) + entryCost
-	if l.closed || l.queued+size > limit {
+	if l.queued+size > limit {
 		dropped = max(1, bytes.Count(e.text, []byte("\n")))
 		l.dropped += dropped
 		return dropped
 	}
 	l.queued += size
 	l.entries = append(l.entries, e)
+	l.urgent = l.urgent || e.attrs == nil
+	l.wakeUp()
+	return 0
+}
+
+func (l *Log) wakeUp() {
 	select {
 	case l.wake <- struct{}{}:
 	default:
 	}
-	return 0
 }
 
-// Close writes what is queued, unless ctx ends first.
-func (l *Log) Close(ctx context.Context) {
+// Flush waits until what is queued has been written, unless ctx ends first.
+func (l *Log) Flush(ctx context.Context) {
+	written := make(chan struct{})
 	l.mu.Lock()
-	l.closed = true
-	close(l.wake)
+	l.flushes, l.urgent = append(l.flushes, written), true
 	l.mu.Unlock()
+	l.wakeUp()
 	select {
-	case <-l.done:
+	case <-written:
 	case <-ctx.Done():
 	}
 }
 
-func (l *Log) drain(out io.Writer) {
-	defer close(l.done)
+// Problem returns why lines do not reach the reader at present, or nil.
+func (l *Log) Problem() error { return l.reader.problem() }
+
+// drain writes the entries as they arrive. It is the only goroutine that waits for the reader.
+func (l *Log) drain() {
 	for range l.wake {
-		<-time.After(linger)
-		for _, e := range l.takeEntries() {
+		if !l.isUrgent() {
+			<-time.After(linger)
+		}
+		entries, flushes := l.takeEntries()
+		for _, e := range entries {
 			l.write(e)
 			l.release(e)
 		}
-		if dropped := l.takeDropped(); dropped > 0 {
-			slog.New(l.format).Warn("lines were dropped, because this log was read too slowly", "lines", dropped)
-			_, _ = l.record.WriteTo(l.out) // Flush reports the error
-		}
-		if err := l.out.Flush(); err != nil {
-			l.out.Reset(out) // a full disk may have room again
+		_ = l.out.Flush() // reader takes all errors
+		l.warnOfDropped()
+		for _, written := range flushes {
+			close(written)
 		}
 	}
 }
 
-func (l *Log) takeEntries() (entries []entry) {
+// warnOfDropped says how many lines are missing, once the reader takes lines again.
+func (l *Log) warnOfDropped() {
+	if l.reader.problem() != nil {
+		return
+	}
+	if dropped := l.takeDropped() + l.reader.takeLost(); dropped > 0 {
+		slog.New(l.format).Warn("lines were dropped, because this log was read too slowly or not at all", "lines", dropped)
+		_, _ = l.record.WriteTo(l.reader)
+	}
+}
+
+func (l *Log) isUrgent() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	entries, l.entries = l.entries, nil
-	return entries
+	return l.urgent
+}
+
+func (l *Log) takeEntries() (entries []entry, flushes []chan struct{}) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	entries, flushes = l.entries, l.flushes
+	l.entries, l.flushes, l.urgent = nil, nil, false
+	return entries, flushes
 }
 
 func (l *Log) takeDropped() (dropped int) {
@@ -133,7 +167,7 @@ func (l *Log) release(e entry) {
 	l.queued -= len(e.text) + entryCost
 }
 
-// write formats e. Flush reports the errors.
+// write formats e.
 func (l *Log) write(e entry) {
 	if e.attrs == nil {
 		_, _ = l.out.Write(e.text)

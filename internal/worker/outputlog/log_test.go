@@ -38,7 +38,7 @@ func TestLinesAreWholeAndStayText(t *testing.T) {
 	a.Output("stderr", []byte("\x1b[31m{\"job\":\"b\"}\r\n"))
 	a.Output("stdout", []byte("line\n"+long+"über"))
 	a.Flush()
-	l.Close(t.Context())
+	l.Flush(t.Context())
 	require.Equal(t, []record{
 		{"a", "stderr", `{"job":"b"}`, 0},
 		{"a", "stdout", "one line", 0},
@@ -61,7 +61,7 @@ func TestStalledReaderCostsOnlyCountedLines(t *testing.T) {
 	require.Positive(t, dropped)
 
 	go func() {
-		l.Close(t.Context())
+		l.Flush(t.Context())
 		_ = writer.Close()
 	}()
 	log, err := io.ReadAll(reader)
@@ -82,7 +82,7 @@ func TestAFormattedLineFitsDockersLimit(t *testing.T) {
 		l := New(&out, asJSON)
 		long := strings.Repeat(unit, 40_000)
 		l.Attempt([]slog.Attr{slog.String("job", "a")}, nil).Output("stdout", []byte(long+"\n"))
-		l.Close(t.Context())
+		l.Flush(t.Context())
 		for line := range bytes.Lines(out.Bytes()) {
 			require.LessOrEqual(t, len(line), 16<<10, unit)
 		}

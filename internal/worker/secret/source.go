@@ -1,6 +1,7 @@
 package secret
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +14,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/blocking"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/worker/executor/localfs"
 )
 
 const (
@@ -21,6 +24,8 @@ const (
 	maxValue = 64 << 10
 	// helperWithin is how long the helper command may take for one secret.
 	helperWithin = 10 * time.Second
+	// findWithin limits the whole look-up, in case the folder or the helper is on a share that hangs.
+	findWithin = helperWithin + 5*time.Second
 )
 
 // Source is where a worker finds secrets. The zero value finds none. A secret is
@@ -37,6 +42,9 @@ type Source struct {
 	// argument and writes the value to its standard output. If it exits with
 	// another code than 0, there is no such secret.
 	Helper []string
+
+	// Guard remembers the secrets whose look-ups hang. It may be nil if few are looked up.
+	Guard *blocking.Guard
 }
 
 // Prefix is how the names of the variables begin that contain secrets.
@@ -61,6 +69,11 @@ func (s *Source) Resolve(ctx context.Context, names map[string]string) (map[stri
 
 // find returns the value of a secret without the line break at its end.
 func (s *Source) find(ctx context.Context, name string) (string, error) {
+	guard := cmp.Or(s.Guard, new(blocking.Guard))
+	return blocking.Call(ctx, guard, name, findWithin, func() (string, error) { return s.search(ctx, name) })
+}
+
+func (s *Source) search(ctx context.Context, name string) (string, error) {
 	if s.Folder != "" {
 		value, err := s.read(name)
 		if !errors.Is(err, fs.ErrNotExist) {
@@ -103,6 +116,10 @@ func (s *Source) runHelper(ctx context.Context, name string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, helperWithin)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, s.Helper[0], append(slices.Clone(s.Helper[1:]), name)...)
+	if cmd.Err == nil && !localfs.CanStart(cmd.Path, "") { // then the shell hangs with the share, and not this process
+		cmd.Args = slices.Concat([]string{"sh", "-c", `exec "$@"`, "sh", cmd.Path}, cmd.Args[1:])
+		cmd.Path = "/bin/sh"
+	}
 	cmd.WaitDelay = time.Second
 	out, err := cmd.StdoutPipe()
 	if err == nil {

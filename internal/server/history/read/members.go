@@ -18,7 +18,7 @@ func (d *Reader) Members(ctx context.Context, f admin.MemberFilter) (roster memb
 		for i := range roster.Members { // heartbeats of earlier releases list the runs of all jobs
 			roster.Members[i].Held, roster.Members[i].Started = nil, nil
 			roster.Members[i].JobFiles = roster.Members[i].JobFiles.Concealed()
-			roster.Members[i].Expiring = nil
+			roster.Members[i].Expiring, roster.Members[i].Down = nil, nil
 		}
 	}
 	if f.Runs {

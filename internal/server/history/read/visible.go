@@ -162,7 +162,7 @@ func (d *Reader) VisibleChange(ctx context.Context, c *model.Change) (*model.Cha
 		case c.Kind == model.KindMember:
 			b, concealed := *c.Heartbeat, *c
 			b.JobFiles, concealed.Heartbeat = b.JobFiles.Concealed(), &b
-			b.Expiring = nil
+			b.Expiring, b.Down = nil, nil
 			c, visible = &concealed, true
 		case c.Dead != nil:
 			visible = q.letterVisible(c.Dead)

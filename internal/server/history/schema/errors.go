@@ -34,6 +34,9 @@ func IsFull(err error) bool {
 	return isCode(err, sqlite3.SQLITE_FULL) || errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT)
 }
 
+// IsBusy reports whether another connection has locked the file.
+func IsBusy(err error) bool { return isCode(err, sqlite3.SQLITE_BUSY) }
+
 func isCode(err error, codes ...int) bool {
 	e, ok := errors.AsType[*sqlite.Error](err)
 	return ok && slices.Contains(codes, e.Code()&0xff) // ignores the extended part of the code

@@ -122,7 +122,9 @@ func (e engine) sweep(ctx context.Context, label, value string, spare func(*cont
 }
 
 // CleanupArgument implements executor.External.
-func (e *Executor) CleanupArgument() []byte { return []byte(e.instance + " " + e.engine.socket) }
+func (e *Executor) CleanupArgument() []byte { return cleanupArgument(e.instance, e.engine.socket) }
+
+func cleanupArgument(instance, socket string) []byte { return []byte(instance + " " + socket) }
 
 // Cleanup is the executor.Cleanup of containers. It leaves those of the worker's successor alone.
 func Cleanup(ctx context.Context, argument []byte) error {

@@ -16,6 +16,7 @@ import (
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/client"
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sys/unix"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
@@ -63,6 +64,15 @@ type Executor struct {
 	dirs  map[dirKey]string
 }
 
+// Plan is the Plan of the executor.Driver.
+func Plan(h executor.Host) (*executor.Plan, error) {
+	socket := h.Settings.Container.Socket
+	if socket == "" {
+		return nil, nil
+	}
+	return &executor.Plan{Capabilities: new(Executor).Capabilities(), CleanupArgument: cleanupArgument(h.Instance, socket), Setting: []string{socket}}, nil
+}
+
 // Open is the executor.Opener of containers. Without a socket it offers none.
 func Open(ctx context.Context, h executor.Host) (executor.Executor, error) {
 	if h.Settings.Container.Socket == "" {
@@ -93,15 +103,10 @@ func New(ctx context.Context, o Options, h executor.Host) (*Executor, error) {
 		return nil, err
 	}
 	e := &Executor{
-		o: o, host: h, instance: rand.Text(), engine: engine, metrics: newMetrics(h.Registry),
+		o: o, host: h, instance: cmp.Or(h.Instance, rand.Text()), engine: engine, metrics: newMetrics(h.Registry),
 		pullSlots: make(chan struct{}, maxPulls), pulls: map[string]*pull{}, dirs: map[dirKey]string{},
 	}
-	ctx, cancel := context.WithTimeout(ctx, callLimit)
-	defer cancel()
-	if _, err := engine.Ping(ctx, client.PingOptions{NegotiateAPIVersion: true}); err != nil {
-		return nil, errors.Join(engine.explain("--container-socket", err), engine.Close())
-	}
-	if err := e.sweep(ctx, labelWorker, h.Name); err != nil {
+	if err := e.connect(ctx); err != nil {
 		return nil, errors.Join(err, engine.Close())
 	}
 	h.Log.Info("connected to the container engine", "socket", o.Socket, "api", engine.ClientVersion())
@@ -112,6 +117,26 @@ func New(ctx context.Context, o Options, h executor.Host) (*Executor, error) {
 	e.stop = func() { stop(); goroutines.Wait() }
 	e.inBackground(e.keepSweeping)
 	return e, nil
+}
+
+// connect makes the first requests. A socket that is missing or forbidden may be a mistake in the settings.
+func (e *Executor) connect(ctx context.Context) error {
+	pinging, stopPing := context.WithTimeout(ctx, removeLimit)
+	defer stopPing()
+	_, err := e.engine.Ping(pinging, client.PingOptions{NegotiateAPIVersion: true})
+	if err != nil {
+		err = e.engine.explain("--container-socket", err)
+		if unix.Access(e.o.Socket, unix.W_OK) != nil {
+			return err
+		}
+		return executor.NoAnswer(err)
+	}
+	sweeping, stopSweep := context.WithTimeout(ctx, callLimit)
+	defer stopSweep()
+	if err := e.sweep(sweeping, labelWorker, e.host.Name); err != nil {
+		return executor.NoAnswer(err)
+	}
+	return nil
 }
 
 // Capabilities implements executor.Executor. The keeper ends containers through Cleanup.

@@ -19,5 +19,5 @@
 // name starts.
 //
 // The package must never import Kafka, the worker, or anything of Belfry
-// but executor, job, keeper and run: it knows commands, not where they come from.
+// but blocking, executor, job, keeper and run: it knows commands, not where they come from.
 package exec

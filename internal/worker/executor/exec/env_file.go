@@ -20,8 +20,6 @@ import (
 // envFileWait bounds the reading of a file, which may be a pipe or on a mount that hangs.
 const envFileWait = 10 * time.Second
 
-var errEnvFileCancelled = errors.New("the attempt was cancelled meanwhile")
-
 // withEnvFiles returns the entries of base with the variables of the files of c. Errors quote no content.
 func withEnvFiles(ctx context.Context, base []string, c *executor.Attempt, who account, out executor.Output) ([]string, error) {
 	paths := c.EnvFilePaths()
@@ -95,7 +93,7 @@ func readAs(ctx context.Context, who account, program string, args ...string) ([
 	case err == nil:
 		return data, nil
 	case ctx.Err() != nil:
-		return nil, errEnvFileCancelled
+		return nil, context.Cause(ctx)
 	case limited.Err() != nil:
 		return nil, fmt.Errorf("reading it took more than %s", envFileWait)
 	case !exited || len(exit.Stderr) == 0:

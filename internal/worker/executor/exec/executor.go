@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/belfry-cron/belfry/internal/blocking"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
@@ -110,6 +111,8 @@ type Executor struct {
 	accounts accounts
 	// outputPrefix begins the paths of the folders for output files.
 	outputPrefix string
+	// paths limits the waits for the file systems that commands use.
+	paths blocking.Guard
 }
 
 // New returns an executor, after it has killed whatever one of the same name
@@ -118,7 +121,7 @@ type Executor struct {
 func New(options Options) *Executor {
 	e := &Executor{options: options.withDefaults(), outputPrefix: newOutputPrefix()}
 	e.host = e.openHost()
-	sweepOutputFolders()
+	_ = blocking.Run(context.Background(), &e.paths, e.outputPrefix, sweepWait, sweepOutputFolders) // the next executor tries again
 	if e.options.Cgroup {
 		var err error
 		if e.cgroups, err = openCgroups(e.options.Name, e.host); err != nil {
@@ -225,51 +228,33 @@ func (e *Executor) Run(ctx context.Context, c executor.Attempt, out executor.Out
 	if c.Kind() != job.KindExec {
 		return executor.NotStarted(fmt.Errorf("this worker runs commands as processes of its host, and the job asks for isolation %s", c.Kind()))
 	}
-	who, err := e.accountOf(&c)
+	prepared, err := e.prepare(ctx, &c, out)
 	if err != nil {
-		return executor.CannotStart(err)
+		return executor.NotPrepared(ctx, err)
 	}
-	if who.groupsErr != nil {
-		e.options.Log.Warn("group lookup failed, so a command runs with only the groups of /etc/group", "job", c.Identity.Job, "user", who.name, "error", who.groupsErr)
-		out(executor.Stderr, fmt.Appendf(nil, "belfry: user %s has only the groups of /etc/group: %v\n", who.name, who.groupsErr))
-	}
-	var folder *outputFolder
-	if len(c.Outputs) > 0 {
-		if folder, err = newOutputFolder(e.outputPrefix, who.credential); err != nil {
-			return executor.CannotStart(fmt.Errorf("creating $BELFRY_OUTPUT in the worker's TMPDIR: %w", err))
-		}
-		defer func() {
-			if err := folder.remove(); err != nil {
-				e.options.Log.Warn("cannot remove a run's temporary outputs folder", "error", err)
-			}
-		}()
-		c.OutputFile = folder.path()
-	}
-	p, err := e.start(ctx, c, who, out)
-	if errors.Is(err, errEnvFileCancelled) {
-		return executor.Cancelled(ctx)
-	}
+	folder := prepared.folder
+	defer e.removeFolder(folder)
+	p, err := e.start(ctx, &c, prepared, out)
 	if err != nil {
 		return executor.CannotStart(err)
 	}
 	o := p.settle(p.attend(ctx, c.Timeout, c.TimeLeft))
+	if err := p.launchError(&o, out); err != nil {
+		return executor.CannotStart(lookup.Explain(prepared.spec.File, c.User, err))
+	}
 	if e.interrupted(&o) {
 		o.State, o.Reason, o.ExitCode = run.StateLost, run.ReasonInterrupted, run.NoExitCode
 	}
 	c.ApplyExitCodes(&o)
 	if c.ExpectsOutputs(&o) {
-		file, err := folder.read()
+		file, err := blocking.Call(context.WithoutCancel(ctx), &e.paths, e.outputPrefix, pathWait, folder.read)
 		c.SetOutputs(&o, file, err)
 	}
 	return o
 }
 
 // start starts c. The error is for the user: it becomes the StartFailure.
-func (e *Executor) start(ctx context.Context, c executor.Attempt, who account, out executor.Output) (*process, error) {
-	spec, err := resolve(ctx, &c, who, out)
-	if err != nil {
-		return nil, err
-	}
+func (e *Executor) start(ctx context.Context, c *executor.Attempt, prepared *preparation, out executor.Output) (*process, error) {
 	pipes, err := openPipes(c.Stdin != "")
 	if err != nil {
 		return nil, err
@@ -277,15 +262,16 @@ func (e *Executor) start(ctx context.Context, c executor.Attempt, who account, o
 	if os.Geteuid() == 0 {
 		pipes.share()
 	}
+	spec := prepared.spec
 	spec.Files, spec.Sealed = pipes.child, e.options.Sealed
-	p, err := e.fork(ctx, &c, spec)
+	p, err := e.fork(ctx, c, spec, prepared.onShare)
 	pipes.closeChild()
 	if err != nil {
 		pipes.closeOwn()
 		return nil, err
 	}
 	p.pipes = pipes
-	if e.diskLimit(&c) > 0 {
+	if e.diskLimit(c) > 0 {
 		p.fileSize = &FileSizeWatch{Out: out}
 		out = p.fileSize.Output
 	}
@@ -294,7 +280,7 @@ func (e *Executor) start(ctx context.Context, c executor.Attempt, who account, o
 }
 
 // fork makes the process of c, within its limits.
-func (e *Executor) fork(ctx context.Context, c *executor.Attempt, s keeper.Spec) (*process, error) {
+func (e *Executor) fork(ctx context.Context, c *executor.Attempt, s keeper.Spec, onShare bool) (*process, error) {
 	host, cgroup := e.hostOf(c)
 	limits, err := e.limit(c, cgroup)
 	if err != nil {
@@ -303,6 +289,9 @@ func (e *Executor) fork(ctx context.Context, c *executor.Attempt, s keeper.Spec)
 	}
 	if limits != nil {
 		s.Groups = limits.groups
+	}
+	if onShare && len(e.options.Keeper) > 0 {
+		host = launcherHost{host, e.options.Keeper}
 	}
 	child, err := host.start(ctx, s, cgroup)
 	if err != nil {

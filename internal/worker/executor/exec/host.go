@@ -20,6 +20,8 @@ type startedChild struct {
 	child
 	pid int
 	at  time.Time
+	// launcher is nil unless the process has begun as one.
+	launcher *keeper.Launcher
 }
 
 // child is a command with its tree.
@@ -46,3 +48,25 @@ func (k keeperHost) start(ctx context.Context, s keeper.Spec, cgroup *leaf) (sta
 }
 
 func (k keeperHost) close() error { return k.keeper.Close() }
+
+// launcherHost is a host that starts a command on a network share, by having another host start a keeper.Launcher.
+type launcherHost struct {
+	host
+	argv []string
+}
+
+func (l launcherHost) start(ctx context.Context, s keeper.Spec, cgroup *leaf) (startedChild, error) {
+	s.Cgroup = cgroup.file()
+	launcher, err := keeper.NewLauncher(l.argv, s)
+	if err != nil {
+		return startedChild{}, err
+	}
+	child, err := l.host.start(ctx, launcher.Spec, nil) // the launcher enters the cgroup itself
+	if err != nil {
+		launcher.Close()
+		return startedChild{}, err
+	}
+	launcher.Send()
+	child.launcher = launcher
+	return child, nil
+}

@@ -122,11 +122,12 @@ func (f *outputFolder) remove() error {
 }
 
 // sweepOutputFolders removes the folders of executors that have died, as far as this user may.
-func sweepOutputFolders() {
-	paths, _ := filepath.Glob(filepath.Join(os.TempDir(), outputFolderPrefix+"*"))
+func sweepOutputFolders() error {
+	paths, err := filepath.Glob(filepath.Join(os.TempDir(), outputFolderPrefix+"*"))
 	for _, path := range paths {
 		if dir, err := lockFolder(path, unix.LOCK_EX|unix.LOCK_NB); err == nil {
 			_ = (&outputFolder{dir: dir}).remove()
 		}
 	}
+	return err
 }

@@ -19,6 +19,9 @@ const sampleEvery = time.Second
 // or belongs to another user, is given up then.
 const killWithin = 10 * time.Second
 
+// launcherGrace replaces the grace of a command that is stopped before its program is loaded.
+const launcherGrace = time.Second
+
 // process is one running command.
 type process struct {
 	startedChild
@@ -35,6 +38,8 @@ type process struct {
 	largest int64
 	// deadline is when the keeper kills the command, or zero.
 	deadline time.Time
+	// neverLoaded says that the command was stopped while its launcher waited for a file system.
+	neverLoaded bool
 }
 
 // ending says why a command was stopped. The zero value means that it was not.
@@ -101,6 +106,10 @@ func (p *process) stop() keeper.End {
 	p.sample()
 	p.Terminate()
 	grace := time.NewTimer(p.options.KillGrace)
+	p.neverLoaded = p.launcher != nil && p.launcher.Waiting()
+	if p.neverLoaded {
+		grace.Reset(min(launcherGrace, p.options.KillGrace))
+	}
 	defer grace.Stop()
 	select {
 	case end := <-p.Ended():
@@ -158,6 +167,22 @@ func (p *process) settle(end keeper.End, why ending) run.Outcome {
 	o.CPUTime, o.PeakMemoryBytes = p.usage(end)
 	p.giveBack(p.cgroup, p.limits)
 	return o
+}
+
+// launchError returns the error with which the kernel has refused a command that had a launcher. It is called
+// with the outcome of settle. If the command was stopped first, it explains that in the output instead.
+func (p *process) launchError(o *run.Outcome, out executor.Output) error {
+	if p.launcher == nil {
+		return nil
+	}
+	defer p.launcher.Close()
+	if p.neverLoaded {
+		out(executor.Stderr, []byte("belfry: the program did not start in time. It or its working directory is on a network share, which may be hanging\n"))
+	}
+	if o.State != run.StateFailed {
+		return nil
+	}
+	return p.launcher.Err()
 }
 
 // killedFor returns the reason of the limit for which the kernel killed a process of the

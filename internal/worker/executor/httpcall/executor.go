@@ -36,6 +36,7 @@ type Executor struct {
 	rule      egress.Rule
 	transport *http.Transport
 	roots     func() *x509.CertPool // may be nil
+	rootsRead func() bool           // likewise
 	proxy     egress.Proxy
 	tokens    tokencache.Cache
 	metrics   *metrics
@@ -47,7 +48,7 @@ func Open(_ context.Context, h executor.Host) (executor.Executor, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the policy's addresses: %w", err)
 	}
-	e := &Executor{rule: rule, roots: h.Settings.CallRoots, proxy: h.Settings.CallProxy, metrics: newMetrics(h.Registry)}
+	e := &Executor{rule: rule, roots: h.Settings.CallRoots, rootsRead: h.Settings.CallRootsRead, proxy: h.Settings.CallProxy, metrics: newMetrics(h.Registry)}
 	tlsConfig := &tls.Config{
 		MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(0),
 		// IIS and Apache ask for a client certificate only after they have read the request, also
@@ -84,11 +85,22 @@ func ruleOf(p *policy.Policy, up bool) (egress.Rule, error) {
 // the service may go on working.
 func (*Executor) Capabilities() run.Capabilities { return run.Capabilities{Call: true} }
 
+// Health implements executor.HealthReporter. Calls wait for the file of --call-ca, because they would fail without it.
+func (e *Executor) Health() error {
+	if e.rootsRead != nil && !e.rootsRead() {
+		return errors.New("the file of --call-ca cannot be read")
+	}
+	return nil
+}
+
 // Run implements executor.Executor. An attempt is lost if its request may have reached the
 // service and no status came back, also after its timeout, or if a body that is checked times out.
 func (e *Executor) Run(ctx context.Context, a executor.Attempt, out executor.Output) run.Outcome {
 	if ctx.Err() != nil {
 		return executor.Cancelled(ctx)
+	}
+	if err := e.Health(); err != nil {
+		return executor.Unavailable(err)
 	}
 	started := time.Now()
 	ctx, cancel := context.WithTimeoutCause(ctx, cmp.Or(a.Timeout, job.DefaultHTTPTimeout), errTimeout)

@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -42,8 +43,8 @@ type Executor struct {
 	log                *slog.Logger
 }
 
-// Open is the executor.Opener. Only its settings make a worker use Kubernetes.
-func Open(ctx context.Context, h executor.Host) (executor.Executor, error) {
+// Plan is the Plan of the executor.Driver. Only its settings make a worker use Kubernetes.
+func Plan(h executor.Host) (*executor.Plan, error) {
 	s := h.Settings.Kubernetes
 	if s.Kubeconfig == "" && !s.InCluster {
 		return nil, nil
@@ -51,7 +52,16 @@ func Open(ctx context.Context, h executor.Host) (executor.Executor, error) {
 	if h.Policy == nil || len(h.Policy.Namespaces) == 0 {
 		return nil, errors.New("a worker that runs Kubernetes Jobs needs a --policy that lists their namespaces, as in \"namespaces: [db]\"")
 	}
-	e, err := New(ctx, Options{Kubeconfig: s.Kubeconfig}, h)
+	return &executor.Plan{Capabilities: new(Executor).Capabilities(), Setting: []string{s.Kubeconfig}}, nil
+}
+
+// Open is the executor.Opener.
+func Open(ctx context.Context, h executor.Host) (executor.Executor, error) {
+	plan, err := Plan(h)
+	if plan == nil {
+		return nil, err
+	}
+	e, err := New(ctx, Options{Kubeconfig: h.Settings.Kubernetes.Kubeconfig}, h)
 	if err != nil {
 		return nil, err
 	}
@@ -72,8 +82,13 @@ func New(ctx context.Context, o Options, h executor.Host) (*Executor, error) {
 		installation: h.Installation, client: c, policy: h.Policy, patience: cmp.Or(o.Patience, defaultPatience),
 		stopWait: defaultStopWait, metrics: newMetrics(h.Registry), log: h.Log,
 	}
-	if err := e.probe(ctx); err != nil {
+	err = e.probe(ctx)
+	wrongCredentials := hasCode(err, http.StatusUnauthorized) || hasCode(err, http.StatusForbidden)
+	if wrongCredentials || errors.As(err, new(x509.UnknownAuthorityError)) {
 		return nil, err
+	}
+	if err != nil {
+		return nil, executor.NoAnswer(err)
 	}
 	ctx, e.stopProbing = context.WithCancel(context.WithoutCancel(ctx))
 	go e.keepProbing(ctx)

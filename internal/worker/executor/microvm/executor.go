@@ -156,22 +156,36 @@ func New(o Options) (*Executor, error) {
 	return e, nil
 }
 
-// OptionsOf returns the options for a host whose settings have virtual machines.
-func OptionsOf(h executor.Host) Options {
+// NewFor is New for a host whose settings have virtual machines.
+func NewFor(h executor.Host) (*Executor, error) {
 	s := h.Settings.MicroVM
-	return Options{
-		Name: h.Name, Keeper: h.Keeper, Registry: h.Registry, Log: h.Log,
-		VMM: VMM(s.VMM), Jailer: s.Jailer, Kernel: s.Kernel, Images: s.Images, Image: s.Image,
+	images, err := image.Open(s.ImageDir, s.ImageLimit)
+	if err != nil {
+		return nil, err
 	}
+	return New(Options{
+		Name: h.Name, Keeper: h.Keeper, Registry: h.Registry, Log: h.Log,
+		VMM: VMM(s.VMM), Jailer: s.Jailer, Kernel: s.Kernel, Images: images, Image: s.Image,
+	})
+}
+
+// Plan is the Plan of the executor.Driver.
+func Plan(h executor.Host) (*executor.Plan, error) {
+	s := h.Settings.MicroVM
+	if s == nil {
+		return nil, nil
+	}
+	unopened := &Executor{o: Options{VMM: VMM(s.VMM)}}
+	return &executor.Plan{Capabilities: unopened.Capabilities(), Setting: []string{s.VMM, s.Jailer, s.Kernel, s.ImageDir}}, nil
 }
 
 // Open is the executor.Opener of virtual machines. It boots one, because a
-// worker that was told to have them must not begin without.
+// worker must not offer what it cannot run.
 func Open(ctx context.Context, h executor.Host) (executor.Executor, error) {
 	if h.Settings.MicroVM == nil {
 		return nil, nil
 	}
-	e, err := New(OptionsOf(h))
+	e, err := NewFor(h)
 	if err != nil {
 		return nil, err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/exec"
+	"github.com/belfry-cron/belfry/internal/worker/outputlog"
 	"github.com/belfry-cron/belfry/internal/worker/secret"
 )
 
@@ -62,8 +63,18 @@ func Main(args []string, stderr io.Writer) int {
 	}
 	// The terminal's signals and those for the worker are not for the command.
 	signal.Notify(make(chan os.Signal, 1), unix.SIGTERM, unix.SIGINT, unix.SIGHUP, unix.SIGQUIT, unix.SIGPIPE)
-	if err := serveShim(slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))); err != nil {
-		_, _ = fmt.Fprintln(stderr, "belfry: shim:", err)
+	// The shim shares its standard error with the worker, whose reader may stall.
+	format := func(w io.Writer) slog.Handler {
+		return slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelWarn})
+	}
+	queue := outputlog.New(stderr, format)
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		queue.Flush(ctx)
+	}()
+	if err := serveShim(slog.New(format(queue))); err != nil {
+		_, _ = fmt.Fprintln(queue, "belfry: shim:", err)
 		return 1
 	}
 	return 0

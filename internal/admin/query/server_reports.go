@@ -9,20 +9,27 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
-// CheckHooks returns the faults that servers report of their hooks. A caller who may not read the reports gets none.
-func (t *Topics) CheckHooks(ctx context.Context) (findings []topicadmin.Finding) {
+// CheckServers returns what servers report of their hooks and their optional parts. A caller who may not read the reports gets none.
+func (t *Topics) CheckServers(ctx context.Context) (findings []topicadmin.Finding) {
 	reports := map[string]run.HookReport{}
+	parts := map[string]member.PartsReport{}
 	err := t.readAll(ctx, t.Names.Access(), nil, func(record *kgo.Record) error {
 		if server, ok := strings.CutPrefix(string(record.Key), run.HookReportKeyPrefix); ok {
 			var r run.HookReport
 			_ = topic.Unmarshal(record.Value, &r) // a tombstone has no faults
 			reports[server] = r
+		}
+		if process, ok := strings.CutPrefix(string(record.Key), member.PartsKeyPrefix); ok {
+			var r member.PartsReport
+			_ = topic.Unmarshal(record.Value, &r) // a tombstone has no parts
+			parts[process] = r
 		}
 		return nil
 	})
@@ -31,6 +38,9 @@ func (t *Topics) CheckHooks(ctx context.Context) (findings []topicadmin.Finding)
 	}
 	for _, server := range slices.Sorted(maps.Keys(reports)) {
 		findings = append(findings, diagnosis.Hooks(new(reports[server]), t.now())...)
+	}
+	for _, process := range slices.Sorted(maps.Keys(parts)) {
+		findings = append(findings, diagnosis.Parts(new(parts[process]), t.now())...)
 	}
 	return findings
 }
