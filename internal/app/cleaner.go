@@ -26,8 +26,8 @@ type readers struct {
 }
 
 // positions pins what the next owner of a shard reads again. It gives up, for space, the
-// events before that, output, and runs that workers have claimed, but nothing that the history
-// has yet to read. Other topics, and those with another prefix, lose nothing.
+// events before that if the history has read them, runs that workers have claimed, and all output:
+// a history that is locked must not let output fill the disk. Other topics, and those with another prefix, lose nothing.
 func (r *readers) positions(ctx context.Context) (broker.Positions, error) {
 	p := broker.Positions{Pinned: broker.Offsets{}, Deletable: broker.Offsets{}}
 	ends, err := r.admin.ListEndOffsets(ctx)
@@ -53,7 +53,7 @@ func (r *readers) positions(ctx context.Context) (broker.Positions, error) {
 			for partition, end := range ends[name] {
 				all[partition] = end.Offset
 			}
-			p.Deletable[name] = folded(name, all)
+			p.Deletable[name], p.Output = all, append(p.Output, name)
 		case name == r.names.Runs(cluster):
 			p.Deletable[name] = r.claimed(ctx, name, r.names.Group(cluster, string(run.QueueRuns)))
 		case name == r.names.Retries(cluster):

@@ -55,6 +55,7 @@ func TestCleanerKeepsWhatIsUnread(t *testing.T) {
 		other.Jobs(): {}, other.Commands(): {}, other.Events(): {},
 	}, p.Pinned)
 	require.Equal(t, broker.Offsets{
-		names.Events(): {0: 40, 1: 10}, names.Output("a"): {0: 1, 1: 0, 2: 0}, names.Runs("a"): {1: 7}, names.Retries("a"): {},
+		names.Events(): {0: 40, 1: 10}, names.Output("a"): {0: 2, 1: 1, 2: 0}, names.Runs("a"): {1: 7}, names.Retries("a"): {},
 	}, p.Deletable)
+	require.Equal(t, []string{names.Output("a")}, p.Output)
 }

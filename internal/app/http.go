@@ -23,12 +23,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/server/basepath"
 )
 
-const (
-	// maxConnections limits the simultaneous connections.
-	maxConnections = 4096
-	// maxHeader limits the header of a request, in bytes.
-	maxHeader = 64 << 10
-)
+// maxHeader limits the header of a request, in bytes.
+const maxHeader = 64 << 10
 
 // HTTPOptions are the HTTP settings of a server.
 type HTTPOptions struct {
@@ -56,6 +52,8 @@ type HTTPOptions struct {
 
 	// certificate is nil without TLS.
 	certificate *renewed[tls.Certificate]
+	// connections limits the simultaneous connections; 0 means maxConnections.
+	connections int
 	// bound is the address on which the server listens, or will listen once that is free.
 	bound string
 }
@@ -235,7 +233,7 @@ func (n *process) serveHTTP(ctx context.Context, o HTTPOptions, listeners <-chan
 		var listener net.Listener
 		select {
 		case listener = <-listeners:
-			listener = bounded(listener, maxConnections)
+			listener = bounded(listener, cmp.Or(o.connections, maxConnections))
 		case <-ctx.Done():
 			end()
 			return nil

@@ -57,6 +57,7 @@ type ServerOptions struct {
 func Server(ctx context.Context, o ServerOptions) (err error) {
 	st := &stack{log: o.Log}
 	defer func() { err = errors.Join(err, st.close(stopMargin)) }()
+	o.connections = affordable(descriptorNeeds{serves: true}, o.Log).connections
 	o.startParts(ctx, st, o.Data)
 	targets := o.openNotices(ctx, st, o.Notices)
 	provider, err := o.openWebParts(ctx, st, &o.HTTPOptions, o.Login)

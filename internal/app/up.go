@@ -58,6 +58,7 @@ type UpOptions struct {
 	NoWorkers bool
 
 	Slots, RetrySlots, HeavySlots, CallSlots int
+	Reserve                                  *int // as in WorkerOptions
 	Labels                                   map[string]string
 	MaxQueuePartitions                       int
 	Lead, Drain                              time.Duration
@@ -190,12 +191,14 @@ func (o *UpOptions) runActive(ctx context.Context, n *process, b *broker.Broker,
 	if err := n.openExecutors(ctx, o.Commands.Rules, o); err != nil {
 		return unlessEnded(ctx, err)
 	}
+	clusters = slices.Compact(slices.Sorted(slices.Values(slices.Concat(clusters, used))))
+	o.fitDescriptors(clusters)
 	w := &upWorkers{n: n, o: *o, running: map[string]func(context.Context) error{}, warned: map[string]bool{}, ofHosts: map[string]bool{}}
 	if err := o.serveHosts(ctx, n, b, w, used); err != nil {
 		return unlessEnded(ctx, err)
 	}
 	n.stack.push("workers", w.stop)
-	if err := w.ensure(ctx, slices.Compact(slices.Sorted(slices.Values(slices.Concat(clusters, used))))); err != nil {
+	if err := w.ensure(ctx, clusters); err != nil {
 		return unlessEnded(ctx, err)
 	}
 	w.warnExcluded(used...)
@@ -214,6 +217,18 @@ func (o *UpOptions) runActive(ctx context.Context, n *process, b *broker.Broker,
 	}
 	o.startCleaner(ctx, n, b)
 	return o.wait(ctx, n)
+}
+
+// fitDescriptors lowers the call slots and the connections to what the limit of open files allows. Unless the
+// options name the clusters, it leaves room for the worker of one more.
+func (o *UpOptions) fitDescriptors(clusters []string) {
+	needs := descriptorNeeds{workers: cmp.Or(len(o.Clusters), len(clusters)+1), serves: o.HTTP.Addr != ""}
+	if o.NoWorkers {
+		needs.workers = 0
+	}
+	needs.commands, needs.calls = o.Slots+o.RetrySlots+o.HeavySlots, o.CallSlots
+	shares := affordable(needs, o.Log)
+	o.CallSlots, o.HTTP.connections = shares.calls, shares.connections
 }
 
 // wait reports that the roles have started, and returns when ctx ends or one of them fails.
@@ -397,7 +412,7 @@ func (w *upWorkers) ensure(ctx context.Context, clusters []string) error {
 		wo := WorkerOptions{
 			Cluster: c, Queues: []run.Queue{run.QueueRuns, run.QueueRetries},
 			Slots: w.o.Slots, RetrySlots: w.o.RetrySlots, HeavySlots: w.o.HeavySlots, CallSlots: w.o.CallSlots,
-			Labels: w.o.Labels, Drain: w.o.Drain, Commands: w.o.Commands, slowWhenIdle: true,
+			Reserve: w.o.Reserve, Labels: w.o.Labels, Drain: w.o.Drain, Commands: w.o.Commands, slowWhenIdle: true,
 			OnEvent: func(ev run.Event, r run.Run) {
 				w.n.bursts.observe(&ev, r.NotBefore)
 				if w.o.OnRun != nil {

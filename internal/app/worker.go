@@ -34,6 +34,9 @@ type WorkerOptions struct {
 	Queues                                   []run.Queue
 	Slots, RetrySlots, HeavySlots, CallSlots int
 
+	// Reserve is the percentage of them that is kept for jobs without a run in progress, or nil for the default.
+	Reserve *int
+
 	// Labels are matched by the runs_on of jobs.
 	Labels map[string]string
 	// Temporary says that no job waits for the worker once it is gone.
@@ -59,6 +62,8 @@ type WorkerOptions struct {
 func Worker(ctx context.Context, o WorkerOptions) (err error) {
 	st := &stack{log: o.Log}
 	defer func() { err = errors.Join(err, st.close(o.Drain+stopMargin)) }()
+	needs := descriptorNeeds{workers: 1, commands: o.Slots + o.RetrySlots + o.HeavySlots, calls: o.CallSlots}
+	o.CallSlots = affordable(needs, o.Log).calls
 	o.startParts(ctx, st, o.StateDir)
 	o.Kafka.Down = o.parts.down
 	o.openWorkerParts(ctx, st, &o.Commands.Secrets)
@@ -97,7 +102,7 @@ func (n *process) runWorker(ctx context.Context, o WorkerOptions) (stop func(con
 	health := n.health.begin(o.Name)
 	wo := worker.Options{
 		Name: o.Name, Host: n.Host, Version: n.Version, Zones: n.Zones, Cluster: o.Cluster, Labels: o.Labels,
-		Joined: o.Join != nil, Temporary: o.Temporary, StateDir: o.StateDir, SlowWhenIdle: o.slowWhenIdle,
+		Reserve: o.Reserve, Temporary: o.Temporary, StateDir: o.StateDir, SlowWhenIdle: o.slowWhenIdle,
 		Queues: o.Queues, Slots: o.Slots, RetrySlots: o.RetrySlots, HeavySlots: o.HeavySlots, CallSlots: o.CallSlots, Drain: o.Drain,
 		Kafka: n.Kafka, Names: n.Names, Shards: n.topics.Shards, Keeper: n.Keeper, Shim: n.Shim,
 		ReportDeath: n.ReportDeath, Successor: n.successor, LockedOut: n.lockedOut.Load, Executors: n.executors, Drivers: n.Drivers, Commands: o.Commands,

@@ -80,7 +80,7 @@ func (w *worker) describe(said claim.Heartbeat) member.Heartbeat {
 		Lanes: w.heartbeater.Lanes(), Cluster: w.o.Cluster, Claims: said.Claims, Unlisted: said.Runs, Reads: job.NewestVersion,
 		Labels: w.o.Labels, Temporary: w.o.Temporary, CallExecutors: w.callKinds, ClaimsDenied: w.claimsDenied(), OutputDenied: w.outputDenied.Load(),
 		Heavy: said.HeavySlots, Calls: said.CallSlots, MemoryPressure: said.UnderPressure, Drained: said.Drained, Stopping: said.Stopping,
-		ChecksStarts: true, EndedFrom: w.endedFrom,
+		ChecksStarts: true, EndedFrom: w.endedFrom, OverBudget: w.budgets.exceeded(w.mono()),
 	}
 	if w.mono() < member.RepeatPreviousFor {
 		b.Previous = w.previousAnnouncements

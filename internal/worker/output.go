@@ -59,18 +59,19 @@ type output struct {
 	w        *worker
 	r        run.Run
 	seq      int
-	missing  int64  // cut since the last chunk that was taken
-	cutBytes int64  // cut in all
-	sent     int64  // passed to send in all
-	stalled  bool   // a wait for room has timed out, and there has been no room since
-	taken    func() // called when Kafka has the present chunk; may be nil
+	missing  int64   // cut since the last chunk that was taken
+	cutBytes int64   // cut in all
+	sent     int64   // passed to store in all
+	stalled  bool    // a wait for room has timed out, and there has been no room since
+	excess   *excess // nil until the job's budget is used up
+	taken    func()  // called when Kafka has the present chunk; may be nil
 }
 
 func (w *worker) newOutput(r run.Run) *output { return &output{w: w, r: r} }
 
-// send writes one chunk. The last chunk is always written, if only to say how many bytes
-// are missing. Calls must not overlap.
-func (o *output) send(chunk run.Output) {
+// store writes one chunk. The last chunk is always written, if only to say how many bytes
+// are missing.
+func (o *output) store(chunk run.Output) {
 	o.sent += int64(len(chunk.Data))
 	room := o.hasRoom(maxOutputBytes)
 	if o.r.OutputLimit > job.DefaultOutputLimit && o.sent > int64(job.DefaultOutputLimit) {

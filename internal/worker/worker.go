@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -58,8 +59,10 @@ type Options struct {
 	Cluster                                  string
 	Queues                                   []run.Queue
 	Slots, RetrySlots, HeavySlots, CallSlots int
-	// Joined says that the worker is a host, and Temporary that no job waits for it once it is gone.
-	Joined, Temporary bool
+	// Reserve is as in claim.Config.
+	Reserve *int
+	// Temporary says that no job waits for the worker once it is gone.
+	Temporary bool
 	// Labels are matched by the runs_on of jobs.
 	Labels map[string]string
 
@@ -131,6 +134,8 @@ type Commands struct {
 
 	// MaxOutput caps the output_limit of jobs. Zero means DefaultMaxOutput.
 	MaxOutput job.Size
+	// OutputBudget is how much output of one job is stored in an hour. Zero means DefaultOutputBudget, or MaxOutput if that is more.
+	OutputBudget job.Size
 
 	// OutputLog gets their output too, and Tracer their spans. Either may be nil.
 	OutputLog *outputlog.Log
@@ -184,6 +189,7 @@ type worker struct {
 	lostOutput rate.Sometimes
 	// outputDenied says that Kafka has denied the latest write of output.
 	outputDenied atomic.Bool
+	budgets      *outputBudgets
 
 	// reports, outputs and each lane have clients of their own, so that none waits behind the
 	// records of another. queries does all reading but that of the queues.
@@ -292,7 +298,7 @@ func (w *worker) prepare(ctx context.Context) (control map[int32]int64, err erro
 	}
 	w.state = claim.New(claim.Config{
 		Name: w.o.Name, Cluster: w.o.Cluster, Slots: w.o.Slots, RetrySlots: w.o.RetrySlots, HeavySlots: w.o.HeavySlots, CallSlots: w.o.CallSlots,
-		Host: w.o.Joined, Lanes: lanes, Labels: w.o.Labels, Executors: w.o.capabilities(), Room: w.o.Commands.Room,
+		Reserve: w.o.Reserve, Lanes: lanes, Labels: w.o.Labels, Executors: w.o.capabilities(), Room: w.o.Commands.Room,
 	})
 	if err := w.loadIncarnation(ctx); err != nil {
 		return nil, err
@@ -312,6 +318,7 @@ func newWorker(o Options) (*worker, error) {
 		startedAt:    time.Now(),
 		metrics:      newMetrics(o.Registry),
 		lostOutput:   rate.Sometimes{Interval: time.Minute},
+		budgets:      newOutputBudgets(cmp.Or(o.Commands.OutputBudget, max(DefaultOutputBudget, o.Commands.MaxOutput))),
 		requests:     make(chan loopRequest, 256),
 		stopped:      make(chan struct{}),
 		running:      map[run.Key]context.CancelCauseFunc{},

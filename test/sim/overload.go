@@ -21,9 +21,9 @@ type Overload struct {
 	Joins, Blocked bool
 	// JoinDelay lets that worker start so much later.
 	JoinDelay time.Duration
-	// Label is the label by which jobs select the first worker. With host, that worker keeps slots
-	// from the long runs; with any other, they fill it.
-	Label string
+	// Reserve is the workers' claim.Config.Reserve. The judge expects the default, unless NoReserve is set.
+	Reserve   *int
+	NoReserve bool
 }
 
 // The times of such a world. settleAfterOutage lets groups and shards find their owners.
@@ -45,7 +45,6 @@ func WithOverload(seed uint64) Config {
 		Overload: &Overload{
 			Commit: time.Duration(choose(0, 0, 500, 2000)) * time.Millisecond, Outage: time.Duration(choose(0, 8, 45)) * time.Second,
 			Joins: workers > 1 && choose(0, 1) == 1, Blocked: workers > 1 && choose(0, 1) == 1,
-			Label: "host",
 		},
 	}
 }
@@ -53,7 +52,7 @@ func WithOverload(seed uint64) Config {
 // WithoutKeptSlots returns a world like WithOverload in which long runs can take every slot of a worker.
 func WithoutKeptSlots(seed uint64) Config {
 	c := WithOverload(seed)
-	c.Overload.Label = "name"
+	c.Overload.Reserve, c.Overload.NoReserve = new(0), true
 	return c
 }
 
@@ -62,7 +61,7 @@ func (w *world) beginOverload(o *Overload) {
 	slots := 0
 	for _, k := range w.workers {
 		k.slots *= pick(w, 1, 1, 2)
-		k.labels = map[string]string{o.Label: k.name}
+		k.labels = map[string]string{"name": k.name}
 		slots += k.slots
 	}
 	define := func(j job.Job, mean time.Duration) {
@@ -109,7 +108,7 @@ func (w *world) joinTime(k *worker) time.Duration {
 
 // load returns what the judge must know of an overload.
 func (w *world) load(o *Overload) *check.Load {
-	l := &check.Load{
+	l := &check.Load{Reserves: !o.NoReserve,
 		// After its own commit, a worker reads control to its end, which a shard's open transaction may hold back.
 		Claim: time.Second + 2*o.Commit,
 		// A recall, a dispatch and a claim may each wait for the transaction before them.

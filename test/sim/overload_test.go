@@ -1,6 +1,7 @@
 package sim_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -56,5 +57,18 @@ func TestOverloadWithoutKeptSlots(t *testing.T) {
 		r, err := sim.Run(sim.WithoutKeptSlots(seed))
 		require.NoError(t, err)
 		require.Equal(t, check.Pass, r.Report.Verdict, "seed %d\n%s", seed, r.Report)
+	}
+}
+
+// TestAWrongReserveIsFound shows that the judge notices both a job that takes all slots, and one that a larger reserve starves.
+func TestAWrongReserveIsFound(t *testing.T) {
+	t.Parallel()
+	for percent, found := range map[int]string{0: "took a reserved slot", 75: "but the slot went to"} {
+		c := sim.WithOverload(1)
+		c.Workers, c.Slots = 2, 4
+		c.Overload = &sim.Overload{Blocked: true, Reserve: &percent}
+		r, err := sim.Run(c)
+		require.NoError(t, err)
+		require.Contains(t, fmt.Sprint(r.Report), found, "with %d %%", percent)
 	}
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -83,7 +84,7 @@ func (k *worker) start() {
 	k.hearing, k.heard, k.deaf, k.missed, k.mute = claim.ControlProgress{}, 0, 0, nil, 0
 	k.st = claim.New(claim.Config{
 		Name: k.name, Cluster: k.cluster, Slots: k.slots, RetrySlots: k.retrySlots, HeavySlots: k.heavySlots, Lanes: k.w.cfg.Lanes,
-		Executors: k.executors(), CallSlots: k.callSlots(), Labels: k.labels,
+		Executors: k.executors(), CallSlots: k.callSlots(), Labels: k.labels, Reserve: cmp.Or(k.w.cfg.Overload, &Overload{}).Reserve,
 	})
 	k.sending = make([]bool, k.callSlots())
 	k.began, k.drained, k.awaitingStep = false, false, nil

@@ -134,6 +134,7 @@ func Check(f *Facts) []topicadmin.Finding {
 		{unservedCheck, members && jobs && active, f.unserved()},
 		{expectedCheck, jobs && len(onHosts) > 0, onHosts},
 		{slotsCheck, members && jobs && !f.kafkaDelaysRuns(), f.busy()},
+		{SharesCheck, members && f.shares() != nil, f.shares()},
 		{asideCheck, jobs, f.aside()},
 		{needsCheck, jobs && f.Graph != nil, append(f.needs(), f.blocked()...)},
 	} {

@@ -71,7 +71,8 @@ func (f *Facts) busy() []problem {
 			otherHost := j.Next.Worker != "" && j.Next.Worker != w.ID
 			return otherHost || w.ClaimsDenied || !w.TakesRuns() || !j.Need.MetBy(w)
 		})
-		if len(able) == 0 { // another check has the cause
+		belowShare := func(w *member.Heartbeat) bool { return !poolOf(w, j, j.Next).Limits(j.Name) }
+		if !slices.ContainsFunc(able, belowShare) { // another check has the cause
 			return problem{}
 		}
 		return f.whyOverdue(j, able, running)
@@ -106,16 +107,16 @@ func (f *Facts) whyOverdue(j *Job, workers []*member.Heartbeat, running []Job) p
 }
 
 // freeFor returns how many free slots of w the next attempt of j may use. A host reserves its last
-// slots for jobs that are not running there yet, and reports them as free.
+// slots for jobs that are not running there yet, and reports them as free. Up to release 0.10, it does not name those jobs.
 func freeFor(w *member.Heartbeat, j *Job) int {
 	slots := poolOf(w, j, j.Next)
 	namesHost := !w.Temporary && slices.Contains(strings.Split(string(j.Need.RunsOn), ","), host.Label+"="+w.ID)
 	pinned := j.Next.Worker == w.ID || namesHost
 	runsThere := slices.ContainsFunc(j.Running, func(a Attempt) bool { return a.Worker == w.ID && poolOf(w, j, a).name == slots.name })
-	if pinned && runsThere && slots.Free <= member.KeptSlots(slots.Total) {
+	if pinned && runsThere && slots.Free <= member.ReservedSlots(slots.Total, member.DefaultReserve) {
 		return 0
 	}
-	return max(slots.Free, 0)
+	return max(slots.FreeFor(j.Name), 0)
 }
 
 func (f *Facts) outOfSlots(j *Job, workers []*member.Heartbeat, running []Job) problem {

@@ -331,9 +331,13 @@ func (s *Situation) onWorker(r *ledger.Run, id string) *admin.Wait {
 	return waitingFor(run.WaitResources, id+" to start it: the worker has a free slot, but may be low on memory or CPUs")
 }
 
-// keepsSlotsFrom reports whether w is a host whose only free slots are kept for other jobs than that of r.
+// keepsSlotsFrom reports whether the only free slots of w are kept for other jobs than that of r.
 func (s *Situation) keepsSlotsFrom(r *ledger.Run, w *member.Heartbeat) bool {
 	slots, pool := s.poolOf(r, w)
+	if slots.Limits(r.Job) {
+		return true
+	}
+	// Up to release 0.10, only hosts reserve slots, and they do not name the jobs.
 	isHost := w.Joined() || s.pinnedTo(r, w)
 	if !isHost || slots.Unused > 0 {
 		return false
@@ -347,7 +351,7 @@ func (s *Situation) keepsSlotsFrom(r *ledger.Run, w *member.Heartbeat) bool {
 			hasSlot = hasSlot || other.Job == r.Job
 		}
 	}
-	return hasSlot && free > 0 && free <= member.KeptSlots(slots.Total)
+	return hasSlot && free > 0 && free <= member.ReservedSlots(slots.Total, member.DefaultReserve)
 }
 
 // pinnedTo reports whether r, which w holds, cannot move to another worker.

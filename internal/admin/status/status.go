@@ -72,8 +72,11 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 	afterKafka := min(len(v.Facts.Kafka), len(s.Problems))
 	s.Problems = slices.Insert(s.Problems, afterKafka, aboutAccess...)
 	for _, p := range s.Problems {
-		if p.Check == diagnosis.PartsCheck {
+		switch p.Check {
+		case diagnosis.PartsCheck:
 			s.Counts.PartsDown++
+		case diagnosis.SharesCheck:
+			s.Counts.AtShare++
 		}
 	}
 	addNotes(v, &s)

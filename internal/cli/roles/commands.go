@@ -24,6 +24,7 @@ type commandFlags struct {
 	RunPids       int      `placeholder:"N" env:"BELFRY_RUN_PIDS" help:"Default limit on the number of processes of a run."`
 	RunDisk       string   `placeholder:"SIZE" env:"BELFRY_RUN_DISK" help:"Default limit on the size of a file that a run writes."`
 	MaxOutput     string   `placeholder:"SIZE" env:"BELFRY_MAX_OUTPUT" help:"Maximum output kept per attempt, even if the job's output_limit is higher (default: 64Mi)."`
+	OutputBudget  string   `placeholder:"SIZE" env:"BELFRY_OUTPUT_BUDGET" help:"Output that one job can store in an hour on this worker. Beyond it, runs keep only their last lines (default: 64Mi, or --max-output if that is more)."`
 	SecretsDir    string   `placeholder:"DIR" env:"BELFRY_SECRETS_DIR" help:"Folder with secrets. The secret db/password is read from DIR/db/password."`
 	SecretsHelper []string `placeholder:"ARG" env:"BELFRY_SECRETS_HELPER" help:"Program, with arguments, that gets the name of a secret and prints its value."`
 }
@@ -43,6 +44,7 @@ func (f *commandFlags) commands(s *cmdutil.Session) (app.Commands, error) {
 		{"--run-memory", f.RunMemory, &c.Room.Run.Memory},
 		{"--run-disk", f.RunDisk, &c.Room.Run.Disk},
 		{"--max-output", f.MaxOutput, &c.MaxOutput},
+		{"--output-budget", f.OutputBudget, &c.OutputBudget},
 	} {
 		if size.text == "" {
 			continue
@@ -54,6 +56,9 @@ func (f *commandFlags) commands(s *cmdutil.Session) (app.Commands, error) {
 	}
 	if f.MaxOutput != "" && c.MaxOutput < job.DefaultOutputLimit {
 		return c, fmt.Errorf("--max-output: %s is less than the minimum of %s", f.MaxOutput, job.DefaultOutputLimit)
+	}
+	if f.OutputBudget != "" && c.OutputBudget < job.DefaultOutputLimit {
+		return c, fmt.Errorf("--output-budget: %s is less than the minimum of %s", f.OutputBudget, job.DefaultOutputLimit)
 	}
 	if min(f.CPUs, f.RunCPU, float64(f.RunPids)) < 0 {
 		return c, fmt.Errorf("--cpus %v, --run-cpu %v and --run-pids %d: none may be negative", f.CPUs, f.RunCPU, f.RunPids)

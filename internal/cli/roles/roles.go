@@ -119,12 +119,13 @@ func (f *leadFlag) Validate() error {
 
 // slotFlags contains the flags that say how many runs a worker takes, and which.
 type slotFlags struct {
-	Slots      int           `default:"${slots=8}" env:"BELFRY_SLOTS" help:"How many commands may run at a time, not counting retries."`
-	RetrySlots int           `default:"${retry_slots=2}" env:"BELFRY_RETRY_SLOTS" help:"How many retries may run at a time, in addition to --slots."`
-	HeavySlots int           `default:"${heavy_slots=2}" env:"BELFRY_HEAVY_SLOTS" help:"How many runs of jobs with \"class: heavy\" may run at a time, in addition to --slots. With 0, they share the other slots."`
-	CallSlots  int           `default:"${call_slots=2000}" env:"BELFRY_CALL_SLOTS" help:"How many HTTP calls, Kafka messages and Kubernetes Jobs may run at a time, in addition to --slots. With 0, they share the other slots."`
-	Label      []string      `placeholder:"NAME=VALUE" env:"BELFRY_LABEL" help:"Worker label that jobs can select with runs_on. Repeat the flag or use commas for several."`
-	Drain      time.Duration `default:"30s" env:"BELFRY_DRAIN" help:"How long running commands may continue when the worker is stopped."`
+	Slots       int           `default:"${slots=8}" env:"BELFRY_SLOTS" help:"How many commands may run at a time, not counting retries."`
+	RetrySlots  int           `default:"${retry_slots=2}" env:"BELFRY_RETRY_SLOTS" help:"How many retries may run at a time, in addition to --slots."`
+	HeavySlots  int           `default:"${heavy_slots=2}" env:"BELFRY_HEAVY_SLOTS" help:"How many runs of jobs with \"class: heavy\" may run at a time, in addition to --slots. With 0, they share the other slots."`
+	CallSlots   int           `default:"${call_slots=2000}" env:"BELFRY_CALL_SLOTS" help:"How many HTTP calls, Kafka messages and Kubernetes Jobs may run at a time, in addition to --slots. With 0, they share the other slots."`
+	SlotReserve int           `default:"25" placeholder:"PERCENT" env:"BELFRY_SLOT_RESERVE" help:"Percentage of each kind of slots that is kept for jobs without a run in progress, so that one job cannot take them all; 0 turns that off (default: ${default})."`
+	Label       []string      `placeholder:"NAME=VALUE" env:"BELFRY_LABEL" help:"Worker label that jobs can select with runs_on. Repeat the flag or use commas for several."`
+	Drain       time.Duration `default:"30s" env:"BELFRY_DRAIN" help:"How long running commands may continue when the worker is stopped."`
 
 	labels map[string]string // set by Validate
 }
@@ -139,6 +140,9 @@ func (f *slotFlags) Validate() error {
 	}
 	if f.CallSlots < 0 || f.CallSlots > claim.MaxSlots {
 		return fmt.Errorf("--call-slots %d: must be between 0 and %d", f.CallSlots, claim.MaxSlots)
+	}
+	if f.SlotReserve < 0 || f.SlotReserve > 100 {
+		return fmt.Errorf("--slot-reserve %d: must be a percentage between 0 and 100", f.SlotReserve)
 	}
 	var err error
 	f.labels, err = cmdutil.ParseLabels(f.Label)

@@ -157,12 +157,29 @@ func (c *DoctorCmd) examine(ctx context.Context, s *cmdutil.Session, k *cmdutil.
 	var wg sync.WaitGroup
 	wg.Go(func() { brokers = k.Admin.Inspect(ctx, c.Clusters) })
 	wg.Go(func() { waiting = queues(k.ListTopics(ctx)) })
+	var output []topicadmin.Finding
+	if !c.embedded() { // up has --max-size
+		wg.Go(func() { output = outputSize(ctx, k) })
+	}
 	wg.Go(func() { work = c.examineWork(ctx, s, k) })
 	wg.Wait()
 	if c.embedded() {
 		brokers = slices.DeleteFunc(brokers, func(f topicadmin.Finding) bool { return strings.HasPrefix(f.Check, "brokers: ") })
 	}
-	return slices.Concat(brokers, []topicadmin.Finding{waiting}, work)
+	return slices.Concat(brokers, []topicadmin.Finding{waiting}, output, work)
+}
+
+// outputSize says how large the output topics are. That is never a problem, because only the operator knows the disks.
+func outputSize(ctx context.Context, k *cmdutil.Connected) []topicadmin.Finding {
+	size, largest, err := k.Admin.OutputSize(ctx)
+	const bound = "to limit that, set retention.bytes (per partition) on topics such as "
+	switch {
+	case kafka.Denied(err):
+		return []topicadmin.Finding{{Check: "output topics: their size is unknown without the right to describe the cluster; " + bound + k.Topics.Names.Output("CLUSTER")}}
+	case largest == "": // other checks report a Kafka that does not answer
+		return nil
+	}
+	return []topicadmin.Finding{{Check: fmt.Sprintf("output topics: %d MiB on all brokers; %s", size>>20, bound+largest)}}
 }
 
 // examineWork checks members and jobs.

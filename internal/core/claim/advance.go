@@ -33,7 +33,9 @@ func (s *State) advance(q *queue, now Now, out *effects) {
 	if looks || free > 0 {
 		q.promote(s.lead(q), now)
 	}
-	q.full = s.announceNext(q, free, now, out) >= free
+	kept := reserve{q: q, now: now}
+	announced := s.announceNext(q, free, &kept, out)
+	q.full = announced >= free || kept.withheld
 	if looks && !s.stalled { // while events stand still, no shard could dispatch runs again
 		s.returnSlotless(q, now, out)
 		s.returnWaiting(q, now, out)
@@ -65,15 +67,18 @@ func (s *State) execute(q *queue, free int, now Now, out *effects) {
 }
 
 // announceNext announces the starts of the next runs, at most free of them, and returns how many.
-func (s *State) announceNext(q *queue, free int, now Now, out *effects) int {
-	room := admission{s: s}
-	kept := reserve{q: q, active: s.cfg.Host}
+func (s *State) announceNext(q *queue, free int, kept *reserve, out *effects) int {
+	room, now := admission{s: s}, kept.now
 	granted := q.fair.grant(free, now, func(h *held) bool {
-		return s.mayAnnounce(h, q, now) && !kept.withholds(h) && room.admits(h, now)
+		mayStart := s.mayAnnounce(h, q, now) && !kept.withholds(h.share) && room.admits(h, now)
+		if mayStart {
+			kept.granted(h.share)
+		}
+		return mayStart
 	})
 	for _, h := range granted {
 		q.bytes -= h.size
-		h.stage, h.sentAt = starting, now.Mono
+		h.stage, h.sentAt, h.grantedAt = starting, now.Mono, now.Mono
 		s.listing.announce(h)
 		q.taken = append(q.taken, h)
 		q.turnover.granted(q.slots, now)

@@ -121,7 +121,10 @@ func (w *halfAMinute) step(inputs ...claim.Input) {
 // runs start on time.
 func TestHeartbeatOfHalfAMinute(t *testing.T) {
 	w := newHalfAMinute()
-	w.pass(40 * time.Second)
+	w.pass(ahead + time.Second)
+	require.LessOrEqual(t, w.late, 3*tick, "the first runs of a job get no reserved slots")
+	w.late = 0
+	w.pass(9 * time.Second)
 	largest, rows := 0, 0
 	for range 20 {
 		w.pass(time.Second + tick)

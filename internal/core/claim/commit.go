@@ -53,6 +53,7 @@ func (h *held) awaitsStarting() bool { return !h.inLog && h.run.Kind().Transacti
 func (s *State) handOver(k run.Key, now Now) {
 	if h := s.find(k); h != nil && h.stage == running {
 		s.queue(h.queue).turnover.add(now)
+		h.noteEnd(now)
 		s.forget(h)
 	}
 }

@@ -81,6 +81,7 @@
 //     if the worker dies, every announced run counts as started. The one exception is the
 //     lookahead of a worker that ends hundreds of commands a second (lookahead.go).
 //   - The worker claims all runs of its partitions, and shares its slots between their jobs (fair.go).
+//     It reserves the last slots for jobs that have none (reserve.go).
 //   - Heavy runs and calls take slots of their own, whichever queue they were polled from.
 //     However many of them wait, others start, and the other way round.
 //

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
@@ -26,6 +25,8 @@ type fairQueue struct {
 	turns  turns
 	// waiting and running count the runs, and timers the running runs of timers.
 	waiting, running, timers int
+	// wasShort keeps the shortEnded of shares that were removed.
+	wasShort shortJobs
 }
 
 // shareKey keeps a job's backfills and timers apart from its other runs.
@@ -40,6 +41,10 @@ type share struct {
 	waiting  []*held // ordered by compareDue
 	running  int
 	servedAt time.Time
+	// shortEnded is when its last run ended, and is not set unless that was short.
+	shortEnded mark
+	// parallel says that it has had several runs at once.
+	parallel bool
 	index    int // in turns, -1 if it is not there
 }
 
@@ -49,7 +54,7 @@ func (f *fairQueue) shareOf(h *held) *share {
 		f.shares = map[shareKey]*share{}
 	}
 	if f.shares[key] == nil {
-		f.shares[key] = &share{shareKey: key, index: -1}
+		f.shares[key] = &share{shareKey: key, index: -1, shortEnded: f.wasShort.find(key)}
 	}
 	return f.shares[key]
 }
@@ -73,6 +78,7 @@ func (f *fairQueue) addRunning(h *held) {
 // count changes the number of running runs of s.
 func (f *fairQueue) count(s *share, by int) {
 	f.running += by
+	s.parallel = s.parallel || s.running+len(s.waiting)+by > 1
 	if s.running += by; s.timer {
 		f.timers += by
 	}
@@ -82,42 +88,6 @@ func (f *fairQueue) count(s *share, by int) {
 // A quarter stays free for scheduled runs, unless there is only one.
 func (q *queue) capped(h *held) bool {
 	return h.run.FromTimer() && q.fair.timers >= max(q.slots*3/4, 1)
-}
-
-// reserve keeps the last slots of a host for jobs that have none. It serves for one call of grant.
-type reserve struct {
-	q *queue
-	// active is set from the start on a host. On another worker, the first run that cannot move sets it.
-	// A slot that is kept from that run must not go to a job whose turn comes later.
-	active bool
-}
-
-// withholds reports whether the free slots are kept from h. Runs must be passed in the order of their turns.
-func (r *reserve) withholds(h *held) bool {
-	free := r.q.slots - r.q.fair.running
-	if h.share.running == 0 || free > member.KeptSlots(r.q.slots) {
-		return false
-	}
-	if h.run.Host != "" {
-		r.active = true
-	}
-	return r.active
-}
-
-// refusedKeptSlots returns the number of waiting runs if all are bound to this host, and the free slots are kept
-// from them. Those slots then count as free. Otherwise the backlog of one job would hide them, and
-// other jobs would wait on full workers.
-//
-// Any other waiting run makes the result zero. Shards move a run only from a worker without
-// free slots, and keep dispatching timers and backfills to one that has some.
-func (q *queue) refusedKeptSlots() int {
-	for _, s := range q.fair.turns {
-		kept := reserve{q: q}
-		if s.timer || s.backfill || !kept.withholds(s.waiting[0]) {
-			return 0
-		}
-	}
-	return q.fair.waiting
 }
 
 // remove ends the wait of h, or frees its slot. It ignores a run that it does not hold.
@@ -179,6 +149,7 @@ func (f *fairQueue) update(s *share) {
 	}
 	if len(s.waiting) == 0 && s.running == 0 {
 		delete(f.shares, s.shareKey)
+		f.wasShort.add(s)
 	}
 }
 

@@ -94,7 +94,7 @@ func TestTimersLeaveSlotsForScheduledRuns(t *testing.T) {
 }
 
 func TestAKeptSlotGoesToNoBusierJob(t *testing.T) {
-	q := &queue{slots: 4}
+	q := &queue{slots: 4, reserved: 1}
 	runOf := func(id run.ID, name, host string) *held {
 		h := &held{run: run.Run{ID: id, Job: name}}
 		h.run.Host = host
@@ -102,7 +102,7 @@ func TestAKeptSlotGoesToNoBusierJob(t *testing.T) {
 	}
 	grant := func() []*held {
 		kept := reserve{q: q}
-		return q.fair.grant(1, Now{}, func(h *held) bool { return !kept.withholds(h) })
+		return q.fair.grant(1, Now{}, func(h *held) bool { return !kept.withholds(h.share) })
 	}
 	q.fair.addRunning(runOf("a1", "anywhere", ""))
 	q.fair.addRunning(runOf("a2", "anywhere", ""))

@@ -50,13 +50,15 @@ func (s *State) Heartbeat(now Now) Heartbeat {
 
 // reportSlots returns the slots of q for a heartbeat, and remembers the free ones for setClusterFree.
 func (s *State) reportSlots(q *queue, now Now) member.Slots {
-	slots := member.Slots{Total: q.slots}
+	limited, withheld := q.limitedJobs(now)
+	slots := member.Slots{Total: q.slots, Limited: limited}
 	if q.lacksRoom() {
 		slots.Unused = max(0, q.slots-q.slotted().taken)
 	} else if s.takesRuns() {
-		slots.Free = q.freeSoon(now)
+		slots.Free = q.freeSoon(withheld, now)
 	}
-	if slots.Free == 0 && q.slots > 0 {
+	someWait := slots.Free == 0 || withheld > 0
+	if someWait && q.slots > 0 {
 		slots.LastStart, slots.Turnover = q.turnover.ages(q.slots, now)
 	}
 	q.reported = append(q.reported, report{at: now.Mono, free: slots.Free})
@@ -131,9 +133,9 @@ func (q *queue) ahead(now Now) time.Duration {
 	return last
 }
 
-// freeSoon returns how many slots stay free for the next second.
-func (q *queue) freeSoon(now Now) int {
+// freeSoon returns how many slots stay free for the next second. withheld runs wait, but do not get one.
+func (q *queue) freeSoon(withheld int, now Now) int {
 	wanted := max(q.dueWithin(StartAhead, now), q.dueWithin(time.Second, now)-q.turnover.lastSecond(now))
-	wanted -= q.refusedKeptSlots()
+	wanted -= withheld
 	return max(0, q.slots-q.slotted().taken-wanted)
 }

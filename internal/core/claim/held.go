@@ -33,6 +33,8 @@ type held struct {
 	next *held
 	// share is set while the run waits in the fair queue or has a slot.
 	share *share
+	// grantedAt is when the run got its slot.
+	grantedAt time.Duration
 	// servedBefore is when its job had last got a slot before this run did.
 	servedBefore time.Time
 
@@ -159,6 +161,8 @@ const (
 type queue struct {
 	name  run.Queue
 	slots int
+	// reserved is how many of them are kept for jobs that have none (reserve.go).
+	reserved int
 
 	// taken holds the runs that were announced, in that order: those with a slot, and
 	// those that have ended before their `starting` was in the log. fair holds the claimed

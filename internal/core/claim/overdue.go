@@ -19,8 +19,9 @@ func (s *State) Overdue(now Now) (n int, longest time.Duration) {
 		if q.allSlotsInUse(now) {
 			continue
 		}
+		kept := reserve{q: q, now: now}
 		for _, h := range slices.Concat(q.taken, q.pending()) {
-			if waited := h.waited(now); h.unexecuted() && waited >= overdueAfter && !q.capped(h) {
+			if waited := h.waited(now); h.unexecuted() && waited >= overdueAfter && !q.capped(h) && !kept.keptFrom(h) {
 				n++
 				longest = max(longest, waited)
 			}

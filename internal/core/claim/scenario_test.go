@@ -85,6 +85,9 @@ func (p *player) play(d *datadriven.TestData) {
 			d.ScanArgs(p.t, "labels", &text)
 			c.Labels = parseLabels(text)
 		}
+		if d.HasArg("no-reserve") {
+			c.Reserve = new(0)
+		}
 		d.MaybeScanArgs(p.t, "ahead", &c.Ahead)
 		d.MaybeScanArgs(p.t, "lanes", &c.Lanes)
 		p.schedulers = 1

@@ -1,9 +1,11 @@
 package claim
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -18,8 +20,6 @@ type Now struct {
 type Config struct {
 	Name    string
 	Cluster string
-	// Host says that the worker has joined as a host.
-	Host bool
 	// Slots and RetrySlots are how many runs of each queue may be started
 	// at a time.
 	Slots      int
@@ -27,6 +27,9 @@ type Config struct {
 	// HeavySlots are for the runs of class heavy from both queues, CallSlots for those whose
 	// executor makes calls. With 0 they take the slots that they would have otherwise.
 	HeavySlots, CallSlots int
+	// Reserve is the percentage of each kind of slots that is kept for jobs without a run in progress.
+	// Nil means member.DefaultReserve.
+	Reserve *int
 	// Labels are matched by the runs_on of runs.
 	Labels map[string]string
 	// Ahead bounds the runs of each queue that wait for their due times or
@@ -96,12 +99,13 @@ func New(cfg Config) *State {
 	if cfg.Executors == nil {
 		cfg.Executors = map[job.Kind]run.Capabilities{job.KindExec: {}}
 	}
+	reserve := *cmp.Or(cfg.Reserve, new(member.DefaultReserve))
 	return &State{
 		cfg:     cfg,
-		runs:    queue{name: run.QueueRuns, slots: cfg.Slots},
-		retries: queue{name: run.QueueRetries, slots: cfg.RetrySlots},
-		heavy:   queue{name: QueueHeavy, slots: cfg.HeavySlots},
-		calls:   queue{name: QueueCalls, slots: cfg.CallSlots},
+		runs:    newQueue(run.QueueRuns, cfg.Slots, reserve),
+		retries: newQueue(run.QueueRetries, cfg.RetrySlots, reserve),
+		heavy:   newQueue(QueueHeavy, cfg.HeavySlots, reserve),
+		calls:   newQueue(QueueCalls, cfg.CallSlots, reserve),
 		byRun:   map[run.ID]*held{},
 		listing: listing{announced: map[int64]*held{}},
 		recalls: recallLog{byRun: map[run.ID]recall{}},
@@ -259,6 +263,7 @@ func (s *State) refused(h *held, out *effects) {
 func (s *State) exited(h *held, outcome run.Outcome, now Now, out *effects) {
 	q := s.queue(h.queue)
 	q.turnover.add(now)
+	h.noteEnd(now)
 	q.fair.remove(h)
 	if h.killState != "" && outcome.State == run.StateCancelled {
 		outcome.State, outcome.Reason = h.killState, h.killReason

@@ -146,6 +146,8 @@ type Heartbeat struct {
 	ClaimsDenied bool `json:"claims_denied,omitzero" required:"false"`
 	// OutputDenied says that Kafka has denied the worker's latest write of a run's output.
 	OutputDenied bool `json:"output_denied,omitzero" required:"false"`
+	// OverBudget has the first of the jobs that have lately lost output, because they print more than their budget.
+	OverBudget []string `json:"over_budget,omitempty" bound:"member.MaxLimitedJobs,job.MaxName"`
 	// Unlisted is the number of runs that the worker holds beside those listed by key. If it is
 	// not 0, no reader may conclude that the worker does not hold a run.
 	Unlisted int `json:"unlisted,omitzero" bound:"count"`
@@ -175,9 +177,11 @@ type Slots struct {
 	Total      int     `json:"total" bound:"count"`
 	Free       int     `json:"free" bound:"count"`
 	Partitions []int32 `json:"partitions,omitempty" bound:"maxPartitions,partition"`
+	// Limited has the jobs for which the free slots are not free, those with the most waiting runs first.
+	Limited []LimitedJob `json:"limited,omitempty" bound:"member.MaxLimitedJobs"`
 	// Unused counts the slots that are not free only because the next run lacks memory or processors.
 	Unused int `json:"unused,omitzero" bound:"count"`
-	// A worker without a free slot tells how fast its slots change hands, in milliseconds. LastStart is
+	// A worker on which runs wait tells how fast its slots change hands, in milliseconds. LastStart is
 	// how long ago it gave out a slot. Turnover is the time in which it gave out its latest Total+1.
 	// Zero means that it is not known.
 	LastStart int64 `json:"last_start_ms,omitzero" bound:"count"`

@@ -171,11 +171,11 @@ func (p *Placer) betterWorker(r *Run, b *backlog, oldest bool, now time.Time) *r
 	transfer := min(last.at.Sub(last.staged), maxMoveAfter)
 	waited := now.Sub(instant.Latest(r.NotBefore, r.Staged.Add(transfer)))
 	moves := min(p.moved[r.ID].count, maxMoves)
-	if holder.Free > 0 || waited < max(transfer, min(MoveAfter<<moves, maxMoveAfter)) {
+	if holder.FreeFor(r.Job) > 0 || waited < max(transfer, min(MoveAfter<<moves, maxMoveAfter)) {
 		return nil
 	}
 	unfit := p.unfit[r.ID]
-	if to := b.freeWorker(r.Holder, holder.Total, unfit); to != nil {
+	if to := b.freeWorker(r.Job, r.Holder, holder.Total, unfit); to != nil {
 		return to
 	}
 	leads := func(to *room, by time.Duration) bool {
@@ -200,13 +200,13 @@ func (p *Placer) betterWorker(r *Run, b *backlog, oldest bool, now time.Time) *r
 	return to
 }
 
-// freeWorker returns the worker with free slots that takes the next run of a holder with so many
+// freeWorker returns the worker with free slots that takes the next run of a job from a holder with so many
 // slots, or nil. Runs move until each free slot has one, and as many as a slot of the holder.
-func (b *backlog) freeWorker(holder string, slots int, unfit map[string]bool) *room {
+func (b *backlog) freeWorker(job, holder string, slots int, unfit map[string]bool) *room {
 	var best *room
 	free := 0
 	for _, r := range b.free {
-		if unfit[r.worker] {
+		if unfit[r.worker] || r.Limits(job) {
 			continue
 		}
 		free += r.Free

@@ -132,6 +132,10 @@ type Run struct {
 	// Pinned says that the shard waits for the result while Host is silent, and starts nothing in its place.
 	Pinned bool `json:"pinned,omitzero" required:"false"`
 
+	// UsesReserve says that the job has max_parallel, so a worker does not keep its reserved slots from it.
+	// It must not have that name: signatures cover the fields that jobs and runs have in common.
+	UsesReserve bool `json:"uses_reserve,omitzero" required:"false"`
+
 	// Shard is the partition of events for events about this run.
 	Shard int32 `json:"shard" bound:"partition"`
 

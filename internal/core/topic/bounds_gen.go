@@ -309,6 +309,10 @@ func (b *bounds) checkMemberHeartbeat(v *member.Heartbeat) {
 	for i := range v.Started {
 		b.key("started", v.Started[i])
 	}
+	b.length("over_budget", len(v.OverBudget), member.MaxLimitedJobs)
+	for i := range v.OverBudget {
+		b.text("over_budget", string(v.OverBudget[i]), job.MaxName)
+	}
 	b.count("unlisted", int64(v.Unlisted))
 	if b.err == nil {
 		b.checkRunClaims(&v.Claims)
@@ -1154,6 +1158,13 @@ func (b *bounds) checkMemberSlots(v *member.Slots) {
 	for i := range v.Partitions {
 		b.partition("partitions", v.Partitions[i])
 	}
+	b.length("limited", len(v.Limited), member.MaxLimitedJobs)
+	for i := range v.Limited {
+		if b.err == nil {
+			b.checkMemberLimitedJob(&v.Limited[i])
+			b.inside("limited")
+		}
+	}
 	b.count("unused", int64(v.Unused))
 	b.count("last_start_ms", v.LastStart)
 	b.count("turnover_ms", v.Turnover)
@@ -1634,6 +1645,12 @@ func (b *bounds) checkMemberFileError(v *member.FileError) {
 	b.text("file", string(v.File), member.MaxFilePath)
 	b.count("line", int64(v.Line))
 	b.count("column", int64(v.Column))
+}
+
+func (b *bounds) checkMemberLimitedJob(v *member.LimitedJob) {
+	b.text("job", string(v.Job), job.MaxName)
+	b.count("running", int64(v.Running))
+	b.count("overdue", int64(v.Overdue))
 }
 
 func (b *bounds) checkRunHostCount(v *run.HostCount) {

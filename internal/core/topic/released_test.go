@@ -20,7 +20,7 @@ import (
 
 // TestRecordsOfTheReleaseKeepTheirBytes compares versions, signatures and records with those
 // that release b836665 made of the same jobs. Only the order of a run's keys is free, and
-// runs have gained due_offset_ms and unsigned_labels, which that release ignores. So it does with the start of
+// runs have gained due_offset_ms, unsigned_labels and uses_reserve, which that release ignores. So it does with the start of
 // a deadline that no rule asks for, and with a state's clock.
 func TestRecordsOfTheReleaseKeepTheirBytes(t *testing.T) {
 	set, err := jobfile.Parse([]jobfile.File{{Name: "jobs.yaml", Data: read(t, "testdata/released/jobs.yaml")}})
@@ -63,6 +63,8 @@ func recordsOf(t *testing.T, j job.Job, now time.Time) string {
 		require.Len(t, effects.Enqueue, 1)
 		require.Equal(t, map[string]time.Duration{"Europe/Berlin": time.Hour}[j.Timezone], effects.Enqueue[0].Run.DueOffset)
 		effects.Enqueue[0].Run.DueOffset = 0
+		require.Equal(t, j.MaxParallel > 0, effects.Enqueue[0].Run.UsesReserve)
+		effects.Enqueue[0].Run.UsesReserve = false
 		if j.Signature == "" && len(j.Secrets) > 0 {
 			require.Equal(t, j.Labels, effects.Enqueue[0].Run.UnsignedLabels)
 			effects.Enqueue[0].Run.UnsignedLabels = nil

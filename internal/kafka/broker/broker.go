@@ -116,9 +116,11 @@ type Broker struct {
 
 	endsAtStart    Offsets
 	lastCheckpoint atomic.Pointer[disk.Checkpoint]
-	cleaning       sync.Mutex       // held during a step
-	erased         map[string]int64 // bounds.erased by the partition's folder; guarded by cleaning
-	idle           idleProducers
+	// checkpointing is locked while one is written, which the cleaner does too.
+	checkpointing sync.Mutex
+	cleaning      sync.Mutex       // held during a step
+	erased        map[string]int64 // bounds.erased by the partition's folder; guarded by cleaning
+	idle          idleProducers
 }
 
 // Start repairs what a crash has left in the data folder and starts the broker.

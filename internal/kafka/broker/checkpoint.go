@@ -89,6 +89,8 @@ func (b *Broker) nextCheckpoint() (disk.Checkpoint, error) {
 // writeCheckpoint syncs the files that have changed, and then records how far the
 // partitions went before that.
 func (b *Broker) writeCheckpoint() error {
+	b.checkpointing.Lock()
+	defer b.checkpointing.Unlock()
 	commits := b.commits.CurrentEnd()
 	c, err := b.nextCheckpoint()
 	if err != nil {

@@ -38,6 +38,8 @@ type Positions struct {
 	// Deletable contains the offsets before which records may be deleted to save
 	// space. Other topics keep theirs.
 	Deletable Offsets
+	// Output lists the topics of Deletable whose records go first.
+	Output []string
 }
 
 // CleanerOptions are the options of RunCleaner.
@@ -59,19 +61,22 @@ type cleaner struct {
 }
 
 // RunCleaner packs and compacts old segments, and deletes records if the folder is too large,
-// once a minute until ctx ends. It must return before the broker is closed.
+// once a minute until ctx ends. While records arrive quickly, it deletes in between. It must return before the broker is closed.
 func (b *Broker) RunCleaner(ctx context.Context, o CleanerOptions) error {
 	c := &cleaner{b: b, CleanerOptions: o}
 	ticker := time.NewTicker(cleanEvery)
 	defer ticker.Stop()
-	for {
-		if err := c.clean(ctx, time.Now()); err != nil && ctx.Err() == nil && b.Err() == nil {
+	for round := c.clean; ; {
+		if err := round(ctx, time.Now()); err != nil && ctx.Err() == nil && b.Err() == nil {
 			b.o.Log.Warn("cannot clean up the data folder, so it may grow. Retrying later", "error", err)
 		}
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-ticker.C:
+			round = c.clean
+		case <-b.space.grown:
+			round = c.keepUp
 		}
 	}
 }

@@ -446,6 +446,28 @@ func TestMaxSize(t *testing.T) {
 	require.Len(t, contents(t, start(t, Options{Dir: filepath.Dir(crashed)}), "events"), 1)
 }
 
+// A job can print more than the limit between two ordinary rounds.
+func TestOutputIsDeletedBetweenRoundsAndEventsAreNot(t *testing.T) {
+	t.Parallel()
+	b, cl := startIdle(t)
+	const record = 100_000
+	for name, n := range map[string]int{"output": 4, "events": 8} {
+		create(t, cl, name, 1, map[string]string{"segment.bytes": "1"})
+		for range n {
+			produce(t, cl, name, "a="+noise(record))
+		}
+	}
+	c := cleanerOf(b, Positions{Deletable: Offsets{"output": {0: 4}, "events": {0: 8}}, Output: []string{"output"}})
+	c.MaxSize = 100 * record
+	require.NoError(t, c.keepUp(t.Context(), time.Now()))
+	require.Len(t, contents(t, b, "output"), 4)
+
+	c.MaxSize = record
+	require.NoError(t, c.keepUp(t.Context(), time.Now()))
+	require.LessOrEqual(t, len(contents(t, b, "output")), 1, "only the open segment may stay")
+	require.Len(t, contents(t, b, "events"), 8)
+}
+
 func TestFirstLimitOfAFolder(t *testing.T) {
 	for size, want := range map[int64]int64{0: 4 << 30, 3 << 30: 6 << 30, 70 << 30: 140 << 30} {
 		b, _ := startIdle(t)

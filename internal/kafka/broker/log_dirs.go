@@ -3,15 +3,20 @@ package broker
 import (
 	"errors"
 	"os"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sys/unix"
 )
 
+// fullFor is how long a disk counts as full after records were refused. It may have room for none but the smallest.
+const fullFor = 2 * time.Second
+
 // describeLogDirs reports a disk without usable bytes while records are refused or files cannot be created,
 // which is how clients learn why. Otherwise it returns nil, and kfake reports a disk with room.
 func (s *space) describeLogDirs(request kmsg.Request) kmsg.Response {
-	if s.hasRoom(0) && !outOfInodes(s.dir) {
+	refusedLately := time.Since(s.refused) < fullFor
+	if s.hasRoom(0) && !refusedLately && !outOfInodes(s.dir) {
 		return nil
 	}
 	resp := request.ResponseKind().(*kmsg.DescribeLogDirsResponse)

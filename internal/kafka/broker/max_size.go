@@ -16,6 +16,13 @@ import (
 // defaultMaxSize is the limit of a new data folder.
 const defaultMaxSize = 4 << 30
 
+const (
+	// growthStep is after how many bytes of new records the cleaner looks at the size of the folder.
+	growthStep = 4 << 20
+	// growthMargin is how far below a limit it then keeps the folder, for what arrives while it works.
+	growthMargin = 4 * growthStep
+)
+
 // limit returns the limit of the folder, and stores it. A folder without one gets at least twice
 // its size, so that neither an upgrade nor a forgotten flag deletes records.
 func (c *cleaner) limit(size int64) (int64, error) {
@@ -33,10 +40,11 @@ func (c *cleaner) limit(size int64) (int64, error) {
 func (c *cleaner) shrink(ctx context.Context, now time.Time, positions func() (Positions, error)) error {
 	size, beside := folderSize(c.b.data()), folderSize(c.Beside)
 	limit, err := c.limit(size + beside)
-	for more := true; more && size > max(limit-beside, limit/4) && ctx.Err() == nil; size = folderSize(c.b.data()) {
+	allowed := max(limit-beside, limit/4)
+	for more := true; more && size > allowed && ctx.Err() == nil; size = folderSize(c.b.data()) {
 		readers, failed := positions()
 		if failed == nil {
-			more, failed = c.b.step(func() (bool, error) { return c.b.deleteOldest(readers.Deletable) })
+			more, failed = c.b.step(func() (bool, error) { return c.b.deleteOldest(readers.firstToDelete(c.b, allowed)) })
 		}
 		if failed != nil {
 			return errors.Join(err, failed)
@@ -48,6 +56,59 @@ func (c *cleaner) shrink(ctx context.Context, now time.Time, positions func() (P
 			"max_bytes", limit, "topics_bytes", size, "history_bytes", beside)
 	}
 	return err
+}
+
+// keepUp is the round that follows each growthStep of new records. Jobs can print several times the limit in the
+// minute between two ordinary rounds. It deletes only output, and also if the disk is smaller than the limit.
+func (c *cleaner) keepUp(ctx context.Context, _ time.Time) error {
+	b := c.b
+	b.roll(rollBytes) // only whole segments can be deleted
+	beside := folderSize(c.Beside)
+	limit, err := c.limit(folderSize(b.data()) + beside)
+	if err != nil {
+		return err
+	}
+	allowed := max(limit-beside, limit/4)
+	tight := func() bool {
+		free, err := freeSpace(b.o.Dir)
+		diskIsTight := err == nil && free < b.o.Reserve+2*growthMargin
+		return diskIsTight || folderSize(b.data()) > allowed-min(growthMargin, allowed/4)
+	}
+	if !tight() {
+		return nil
+	}
+	b.checkpoint() // only what one covers can be deleted
+	readers, err := c.Positions(ctx)
+	for more := err == nil; more && tight() && ctx.Err() == nil; {
+		more, err = b.step(func() (bool, error) { return b.deleteOldest(readers.output()) })
+	}
+	return err
+}
+
+// output returns the part of Deletable that is about output.
+func (p *Positions) output() Offsets {
+	output := Offsets{}
+	for _, name := range p.Output {
+		output[name] = p.Deletable[name]
+	}
+	return output
+}
+
+// firstToDelete returns only the output as long as that takes more than an eighth of what the topics may have,
+// so that it never displaces events. Below that, events alone have filled the folder, and recent output stays.
+func (p *Positions) firstToDelete(b *Broker, allowed int64) Offsets {
+	output := p.output()
+	var size int64
+	_ = disk.EachLog(b.data(), func(_ *disk.TopicEntry, partition *disk.Partition) error { // deleteOldest reports errors
+		if _, isOutput := output[partition.Topic]; isOutput && len(partition.Segments) > 1 {
+			size += folderSize(partition.Dir)
+		}
+		return nil
+	})
+	if size > allowed/8 {
+		return output
+	}
+	return p.Deletable
 }
 
 // folderSize returns the bytes of the files in dir that it can find.

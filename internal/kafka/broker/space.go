@@ -27,6 +27,12 @@ type space struct {
 	since   uint64    // bytes accepted since then
 	said    time.Time // when a refusal was last logged
 
+	// grown gets a value for the cleaner each time that growth has reached growthStep.
+	growth uint64
+	grown  chan struct{}
+	// refused is when records were last refused.
+	refused time.Time
+
 	full failureTime // read by other goroutines
 }
 
@@ -38,7 +44,7 @@ const (
 )
 
 func newSpace(dir string, reserve uint64, failure *diskFailure, log *slog.Logger) (*space, error) {
-	s := &space{dir: dir, reserve: reserve, failure: failure, log: log}
+	s := &space{dir: dir, reserve: reserve, failure: failure, log: log, grown: make(chan struct{}, 1)}
 	if !s.hasRoom(0) {
 		return nil, fmt.Errorf("the disk of %s is full: %d MiB are free, but %d MiB are required", dir, s.free>>20, reserve>>20)
 	}
@@ -90,9 +96,11 @@ func (s *space) produce(request kmsg.Request) kmsg.Response {
 			n += uint64(len(p.Records))
 		}
 	}
+	s.noteGrowth(n)
 	if s.hasRoom(n) {
 		return nil
 	}
+	s.refused = time.Now()
 	resp := req.ResponseKind().(*kmsg.ProduceResponse)
 	for _, t := range req.Topics {
 		refused := kmsg.NewProduceResponseTopic()
@@ -105,6 +113,19 @@ func (s *space) produce(request kmsg.Request) kmsg.Response {
 		resp.Topics = append(resp.Topics, refused)
 	}
 	return resp
+}
+
+// noteGrowth also counts bytes that are refused: deleting output may make room for them.
+func (s *space) noteGrowth(n uint64) {
+	s.growth += n
+	if s.growth < growthStep {
+		return
+	}
+	s.growth = 0
+	select {
+	case s.grown <- struct{}{}:
+	default:
+	}
 }
 
 // createTopics returns an error response if there is not enough space, or nil.

@@ -98,7 +98,7 @@ func newProvider(t *testing.T, o OIDC) (*provider, *world) {
 	require.NoError(t, err)
 	handler = made
 
-	o.Issuer, o.ClientID, o.ClientSecret, o.Redirect = p.server.URL, "belfry", "secret", redirect
+	o.Issuer, o.ClientID, o.Redirect = p.server.URL, "belfry", redirect
 	if o.NameClaim == "" {
 		o.NameClaim, o.GroupsClaim = "email", "groups"
 	}

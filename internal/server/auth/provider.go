@@ -31,8 +31,6 @@ var ErrWrongIssuer = errors.New("check --oidc-issuer")
 // OIDC contains the settings of the provider.
 type OIDC struct {
 	Issuer, ClientID string
-	// ClientSecret is for the caller of Connect. The Provider does not read it.
-	ClientSecret string
 	// Redirect is the URL of this server's CallbackPath, as registered at the
 	// provider.
 	Redirect string

@@ -18,7 +18,7 @@ func connected(t *testing.T, o OIDC) *Provider {
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	require.NoError(t, p.Connect(ctx, o.ClientSecret))
+	require.NoError(t, p.Connect(ctx, "secret"))
 	return p
 }
 

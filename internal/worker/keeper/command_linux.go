@@ -57,6 +57,7 @@ func (c *command) fork(m startMessage, files []int) error {
 		return err
 	}
 	c.at, c.pid = time.Now(), pid
+	RaiseOOMScore(pid)
 	_ = unix.SetNonblock(pidfd, true) // else waiting for it would block a thread
 	c.pidfd = os.NewFile(uintptr(pidfd), "process")
 	return nil

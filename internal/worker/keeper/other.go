@@ -63,3 +63,6 @@ func (*Launcher) Err() error { return nil }
 
 // Close does nothing.
 func (*Launcher) Close() {}
+
+// RaiseOOMScore does nothing.
+func RaiseOOMScore(int) {}

@@ -40,7 +40,7 @@ const jobs = `jobs:
   - {name: tock, cluster: cluster-b, schedule: "@every 1s", command: ["true"]}
   - {name: heartbeat-cluster-a, cluster: cluster-a, schedule: "@every 15s", command: ["true"]}
   - {name: long, cluster: cluster-a, schedule: "@every 2h", overlap: allow, command: ["sleep", "7200"]}
-  - {name: filler, cluster: cluster-b, schedule: "@every 2h", overlap: allow, command: ["sleep", "7200"]}
+  - {name: filler, cluster: cluster-b, schedule: "@every 2h", overlap: allow, max_parallel: 100, command: ["sleep", "7200"]}
 `
 
 // world consists of Kafka, two schedulers, three workers, a server and the

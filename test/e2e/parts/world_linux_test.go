@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -135,11 +136,15 @@ func (w *world) start() {
 	}
 }
 
-// stop checks that SIGTERM ends each process, whatever hangs.
+// stop checks that SIGTERM ends each process, whatever hangs. It signals all of them first, because Linux lets
+// no thread end that waits for the same file behind a thread of another process.
 func (w *world) stop() {
 	w.t.Helper()
 	for _, p := range w.running {
-		require.NoError(w.t, p.Leave(patience))
+		require.NoError(w.t, syscall.Kill(p.Pid(), syscall.SIGTERM))
+	}
+	for _, p := range w.running {
+		site.Await(w.t, patience, p.Name+" to end", func() bool { return !p.Alive() })
 		require.Zero(w.t, p.ExitCode(), p.Name)
 	}
 	w.running = nil

@@ -54,6 +54,7 @@ func verbs() map[string]verb {
 		"surge":     {only: jobsOf, settings: []string{aNumber}, attack: surge},
 		"exceed":    {only: jobsOf, settings: []string{aNumber}, attack: exceed},
 		"flood":     {only: jobsOf, settings: []string{aNumber}, attack: flood},
+		"crowd":     {only: jobsOf, attack: crowd},
 		"fail":      {only: jobsOf, settings: []string{aPercent}, attack: fail},
 		"grow":      {only: queueOf, settings: []string{aNumber}, attack: grow},
 		"hang":      {only: stateOf, attack: hang},

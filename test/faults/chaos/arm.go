@@ -198,6 +198,9 @@ func (a *arm) begin(ctx context.Context) error {
 			return err
 		}
 	}
+	if a.e.tagged(defaults) {
+		return a.Apply(ctx, "jobs.yaml", probeJob(a.Journal))
+	}
 	return a.Apply(ctx, "jobs.yaml", jobs(a.o.rate, a.Journal, a.e.tagged(diamond)))
 }
 
@@ -223,16 +226,25 @@ func (a *arm) start(name string) error {
 	}
 	args := []string{"scheduler", "--metrics-addr", a.ports[name]}
 	if strings.HasPrefix(name, "worker") {
-		slots, retrySlots := 48, 8
-		if a.e.tagged(overload) {
-			slots, retrySlots = overloadSlots, overloadRetrySlots
-		}
-		args = []string{"worker", "--cluster", a.Cluster, "--slots", strconv.Itoa(slots), "--retry-slots", strconv.Itoa(retrySlots), "--metrics-addr", a.ports[name]}
+		args = append([]string{"worker", "--cluster", a.Cluster, "--metrics-addr", a.ports[name]}, a.slotFlags()...)
 	}
 	if name == server {
 		args = []string{"server", "--http", "127.0.0.1:0", "--data", filepath.Join(a.Dir, server), "--metrics-addr", a.ports[name]}
 	}
 	return a.StartMember(name, args...)
+}
+
+// slotFlags returns the flags for the slots of each worker.
+func (a *arm) slotFlags() []string {
+	switch {
+	case a.e.tagged(defaults):
+		return nil
+	case a.e.tagged(up):
+		return []string{"--slots", "48"}
+	case a.e.tagged(overload):
+		return []string{"--slots", strconv.Itoa(overloadSlots), "--retry-slots", strconv.Itoa(overloadRetrySlots)}
+	}
+	return []string{"--slots", "48", "--retry-slots", "8"}
 }
 
 // members returns those of this arm.

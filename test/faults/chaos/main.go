@@ -216,6 +216,9 @@ func (o options) runPair(ctx context.Context, l *lab, e *experiment, n int) (pai
 	if e.tagged(up) {
 		o.version = embedded
 	}
+	if e.tagged(defaults) {
+		o.rate = 1
+	}
 	if e.tagged(overload) {
 		o.rate, o.mend = overloadRate, 2*o.pause+o.mend
 	}

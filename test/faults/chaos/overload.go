@@ -41,7 +41,7 @@ func flood(v *victim, settings []string) action {
 // is away, but not in the time that Kafka needs to notice that it has gone or come back.
 func (a *arm) addLoad(e *check.Evidence, began time.Time) {
 	const failover = 20 * time.Second
-	e.Load = &check.Load{Claim: 3 * time.Second, Dispatch: 10 * time.Second, Overtake: time.Minute}
+	e.Load = &check.Load{Claim: 3 * time.Second, Dispatch: 10 * time.Second, Overtake: time.Minute, Reserves: true}
 	for _, name := range workers() {
 		e.Load.Workers = append(e.Load.Workers, check.Worker{Name: name, Slots: overloadSlots, RetrySlots: overloadRetrySlots, Joined: began})
 	}

@@ -30,8 +30,8 @@ func (l *lab) upData() string { return filepath.Join(l.dir, "data") }
 
 // startUp starts `belfry up`, or starts it again with its data.
 func (a *arm) startUp() (err error) {
-	a.Members[up], err = a.Up("--dir", a.lab.upData(), "--listen", a.Kafka.Brokers[0], "--http", "127.0.0.1:0",
-		"--clusters", a.Cluster, "--slots", "48", "--metrics-addr", a.ports[up])
+	args := []string{"--dir", a.lab.upData(), "--listen", a.Kafka.Brokers[0], "--http", "127.0.0.1:0", "--clusters", a.Cluster, "--metrics-addr", a.ports[up]}
+	a.Members[up], err = a.Up(append(args, a.slotFlags()...)...)
 	return err
 }
 

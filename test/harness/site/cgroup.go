@@ -44,6 +44,16 @@ func (g Cgroup) Throttled() bool {
 // LimitMemory leaves the group so many bytes.
 func (g Cgroup) LimitMemory(n int) error { return g.setLimit("memory.limit_in_bytes", "memory.max", n) }
 
+// OOMKilled reports whether the kernel has killed a process of the group for lack of memory.
+func (g Cgroup) OOMKilled() bool {
+	file := "memory.oom_control"
+	if g.unified {
+		file = "memory.events"
+	}
+	counts, err := os.ReadFile(filepath.Join(g.Dir, file))
+	return err == nil && regexp.MustCompile(`oom_kill [1-9]`).Match(counts)
+}
+
 // setLimit writes a bound into the file of v1 or v2. -1 means none.
 func (g Cgroup) setLimit(v1, v2 string, n int) error {
 	file, value := v1, strconv.Itoa(n)

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -21,6 +20,8 @@ type Load struct {
 	Arrival time.Duration
 	// Overtake is how long other workers may pass over a run that waits on a full one.
 	Overtake time.Duration
+	// Reserves says that workers keep a quarter of their slots for jobs without a run in progress.
+	Reserves bool
 	// Ended is when the cause of the overload ended.
 	Ended time.Time
 }
@@ -58,14 +59,6 @@ type attempt struct {
 
 func (a *attempt) fits(w *Worker) bool { return len(a.action.MissingLabels(w.Labels)) == 0 }
 
-// bound reports whether the job of a names its host.
-func (a *attempt) bound() bool { return a.action.RunsOn[host.Label] != "" }
-
-// waitsBoundAt reports whether a, which has not started by then, is bound, due and on its host.
-func (a *attempt) waitsBoundAt(at time.Time) bool {
-	return a.bound() && !a.notBefore.After(at) && !a.claimed.After(at)
-}
-
 func (a *attempt) sameShare(b *attempt) bool { return a.h.job == b.h.job && a.backfill == b.backfill }
 
 // sameStep is how far apart the events of one decision of a worker may be.
@@ -84,6 +77,7 @@ func (j *judge) judgeLoad() {
 			j.judgeIdle(w, w.slots(pool(p)), own, all)
 			j.judgeShares(own, w.slots(pool(p)))
 			j.judgePassedOver(w, w.slots(pool(p)), own, all)
+			j.judgeReserve(own, w.slots(pool(p)))
 		}
 		j.judgeOrder(all)
 		for _, a := range all {
@@ -168,7 +162,7 @@ func (j *judge) judgeIdle(w *Worker, slots int, own, all []*attempt) {
 }
 
 // idleBeyondKept returns the longest time without a fault between from and until in which a could have had a
-// free slot. While a job that names the worker as its host waits, the last quarter is kept from the jobs that run there.
+// free slot. The last quarter is kept from the jobs that run there.
 func (j *judge) idleBeyondKept(a *attempt, own []*attempt, slots int, from, until time.Time) (longest time.Duration) {
 	changes := []time.Time{from}
 	for _, o := range own {
@@ -180,7 +174,7 @@ func (j *judge) idleBeyondKept(a *attempt, own []*attempt, slots int, from, unti
 	since := from
 	for i, at := range changes[:len(changes)-1] {
 		next := changes[i+1]
-		if keptFrom(a, own, slots, at) {
+		if j.e.Load.Reserves && keptFrom(a, own, slots, at) {
 			since = next
 		}
 		longest = max(longest, j.calmFor(since, next))
@@ -190,17 +184,31 @@ func (j *judge) idleBeyondKept(a *attempt, own []*attempt, slots int, from, unti
 
 // keptFrom reports whether only kept slots are free at that time, and they are kept from the job of a.
 func keptFrom(a *attempt, own []*attempt, slots int, at time.Time) bool {
-	free, jobRuns, boundWaits := slots, false, a.bound()
+	free, jobRuns := slots, false
 	for _, o := range own {
-		switch {
-		case o.start.After(at):
-			boundWaits = boundWaits || o.waitsBoundAt(at)
-		case o.end.After(at):
+		if !o.start.After(at) && o.end.After(at) {
 			free--
 			jobRuns = jobRuns || a.h.job == o.h.job
 		}
 	}
-	return boundWaits && jobRuns && free <= keptSlots(slots)
+	return jobRuns && free <= keptSlots(slots)
+}
+
+// shortRun is the longest that a run takes whose job may use the kept slots.
+const shortRun = 10 * time.Second
+
+// judgeReserve requires that a job which has never had a short run on a worker leaves the kept slots to the others.
+func (j *judge) judgeReserve(own []*attempt, slots int) {
+	if !j.e.Load.Reserves {
+		return
+	}
+	for i, a := range own {
+		wasShort := slices.ContainsFunc(own[:i], func(b *attempt) bool { return a.sameShare(b) && b.end.Sub(b.start) <= shortRun+j.e.Load.Claim })
+		running := standingOf(a, own[:i], a.start, -sameStep).running
+		if !wasShort && running > 0 && running >= slots-keptSlots(slots) {
+			j.addViolation(RuleFairShare, a.h, a.start, "took a reserved slot of %s, although its job had %d long runs there", a.worker, running)
+		}
+	}
 }
 
 func keptSlots(slots int) int { return max(slots/4, 1) }
@@ -349,22 +357,13 @@ func (j *judge) judgeShares(own []*attempt, slots int) {
 			if !cameFirst {
 				continue
 			}
-			barred := lost.running > 0 && won.running == 0 && j.boundJobWaits(a, winner, own) && tookKeptSlot(winner, own, slots)
+			barred := j.e.Load.Reserves && lost.running > 0 && tookKeptSlot(winner, own, slots)
 			if !barred {
 				j.addViolation(RuleFairShare, a.h, winner.start, "its job had %d runs on %s, but the slot went to %s with %d",
 					lost.running, a.worker, winner.h.job, won.running)
 			}
 		}
 	}
-}
-
-// boundJobWaits reports whether a, or another run that waited when winner started, names the worker as its host
-// and had runs in progress there. A worker keeps its last slots from such a job, and from the busy jobs behind it.
-func (j *judge) boundJobWaits(a, winner *attempt, own []*attempt) bool {
-	return slices.ContainsFunc(own, func(o *attempt) bool {
-		waits := o == a || j.waitedFor(o, winner)
-		return o.bound() && waits && standingOf(o, own, winner.start, sameStep).running > 0
-	})
 }
 
 // tookKeptSlot reports whether winner got one of the last quarter of the slots. If those are kept from

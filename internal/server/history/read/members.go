@@ -21,7 +21,14 @@ func (d *Reader) Members(ctx context.Context, f admin.MemberFilter) (roster memb
 			roster.Members[i].Expiring, roster.Members[i].Down = nil, nil
 		}
 	}
-	if f.Runs {
+	if !access.Of(ctx).Scope.Whole() {
+		err = d.view(ctx, func(q *snapshot) {
+			for i := range roster.Members {
+				roster.Members[i].ConcealJobs(q.hidesJob)
+			}
+		})
+	}
+	if f.Runs && err == nil {
 		err = roster.ListRuns(func() ([]member.Holding, error) { return d.Holdings(ctx) })
 	}
 	return roster, err
@@ -51,3 +58,5 @@ func (d *Reader) ClaimedRuns(ctx context.Context) ([]admin.ClaimedRun, error) {
 		return all
 	})
 }
+
+func (q *snapshot) hidesJob(name string) bool { return !q.visibility.Job(name) }

@@ -163,6 +163,7 @@ func (d *Reader) VisibleChange(ctx context.Context, c *model.Change) (*model.Cha
 			b, concealed := *c.Heartbeat, *c
 			b.JobFiles, concealed.Heartbeat = b.JobFiles.Concealed(), &b
 			b.Expiring, b.Down = nil, nil
+			b.ConcealJobs(q.hidesJob)
 			c, visible = &concealed, true
 		case c.Dead != nil:
 			visible = q.letterVisible(c.Dead)

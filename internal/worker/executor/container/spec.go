@@ -61,6 +61,7 @@ func (e *Executor) specOf(a *executor.Attempt) (client.ContainerCreateOptions, e
 		NetworkMode: container.NetworkMode(cmp.Or(a.Network, "none")),
 		Mounts:      e.mountsOf(a),
 		Resources:   limitsOf(a.Resources),
+		OomScoreAdj: 1000, // as for commands: the kernel must kill the container before the worker
 	}
 	if !e.o.Setuid {
 		spec.HostConfig.SecurityOpt = []string{"no-new-privileges"}

@@ -31,6 +31,7 @@ func (d directHost) start(_ context.Context, s keeper.Spec, cgroup *leaf) (start
 	if err != nil {
 		return startedChild{}, err
 	}
+	keeper.RaiseOOMScore(p.Pid)
 	c := &directChild{
 		host: p, tree: tree{group: p.Pid, cgroup: cgroup}, log: d.log, linger: d.linger,
 		killed: make(chan struct{}), ended: make(chan keeper.End, 1),

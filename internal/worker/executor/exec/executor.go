@@ -109,6 +109,7 @@ type Executor struct {
 	limiter  *limiter
 	lax      sync.Once
 	accounts accounts
+	kills    *oomKills
 	// outputPrefix begins the paths of the folders for output files.
 	outputPrefix string
 	// paths limits the waits for the file systems that commands use.
@@ -119,7 +120,7 @@ type Executor struct {
 // left running, as far as its keeper and cgroups tell. If commands cannot have
 // a keeper or cgroups it logs why.
 func New(options Options) *Executor {
-	e := &Executor{options: options.withDefaults(), outputPrefix: newOutputPrefix()}
+	e := &Executor{options: options.withDefaults(), outputPrefix: newOutputPrefix(), kills: newOOMKills()}
 	e.host = e.openHost()
 	_ = blocking.Run(context.Background(), &e.paths, e.outputPrefix, sweepWait, sweepOutputFolders) // the next executor tries again
 	if e.options.Cgroup {
@@ -293,12 +294,14 @@ func (e *Executor) fork(ctx context.Context, c *executor.Attempt, s keeper.Spec,
 	if onShare && len(e.options.Keeper) > 0 {
 		host = launcherHost{host, e.options.Keeper}
 	}
+	killsBefore := e.kills.within(sampleEvery)
 	child, err := host.start(ctx, s, cgroup)
 	if err != nil {
 		e.giveBack(cgroup, limits)
 		return nil, lookup.Explain(s.File, c.User, err)
 	}
 	p := &process{startedChild: child, options: &e.options, cgroup: cgroup, limits: limits, giveBack: e.giveBack, linger: c.Linger}
+	p.kills, p.killsBefore, p.killsSampled = e.kills, killsBefore, killsBefore
 	if err := e.limitDisk(c, child.pid); err != nil {
 		child.Kill()
 		<-child.Ended()

@@ -140,7 +140,7 @@ func (l *leaf) outOfMemory() bool {
 		return false
 	}
 	events, err := contents(l.memory)
-	return err == nil && countsOOMKill(events)
+	return err == nil && oomKillsIn(events) > 0
 }
 
 // reset makes the cgroup ready for the next command, now that nobody is in

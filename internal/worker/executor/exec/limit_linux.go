@@ -182,17 +182,7 @@ func (m *limited) outOfMemory() bool {
 		return false
 	}
 	text, err := os.ReadFile(m.kills)
-	return err == nil && countsOOMKill(text)
-}
-
-// countsOOMKill reads memory.oom_control of v1 or memory.events of v2.
-func countsOOMKill(text []byte) bool {
-	for line := range strings.Lines(string(text)) {
-		if n, ok := strings.CutPrefix(strings.TrimSpace(line), "oom_kill "); ok {
-			return n != "0"
-		}
-	}
-	return false
+	return err == nil && oomKillsIn(text) > 0
 }
 
 // check returns why some controllers are missing.

@@ -1,6 +1,7 @@
 package exec_test
 
 import (
+	"time"
 	"context"
 	"io/fs"
 	"os"
@@ -51,6 +52,18 @@ func TestOutOfMemory(t *testing.T) {
 			require.Equal(t, c.reason, o.Reason)
 		})
 	}
+}
+
+// The score is raised just after the start, so the command waits for it.
+func TestTheKernelChoosesCommandsFirst(t *testing.T) {
+	script := shell("until grep -qx 1000 /proc/$$/oom_score_adj; do :; done; cat /proc/self/oom_score_adj /proc/$PPID/oom_score_adj")
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	var printed string
+	newExecutor(t, exec.Options{}).Run(ctx, executor.Attempt{Action: job.Action{Command: script}}, func(_ string, p []byte) { printed += string(p) })
+	own, err := os.ReadFile("/proc/self/oom_score_adj")
+	require.NoError(t, err)
+	require.Equal(t, "1000\n"+string(own), printed, "the scores of a child of the command, and of the command's parent")
 }
 
 // TestOutOfMemoryIsNotInherited: the kill of one command does not fail the next, which

@@ -34,6 +34,12 @@ type process struct {
 	// fileSize is nil unless the command has a disk limit.
 	fileSize *FileSizeWatch
 
+	// killsSampled is the count of kills at the last sample, and killsBefore at the one before. A kill may
+	// come just before a sample, and the end of the command just after it.
+	kills                     *oomKills
+	killsBefore, killsSampled int
+	// sampled says that sample has run.
+	sampled bool
 	// largest is the largest resident set measured so far, in bytes.
 	largest int64
 	// deadline is when the keeper kills the command, or zero.
@@ -98,7 +104,14 @@ func (p *process) renewDeadline(timeLeft func() time.Duration) {
 func (p *process) pastDeadline() bool { return !p.deadline.IsZero() && !time.Now().Before(p.deadline) }
 
 // sample measures the memory of the tree, which cannot be done after its end.
-func (p *process) sample() { p.largest = max(p.largest, largest(p.pid, p.cgroup)) }
+func (p *process) sample() {
+	p.largest = max(p.largest, largest(p.pid, p.cgroup))
+	p.killsBefore, p.killsSampled = p.killsSampled, p.kills.within(sampleEvery)
+	if !p.sampled && p.pid > 0 { // at the start, the process may not have belonged to its user yet
+		keeper.RaiseOOMScore(p.pid)
+	}
+	p.sampled = true
+}
 
 // stop asks the command's tree to end, and kills it after the grace. It returns even if
 // that is in vain.
@@ -189,7 +202,7 @@ func (p *process) launchError(o *run.Outcome, out executor.Output) error {
 // command, or "". The limit on processes kills nobody: it makes fork fail.
 func (p *process) killedFor(status syscall.WaitStatus) string {
 	switch {
-	case p.cgroup.outOfMemory(), p.limits.outOfMemory():
+	case p.cgroup.outOfMemory(), p.limits.outOfMemory(), p.kills.explains(status, p.killsBefore):
 		return run.ReasonOutOfMemory
 	case p.fileSize != nil && (p.fileSize.Seen || status.Signal() == syscall.SIGXFSZ):
 		return run.ReasonFileTooLarge

@@ -1,0 +1,171 @@
+package claim
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// A worker reserves the last of its slots, so that a job whose runs hang cannot stop the others. A job that
+// has a run in progress gets a reserved slot only
+//
+//   - if it has max_parallel, and so has said how many runs it wants, or
+//   - while its runs are short. The slot then comes free soon, and the job loses no throughput.
+//
+// Short runs do not count against the other jobs. Otherwise a backlog of them would keep the worker
+// full, and no other job could start a second run.
+const (
+	// shortRun is the longest that a short run takes.
+	shortRun = 10 * time.Second
+	// shortFor is how long after such a run its job counts as short. A job that begins to hang loses the reserve that quickly.
+	shortFor = 2 * time.Second
+	// limitedAfter is how long a run waits for its job's share before heartbeats report that.
+	limitedAfter = 5 * time.Second
+)
+
+// reserve decides who gets the reserved slots of a queue. It is valid for one instant, during which runs
+// may be granted but do not end.
+type reserve struct {
+	q   *queue
+	now Now
+
+	// withheld says that withholds has refused a run.
+	withheld bool
+
+	// The other fields are set by count. long counts the runs of each share that are no longer short, and
+	// shortRuns the other runs in progress of the short jobs.
+	counted   bool
+	long      map[*share]int
+	shortRuns int
+}
+
+// withholds reports whether the free slots are kept from the next run of s.
+func (r *reserve) withholds(s *share) bool {
+	limited := r.limits(s) && !s.waiting[0].run.UsesReserve
+	r.withheld = r.withheld || limited
+	return limited
+}
+
+// limits reports whether s has reached its share, unless its job has max_parallel.
+func (r *reserve) limits(s *share) bool {
+	free := r.q.slots - r.q.fair.running
+	if r.q.reserved == 0 || s.running == 0 || free > r.q.reserved {
+		return false
+	}
+	r.count()
+	return !r.isShort(s) && free+r.shortRuns <= r.q.reserved
+}
+
+// granted is called when s gets a slot. Its run is not in the queue's taken yet.
+func (r *reserve) granted(s *share) {
+	if r.q.reserved > 0 && s.endedShortLately(r.now) {
+		r.count()
+		if r.isShort(s) {
+			r.shortRuns++
+		}
+	}
+}
+
+// isShort allows a job a few slow runs. If every tenth run hangs, those add up to half of its share before they
+// can fill the reserve.
+func (r *reserve) isShort(s *share) bool {
+	return s.endedShortLately(r.now) && 2*r.long[s] < r.q.slots-r.q.reserved
+}
+
+func (s *share) endedShortLately(now Now) bool {
+	return s.shortEnded.set && now.Mono-s.shortEnded.at <= shortFor
+}
+
+func (r *reserve) count() {
+	if r.counted {
+		return
+	}
+	r.counted = true
+	for _, h := range r.q.taken {
+		if h.share != nil && r.now.Mono-h.grantedAt > shortRun && h.share.endedShortLately(r.now) {
+			if r.long == nil {
+				r.long = map[*share]int{}
+			}
+			r.long[h.share]++
+		}
+	}
+	for _, h := range r.q.taken {
+		if h.share != nil && r.now.Mono-h.grantedAt <= shortRun && r.isShort(h.share) {
+			r.shortRuns++
+		}
+	}
+}
+
+// noteEnd is called when the command of h has ended, while h still has its slot.
+func (h *held) noteEnd(now Now) {
+	if h.share != nil {
+		h.share.shortEnded = mark{at: now.Mono, set: now.Mono-h.grantedAt <= shortRun}
+	}
+}
+
+// shortJobs remembers for at least shortFor which jobs had short runs. All runs of a job may end just before
+// its next ones are due. Jobs that have one run at a time are left out, because they need no reserved slot.
+type shortJobs struct {
+	recent, earlier map[shareKey]mark
+	since           time.Duration // when recent was begun
+}
+
+func (j *shortJobs) add(s *share) {
+	if !s.shortEnded.set || !s.parallel {
+		return
+	}
+	if j.recent == nil || s.shortEnded.at-j.since > shortFor {
+		j.recent, j.earlier, j.since = map[shareKey]mark{}, j.recent, s.shortEnded.at
+	}
+	j.recent[s.shareKey] = s.shortEnded
+}
+
+func (j *shortJobs) find(key shareKey) mark { return cmp.Or(j.recent[key], j.earlier[key]) }
+
+// keptFrom reports whether h waits only because its job has reached its share.
+func (r *reserve) keptFrom(h *held) bool {
+	return h.stage == waiting && h.share != nil && r.withholds(h.share)
+}
+
+// limitedJobs returns the jobs that have reached their share, for a heartbeat, and the number of their runs that
+// wait. The slots that are kept from those count as free, or the backlog of one job would hide them.
+//
+// Waiting timers and backfills are not counted, because shards keep dispatching those to a worker with free slots.
+func (q *queue) limitedJobs(now Now) (jobs []member.LimitedJob, waiting int) {
+	r := reserve{q: q, now: now}
+	seen := map[*share]bool{}
+	var limited []*share
+	for _, h := range q.taken {
+		s := h.share
+		if s != nil && !seen[s] && !h.run.UsesReserve && r.limits(s) {
+			seen[s], limited = true, append(limited, s)
+		}
+	}
+	slices.SortStableFunc(limited, func(a, b *share) int {
+		return cmp.Or(cmp.Compare(len(b.waiting), len(a.waiting)), cmp.Compare(b.running, a.running))
+	})
+	for _, s := range limited[:min(len(limited), member.MaxLimitedJobs)] {
+		// On a worker that is simply full, a job with few runs waits like all others.
+		keptFree := q.fair.running < q.slots || s.running >= q.slots-q.reserved
+		if !keptFree {
+			continue
+		}
+		job := member.LimitedJob{Job: s.job, Running: s.running}
+		if len(s.waiting) > 0 && !s.timer && !s.backfill {
+			waiting += len(s.waiting)
+			if s.waiting[0].waited(now) >= limitedAfter {
+				job.Overdue = len(s.waiting)
+			}
+		}
+		jobs = append(jobs, job)
+	}
+	return jobs, waiting
+}
+
+// newQueue returns a queue that reserves a percentage of its slots.
+func newQueue(name run.Queue, slots, percent int) queue {
+	return queue{name: name, slots: slots, reserved: member.ReservedSlots(slots, percent)}
+}
