@@ -77,6 +77,7 @@ func jobs() board {
 		{title: "Wait for locks", unit: "s", query: `max by (lock) (belfry_lock_wait_seconds)`, legend: "{{lock}}", says: "How long the first run in the queue of each lock has waited."},
 		{title: "Hosts down", unit: "short", query: `max(belfry_hosts_down)`, legend: "down", says: "Hosts that are down, and that a job with each expects."},
 		{title: "Unhealthy executors", unit: "short", query: `sum by (executor) (1 - belfry_worker_executor_healthy{cluster=~"$cluster"})`, legend: "{{executor}}", says: "Workers whose executor takes no runs, as when its engine is away."},
+		{title: "Optional parts that are down", unit: "short", query: `sum by (part) (belfry_part_down)`, legend: "{{part}}", says: "Processes in which an optional part does not work. Jobs continue."},
 	}}
 }
 

@@ -108,6 +108,20 @@ groups:
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m30s
           caused_by: 'the container engine stopped'
+      - alert: PartDown
+        # ExecutorUnhealthy covers the executors.
+        expr: 'max by (instance, part) (belfry_part_down{part!~"container|kubernetes|microvm"}) == 1'
+        for: 1m
+        labels:
+          severity: sev3
+          notify: ticket
+          component: members
+        annotations:
+          summary: 'the optional part {{ $labels.part }} of {{ $labels.instance }} is down. Jobs continue. Run belfry status'
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/PartDown.md'
+          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
+          detect_within: 1m30s
+          caused_by: 'the identity provider stopped'
       - alert: WorkerOverloaded
         expr: 'sum by (cluster, instance) (rate(belfry_worker_returns_total{reason="no_slot"}[5m])) > 0.5'
         for: 5m

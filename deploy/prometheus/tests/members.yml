@@ -626,6 +626,41 @@ tests:
       - expr: 'count(count_over_time(ALERTS{alertname="MemberCrashed",alertstate="firing"}[1h]))'
         eval_time: 180s
         exp_samples: []
+  - name: PartDown fires within 1m30s
+    interval: 5s
+    input_series:
+      - {series: 'belfry_part_down{instance="s-1",part="login"}', values: '0+0x35 1+0x30'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="PartDown",alertstate="firing"}[1h]))'
+        eval_time: 175s
+        exp_samples: []
+      - expr: 'count(ALERTS{alertname="PartDown",alertstate="firing"})'
+        eval_time: 265s
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: PartDown at a cold start
+    interval: 5s
+    input_series:
+      - {series: 'belfry_part_down{instance="s-1",part="login"}', values: '_x10 0+0x30'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="PartDown",alertstate="firing"}[1h]))'
+        eval_time: 175s
+        exp_samples: []
+  - name: PartDown at a restart of the provider
+    interval: 5s
+    input_series:
+      - {series: 'belfry_part_down{instance="s-1",part="login"}', values: '0+0x10 1+0x8 0+0x20'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="PartDown",alertstate="firing"}[1h]))'
+        eval_time: 175s
+        exp_samples: []
+  - name: PartDown for an executor
+    interval: 5s
+    input_series:
+      - {series: 'belfry_part_down{instance="s-1",part="container"}', values: '1+0x40'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="PartDown",alertstate="firing"}[1h]))'
+        eval_time: 175s
+        exp_samples: []
   - name: ExecutorUnhealthy fires within 1m30s
     interval: 5s
     input_series:
