@@ -20,12 +20,13 @@ func TestOnlyAChangeThatHasBegunOutlastsItsCaller(t *testing.T) {
 			write, doneWrite := admin.CompleteChange(request, time.Second)
 			defer doneWrite()
 			if writing {
-				admin.BeginWriting(write)
+				require.NoError(t, admin.BeginWriting(write))
 			}
 			left := time.Now()
 			leave()
 			<-write.Done()
 			require.Equal(t, want, time.Since(left))
+			require.ErrorIs(t, admin.BeginWriting(write), context.Canceled, "nothing may be written afterwards")
 		})
 	}
 }

@@ -45,7 +45,9 @@ func (s *Hosts) grant(ctx context.Context, h *host.Host, f *host.File, rights []
 	if h.Certificate != "" || h.External {
 		return nil
 	}
-	admin.BeginWriting(ctx)
+	if err := admin.BeginWriting(ctx); err != nil {
+		return err
+	}
 	err := s.acls.GrantSafely(ctx, "User:"+h.User, rights, acl.GrantOptions{Connection: s.writer.topics.Kafka, Warn: s.warn})
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return fmt.Errorf("this Kafka has no authorizer, so a host could neither be limited nor removed; turn on SASL and ACLs (docs/operating/kafka.md), "+
@@ -90,7 +92,9 @@ func (s *Hosts) revokeFile(ctx context.Context, h *host.Host) error {
 	if h.Certificate != "" {
 		return nil
 	}
-	admin.BeginWriting(ctx)
+	if err := admin.BeginWriting(ctx); err != nil {
+		return err
+	}
 	rights, err := acl.HostRights(s.writer.topics.Names, h)
 	if !h.External {
 		err = s.acls.DeleteUser(ctx, h.Mechanism, h.User)

@@ -17,7 +17,9 @@ func (s *Mutator) produce(ctx context.Context, with topicadmin.Producer, records
 		return err
 	}
 	if len(records) > 0 {
-		admin.BeginWriting(ctx)
+		if err := admin.BeginWriting(ctx); err != nil {
+			return err
+		}
 	}
 	failed, err := topicadmin.NewAdmin(s.topics.Client, s.topics.Names).Produce(ctx, with, records, s.onStall)
 	if failed != nil {

@@ -70,7 +70,7 @@ func (s *server) problem(err error) error {
 // failed returns the problem document for errors that the client did not cause.
 func (s *server) failed(err error) error {
 	if errors.Is(err, context.Canceled) {
-		return huma.NewError(499, "the client has disconnected")
+		return huma.NewError(499, "the request was interrupted, because the server is stopping or the client has disconnected. Try again")
 	}
 	s.Log.Error("a request failed", "error", err)
 	if stall, ok := errors.AsType[*topicadmin.StallError](err); ok {
