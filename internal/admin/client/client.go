@@ -93,6 +93,7 @@ func New(o Options) (*Client, error) {
 	}
 	transport := &http.Transport{
 		Proxy: http.ProxyFromEnvironment, ResponseHeaderTimeout: maxWait, ForceAttemptHTTP2: true, MaxResponseHeaderBytes: maxHeader,
+		HTTP2:               &http.HTTP2Config{SendPingTimeout: maxSilence / 2}, // or a dead connection would be used again
 		TLSHandshakeTimeout: o.Wait, DialContext: dialer(o.Wait), TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12},
 	}
 	if o.CAFile != "" {
@@ -182,6 +183,9 @@ func (c *Client) doOnce(ctx context.Context, method, path string, header http.He
 	err = topic.UnmarshalRead(&chunks, into)
 	if errors.Is(err, io.ErrUnexpectedEOF) { // a proxy has ended the response
 		return &UnreachableError{err}
+	}
+	if err != nil && strings.HasPrefix(answer.Header.Get("Content-Type"), "text/html") {
+		return fmt.Errorf("%s responded with a web page%s Check the URL, and whether a proxy shows its own login", c.o.URL, notBelfry)
 	}
 	if err != nil {
 		return fmt.Errorf("reading the response of %s: %w", c.o.URL, err)

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/jsonlimit"
@@ -25,6 +26,9 @@ const (
 	// unknownTries is how often in a row a run may be unknown after an interruption. The server
 	// may have lost its history, and waits 10 s for the run each time.
 	unknownTries = 60
+	// maxSilence is how long a stream may send nothing. A server sends a heartbeat every 15 s, but a proxy or
+	// a NAT gateway can stop forwarding without closing the connection.
+	maxSilence = 50 * time.Second
 )
 
 // Output implements admin.Inspector.
@@ -109,7 +113,9 @@ type following struct {
 // once reads a stream until it is interrupted or the run has ended.
 func (f *following) once(ctx context.Context) error {
 	q := given("follow", "true", "attempt", strconv.Itoa(f.attempt))
-	r, err := f.c.request(ctx, http.MethodGet, runPath(f.id)+"/logs?"+q.Encode(), nil)
+	stream, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+	r, err := f.c.request(stream, http.MethodGet, runPath(f.id)+"/logs?"+q.Encode(), nil)
 	if err != nil {
 		return err
 	}
@@ -123,7 +129,7 @@ func (f *following) once(ctx context.Context) error {
 	}
 	defer func() { _ = answer.Body.Close() }() // the stream has ended or is no longer needed
 	f.down, f.unknown = outage{}, 0
-	lines := bufio.NewScanner(answer.Body)
+	lines := bufio.NewScanner(watchedStream{answer.Body, giveUp})
 	lines.Buffer(nil, maxLine)
 	id, kind, data := "", "", ""
 	for lines.Scan() {
@@ -150,6 +156,19 @@ func (f *following) once(ctx context.Context) error {
 		return streamError(err)
 	}
 	return ctx.Err()
+}
+
+// watchedStream calls giveUp if a read takes longer than maxSilence. The time between reads, as in a pager, does not count.
+type watchedStream struct {
+	body   io.Reader
+	giveUp context.CancelCauseFunc
+}
+
+// Read implements io.Reader.
+func (s watchedStream) Read(p []byte) (int, error) {
+	silence := time.AfterFunc(maxSilence, func() { s.giveUp(fmt.Errorf("it has sent nothing for %s", maxSilence)) })
+	defer silence.Stop()
+	return s.body.Read(p)
 }
 
 // take handles an event.

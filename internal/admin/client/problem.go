@@ -136,7 +136,7 @@ func ifUnconfirmed(err error, path string) error {
 	if strings.HasSuffix(path, "/timers") { // the audit log does not have them
 		check = "belfry timer list JOB"
 	}
-	return fmt.Errorf("%w\nThe change may have been made, or may still be in progress. Check with %q before you repeat it", err, check)
+	return fmt.Errorf("%w\nThe change may have been made, or may still wait for Kafka. Once \"belfry status\" reports no problem with Kafka, check with %q before you repeat it", err, check)
 }
 
 // neverSent reports whether a request failed before the client had a connection.

@@ -120,6 +120,35 @@ func TestFollowingOutlastsOutages(t *testing.T) {
 	})
 }
 
+// silentOnce opens its first stream, and then neither sends on it nor closes it.
+type silentOnce struct {
+	script
+
+	opened bool
+}
+
+func (s *silentOnce) RoundTrip(r *http.Request) (*http.Response, error) {
+	if s.opened {
+		return s.script.RoundTrip(r)
+	}
+	s.opened = true
+	body, _ := io.Pipe()
+	context.AfterFunc(r.Context(), func() { _ = body.Close() })
+	return &http.Response{StatusCode: http.StatusOK, Body: body}, nil
+}
+
+func TestFollowingLeavesASilentStream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s silentOnce
+		s.add(1, answer(200, "event: end\ndata: {\"state\": \"succeeded\"}\n\n"))
+		c := s.client(t)
+		c.http.Transport = &s
+		end, err := c.Follow(t.Context(), admin.RunRef{ID: "r"}, 0, nil)
+		require.NoError(t, err)
+		require.Equal(t, run.StateSucceeded, end.State)
+	})
+}
+
 func TestAServerThatNeverAnsweredIsNotWaitedFor(t *testing.T) {
 	ctx, cancel := context.WithTimeout(Following(t.Context(), func(error) {}), time.Minute)
 	defer cancel()
