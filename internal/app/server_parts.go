@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -96,7 +97,7 @@ func loginPart(provider *auth.Provider, login *Login) part {
 			if loaded == nil {
 				return err
 			}
-			return provider.Connect(ctx, *loaded.value)
+			return cmp.Or(provider.Connect(ctx, *loaded.value), provider.LoginProblem())
 		},
 	}
 }

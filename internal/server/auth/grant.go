@@ -78,6 +78,8 @@ func (p *Provider) refusal(u user, claims map[string]any, first int) error {
 	switch {
 	case groupsMatter && hasOverage(claims, p.o.GroupsClaim):
 		return m.refuse("the role of " + u.name + " is unknown: " + overageAdvice)
+	case len(stricter) > 0 && !holdsNames(claims[p.o.GroupsClaim]):
+		return m.refuse("the role of " + u.name + ` is unknown: the claim "` + p.o.GroupsClaim + `" is not a list of names; check --oidc-groups`)
 	case slices.ContainsFunc(stricter, func(g Grant) bool { return g.namesAddress(u.email) }):
 		return m.refuse("the role of " + u.name + " is unknown, because a grant restricts this address: " + m.aboutAddress)
 	case first >= 0:

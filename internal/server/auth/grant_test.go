@@ -166,6 +166,15 @@ func TestOverageIsExplained(t *testing.T) {
 	require.Regexp(t, "WARN.*ann@example.com.*overage", i.log.String())
 }
 
+func TestUnreadableGroupsGiveNoHigherRole(t *testing.T) {
+	grants := append([]Grant{{Group: "guests", Role: access.Viewer}}, everybody()...)
+	for _, groups := range []any{[]any{map[string]any{"name": "guests"}}, map[string]any{"guests": true}} {
+		i := &issuer{listed: []string{"groups"}, allowed: []string{"groups"}, claims: map[string]any{"groups": groups}}
+		require.Contains(t, i.login(t, OIDC{Grants: grants}), "is not a list of names")
+		require.Equal(t, "operator at /jobs", i.login(t, OIDC{Grants: everybody()}))
+	}
+}
+
 func TestGrantsByAddress(t *testing.T) {
 	p := &Provider{o: OIDC{NameClaim: "name", GroupsClaim: "groups", Grants: []Grant{
 		{Group: "kim@example.com", Role: access.Admin}, {Group: "*@example.com", Role: access.Viewer},

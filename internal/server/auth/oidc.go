@@ -10,33 +10,17 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
-	"github.com/go-json-experiment/json"
 	"golang.org/x/oauth2"
 
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
 
-// loginTimeout is how long a person may take to log in at the provider.
-const loginTimeout = 10 * time.Minute
-
 // errUnavailable refuses a login at a provider for which Connect has not succeeded yet.
 var errUnavailable error = &httpError{
 	http.StatusServiceUnavailable,
 	"single sign-on is unavailable, because the server cannot connect to the provider. Try again later, or log in with a token",
-}
-
-// pendingLogin is an unfinished login, which is stored in a cookie.
-type pendingLogin struct {
-	State    string    `json:"s"`
-	Nonce    string    `json:"n"`
-	Verifier string    `json:"v"`
-	Next     string    `json:"t"`
-	Ends     time.Time `json:"e"`
-	// Groups says that groupsScope was added to the scopes.
-	Groups bool `json:"g,omitzero"`
 }
 
 // loginOIDC redirects a person to the provider.
@@ -55,17 +39,10 @@ func (g *Authenticator) redirectToProvider(w http.ResponseWriter, r *http.Reques
 		State: random(), Nonce: random(), Verifier: oauth2.GenerateVerifier(),
 		Next: next, Ends: g.o.Now().Add(loginTimeout), Groups: addGroups,
 	}
-	payload, err := json.Marshal(a)
-	if err != nil {
+	if err := g.setPendingLogins(w, append([]pendingLogin{a}, g.otherLogins(r)...)); err != nil {
 		writeError(w, r, err)
 		return
 	}
-	value := sign(deriveKey(g.o.Key, "oidc"), payload)
-	if len(value) > maxCookie {
-		writeError(w, r, &httpError{http.StatusBadRequest, "the redirect URL (next) is too long"})
-		return
-	}
-	http.SetCookie(w, g.pendingLoginCookie(value, int(loginTimeout.Seconds())))
 	config := g.o.OIDC.connection.Load().oauth
 	if addGroups {
 		config.Scopes = append(slices.Clone(config.Scopes), groupsScope)
@@ -74,10 +51,14 @@ func (g *Authenticator) redirectToProvider(w http.ResponseWriter, r *http.Reques
 	http.Redirect(w, r, to, http.StatusSeeOther)
 }
 
-func (g *Authenticator) pendingLoginCookie(value string, age int) *http.Cookie {
-	c := g.sessions.cookie(value, age)
-	c.Name += "-oidc"
-	return c
+// otherLogins returns the pending logins of a browser, without the one that r answers.
+func (g *Authenticator) otherLogins(r *http.Request) []pendingLogin {
+	return slices.DeleteFunc(g.pendingLogins(r), answeredBy(r))
+}
+
+func answeredBy(r *http.Request) func(pendingLogin) bool {
+	state := []byte(r.URL.Query().Get("state"))
+	return func(a pendingLogin) bool { return subtle.ConstantTimeCompare(state, []byte(a.State)) == 1 }
 }
 
 // callback begins a session when the provider has sent a person back.
@@ -92,7 +73,7 @@ func (g *Authenticator) callback(w http.ResponseWriter, r *http.Request) {
 		g.redirectToProvider(w, r, next, false)
 		return
 	}
-	http.SetCookie(w, g.pendingLoginCookie("", -1))
+	_ = g.setPendingLogins(w, g.otherLogins(r)) // they have fitted before
 	if err != nil {
 		g.refuseCallback(w, r, err)
 		return
@@ -132,19 +113,14 @@ var errGroupsRefused = errors.New("the provider refuses the scope groups")
 // verifyCallback returns the principal of the person who was sent back by the
 // provider, and the path to continue with.
 func (g *Authenticator) verifyCallback(r *http.Request) (access.Principal, string, error) {
-	var a pendingLogin
-	c, err := r.Cookie(g.pendingLoginCookie("", 0).Name)
-	if err == nil {
-		var payload []byte
-		if payload, err = verify(deriveKey(g.o.Key, "oidc"), c.Value); err == nil {
-			err = json.Unmarshal(payload, &a)
-		}
-	}
-	now, q := g.o.Now(), r.URL.Query()
-	switch {
-	case err != nil || !now.Before(a.Ends):
+	now, q, pending := g.o.Now(), r.URL.Query(), g.pendingLogins(r)
+	if len(pending) == 0 {
 		return access.Principal{}, "", &httpError{http.StatusForbidden, "this login did not begin here, or took too long; try again"}
-	case subtle.ConstantTimeCompare([]byte(q.Get("state")), []byte(a.State)) != 1 || !g.o.OIDC.usedStates.firstUse(a.State, a.Ends, now):
+	}
+	i := slices.IndexFunc(pending, answeredBy(r))
+	a := pending[max(i, 0)]
+	switch {
+	case i < 0 || !g.o.OIDC.usedStates.firstUse(a.State, a.Ends, now):
 		return access.Principal{}, "", &httpError{http.StatusForbidden, "this login has already been used, or the answer belongs to another one; try again"}
 	case q.Get("error") == "invalid_scope" && a.Groups:
 		return access.Principal{}, a.Next, errGroupsRefused
@@ -173,6 +149,10 @@ func (p *Provider) exchange(ctx context.Context, code string, a *pendingLogin) (
 	defer cancel()
 	c := p.connection.Load()
 	t, err := c.oauth.Exchange(ctx, code, oauth2.VerifierOption(a.Verifier))
+	p.noteExchange(err)
+	if isOutage(err) {
+		return access.Principal{}, fmt.Errorf("exchanging the code: %w", err)
+	}
 	if err != nil {
 		return access.Principal{}, fmt.Errorf("exchanging the code (check --oidc-client and --oidc-secret-file): %w", err)
 	}

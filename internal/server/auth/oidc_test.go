@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -149,6 +150,30 @@ func TestOIDCLogin(t *testing.T) {
 	require.Equal(t, "/jobs", to)
 	_, _, body = w.request("GET", "/jobs", nil)
 	require.Equal(t, "test-user@zitadel.ch operator", body)
+}
+
+func TestLoginsInSeveralTabs(t *testing.T) {
+	p, w := newProvider(t, OIDC{Grants: everybody()})
+	first, second, third := p.visit(w), p.visit(w), p.visit(w)
+	for _, back := range []string{second, first, third} {
+		status, _, body := w.request("GET", back, nil)
+		require.Equal(t, http.StatusSeeOther, status, body)
+	}
+}
+
+func TestARejectedClientSecretIsReported(t *testing.T) {
+	p, w := newProvider(t, OIDC{Grants: everybody()})
+	o := w.gate.o.OIDC
+	w.request("GET", strings.Replace(p.visit(w), "code=", "code=x", 1), nil)
+	require.NoError(t, o.LoginProblem(), "anybody can send a wrong code")
+
+	require.NoError(t, o.Connect(t.Context(), "expired"))
+	w.request("GET", p.visit(w), nil)
+	require.ErrorContains(t, o.LoginProblem(), "has rejected the client")
+
+	require.NoError(t, o.Connect(t.Context(), "secret"))
+	w.request("GET", p.visit(w), nil)
+	require.NoError(t, o.LoginProblem())
 }
 
 func TestOIDCCallbackIsSingleUse(t *testing.T) {

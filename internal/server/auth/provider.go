@@ -54,6 +54,9 @@ type Provider struct {
 	// connection is nil until Connect has succeeded.
 	connection atomic.Pointer[connection]
 
+	// failure is nil unless the latest login has failed for a cause that all users share.
+	failure atomic.Pointer[exchangeFailure]
+
 	usedStates replayCache // the states of finished logins
 }
 
@@ -109,6 +112,38 @@ func (p *Provider) Connect(ctx context.Context, clientSecret string) error {
 		},
 	})
 	return nil
+}
+
+// exchangeFailure is an outage of the provider's token endpoint, or its rejection of the client.
+type exchangeFailure struct {
+	err error
+	at  time.Time
+}
+
+// failureLasts is for how long a failure is reported if nobody tries to log in again.
+const failureLasts = 15 * time.Minute
+
+// noteExchange is called with the result of each request for tokens. A wrong code says nothing about the provider.
+func (p *Provider) noteExchange(err error) {
+	answer, answered := errors.AsType[*oauth2.RetrieveError](err)
+	switch {
+	case err == nil:
+		p.failure.Store(nil)
+	case errors.Is(err, context.Canceled): // the user has left
+	case isOutage(err):
+		p.failure.Store(&exchangeFailure{errors.New("the provider's token endpoint has failed at the latest login"), time.Now()})
+	case answered && slices.Contains([]string{"invalid_client", "unauthorized_client"}, answer.ErrorCode):
+		p.failure.Store(&exchangeFailure{errors.New("the provider has rejected the client at the latest login. Check --oidc-client, and whether its secret has expired"), time.Now()})
+	}
+}
+
+// LoginProblem returns why logins fail although Connect succeeds, or nil. Only a login can show that a client secret has expired.
+func (p *Provider) LoginProblem() error {
+	f := p.failure.Load()
+	if f == nil || time.Since(f.at) > failureLasts {
+		return nil
+	}
+	return f.err
 }
 
 // discover requests the configuration of an issuer.

@@ -89,6 +89,15 @@ func groupsOf(claim any) []string {
 	return groups
 }
 
+// holdsNames reports whether groupsOf understands all of a claim. Providers leave it out for a user without groups.
+func holdsNames(claim any) bool {
+	if list, isList := claim.([]any); isList {
+		return len(groupsOf(list)) == len(list)
+	}
+	_, isName := claim.(string)
+	return isName || claim == nil
+}
+
 // hasOverage reports whether the provider has left the groups out of the token, as Entra ID
 // does beyond 200. It then names an API from which they could be read.
 func hasOverage(claims map[string]any, groupsClaim string) bool {
