@@ -49,7 +49,7 @@ func (n *process) openExecutors(ctx context.Context, rules Rules, up *UpOptions)
 			n.parts.open(ctx, n.stack, executorPart(kind, d.Open, host, deferred, plan.Setting))
 		}
 	}
-	return n.parts.await(ctx, coreWait)
+	return n.parts.await(ctx)
 }
 
 // executorPatience leaves time to boot a virtual machine.

@@ -145,7 +145,7 @@ func (o Node) open(ctx context.Context, st *stack, clusters []string) (*process,
 	n.health.begin(o.Name).observe(n.parts.reasons)
 	n.serveMetrics(ctx)
 	n.servePprof(ctx)
-	if err := n.parts.await(ctx, coreWait); err != nil {
+	if err := n.parts.await(ctx); err != nil {
 		return nil, err
 	}
 	if err := o.await(ctx); err != nil {

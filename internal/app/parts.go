@@ -232,13 +232,13 @@ func (ps *parts) states() []*partState {
 	return slices.Clone(ps.all)
 }
 
-// await waits for the first try of each part that was opened within limit. It returns a mistake, if one
+// await waits for the first try of each part that was opened within coreWait. It returns a mistake, if one
 // has been found by then. A later one ends the process through roles.wait.
-func (ps *parts) await(ctx context.Context, limit time.Duration) error {
+func (ps *parts) await(ctx context.Context) error {
 	for _, s := range ps.states() {
 		select {
 		case <-s.tried:
-		case <-time.After(time.Until(s.openedAt.Add(limit))):
+		case <-time.After(time.Until(s.openedAt.Add(coreWait))):
 		case <-ctx.Done():
 			return ctx.Err()
 		}

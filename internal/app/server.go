@@ -178,7 +178,7 @@ func (n *process) startServer(ctx context.Context, o serving) (url string, err e
 	s := &server{process: n, serving: o, tokens: auth.NewTokens()}
 	address := newWebAddress(o.HTTPOptions)
 	s.webState = n.parts.open(ctx, n.stack, part{partKind: kindOf(partWeb), setting: []string{o.Addr}, try: address.listen})
-	if err := n.parts.await(ctx, coreWait); err != nil {
+	if err := n.parts.await(ctx); err != nil {
 		return "", err
 	}
 	s.HTTPOptions = address.options()
@@ -198,7 +198,7 @@ func (n *process) startServer(ctx context.Context, o serving) (url string, err e
 	routes.Handle(hook.Pattern, s.authn.WithoutLogin(s.startHooks(ctx)))
 	routes.Handle("/", s.authn.Wrap(http.HandlerFunc(s.fromHistory)))
 	n.serveHTTP(ctx, s.HTTPOptions, address.listener, basepath.Mount(s.basePath(), metrics.count(routes)))
-	return s.url(), n.parts.await(ctx, coreWait)
+	return s.url(), n.parts.await(ctx)
 }
 
 // database returns the history, or nil while it is not open.

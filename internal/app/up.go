@@ -129,7 +129,7 @@ func (o *UpOptions) openParts(ctx context.Context, st *stack) (err error) {
 	if err != nil {
 		return err
 	}
-	return o.parts.await(ctx, coreWait)
+	return o.parts.await(ctx)
 }
 
 // runOn runs the roles on a broker, and closes it.

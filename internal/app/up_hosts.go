@@ -110,7 +110,7 @@ func (o *UpOptions) serveHosts(ctx context.Context, n *process, b *broker.Broker
 	case o.Hosts.Listen != "":
 		u.opened = make(chan hostListener, 1)
 		n.parts.open(ctx, n.stack, u.listenerPart(o, b))
-		err = n.parts.await(ctx, coreWait)
+		err = n.parts.await(ctx)
 	case r.Listener != nil:
 		err = u.storeListener(ctx, &r, nil)
 	}

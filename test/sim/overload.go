@@ -108,7 +108,8 @@ func (w *world) joinTime(k *worker) time.Duration {
 
 // load returns what the judge must know of an overload.
 func (w *world) load(o *Overload) *check.Load {
-	l := &check.Load{Reserves: !o.NoReserve,
+	l := &check.Load{
+		Reserves: !o.NoReserve,
 		// After its own commit, a worker reads control to its end, which a shard's open transaction may hold back.
 		Claim: time.Second + 2*o.Commit,
 		// A recall, a dispatch and a claim may each wait for the transaction before them.

@@ -71,14 +71,7 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 	}
 	afterKafka := min(len(v.Facts.Kafka), len(s.Problems))
 	s.Problems = slices.Insert(s.Problems, afterKafka, aboutAccess...)
-	for _, p := range s.Problems {
-		switch p.Check {
-		case diagnosis.PartsCheck:
-			s.Counts.PartsDown++
-		case diagnosis.SharesCheck:
-			s.Counts.AtShare++
-		}
-	}
+	countWarnings(&s)
 	addNotes(v, &s)
 	s.Level, s.Sentence = s.Counts.Summary(stopped)
 	if v.Facts.StandbyReady() == "" {
@@ -146,6 +139,18 @@ func blameKafkaIfLate(jobs []admin.JobTrouble) {
 	for i := range jobs {
 		if jobs[i].Condition == admin.ConditionLate {
 			jobs[i].Why = "no start is recorded, and Kafka does not answer"
+		}
+	}
+}
+
+// countWarnings counts the problems that are warnings of their own.
+func countWarnings(s *admin.Status) {
+	for _, p := range s.Problems {
+		switch p.Check {
+		case diagnosis.PartsCheck:
+			s.Counts.PartsDown++
+		case diagnosis.SharesCheck:
+			s.Counts.AtShare++
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"os"
@@ -91,9 +92,7 @@ func newWorld(t *testing.T, inUp bool) *world {
 	if inUp {
 		up := map[string]string{"dir": filepath.Join(w.dir, "data"), "listen": brokers, "hosts-listen": address()}
 		for _, role := range []map[string]string{scheduler, worker, server} {
-			for flag, value := range role {
-				up[flag] = value
-			}
+			maps.Copy(up, role)
 		}
 		w.flags = map[string]map[string]string{"up": up}
 	} else {

@@ -1,13 +1,13 @@
 package exec_test
 
 import (
-	"time"
 	"context"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
