@@ -18,6 +18,8 @@ const (
 	// maxConnections limits the simultaneous connections to --http, and minConnections is the least that is allowed.
 	maxConnections = 4096
 	minConnections = 16
+	// minCalls is the least number of call slots, so that one call that hangs does not stop the others.
+	minCalls = 8
 )
 
 // descriptorNeeds is what the settings of a process ask for.
@@ -46,7 +48,7 @@ func shareDescriptors(limit int, needs descriptorNeeds) descriptorShares {
 		shares.connections = min(maxConnections, max(minConnections, spare/4, spare-calls))
 	}
 	if calls > 0 {
-		shares.calls = min(needs.calls, max(1, (spare-shares.connections)/needs.workers))
+		shares.calls = min(needs.calls, max(minCalls, (spare-shares.connections)/needs.workers))
 	}
 	return shares
 }

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,7 +26,7 @@ const hooksInterval = 2 * time.Second
 // startHooks returns the handler of webhooks. While the history is down, it looks up their jobs in Kafka,
 // because most senders do not repeat a delivery that has failed.
 func (s *server) startHooks(ctx context.Context) http.Handler {
-	withoutHistory := mutate.New(mutate.Options{Topics: s.topics, Moved: s.hasMoved()})
+	withoutHistory := mutate.New(mutate.Options{Topics: s.topics, Moved: s.hasMoved(), Letters: s.deadLetters})
 	mutator := func() *mutate.Mutator {
 		if h := s.history.Load(); h != nil {
 			return h.mutator
@@ -43,7 +44,7 @@ func (s *server) startHooks(ctx context.Context) http.Handler {
 	})
 	if s.Hooks != "" {
 		s.roles.start(ctx, "hooks", func(ctx context.Context) error { return s.reportHooks(ctx, hooks) })
-		s.roles.start(ctx, "repeated hooks", func(ctx context.Context) error { return s.closeRepeatedHooks(ctx, mutator) })
+		s.roles.start(ctx, "repeated hooks", func(ctx context.Context) error { return s.closeRepeatedHooks(ctx, withoutHistory) })
 	}
 	return hooks
 }
@@ -84,12 +85,25 @@ func (s *server) hookFaults(ctx context.Context, hooks *hook.Handler) []string {
 	})
 }
 
+// deadLetters reads them from the history, if that is open.
+func (s *server) deadLetters(ctx context.Context, f admin.DeadFilter) (admin.DeadPage, error) {
+	h := s.history.Load()
+	if h == nil {
+		return admin.DeadPage{}, ingest.ErrBehind
+	}
+	return lettersFrom(h.db, h.ingester)(ctx, f)
+}
+
 // closeRepeatedHooks closes the dead letters of deliveries that their senders have repeated, until ctx ends.
-func (n *process) closeRepeatedHooks(ctx context.Context, mutator func() *mutate.Mutator) error {
+// withoutHistory has the deliveries that arrived before the history was open.
+func (s *server) closeRepeatedHooks(ctx context.Context, withoutHistory *mutate.Mutator) error {
 	for clock.Tick(ctx, hooksInterval) {
-		err := mutator().CloseRepeatedHooks(ctx)
+		err := withoutHistory.CloseRepeatedHooks(ctx)
+		if h := s.history.Load(); h != nil {
+			err = cmp.Or(h.mutator.CloseRepeatedHooks(ctx), err)
+		}
 		if err != nil && ctx.Err() == nil && !errors.Is(err, ingest.ErrBehind) {
-			n.Log.Warn("failed webhook deliveries were sent again, but belfry dead list still shows them. Remove them with belfry dead discard", "error", err)
+			s.Log.Warn("failed webhook deliveries were sent again, but belfry dead list still shows them. Remove them with belfry dead discard", "error", err)
 		}
 	}
 	return nil

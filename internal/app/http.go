@@ -165,6 +165,8 @@ type webAddress struct {
 	// listener gets the listener once. Requests wait until serveHTTP takes it.
 	listener chan net.Listener
 	got      atomic.Pointer[HTTPOptions]
+	// listening, if set, is closed then.
+	listening chan struct{}
 }
 
 func newWebAddress(o HTTPOptions) *webAddress {
@@ -203,6 +205,9 @@ func (a *webAddress) listen(ctx context.Context, own *roles) error {
 	o.bound = listener.Addr().String()
 	a.got.Store(&o)
 	a.listener <- listener
+	if a.listening != nil {
+		close(a.listening)
+	}
 	return nil
 }
 

@@ -12,7 +12,8 @@ import (
 // the profiles. onListen is called with the address once it is bound. stop ends the server.
 func (n *process) sideAddress(name, flag, addr string, server *http.Server, stop func(context.Context) error, onListen func(net.Addr)) part {
 	var ended chan error // nil until it listens
-	return part{partKind: kindOf(name), setting: []string{addr}, try: func(ctx context.Context, own *roles) error {
+	// The name counts, because workers share a state folder, and a second one must not get away with the port of the first.
+	return part{partKind: kindOf(name), setting: []string{addr, n.Name}, try: func(ctx context.Context, own *roles) error {
 		if ended != nil {
 			select {
 			case err := <-ended:

@@ -36,7 +36,7 @@ func partKinds() []partKind {
 		{partLogin, "single sign-on", "New logins through the provider fail. Tokens and open sessions still work"},
 		{partHistory, "the history", "The web interface and the API are unavailable or out of date"},
 		{partNotices, "the file of notice targets", "Notices wait for their targets"},
-		{partHooks, "the file of webhooks", "Webhooks that have not been read since the start are refused"},
+		{partHooks, "the file of webhooks", "Webhooks that have not been read since the start get 503"},
 		{partSecrets, "the source of secrets", "Runs that need its secrets fail"},
 		{partCallCA, "the file of --call-ca", "The previous certificates stay in use. If none have been read since the start, HTTP calls wait"},
 		{partContainer, "the container engine", "Runs in containers wait or go to other workers"},

@@ -155,6 +155,8 @@ type serving struct {
 	ensure  func(context.Context, []string) error
 	// endsAtStart is as in ingest.Options.
 	endsAtStart broker.Offsets
+	// listening, if set, is closed when the server has its address.
+	listening chan struct{}
 	// inUp says that the main work of the process is to run jobs, so it is ready without its web address and its history.
 	inUp bool
 }
@@ -177,6 +179,7 @@ type server struct {
 func (n *process) startServer(ctx context.Context, o serving) (url string, err error) {
 	s := &server{process: n, serving: o, tokens: auth.NewTokens()}
 	address := newWebAddress(o.HTTPOptions)
+	address.listening = o.listening
 	s.webState = n.parts.open(ctx, n.stack, part{partKind: kindOf(partWeb), setting: []string{o.Addr}, try: address.listen})
 	if err := n.parts.await(ctx); err != nil {
 		return "", err

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -81,7 +82,7 @@ type UpOptions struct {
 	OnListen   func(addrs []string)
 	OnSchedule func(run.Event)
 	OnRun      func(run.Event, run.Run)
-	// OnReady, if set, is called when all roles have started, after OnListen and OnServe.
+	// OnReady, if set, is called when all roles have started, after OnListen. OnServe comes later if the port is taken.
 	OnReady func()
 
 	// provider and targets are set by openParts.
@@ -272,25 +273,56 @@ func (o *UpOptions) serve(ctx context.Context, n *process, b *broker.Broker, ens
 		}
 		n.stack.push("folder of the history", func(context.Context) error { return os.RemoveAll(data) })
 	}
+	listening := make(chan struct{})
 	url, err := n.startServer(ctx, serving{
 		HTTPOptions: o.HTTP, data: data, key: key, provider: o.provider, local: &o.Who, targets: o.targets,
-		ensure: ensure, endsAtStart: b.EndsAtStart(), inUp: true,
+		ensure: ensure, endsAtStart: b.EndsAtStart(), inUp: true, listening: listening,
 	})
 	if err != nil {
 		return err
 	}
 	url = withHostName(url)
-	defer func() { o.OnServe(auth.OneTimeURL(url, key, time.Now())) }()
+	publish := func() {
+		o.storeAddress(n, url)
+		o.OnServe(auth.OneTimeURL(url, key, time.Now()))
+	}
+	select {
+	case <-listening:
+		publish()
+	default:
+		o.publishLater(ctx, n, listening, publish)
+	}
+	return nil
+}
+
+// storeAddress tells `belfry open` the URL of the web interface, until the process stops.
+func (o *UpOptions) storeAddress(n *process, url string) {
 	if o.Dir == "" {
-		return nil
+		return
 	}
 	path := filepath.Join(o.Dir, addressFile)
 	if err := os.WriteFile(path, []byte(url+"\n"), 0o600); err != nil {
 		o.Log.Warn("cannot store the address of the web interface, so belfry open does not work", "error", err)
-		return nil
+		return
 	}
 	n.stack.push("address of the pages", func(context.Context) error { return os.Remove(path) })
-	return nil
+}
+
+// publishLater is called if another program has the port. Until that ends there must be no URL, because
+// opening it would hand an admin's login code to that program.
+func (o *UpOptions) publishLater(ctx context.Context, n *process, listening <-chan struct{}, publish func()) {
+	if o.Dir != "" {
+		_ = os.Remove(filepath.Join(o.Dir, addressFile)) // a process that was killed has left it
+	}
+	n.roles.start(ctx, "wait for the web address", func(ctx context.Context) error {
+		select {
+		case <-listening:
+			publish()
+		case <-ctx.Done():
+		}
+		<-ctx.Done()
+		return nil
+	})
 }
 
 // serverData returns the server's data folder, or "" if everything is in memory.
@@ -337,8 +369,14 @@ func (o *UpOptions) announce(st *stack, b *broker.Broker) {
 // secret can be found through one of the folders. Otherwise it returns the zero
 // value.
 func EmbeddedSASL(folders []string, addr string) kafka.SASL {
-	path, ok := broker.SecretFile(folders, addr)
-	if !ok {
+	// The folders are below HOME and TMPDIR, which a role does not need otherwise.
+	path, err := blocking.Call(context.Background(), new(blocking.Guard), addr, fileWait, func() (string, error) {
+		if path, ok := broker.SecretFile(folders, addr); ok {
+			return path, nil
+		}
+		return "", fs.ErrNotExist
+	})
+	if err != nil {
 		return kafka.SASL{}
 	}
 	return kafka.SASL{Mechanism: broker.Mechanism, User: broker.User, PasswordFile: path}

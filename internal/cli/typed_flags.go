@@ -38,7 +38,7 @@ func checkTypedFlags(s *cmdutil.Session, parsed *kong.Context) error {
 			s.Log.Warn("a flag is empty, so it does not restrict anything. Give it a value, or remove it", "flag", "--"+f.Name)
 		case f.Name == "brokers" && usesServer(parsed):
 			s.Log.Warn("--brokers is ignored, because --server or BELFRY_SERVER is set", "do", "add --server= to use these brokers")
-		case n > 1 && !f.IsCumulative():
+		case n > 1 && !f.IsCumulative() && f.Target.Kind() != reflect.Slice: // kong overlooks named lists, such as that of --jobs
 			s.Log.Warn("a flag that takes one value is repeated, and only the last value is used", "flag", "--"+f.Name)
 		case f.IsMap() && n > f.Target.Len():
 			s.Log.Warn("the same NAME is given twice in NAME=VALUE, and only its last value is used", "flag", "--"+f.Name)

@@ -240,7 +240,7 @@ func (f *Facts) jobFiles() []problem {
 
 func jobFilesProblem(b *member.Heartbeat) problem {
 	files := b.JobFiles
-	p := problem{remedy: fmt.Sprintf("belfry validate %s, on host %s; add --recursive if the scheduler has it", files.Path, b.Host)}
+	p := problem{remedy: fmt.Sprintf("belfry validate %s, on host %s; add --recursive if the scheduler has it", strings.ReplaceAll(files.Path, ", ", " "), b.Host)}
 	why, effect := string(files.Reason), "the job files in %[1]s are not applied: %[3]s. Scheduler %[2]s keeps running the previous jobs"
 	switch files.Reason {
 	case member.FilesBroken:

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -107,7 +108,9 @@ func (c *UpCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	lines := newLines(s, c.Quiet || calm)
 	lines.tracer = telemetry.tracer
-	var brokers, pages string
+	var brokers string
+	var pages atomic.Value
+	pages.Store("")
 	err = app.Up(ctx, app.UpOptions{
 		Node: node, Hosts: c.hosts(),
 		Dir: c.Dir, MaxSize: int64(c.MaxSize), Listen: c.Listen, Jobs: c.Jobs, Depth: c.Depth(), Clusters: c.Clusters, NoWorkers: c.NoWorkers, SecretFolders: cmdutil.SecretFolders(),
@@ -120,12 +123,12 @@ func (c *UpCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		OnSchedule: lines.scheduled, OnRun: lines.ran,
 		HTTP: http, Login: login, Who: cmdutil.LocalPrincipal(), Notices: c.SettingsBeside(ctx, c.Jobs),
 		OnServe: func(url string) {
-			pages = url
+			pages.Store(url)
 			s.Log.Info("open this URL for the web interface; it works once, and \"belfry open\" prints another", "pages", url)
 		},
 		OnReady: func() {
 			if calm {
-				_, _ = io.WriteString(s.Out, c.banner(brokers, pages)) // the jobs run even if nobody reads it
+				_, _ = io.WriteString(s.Out, c.banner(brokers, fmt.Sprint(pages.Load()))) // the jobs run even if nobody reads it
 			}
 		},
 	})

@@ -172,7 +172,7 @@ func (c *DoctorCmd) examine(ctx context.Context, s *cmdutil.Session, k *cmdutil.
 // outputSize says how large the output topics are. That is never a problem, because only the operator knows the disks.
 func outputSize(ctx context.Context, k *cmdutil.Connected) []topicadmin.Finding {
 	size, largest, err := k.Admin.OutputSize(ctx)
-	const bound = "to limit that, set retention.bytes (per partition) on topics such as "
+	const bound = "to limit that, set retention.bytes (per partition) and a smaller segment.bytes on topics such as "
 	switch {
 	case kafka.Denied(err):
 		return []topicadmin.Finding{{Check: "output topics: their size is unknown without the right to describe the cluster; " + bound + k.Topics.Names.Output("CLUSTER")}}

@@ -1,16 +1,21 @@
 package hook_test
 
 import (
+	"log/slog"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/server/hook"
 )
 
 func (r *receiver) faults() string {
@@ -34,6 +39,13 @@ func TestABrokenHookStopsNoOthersNewSecret(t *testing.T) {
 		require.NotContains(t, r.faults(), "hunter2")
 		require.Equal(t, http.StatusAccepted, r.withToken(""), other)
 	}
+}
+
+func TestSendersRepeatWhileTheFileIsAway(t *testing.T) {
+	h := hook.New(hook.Options{File: filepath.Join(t.TempDir(), "away.yaml"), Now: time.Now, Log: slog.New(slog.DiscardHandler)})
+	w := httptest.NewRecorder()
+	h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/hooks/h", nil))
+	require.Equal(t, http.StatusServiceUnavailable, w.Code)
 }
 
 func TestACommentBesideASecretIsNone(t *testing.T) {

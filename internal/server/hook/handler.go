@@ -9,6 +9,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"os"
 	"sync"
 	"time"
 
@@ -69,7 +70,9 @@ type Handler struct {
 	limiters map[string]*rate.Limiter
 	faults   []string
 	loadedAt time.Time
-	reads    blocking.Guard
+	// read says that the file has been readable since the start.
+	read  bool
+	reads blocking.Guard
 }
 
 // New returns a Handler. Its Faults say what is wrong with its file.
@@ -158,6 +161,9 @@ func (h *Handler) receive(w http.ResponseWriter, r *http.Request) answer {
 func (h *Handler) verifyAndStart(ctx context.Context, name string, in *delivery) answer {
 	const unauthorized = "there is no such hook, or the secret is wrong; the server's log says which"
 	d, limiter := h.find(name)
+	if d == nil && h.awaitsFile() { // a sender would take 401 as final
+		return refusal(http.StatusServiceUnavailable, "the server cannot read its webhooks; send it again", nil)
+	}
 	if d == nil {
 		return refusal(http.StatusUnauthorized, unauthorized, errors.New(cmp.Or(h.o.File, "a server without --hooks")+" has no such hook, or it is broken"))
 	}
@@ -187,9 +193,12 @@ func (h *Handler) loadWithin(limit time.Duration) {
 	type loaded struct {
 		hooks  map[string]*definition
 		faults []string
+		read   bool
 	}
 	previous := h.hooks
 	l, err := blocking.Call(context.Background(), &h.reads, "", limit, func() (l loaded, _ error) {
+		_, err := os.Stat(h.o.File)
+		l.read = err == nil
 		l.hooks, l.faults = load(h.o.File, previous)
 		return l, nil
 	})
@@ -197,7 +206,14 @@ func (h *Handler) loadWithin(limit time.Duration) {
 		h.faults = []string{fmt.Sprintf("reading %s and the files that it names: %v", h.o.File, err)}
 		return
 	}
-	h.hooks, h.faults = l.hooks, l.faults
+	h.hooks, h.faults, h.read = l.hooks, l.faults, h.read || l.read
+}
+
+// awaitsFile reports whether the file has been away since the start, as on a share that is not mounted yet.
+func (h *Handler) awaitsFile() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.o.File != "" && !h.read
 }
 
 // find returns a hook as its file has it now, or nil.

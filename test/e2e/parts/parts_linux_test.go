@@ -241,3 +241,41 @@ func TestVirtualMachinesThatHang(t *testing.T) {
 	w.awaitNamed([]optionalFlag{{named: "executor microvm"}})
 	w.stop()
 }
+
+func TestWebhooksWorkWhileTheHistoryCannotBeOpened(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, true)
+	w.start()
+	w.awaitAllWell()
+	w.stop()
+	path := filepath.Join(w.dir, "data", "server", "history.db")
+	require.NoError(t, os.Rename(path, path+".away"))
+	require.NoError(t, os.Mkdir(path, 0o700))
+
+	w.start()
+	w.await("an accepted delivery", func() bool {
+		status, _ := w.request(http.MethodPost, "https://"+w.webAddress()+"/hooks/report", http.Header{"X-Gitlab-Token": {hookSecret}})
+		return status == http.StatusAccepted
+	})
+	w.await("its run", func() bool { return strings.Contains(w.belfry("runs", "report"), "succeeded") })
+	w.jobGoesOn()
+	require.Contains(t, w.down(), "history")
+}
+
+// The URL has an admin's login code, which the other program would get.
+func TestThereIsNoLoginURLWhileAnotherProgramHasThePort(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, true)
+	hasURL := func() bool { return strings.Contains(w.belfry("open", "--dir", w.flags["up"]["dir"]), "code=") }
+	w.start()
+	w.awaitAllWell()
+	require.True(t, hasURL())
+	w.stop()
+
+	release := w.takePorts("http")
+	w.start()
+	w.awaitReady("up")
+	require.False(t, hasURL())
+	release()
+	w.await("the URL", hasURL)
+}

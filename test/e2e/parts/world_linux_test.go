@@ -25,6 +25,8 @@ import (
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
+const hookSecret = "0123456789abcdef0123"
+
 // patience limits the time of each step, on two busy cores.
 const patience = 3 * time.Minute
 
@@ -65,7 +67,7 @@ func newWorld(t *testing.T, inUp bool) *world {
 	certificate, key, err := host.NewCertificate("belfry", "test")
 	require.NoError(t, err)
 	w.write("share/chat-url", "http://127.0.0.1:1/")
-	w.write("share/hook-secret", "0123456789abcdef0123")
+	w.write("share/hook-secret", hookSecret)
 	w.write("share/secrets/password", "secret")
 	w.write("share/jobs/report.yaml", "jobs: [{name: report, timers: {}, command: 'true'}]\n")
 	canary := w.write("canary.yaml", fmt.Sprintf("jobs: [{name: canary, seconds: true, schedule: '*/2 * * * * *', command: 'echo >>%s/beats'}]\n", w.dir))
@@ -186,10 +188,15 @@ func (w *world) belfry(args ...string) string {
 
 // get returns 0 if there is no answer.
 func (w *world) get(url string) (status int, body string) {
+	return w.request(http.MethodGet, url, http.Header{})
+}
+
+func (w *world) request(method, url string, header http.Header) (status int, body string) {
 	ctx, cancel := context.WithTimeout(w.t.Context(), 5*time.Second)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	request, err := http.NewRequestWithContext(ctx, method, url, nil)
 	require.NoError(w.t, err)
+	request.Header = header
 	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}
 	response, err := transport.RoundTrip(request)
 	if err != nil {
