@@ -49,7 +49,7 @@ const MaxHeldListed = 20
 
 // HeldJobs are the jobs that have a hold of one name.
 type HeldJobs struct {
-	Hold      jobstate.NamedHold `json:"hold" doc:"The hold of the job that has had it longest."`
+	Hold      jobstate.NamedHold `json:"hold" doc:"The hold of the job that has had it longest, with the latest end of all."`
 	Count     int                `json:"count"`
 	Jobs      []string           `json:"jobs" doc:"The first of them."`
 	Lost      int                `json:"lost,omitzero" doc:"The due times that all of them have lost."`
@@ -100,9 +100,14 @@ func (c *HoldCounter) Add(name string, holds []jobstate.NamedHold, now time.Time
 		shown := jobstate.NamedHold{Name: h.Name, By: h.By, Reason: h.Reason, Since: h.Since, Until: h.Until}
 		g := cmp.Or(c.byName[h.Name], &HeldJobs{Hold: shown})
 		c.byName[h.Name] = g
+		lastEnd := g.Hold.Until
+		if h.Outlasts(lastEnd) {
+			lastEnd = h.Until
+		}
 		if h.Since.Before(g.Hold.Since) {
 			g.Hold = shown
 		}
+		g.Hold.Until = lastEnd
 		g.Count, g.Lost = g.Count+1, g.Lost+h.Lost
 		at, _ := slices.BinarySearch(g.Jobs, name)
 		g.Jobs = slices.Insert(g.Jobs, at, name)[:min(g.Count, MaxHeldListed)]

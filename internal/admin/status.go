@@ -179,7 +179,11 @@ func (c *Counts) sentences() (worse, warn []string) {
 // notes returns what does not change the level, although not all jobs are fine.
 func (c *Counts) notes() []string {
 	notes := appendCount(nil, c.Retrying, "1 job is waiting for a retry.", "%d jobs are waiting for a retry.")
-	notes = appendCount(notes, c.Held-c.Forgotten, "1 job is held.", "%d jobs are held.")
+	if c.Forgotten > 0 {
+		notes = appendCount(notes, c.Held-c.Forgotten, "1 other job is held.", "%d other jobs are held.")
+	} else {
+		notes = appendCount(notes, c.Held, "1 job is held.", "%d jobs are held.")
+	}
 	return appendCount(notes, c.Ended, "1 job will never run again, because its calendar has ended.", "%d jobs will never run again, because their calendars have ended.")
 }
 

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"slices"
 	"context"
 	"strings"
 
@@ -61,7 +62,7 @@ type releaseAllBody struct {
 type receiptsOutput struct{ Body receiptsBody }
 
 type receiptsBody struct {
-	Receipts []admin.Receipt `json:"receipts" doc:"One for each job for which the request was sent. Repeat it for any other job alone, to learn why not."`
+	Receipts []admin.Receipt `json:"receipts" doc:"One for each job."`
 }
 
 // namedHolds adds routes of their own, because an older server could take a field of a pause for an ordinary one.
@@ -92,10 +93,23 @@ func (s *server) holdsOfMany() {
 			return nil, err
 		}
 		h.Batch = admin.NewBatch()
-		return &receiptsOutput{receiptsBody{s.Writer(who).HoldAll(ctx, h, jobs)}}, nil
+		writer := s.Writer(who)
+		receipts := writer.HoldAll(ctx, h, jobs)
+		// A deployment must not take a job for held that is not. Adjust says what is wrong with it.
+		for _, h.Job = range jobs {
+			if slices.ContainsFunc(receipts, func(r admin.Receipt) bool { return r.Job == h.Job }) {
+				continue
+			}
+			receipt, err := writer.Adjust(ctx, h)
+			if err != nil {
+				return nil, err
+			}
+			receipts = append(receipts, receipt)
+		}
+		return &receiptsOutput{receiptsBody{receipts}}, nil
 	}
-	hold := adjustOperation("hold", "Hold many jobs", "It does not wait until workers have given back the runs that they already have.")
-	hold.id, hold.path, hold.errors = "hold-jobs", "/holds", nil
+	hold := adjustOperation("hold", "Hold many jobs", "It does not wait until workers have given back the runs that they already have. After an error, some of the jobs may be held.")
+	hold.id, hold.path = "hold-jobs", "/holds"
 	route(s, hold, func(ctx context.Context, who access.Principal, in *holdAllInput) (*receiptsOutput, error) {
 		until, err := in.Body.at(s.Now())
 		if err != nil {
@@ -106,7 +120,7 @@ func (s *server) holdsOfMany() {
 		return send(ctx, who, h, in.Body.Jobs)
 	})
 	release := adjustOperation("release", "End a hold of many jobs", "")
-	release.id, release.path, release.errors = "release-jobs", "/holds/release", nil
+	release.id, release.path = "release-jobs", "/holds/release"
 	route(s, release, func(ctx context.Context, who access.Principal, in *releaseAllInput) (*receiptsOutput, error) {
 		return send(ctx, who, admin.AdjustRequest{Verb: admin.AdjustRelease, Name: in.Body.Name}, in.Body.Jobs)
 	})

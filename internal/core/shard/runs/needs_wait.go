@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
+	"github.com/belfry-cron/belfry/internal/core/admission"
 )
 
 // MaxBurst is the maximum number of runs of a job that a Step enqueues.
@@ -22,7 +23,12 @@ func (rs *Runs) WaitingRoom(j *store.Job) int {
 		return rs.queueRoom(j)
 	}
 	l := j.State.Links
-	return rs.store.Config.Limits.Waiting - l.CountWaiting(func(w *jobstate.Waiting) bool { return !w.MadeByBackfill() && !l.GivesWay(w) })
+	waiting := l.CountWaiting(func(w *jobstate.Waiting) bool { return !w.MadeByBackfill() && !l.GivesWay(w) })
+	room := rs.store.Config.Limits.Waiting - waiting
+	if admission.KeepsAllDueTimes(j.Def) && j.Def.AtOnce() > 0 { // each of them needs a place in the queue once its needs are met
+		return min(room, rs.queueRoom(j)-waiting)
+	}
+	return room
 }
 
 // awaitNewNeeds lets a, which was ready before its job got a need, wait for that.

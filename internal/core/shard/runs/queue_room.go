@@ -7,7 +7,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
 )
 
-// queueRoom is WaitingRoom for a job without needs. With catch_up: all, a long outage or hold leaves more due times
+// queueRoom returns how many more due times fit into the queue of j. With catch_up: all, a long outage or hold leaves more due times
 // than a queue has room for. The others wait in the schedule, and catch_up decides about each when its turn comes.
 func (rs *Runs) queueRoom(j *store.Job) int {
 	if j.Def == nil || !admission.KeepsAllDueTimes(j.Def) || j.Paused() {

@@ -87,10 +87,12 @@ func (j *Job) seedResults(now time.Time) {
 		add(d.ID, d.Due, run.StateWaiting, now)
 	}
 	for i := range j.State.Active {
-		add(j.State.Active[i].ID, j.State.Active[i].Due, run.StateWaiting, now)
+		if a := &j.State.Active[i]; !a.Orphaned {
+			add(a.ID, a.Due, run.StateWaiting, now)
+		}
 	}
 	for _, r := range j.State.Recent {
-		if !r.OtherParams {
+		if !r.OtherParams && !r.Orphaned {
 			add(r.ID, r.Due, r.State, r.EndedAt)
 		}
 	}
@@ -176,6 +178,7 @@ func (s *Store) UpdateResults(ev *run.Event, now time.Time) {
 	case pending != nil:
 		entry.Chain = pending.Chain
 		*pending = entry
+	case ev.Orphaned: // with depends_on_past, the failure of a deleted job would block the new one
 	case ev.Type == run.EventSkipped && ev.Run == "" && ev.Count == 0: // the schedule of the period is not known
 		j.putResult(needs.Entry{Due: entry.Due, Result: run.ResultUnknown, At: entry.At})
 	case ev.Type == run.EventSkipped && ev.Trigger == "":
