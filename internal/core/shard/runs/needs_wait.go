@@ -26,7 +26,8 @@ func (rs *Runs) WaitingRoom(j *store.Job) int {
 	waiting := l.CountWaiting(func(w *jobstate.Waiting) bool { return !w.MadeByBackfill() && !l.GivesWay(w) })
 	room := rs.store.Config.Limits.Waiting - waiting
 	if admission.KeepsAllDueTimes(j.Def) && j.Def.AtOnce() > 0 { // each of them needs a place in the queue once its needs are met
-		return min(room, rs.queueRoom(j)-waiting)
+		const keptFree = 1 // by admission, so that the next due time can ask its needs
+		return min(room, rs.queueRoom(j)-keptFree-waiting)
 	}
 	return room
 }
