@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"strings"
 	"bytes"
 	"encoding/json"
 	"slices"
@@ -73,6 +74,12 @@ func TestUpgradeAfterClockSetBack(t *testing.T) {
 		})
 
 		c.start(release)
+		if release.NamedHolds { // from 0.10 on, a scheduler that has not seen the clock come back waits for an operator
+			c.await("clock accept", func() bool {
+				_, err := c.site(release).Run(t.Context(), "clock", "accept")
+				return err == nil && strings.Contains(string(c.lastValue("state", "tick")), `"reopened":[`)
+			})
+		}
 		c.awaitDueAfter("tick", reopenedFrom)
 		c.terminate()
 		require.Contains(t, string(c.lastValue("state", "tick")), `"reopened":[`)
