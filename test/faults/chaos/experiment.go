@@ -125,7 +125,7 @@ func readExperiment(path string) (*experiment, error) {
 		for _, word := range a.words() {
 			if slices.Contains(extras(), word) && !e.tagged(word) {
 				say(a.Provider.Arguments.line, "the lab has no %s: add tags: [%[1]s]", word)
-			} else if e.tagged(up) && word != up && slices.Contains(victimNames(), word) {
+			} else if e.tagged(up) && word != up && word != jobsOf && slices.Contains(victimNames(), word) {
 				say(a.Provider.Arguments.line, "the lab of `belfry up` has no %s", word)
 			}
 		}

@@ -21,7 +21,7 @@ const hostMemory = 384 << 20
 // probeJob is the load of an experiment with the tag defaults.
 func probeJob(journal string) string {
 	f := site.NewJobFile(journal)
-	addTicks(f, tick, 1)
+	f.Add(tick+"0", "* * * * * *", "", 0, "overlap: allow"+always)
 	return f.String()
 }
 
