@@ -78,8 +78,8 @@ func (n *process) registerMetrics() []metric.Desc {
 			}
 			return codes
 		})
-	k.GaugesFunc(metric.Errors, "belfry_part_down", "1 for each optional part that does not work now, else 0.",
-		metric.OneOf("part", partNames()...), n.partGauges)
+	k.GaugesFunc(metric.Errors, "belfry_part_down", "For each optional part of the process, 1 if it does not work now, else 0.",
+		metric.AtMost("part", len(partKinds())), n.partGauges)
 	k.GaugeFunc(metric.Fact, "belfry_certificate_end_timestamp_seconds",
 		"When the client certificate for Kafka expires, or 0.", n.certificateEnd)
 	ownCgroup("/").registerMetrics(k)

@@ -54,10 +54,3 @@ func kindOf(name string) partKind {
 	}
 	return partKind{name, "the executor " + name, "Its runs wait or go to other workers"}
 }
-
-func partNames() (names []string) {
-	for _, k := range partKinds() {
-		names = append(names, k.name)
-	}
-	return names
-}

@@ -266,9 +266,11 @@ func (ps *parts) down() (down []member.DownPart) {
 func (ps *parts) gauges() map[string]float64 {
 	values := map[string]float64{}
 	for _, s := range ps.states() {
+		down := 0.0
 		if s.problem() != nil {
-			values[s.name] = 1
+			down = 1
 		}
+		values[s.name] = max(values[s.name], down) // each path of --jobs is a part
 	}
 	return values
 }

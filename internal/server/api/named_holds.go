@@ -1,8 +1,8 @@
 package api
 
 import (
-	"slices"
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"

@@ -1,10 +1,10 @@
 package compat
 
 import (
-	"strings"
 	"bytes"
 	"encoding/json"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 

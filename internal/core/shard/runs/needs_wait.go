@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
-	"github.com/belfry-cron/belfry/internal/core/admission"
 )
 
 // MaxBurst is the maximum number of runs of a job that a Step enqueues.
