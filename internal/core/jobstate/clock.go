@@ -125,7 +125,8 @@ func (c Clock) UndecidedUntil(from, limit time.Time) time.Time {
 func (st *JobState) UndecidedUpTo(until time.Time) (all []run.Range) {
 	add := func(after, to time.Time) {
 		from := instant.Latest(after, st.Through).Truncate(time.Second).Add(time.Second)
-		if to = instant.Earliest(to, until); !to.Before(from) || !st.Rewound() {
+		to = instant.Earliest(to, until)
+		if !to.Before(from) || !st.Rewound() {
 			all = append(all, run.Range{From: from, To: to})
 		}
 	}

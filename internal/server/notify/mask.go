@@ -25,7 +25,7 @@ func (t *Target) mask(text string, proxy egress.Proxy) string {
 	}
 	text = redact.New(secrets...).Mask(text)
 
-	// What is too short to be searched for, or only a piece of a part, is masked where it is a whole word.
+	// Package redact ignores short parts of the address, and pieces of a part. Mask those where they are whole words.
 	word := regexp.MustCompile(`(?:%[0-9A-Fa-f]{2})*[\pL\pN]+`)
 	ofAddress := word.FindAllString(strings.Join(parts, " "), -1)
 	return word.ReplaceAllStringFunc(text, func(found string) string {
