@@ -1,17 +1,28 @@
-// Package worker takes runs off a cluster's queues, starts them and reports how they
-// end. Package claim makes the decisions; this package carries them out.
+// Package worker takes runs off a cluster's queues, starts them and reports how they end. Package claim makes
+// the decisions, and the packages below this one carry them out. This package only creates those parts, starts
+// them and stops them.
 //
-// Each goroutine has one task and a file of its own:
+// A run passes through them in this order:
 //
-//	loop.go              owns claim.State, and is the only goroutine that calls it
-//	claimer.go           one for each queue: polls runs and claims them (transaction.go)
-//	heartbeater.go       says what the next heartbeat contains (package heartbeat sends it)
-//	control_progress.go  follows the control topic, and looks up its end
-//	reporter.go          writes events until they are in the log
-//	runner.go            one for each started run: gives it to its executor, streams its output
-//	detached.go          follows commands that outlive this process
-//	pressure.go          watches the host's memory
+//	claiming    one goroutine for each queue polls runs, and claims them in a transaction
+//	loop        one goroutine owns claim.State, which decides when a run is announced and started
+//	reporting   writes the run's `starting` event, and later its `finished`
+//	control     reads the schedulers' recalls, so that a recalled run does not start
+//	running     one goroutine for each attempt gives it to its executor
+//	output      writes what the command prints
+//	heartbeats  lists the run for the schedulers all the while
 //
-// Workers and schedulers exchange records in topics and nothing else: this package
-// must never import scheduler or shard.
+// Calls go down this list of layers and never up, which the linter checks:
+//
+//	loop
+//	claiming, control, running, heartbeats    none of them imports another
+//	reporting, output
+//	inbox, status, death
+//	incarnation, topics, metrics
+//
+// The way back to the loop is a channel, in package inbox. What goroutines share besides that is mostly in
+// package status.
+//
+// Workers and schedulers exchange records in topics and nothing else: this package must never import
+// scheduler or shard.
 package worker

@@ -13,7 +13,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/worker/death"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
+	"github.com/belfry-cron/belfry/internal/worker/running"
 )
 
 // tryWorker is the name of the worker that a tried attempt sees.
@@ -22,7 +24,7 @@ const tryWorker = "try"
 // hiddenSecret stands for the value of each secret in a description.
 const hiddenSecret = "***"
 
-// Trial runs one attempt as a worker would, without Kafka.
+// Trial runs one attempt as a worker would, but without Kafka. It is what `belfry try` uses.
 type Trial struct {
 	Drivers executor.Drivers
 	// Host needs only Keeper, Settings and Log.
@@ -50,15 +52,16 @@ func (t *Trial) Run(ctx context.Context, r *run.Run, out executor.Output) (o run
 	if missing != nil {
 		return executor.NotStarted(missing), nil
 	}
-	a := t.Commands.attempt(r, tryWorker, secrets)
-	o = runMasked(ctx, e, a, out)
+	a := running.NewAttempt(r, tryWorker, secrets, t.Commands.Rules.Policy)
+	o = running.RunMasked(ctx, e, a, out)
 	if releaser, ok := e.(executor.Releaser); ok {
 		err = releaser.Release(context.WithoutCancel(ctx), a)
 	}
 	return o, err
 }
 
-// Describe returns the command, the request or the message of r. It looks up no secret.
+// Describe returns the command, the request or the message of r as text, for `belfry try --dry-run`. It starts
+// nothing and looks up no secret. It returns an error if the policy refuses r.
 func (t *Trial) Describe(r *run.Run) (string, error) {
 	if err := t.refusal(r); err != nil {
 		return "", err
@@ -79,26 +82,30 @@ func (t *Trial) Check(ctx context.Context, r *run.Run) error {
 	return check(ctx, new(t.withoutSecrets(r)))
 }
 
+// withoutSecrets returns the attempt of r with hiddenSecret as the value of each secret. Describe and Check
+// use it, because they must not look secrets up.
 func (t *Trial) withoutSecrets(r *run.Run) executor.Attempt {
 	secrets := map[string]string{}
 	for key := range r.SecretNames() {
 		secrets[key] = hiddenSecret
 	}
-	return t.Commands.attempt(r, tryWorker, secrets)
+	return running.NewAttempt(r, tryWorker, secrets, t.Commands.Rules.Policy)
 }
 
-// refusal returns why the policy refuses r, or nil. Trusted keys do not apply, because only apply signs a job.
+// refusal returns why the policy or the run's parameters forbid r, or nil. Run and Describe ask first. Trusted
+// keys do not apply, because only `belfry apply` signs a job.
 func (t *Trial) refusal(r *run.Run) error {
 	rules := Rules{Policy: t.Commands.Rules.Policy}
-	if why := rules.why(r, time.Now(), nil); why != "" {
+	if why := rules.Why(r, time.Now(), nil); why != "" {
 		return errors.New(why)
 	}
 	return nil
 }
 
-// host returns what the executors of one trial know about their worker.
+// host returns what the executors of one Run are told about their worker. Each call makes up a new name. An
+// executor kills whatever an earlier one of its name has left, so two trials with the same name would kill
+// each other's commands.
 func (t *Trial) host() executor.Host {
-	// An executor ends what an earlier one of its name has left, which must not be another trial's command.
 	var id [4]byte
 	_, _ = rand.Read(id[:]) // never fails
 	host := t.Host
@@ -111,7 +118,8 @@ func (t *Trial) host() executor.Host {
 	return host
 }
 
-// open returns the executor of r.
+// open opens the executor for the kind of r, for Run. It fails if this machine lacks what the kind needs, and
+// for a Kafka message, which only an installation can send.
 func (t *Trial) open(ctx context.Context, r *run.Run, host executor.Host) (executor.Executor, error) {
 	if r.Kind().Transactional() {
 		return nil, errors.New("a Kafka message can only be sent by an installation. Add --dry-run to print the message")
@@ -123,14 +131,15 @@ func (t *Trial) open(ctx context.Context, r *run.Run, host executor.Host) (execu
 	return e, err
 }
 
-// addKeeper adds the executor of commands if its keeper must clean up after another one. Without
-// it, the container of a killed trial would run on, and no later trial would remove it.
+// addKeeper starts a keeper, by adding the executor of commands to opened, if the opened executor needs a
+// cleanup after a crash. Run calls it before the attempt. Without it, the container of a killed trial would
+// run on, and no later trial would remove it.
 func (t *Trial) addKeeper(ctx context.Context, opened executor.Table, host executor.Host) error {
-	cleanups := cleanupArguments(opened)
+	cleanups := death.CleanupArguments(opened)
 	if len(cleanups) == 0 {
 		return nil
 	}
-	message, err := topic.Marshal(deathMessage{Cleanups: cleanups})
+	message, err := topic.Marshal(death.Message{Cleanups: cleanups})
 	if err != nil {
 		return err
 	}

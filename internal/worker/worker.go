@@ -9,8 +9,9 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -24,10 +25,26 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/heartbeat"
+	"github.com/belfry-cron/belfry/internal/telemetry/metric"
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
+	"github.com/belfry-cron/belfry/internal/worker/claiming"
+	"github.com/belfry-cron/belfry/internal/worker/control"
+	"github.com/belfry-cron/belfry/internal/worker/death"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
+	"github.com/belfry-cron/belfry/internal/worker/executor/shim"
+	"github.com/belfry-cron/belfry/internal/worker/heartbeats"
+	"github.com/belfry-cron/belfry/internal/worker/inbox"
+	"github.com/belfry-cron/belfry/internal/worker/incarnation"
+	"github.com/belfry-cron/belfry/internal/worker/keeper"
+	"github.com/belfry-cron/belfry/internal/worker/loop"
+	"github.com/belfry-cron/belfry/internal/worker/metrics"
+	"github.com/belfry-cron/belfry/internal/worker/output"
 	"github.com/belfry-cron/belfry/internal/worker/outputlog"
+	"github.com/belfry-cron/belfry/internal/worker/reporting"
+	"github.com/belfry-cron/belfry/internal/worker/running"
 	"github.com/belfry-cron/belfry/internal/worker/secret"
+	"github.com/belfry-cron/belfry/internal/worker/status"
+	"github.com/belfry-cron/belfry/internal/worker/topics"
 )
 
 const (
@@ -38,13 +55,21 @@ const (
 	// record is as much work for three brokers as one with many. Runs are announced
 	// earlier than that before they are due.
 	reportLinger = 5 * time.Millisecond
-	// leaveWait bounds the time to leave a consumer group, and to write the last
-	// output.
-	leaveWait = 3 * time.Second
+	// flushWait bounds the time to write the last output.
+	flushWait = 3 * time.Second
 )
 
 // ErrReplaced is returned by Run when another process sends heartbeats under the worker's name.
-var ErrReplaced = errors.New("another worker has started with the same name. Give each worker a unique name")
+var ErrReplaced = incarnation.ErrReplaced
+
+type (
+	// Rules say which runs a worker refuses.
+	Rules = claiming.Rules
+	// Tracer exports a span for each attempt.
+	Tracer = running.Tracer
+	// TracerOpener returns the tracer that the OTEL_ variables describe, or nil if they turn it off.
+	TracerOpener func(ctx context.Context, version string, log *slog.Logger) (*Tracer, error)
+)
 
 // Options are a worker's settings.
 type Options struct {
@@ -132,9 +157,9 @@ type Commands struct {
 	// job names a user. Setuid: programs such as sudo can give commands privileges.
 	Privileged, Setuid bool
 
-	// MaxOutput caps the output_limit of jobs. Zero means DefaultMaxOutput.
+	// MaxOutput caps the output_limit of jobs. Zero means output.DefaultMax.
 	MaxOutput job.Size
-	// OutputBudget is how much output of one job is stored in an hour. Zero means DefaultOutputBudget, or MaxOutput if that is more.
+	// OutputBudget is how much output of one job is stored in an hour. Zero means output.DefaultBudget, or MaxOutput if that is more.
 	OutputBudget job.Size
 
 	// OutputLog gets their output too, and Tracer their spans. Either may be nil.
@@ -142,18 +167,19 @@ type Commands struct {
 	Tracer    *Tracer
 }
 
+// execSettings returns the limits and privileges of commands in the form that executors and shims take. A
+// worker and a trial call it when they open their executors.
 func (c *Commands) execSettings() executor.ExecSettings {
 	return executor.ExecSettings{Resources: c.Room.Run, RequireLimits: c.RequireLimits, DropRoot: !c.Privileged, Sealed: !c.Setuid}
 }
 
+// withDefaults returns the options with a usable value for each optional one, as the first step of Run. It
+// also copies the table of executors, because the worker adds its own to it.
 func (o Options) withDefaults() Options {
 	if o.Registry == nil {
 		o.Registry = prometheus.NewRegistry()
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
-	o.Log = o.Log.With("worker", o.Name)
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler)).With("worker", o.Name)
 	own := executor.Table{} // several workers may have been given the same table
 	maps.Copy(own, o.Executors)
 	o.Executors = own
@@ -163,195 +189,12 @@ func (o Options) withDefaults() Options {
 	if o.Ready == nil {
 		o.Ready = func() {}
 	}
-	if o.Kafka.ClientID == "" {
-		o.Kafka.ClientID = o.Name
-	}
+	o.Kafka.ClientID = cmp.Or(o.Kafka.ClientID, o.Name)
 	return o
 }
 
-// worker is one incarnation of a worker.
-type worker struct {
-	o           Options
-	startedAt   time.Time
-	incarnation int64            // set by prepare
-	previous    member.Heartbeat // likewise: the latest heartbeat of the incarnation before, if there is one
-	callKinds   []job.Kind       // likewise: the kinds that take call slots
-	// previousAnnouncements, likewise, are the starts that only heartbeats of earlier incarnations may have announced.
-	previousAnnouncements []member.Announcement
-	// unavailable says why each executor last could not begin an attempt. Only the loop uses it.
-	unavailable map[job.Kind]unavailability
-	// endedFrom and restartsFile are set by recordRestart.
-	endedFrom    int64
-	restartsFile *os.File
-
-	metrics *metrics
-	// lostOutput limits the warnings about output that Kafka has not taken.
-	lostOutput rate.Sometimes
-	// outputDenied says that Kafka has denied the latest write of output.
-	outputDenied atomic.Bool
-	budgets      *outputBudgets
-
-	// reports, outputs and each lane have clients of their own, so that none waits behind the
-	// records of another. queries does all reading but that of the queues.
-	reports, outputs *kafka.Writer
-	queries          *kgo.Client
-	partitions       partitions
-
-	// state, clock and stepped belong to the loop. Other goroutines send it inputs and calls in asks,
-	// and the loop takes them in order: a call sees every input sent before it.
-	state    *claim.State
-	clock    claim.Clock
-	stepped  claim.Now // the time of the last step
-	requests chan loopRequest
-	stopped  chan struct{} // closed when the loop has ended
-
-	// running and starved belong to the loop, too: how to end each command that runs,
-	// and how to wake each claimer that waits until it may poll.
-	running      map[run.Key]context.CancelCauseFunc
-	idleClaimers map[run.Queue]chan struct{}
-	batch        eventBatch
-	// awaitingStep belongs to the loop too. Its channels are closed after the next step.
-	awaitingStep []chan struct{}
-
-	claimers      map[run.Queue]*claimer
-	retire        context.CancelCauseFunc // ends this worker
-	heartbeater   *heartbeat.Sender
-	heartbeatSeq  atomic.Int64  // number of the latest heartbeat
-	busy          atomic.Bool   // from a claim until a heartbeat lists no run
-	acks          heartbeatAcks // which heartbeats were acknowledged
-	progress      controlProgress
-	drain         drainState
-	joined        atomic.Int32 // number of claimers that have joined their groups
-	runners       sync.WaitGroup
-	readiness     readyState
-	commands      commands
-	taken         perMinute
-	shims         shimSessions
-	leases        leases
-	lastHeartbeat lastHeartbeat
-	lookedUp      sync.Map // secrets of runs whose start was refused, by run.Key
-}
-
-// Run runs a worker until ctx ends. Then the worker returns the runs that have not
-// started, lets the others finish within the drain time, kills the rest, and reports
-// all of that. Run fails if the worker cannot start, if another process takes its name,
-// or if Kafka does not take the last reports in time.
-func Run(ctx context.Context, o Options) error {
-	w, err := newWorker(o.withDefaults())
-	if err != nil {
-		return err
-	}
-	defer w.close()
-	if w.o.Observe != nil {
-		w.o.Observe(w.ready)
-	}
-	defer context.AfterFunc(ctx, func() { w.readiness.leaving.Set(time.Now()) })()
-	own, err := w.openExecutors(ctx)
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err := own.Close(); err != nil {
-			w.o.Log.Warn("cannot clean up completely during shutdown, so containers or other resources of jobs may be left behind", "error", err)
-		}
-	}()
-	control, err := w.prepare(ctx)
-	switch {
-	case ctx.Err() != nil:
-		return nil // asked to stop before there was anything to stop
-	case err != nil:
-		return fmt.Errorf("starting worker %s: %w", w.o.Name, err)
-	}
-	return w.serve(ctx, control)
-}
-
-// openExecutors adds and returns the executors that the worker does not share.
-func (w *worker) openExecutors(ctx context.Context) (executor.Table, error) {
-	host := executor.Host{Name: w.o.Name, Keeper: w.o.Keeper, Registry: w.o.Registry, Log: w.o.Log}
-	host.Settings.Exec = w.o.Commands.execSettings()
-	own, err := w.o.Drivers.Open(ctx, true, host)
-	for kind, e := range own {
-		w.o.Executors[kind] = e
-		if reporter, ok := e.(executor.DeathReporter); ok {
-			w.lastHeartbeat.register = reporter.SetDeathMessage
-		}
-	}
-	return own, err
-}
-
-// prepare reads from Kafka what the worker must know before it claims a run, and returns
-// the offset from which to follow the control topic.
-func (w *worker) prepare(ctx context.Context) (control map[int32]int64, err error) {
-	if err := w.partitions.learn(ctx, w.queries); err != nil {
-		return nil, err
-	}
-	lanes := min(int(w.partitions.membersN.Load()), member.LanesMost)
-	if w.heartbeater, err = w.newHeartbeater(lanes); err != nil {
-		return nil, err
-	}
-	w.acks.of = claim.NewHeartbeatAcks(lanes)
-	if w.callKinds = w.o.callKinds(); len(w.callKinds) == 0 {
-		w.o.CallSlots = 0
-	}
-	for _, q := range []run.Queue{claim.QueueHeavy, claim.QueueCalls} {
-		w.metrics.slots.WithLabelValues(string(q)).Set(float64(w.o.slots(q)))
-	}
-	w.state = claim.New(claim.Config{
-		Name: w.o.Name, Cluster: w.o.Cluster, Slots: w.o.Slots, RetrySlots: w.o.RetrySlots, HeavySlots: w.o.HeavySlots, CallSlots: w.o.CallSlots,
-		Reserve: w.o.Reserve, Lanes: lanes, Labels: w.o.Labels, Executors: w.o.capabilities(), Room: w.o.Commands.Room,
-	})
-	if err := w.loadIncarnation(ctx); err != nil {
-		return nil, err
-	}
-	return w.readControl(ctx)
-}
-
-func newWorker(o Options) (*worker, error) {
-	for _, q := range append([]run.Queue{claim.QueueHeavy, claim.QueueCalls}, o.Queues...) {
-		if slots := o.slots(q); slots > claim.MaxSlots {
-			return nil, fmt.Errorf("worker %s: %d slots for %s are more than one worker can have: give it at most %d, and run several workers",
-				o.Name, slots, q, claim.MaxSlots)
-		}
-	}
-	w := &worker{
-		o:            o,
-		startedAt:    time.Now(),
-		metrics:      newMetrics(o.Registry),
-		lostOutput:   rate.Sometimes{Interval: time.Minute},
-		budgets:      newOutputBudgets(cmp.Or(o.Commands.OutputBudget, max(DefaultOutputBudget, o.Commands.MaxOutput))),
-		requests:     make(chan loopRequest, 256),
-		stopped:      make(chan struct{}),
-		running:      map[run.Key]context.CancelCauseFunc{},
-		idleClaimers: map[run.Queue]chan struct{}{},
-		claimers:     map[run.Queue]*claimer{},
-		progress:     controlProgress{soon: make(chan struct{}, 1)},
-	}
-	w.partitions = partitions{
-		output: o.Names.Output(o.Cluster), dead: o.Names.DeadOf(o.Cluster), control: o.Names.Control(), members: o.Names.Members(),
-	}
-	w.expose()
-	for _, q := range o.Queues {
-		// Without slots, partitions would be owned and never read.
-		if slots := o.slots(q); slots > 0 {
-			w.claimers[q] = &claimer{w: w, queue: q, topic: queueTopic(o, q), wake: make(wakeUp, 1)}
-			w.metrics.slots.WithLabelValues(string(q)).Set(float64(slots))
-		}
-	}
-	if len(w.claimers) == 0 {
-		return nil, fmt.Errorf("worker %s has no slots for any of its queues %v", o.Name, o.Queues)
-	}
-	var errs [3]error
-	w.queries, errs[0] = o.Kafka.Client()
-	w.o.Kafka.MetadataClient = w.queries
-	w.reports, errs[1] = w.o.Kafka.NewWriter(kgo.MaxBufferedRecords(maxReports), kgo.ProducerLinger(reportLinger))
-	w.outputs, errs[2] = w.o.Kafka.NewWriter(outputLimits()...)
-	if err := errors.Join(errs[:]...); err != nil {
-		w.close()
-		return nil, err
-	}
-	return w, nil
-}
-
+// slots returns how many slots the options give to a queue, which may also be claim.QueueHeavy or
+// claim.QueueCalls. It is used at startup, for checks and metrics.
 func (o *Options) slots(q run.Queue) int {
 	switch q {
 	case run.QueueRetries:
@@ -365,7 +208,8 @@ func (o *Options) slots(q run.Queue) int {
 	return o.Slots
 }
 
-// capabilities returns what each executor can do in this worker.
+// capabilities returns what each executor can do in this worker, for the claim.State that is created at
+// startup. Without a shim, no executor can leave a command running.
 func (o *Options) capabilities() map[job.Kind]run.Capabilities {
 	all := map[job.Kind]run.Capabilities{}
 	for kind, e := range o.Executors {
@@ -376,57 +220,253 @@ func (o *Options) capabilities() map[job.Kind]run.Capabilities {
 	return all
 }
 
-// callKinds returns the kinds whose attempts take call slots.
+// callKinds returns the sorted kinds whose attempts take call slots, or none if there are no such slots. It is
+// called at startup, once the executors are open, and heartbeats list the result.
 func (o *Options) callKinds() []job.Kind {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(o.Executors)), func(kind job.Kind) bool {
 		return o.CallSlots == 0 || !o.Executors[kind].Capabilities().Call
 	})
 }
 
-func queueTopic(o Options, q run.Queue) string {
-	if q == run.QueueRetries {
-		return o.Names.Retries(o.Cluster)
-	}
-	return o.Names.Runs(o.Cluster)
+// worker holds the parts of one running worker, so that Run can create, start and stop them in order. Only the
+// goroutine that called Run uses it, and no part has a pointer to it.
+type worker struct {
+	o       Options
+	self    *incarnation.Self
+	metrics *metrics.Metrics
+	status  *status.Worker
+	topics  *topics.Topics
+	last    *death.LastHeartbeat
+	// reports, outputs and each lane have clients of their own, so that none waits behind the
+	// records of another. queries does all reading but that of the queues.
+	reports, outputs *kafka.Writer
+	queries          *kgo.Client
+
+	// These are set by wire.
+	heartbeater *heartbeats.Heartbeater
+	runner      *running.Runner
+	follower    *control.Follower
+	loop        *loop.Loop
+	claimers    *claiming.Config
 }
 
-// serve starts all goroutines and stops them in turn. Claimers leave their groups as soon
-// as ctx ends or our name is taken; the others stop when the loop has finished.
-func (w *worker) serve(ctx context.Context, control map[int32]int64) error {
+// Run runs a worker until ctx ends. Then the worker returns the runs that have not
+// started, lets the others finish within the drain time, kills the rest, and reports
+// all of that. Run fails if the worker cannot start, if another process takes its name,
+// or if Kafka does not take the last reports in time.
+func Run(ctx context.Context, o Options) error {
+	w, err := newWorker(o.withDefaults())
+	if err != nil {
+		return err
+	}
+	defer w.close()
+	if w.o.Observe != nil {
+		w.o.Observe(w.status.Readiness)
+	}
+	defer context.AfterFunc(ctx, func() { w.status.Leaving.Set(time.Now()) })()
+	own, err := w.openExecutors(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if err := own.Close(); err != nil {
+			w.o.Log.Warn("cannot clean up completely during shutdown, so containers or other resources of jobs may be left behind", "error", err)
+		}
+	}()
+	offsets, err := w.prepare(ctx)
+	switch {
+	case ctx.Err() != nil:
+		return nil // asked to stop before there was anything to stop
+	case err != nil:
+		return fmt.Errorf("starting worker %s: %w", w.o.Name, err)
+	}
+	return w.serve(ctx, offsets)
+}
+
+// openExecutors opens the executors that each worker has for itself, adds them to the shared ones, and returns
+// them for Run to close. It is called before Kafka is asked anything. If one of them has a keeper, that keeper
+// gets the worker's death message.
+func (w *worker) openExecutors(ctx context.Context) (executor.Table, error) {
+	host := executor.Host{Name: w.o.Name, Keeper: w.o.Keeper, Registry: w.o.Registry, Log: w.o.Log}
+	host.Settings.Exec = w.o.Commands.execSettings()
+	own, err := w.o.Drivers.Open(ctx, true, host)
+	for kind, e := range own {
+		w.o.Executors[kind] = e
+		if reporter, ok := e.(executor.DeathReporter); ok {
+			w.last.Register = reporter.SetDeathMessage
+		}
+	}
+	return own, err
+}
+
+// newWorker checks the numbers of slots, and creates the metrics, the shared status and the Kafka clients. It
+// is the first step of Run, and does not wait for Kafka, so /readyz can report on a worker that cannot
+// connect. After a success, the caller must call close.
+func newWorker(o Options) (*worker, error) {
+	for _, q := range append([]run.Queue{claim.QueueHeavy, claim.QueueCalls}, o.Queues...) {
+		if slots := o.slots(q); slots > claim.MaxSlots {
+			return nil, fmt.Errorf("worker %s: %d slots for %s are more than one worker can have: give it at most %d, and run several workers",
+				o.Name, slots, q, claim.MaxSlots)
+		}
+	}
+	self := &incarnation.Self{Name: o.Name, StartedAt: time.Now()}
+	w := &worker{
+		o: o, self: self, metrics: metrics.New(o.Registry), last: &death.LastHeartbeat{Executors: o.Executors},
+		status: &status.Worker{Self: self, Acks: status.Acks{Self: self}, Queues: map[run.Queue]*status.Queue{}},
+		topics: &topics.Topics{
+			Output: topics.Topic{Name: o.Names.Output(o.Cluster)}, Dead: topics.Topic{Name: o.Names.DeadOf(o.Cluster)},
+			Control: topics.Topic{Name: o.Names.Control()}, Members: topics.Topic{Name: o.Names.Members()},
+		},
+	}
+	for _, q := range o.Queues {
+		// Without slots, partitions would be owned and never read.
+		if slots := o.slots(q); slots > 0 {
+			w.status.Queues[q] = &status.Queue{}
+			w.metrics.Slots.WithLabelValues(string(q)).Set(float64(slots))
+		}
+	}
+	w.status.Expose(w.metrics.Factory)
+	if len(w.status.Queues) == 0 {
+		return nil, fmt.Errorf("worker %s has no slots for any of its queues %v", o.Name, o.Queues)
+	}
+	var errs [3]error
+	w.queries, errs[0] = o.Kafka.Client()
+	w.o.Kafka.MetadataClient = w.queries
+	w.reports, errs[1] = w.o.Kafka.NewWriter(kgo.MaxBufferedRecords(maxReports), kgo.ProducerLinger(reportLinger))
+	w.outputs, errs[2] = w.o.Kafka.NewWriter(output.ClientOptions()...)
+	if err := errors.Join(errs[:]...); err != nil {
+		w.close()
+		return nil, err
+	}
+	return w, nil
+}
+
+// prepare creates the parts, and reads from Kafka what the worker must know before its first heartbeat: the
+// partition counts, its incarnation, and the stored recalls. Run calls it after openExecutors. It returns the
+// offset from which to follow the control topic.
+func (w *worker) prepare(ctx context.Context) (offsets map[int32]int64, err error) {
+	if err := w.topics.Learn(ctx, w.queries); err != nil {
+		return nil, err
+	}
+	if len(w.o.callKinds()) == 0 {
+		w.o.CallSlots = 0
+	}
+	members := incarnation.Members{Client: w.queries, Kafka: w.o.Kafka, Topic: w.o.Names.Members(), Lanes: min(int(w.topics.Members.Partitions()), member.LanesMost)}
+	w.wire(members.Lanes)
+	if err := w.heartbeater.Connect(w.o.Kafka, members.Topic, members.Lanes, w.o.SlowWhenIdle); err != nil {
+		return nil, err
+	}
+	for _, q := range []run.Queue{claim.QueueHeavy, claim.QueueCalls} {
+		w.metrics.Slots.WithLabelValues(string(q)).Set(float64(w.o.slots(q)))
+	}
+	if err := w.self.Load(ctx, members); err != nil {
+		return nil, err
+	}
+	return w.follower.ReadStored(ctx, w.loop.Step)
+}
+
+// wire creates the parts of the worker, and gives each the others that it calls. It starts nothing. prepare
+// calls it once the executors are open and the partition counts are known.
+func (w *worker) wire(lanes int) {
+	o, commands, acks := &w.o, &w.o.Commands, &w.status.Acks
+	toLoop, drain, progress := inbox.New(), &status.Drain{}, &status.Control{LookUpNow: make(chan struct{}, 1)}
+	reporter := &reporting.Reporter{
+		Self: w.self, Writer: w.reports, Events: o.Names.Events(), Dead: &w.topics.Dead, Inbox: toLoop,
+		LastHeartbeat: w.last, OnEvent: o.OnEvent, Metrics: w.metrics, Log: o.Log,
+	}
+	out := &output.Writer{
+		Self: w.self, Kafka: w.outputs, Topic: &w.topics.Output, Max: cmp.Or(commands.MaxOutput, output.DefaultMax),
+		Budgets:      output.NewBudgets(cmp.Or(commands.OutputBudget, max(output.DefaultBudget, commands.MaxOutput))),
+		LossWarnings: rate.Sometimes{Interval: time.Minute}, Metrics: w.metrics, Log: o.Log,
+	}
+	w.claimers = &claiming.Config{
+		Self: w.self, Kafka: o.Kafka, Queries: w.queries, Names: o.Names, Cluster: o.Cluster, Queues: o.Queues, Shards: o.Shards,
+		Successor: o.Successor, Rules: commands.Rules, Executors: o.Executors, Status: w.status.Queues, Acks: acks, Drain: drain,
+		Inbox: toLoop, Reporter: reporter, Joined: func() { w.status.Join(o.Ready) }, Metrics: w.metrics, Log: o.Log,
+	}
+	w.runner = &running.Runner{
+		Self: w.self, Owner: shim.Owner{Installation: w.topics.Installation, Worker: o.Name}, Executors: o.Executors,
+		Keeper: o.Keeper, Shim: o.Shim, Successor: o.Successor, Exec: commands.execSettings(), Policy: commands.Rules.Policy,
+		Secrets: &commands.Secrets, OnClientCertificate: o.OnClientCertificate, OutputLog: commands.OutputLog, Tracer: commands.Tracer,
+		Acks: acks, Control: progress, Commands: &w.status.Commands, Inbox: toLoop, Reporter: reporter, Output: out,
+		LastHeartbeat: w.last, Metrics: w.metrics, Log: o.Log,
+	}
+	w.heartbeater = &heartbeats.Heartbeater{
+		Self: w.self, Executors: o.Executors, Queues: w.status.Queues, Acks: acks, Summary: &w.status.Summary,
+		Inbox: toLoop, Output: out, LastHeartbeat: w.last, Metrics: w.metrics, Log: o.Log,
+		Fixed: member.Heartbeat{
+			ID: o.Name, Role: member.RoleWorker, Host: o.Host, Version: o.Version, Zones: o.Zones, StartedAt: w.self.StartedAt.UTC().Round(0),
+			Lanes: lanes, Cluster: o.Cluster, Reads: job.NewestVersion, Labels: o.Labels, Temporary: o.Temporary, CallExecutors: o.callKinds(), ChecksStarts: true,
+		},
+	}
+	w.follower = &control.Follower{
+		Self: w.self, Kafka: o.Kafka, Queries: w.queries, Cluster: o.Cluster, SlowWhenIdle: o.SlowWhenIdle,
+		Topic: o.Names.Control(), Partition: topic.ControlPartition(o.Cluster, w.topics.Control.Partitions()), // it never grows
+		Progress: progress, Inbox: toLoop, Reporter: reporter, Metrics: w.metrics, Log: o.Log,
+	}
+	w.loop = loop.New(loop.Config{
+		Self: w.self, Cluster: o.Cluster, Executors: o.Executors, DrainTime: o.Drain, LockedOut: o.LockedOut, Inbox: toLoop,
+		Runner: w.runner, Reporter: reporter, Heartbeater: w.heartbeater, Control: progress, Drain: drain, Summary: &w.status.Summary, Metrics: w.metrics, Log: o.Log,
+	}, claim.New(claim.Config{
+		Name: o.Name, Cluster: o.Cluster, Slots: o.Slots, RetrySlots: o.RetrySlots, HeavySlots: o.HeavySlots, CallSlots: o.CallSlots,
+		Reserve: o.Reserve, Lanes: lanes, Labels: o.Labels, Executors: o.capabilities(), Room: commands.Room,
+	}))
+}
+
+// serve starts all goroutines, runs the loop on the caller's, and stops them in turn. Run calls it after
+// prepare. The claimers leave their groups as soon as ctx ends or another process takes the worker's name.
+// Heartbeats and the control topic are needed until the last run is reported, so the rest stop only after the
+// loop.
+func (w *worker) serve(ctx context.Context, offsets map[int32]int64) error {
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
-	ctx, w.retire = context.WithCancelCause(ctx)
-	defer w.retire(nil)
+	ctx, retire := context.WithCancelCause(ctx)
+	defer retire(nil)
+	w.claimers.Heartbeats, w.claimers.Retire = w.heartbeater.Sender, retire
+	w.succeedPrevious(ctx)
 	var roles, claimers sync.WaitGroup
-	w.recordRestart()
-	w.adopt(ctx)
-	w.reportPreviousDeath()
-	w.prepareLastHeartbeat()
-	roles.Go(func() { w.heartbeater.Run(background) })
-	roles.Go(func() { w.followControl(background, control) })
-	roles.Go(func() { w.lookUpControl(background) })
-	roles.Go(func() { w.warnUnassigned(background) })
-	roles.Go(func() { w.followPressure(background) })
-	roles.Go(func() { w.partitions.follow(background, w.queries) })
-	for _, c := range w.claimers {
-		claimers.Go(func() { c.runUnlessDrained(ctx) })
-	}
-	err := w.loop(ctx)
-	w.runners.Wait()
+	roles.Go(func() { w.heartbeater.Sender.Run(background) })
+	roles.Go(func() { w.follower.Follow(background, offsets, retire) })
+	roles.Go(func() { w.follower.LookUpEnds(background) })
+	roles.Go(func() { claiming.WarnUnassigned(background, w.claimers) })
+	roles.Go(func() { loop.FollowPressure(background, w.o.MemoryPressure, w.runner.Inbox) })
+	roles.Go(func() { w.topics.Follow(background, w.queries) })
+	claimers.Go(func() { claiming.Run(ctx, w.claimers) })
+	err := w.loop.Run(ctx)
+	w.runner.Wait()
 	claimers.Wait()
 	stop()
 	roles.Wait()
 	if errors.Is(context.Cause(ctx), ErrReplaced) {
 		return errors.Join(ErrReplaced, err)
 	}
-	if !w.state.Left() {
-		w.heartbeater.Last(w.describe(w.state.Heartbeat(w.now()))) // lists the runs that were not reported
-	}
+	w.loop.Leave()
 	return err
 }
 
+// succeedPrevious takes over from the previous process of this name. It records the restart, adopts the
+// commands that were left running, and reports that process's death if it is certain. It then gives the keeper
+// this process's own death message. serve calls it before the first heartbeat.
+func (w *worker) succeedPrevious(ctx context.Context) {
+	// No run waits for a temporary worker, and the lock on the data folder of up proves the same as the file.
+	if !w.o.Temporary && !w.o.Successor {
+		w.self.RecordRestart(w.o.StateDir, w.topics.Installation, w.o.Log)
+	}
+	w.loop.Adopt(ctx)
+	if w.o.Successor {
+		w.heartbeater.ReportPreviousDeath()
+	}
+	var last *heartbeat.LastHeartbeat
+	if w.o.ReportDeath {
+		last = w.heartbeater.PrepareLast(w.o.Kafka, w.o.Names.Members())
+	}
+	w.last.Arm(last)
+}
+
+// close waits up to flushWait for the last output to be written, closes all Kafka clients, and unlocks the
+// restarts file. It is the last step of Run, and also works on a worker that failed to start.
 func (w *worker) close() {
-	flush, cancel := context.WithTimeout(context.Background(), leaveWait)
+	flush, cancel := context.WithTimeout(context.Background(), flushWait)
 	defer cancel()
 	if w.outputs != nil {
 		if err := w.outputs.Client().Flush(flush); err != nil {
@@ -441,18 +481,29 @@ func (w *worker) close() {
 	if w.queries != nil {
 		w.queries.Close()
 	}
-	if w.heartbeater != nil {
-		w.heartbeater.Close()
+	if w.heartbeater != nil && w.heartbeater.Sender != nil {
+		w.heartbeater.Sender.Close()
 	}
-	if w.restartsFile != nil {
-		_ = w.restartsFile.Close() // it was synced
-	}
+	w.self.Close()
 }
 
-// mono returns the time since the worker was created, by the monotonic clock.
-func (w *worker) mono() time.Duration { return time.Since(w.startedAt) }
+// Metrics describes a worker's metrics for the catalogue, without starting a worker.
+func Metrics() []metric.Desc {
+	factory := metrics.New(prometheus.NewRegistry()).Factory
+	new(status.Worker).Expose(factory)
+	return factory.Descs()
+}
 
-// now reads both clocks.
-func (w *worker) now() claim.Now {
-	return w.clock.Correct(claim.Now{Wall: time.Now().Round(0), Mono: w.mono()})
+// DeathHandler returns what the keeper process does when its worker has died: see death.Handler.
+func DeathHandler(drivers executor.Drivers) keeper.DeathHandler { return death.Handler(drivers) }
+
+// HostMemoryPressure returns the percentage of the last 10 s in which all of the host's processes waited for
+// memory, or 0 if the kernel does not tell. It is the usual value of Options.MemoryPressure, which the worker
+// calls every few seconds.
+func HostMemoryPressure() float64 {
+	text, _ := os.ReadFile("/proc/pressure/memory") // without the file, there is no number either
+	_, full, _ := strings.Cut(string(text), "full avg10=")
+	value, _, _ := strings.Cut(full, " ")
+	percent, _ := strconv.ParseFloat(value, 64) // 0 if it is not a number
+	return percent
 }

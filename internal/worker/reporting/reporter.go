@@ -1,0 +1,200 @@
+package reporting
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/clock"
+	"github.com/belfry-cron/belfry/internal/core/claim"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/worker/death"
+	"github.com/belfry-cron/belfry/internal/worker/inbox"
+	"github.com/belfry-cron/belfry/internal/worker/incarnation"
+	"github.com/belfry-cron/belfry/internal/worker/metrics"
+	"github.com/belfry-cron/belfry/internal/worker/topics"
+)
+
+// reportRetry is the pause before an event that Kafka refused is sent again. While Kafka
+// does not answer, the client itself keeps trying.
+const reportRetry = time.Second
+
+// Reporter encodes a worker's events and dead letters, and writes those that are not part of a transaction.
+// Its fields do not change, so any goroutine may use it.
+type Reporter struct {
+	Self          *incarnation.Self
+	Writer        *kafka.Writer
+	Events        string // the name of the topic
+	Dead          *topics.Topic
+	Inbox         *inbox.Inbox
+	LastHeartbeat *death.LastHeartbeat
+	// OnEvent is as in worker.Options. It is never nil.
+	OnEvent func(run.Event, run.Run)
+	Metrics *metrics.Metrics
+	Log     *slog.Logger
+}
+
+// Record encodes an event as a record for the partition of its run's shard. It does not write it, so that
+// claimers and transactional executors can put it into their transactions.
+func (p *Reporter) Record(ev run.Event, shard int32) *kgo.Record {
+	value, err := topic.EncodeEvent(ev)
+	if err != nil {
+		// It cannot happen: our events hold only values that JSON can express.
+		p.Log.Error("internal error: cannot encode a report about a run. Please report this as a bug", "type", ev.Type, "run", ev.Run, "error", err)
+	}
+	return &kgo.Record{Topic: p.Events, Partition: shard, Key: []byte(ev.Job), Value: value}
+}
+
+// Queue adds the event that e asks for to b, and counts it. The loop calls it for each SendStarting,
+// SendFinished, SendReturned and SendDropped. Nothing is sent before Flush.
+func (p *Reporter) Queue(b *Batch, e claim.Effect) {
+	ev, r, _ := p.Self.Author().Report(e, time.Now())
+	p.Metrics.CountEvent(ev)
+	b.add(report{ev, r, p.Record(ev, r.Shard)}, p.Self.Mono())
+}
+
+// Flush hands all events in b to the Kafka client and empties b, without waiting for acknowledgements. The
+// loop calls it at the end of a step if b is urgent, and otherwise when b is due. The results reach the loop
+// later, as inputs.
+func (p *Reporter) Flush(b *Batch) {
+	for _, r := range b.reports {
+		if r.event.Type == run.EventStarting {
+			p.sendStarting(r)
+		} else {
+			p.sendLast(r)
+		}
+	}
+	clear(b.reports)
+	b.reports, b.Urgent, b.Due = b.reports[:0], false, nil
+}
+
+// sendStarting produces a `starting` event for Flush, and later sends the loop StartingAcked or
+// StartingFailed. It does not retry, because only claim.State knows whether the run is still to start.
+func (p *Reporter) sendStarting(r report) {
+	key := r.run.Key()
+	p.Writer.Produce(context.Background(), r.record, func(_ *kgo.Record, err error) {
+		if err != nil {
+			p.reportFailed(run.EventStarting, key.ID, err)
+			p.Inbox.Send(claim.StartingFailed{Key: key})
+			return
+		}
+		p.Inbox.Send(claim.StartingAcked{Key: key})
+	})
+}
+
+// sendLast produces the last event of a run (`finished`, `returned` or `dropped`) for Flush. It retries until
+// Kafka acknowledges the event or the loop has ended. After the acknowledgement it sends the loop Settled,
+// upon which the worker forgets the run.
+func (p *Reporter) sendLast(r report) {
+	p.Writer.Produce(context.Background(), r.record, func(_ *kgo.Record, err error) {
+		if err == nil {
+			p.OnEvent(r.event, r.run)
+			if p.LastHeartbeat.MayOutliveKeeper(&r.run) {
+				go p.LastHeartbeat.Settle(r.run.Key()) // it may wait for the keeper
+			}
+			p.Inbox.Send(claim.Settled{Key: r.run.Key()})
+			return
+		}
+		p.reportFailed(r.event.Type, r.run.ID, err)
+		time.AfterFunc(reportRetry, func() {
+			select {
+			case <-p.Inbox.Stopped:
+			default:
+				p.sendLast(report{r.event, r.run, p.Record(r.event, r.run.Shard)})
+			}
+		})
+	})
+}
+
+// WriteSync produces one event and waits for its acknowledgement, retrying as often as it takes. It returns
+// false if ctx ends first. It is used at startup for the `claimed` event of an adopted command, which must be
+// in the log before the first heartbeat.
+func (p *Reporter) WriteSync(ctx context.Context, ev run.Event, shard int32) bool {
+	for {
+		err := p.Writer.ProduceSync(ctx, p.Record(ev, shard))
+		if err == nil {
+			return true
+		}
+		p.reportFailed(ev.Type, ev.Run, err)
+		if !clock.Sleep(ctx, reportRetry) {
+			return false
+		}
+	}
+}
+
+// reportFailed counts and logs an event that Kafka has not acknowledged. Sending it again is up to the caller.
+func (p *Reporter) reportFailed(what run.EventType, id run.ID, err error) {
+	p.Metrics.CountError(metrics.WhatReport, err)
+	p.Log.Warn("Kafka did not acknowledge a report about a run; retrying", "type", what, "run", id, "error", err)
+}
+
+// Unreadable returns the dead letter for a record of a queue or of the control topic that cannot be decoded.
+// The caller writes it.
+func (p *Reporter) Unreadable(r *kgo.Record, why error) *kgo.Record {
+	letter := topic.Unreadable(time.Now().UTC(), p.Self.Name, why, fetch.PlaceOf(r), r.Key, r.Value)
+	return p.DeadLetter(topic.DeadKey(&letter), letter)
+}
+
+// DeadLetter encodes a dead letter as a record with that key, for an unreadable record or a refused run. The
+// caller writes it.
+func (p *Reporter) DeadLetter(key string, letter run.DeadLetter) *kgo.Record {
+	value, err := topic.EncodeDeadLetter(letter)
+	if err != nil {
+		p.Log.Error("internal error: cannot encode a failure, so it is missing from belfry dead list. Please report this as a bug", "error", err)
+	}
+	return p.Dead.Record(key, value)
+}
+
+const (
+	// batchAfter is how many `finished` events are sent one by one within batchWindow. Further ones
+	// wait for its end, or for another event with which they can share a request.
+	batchAfter  = 8
+	batchWindow = 50 * time.Millisecond
+	// batchMaxWait is how long they wait from some 1,000 a second on. By then a `starting` has come.
+	batchMaxWait = claim.StartAhead
+)
+
+// Batch holds the events that the loop has queued and not yet flushed, so that they share a produce request.
+// They are already encoded, because encoding hundreds takes longer than the client lingers, and would split
+// the request. A Batch belongs to the loop, and its zero value is empty.
+type Batch struct {
+	reports []report
+	// Urgent says that the loop must flush the batch at the end of this step. Otherwise it does so when Due
+	// fires, which is nil while nothing waits.
+	Urgent bool
+	Due    <-chan time.Time
+	// n counts recent `finished` events. It is halved with each batchWindow, last at since.
+	n     int
+	since time.Duration
+}
+
+// report is an event that waits to be sent, with its run and its encoded record.
+type report struct {
+	event  run.Event
+	run    run.Run
+	record *kgo.Record
+}
+
+// add appends a report for Queue, and decides when the batch must be flushed. now is the monotonic time. Every
+// event makes the batch urgent, except for a `finished` while many runs are ending: that waits for at most
+// batchMaxWait, to save requests.
+func (b *Batch) add(r report, now time.Duration) {
+	b.reports = append(b.reports, r)
+	if r.event.Type != run.EventFinished {
+		b.Urgent = true
+		return
+	}
+	if age := now - b.since; age >= batchWindow {
+		b.since, b.n = now, b.n>>(age/batchWindow)
+	}
+	if b.n++; b.n <= batchAfter {
+		b.Urgent = true
+	} else if b.Due == nil {
+		b.Due = time.After(min(batchWindow*time.Duration(1+b.n/(2*batchAfter)), batchMaxWait))
+	}
+}

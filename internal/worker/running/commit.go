@@ -1,0 +1,64 @@
+package running
+
+import (
+	"context"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/claim"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/worker/executor"
+	"github.com/belfry-cron/belfry/internal/worker/inbox"
+)
+
+// commit carries out an attempt whose executor writes its action and its `finished` event in one Kafka
+// transaction. execute calls it for jobs that send a message. Once the commit has been sent, the loop gets
+// Committed instead of Exited, because the worker must not write a second `finished`. Package message says why
+// the action takes effect once.
+func (u *Runner) commit(ctx context.Context, r run.Run, a executor.Attempt) {
+	finished := func(o run.Outcome) run.Event {
+		ev, _, _ := u.Self.Author().Report(claim.SendFinished{Run: r, Outcome: o}, time.Now())
+		return ev
+	}
+	stream := executor.NewStream(executor.Limits{}, u.Output.Attempt(r).Send)
+	logged := u.outputLog(&r)
+	outcome, submitted := u.Executors[r.Kind()].(executor.Committer).Commit(ctx, a, executor.Transaction{
+		Finished: func(o run.Outcome) executor.Record {
+			record := u.Reporter.Record(finished(o), r.Shard)
+			return executor.Record{Topic: record.Topic, Partition: record.Partition, Key: record.Key, Value: record.Value}
+		},
+		Written:   func() { u.Inbox.Send(claim.Written{Key: r.Key()}) },
+		MayCommit: func() bool { return u.mayCommit(r.Key()) },
+	}, alsoTo(logged, stream.Output))
+	logged.Flush()
+	stream.Close(&outcome)
+	if !submitted {
+		u.ended(r, outcome)
+		return
+	}
+	if outcome.State == run.StateSucceeded { // otherwise only the shard learns how it ended
+		ev := finished(outcome)
+		u.Metrics.CountEvent(ev)
+		u.Metrics.RunSeconds.Observe(outcome.EndedAt.Sub(outcome.StartedAt).Seconds())
+		u.Reporter.OnEvent(ev, r)
+	}
+	u.exportSpan(&r, &outcome)
+	u.Inbox.Send(claim.Committed{Key: r.Key()})
+}
+
+// mayCommit reports whether the transaction of a run may be committed. The executor calls it when its records
+// are written, just before the commit. It blocks until the loop has checked that the run was not recalled, and
+// returns false if the loop ends first.
+func (u *Runner) mayCommit(k run.Key) bool {
+	for {
+		asked := inbox.MayCommit{Key: k, Answer: claim.Abort}
+		u.Inbox.Ask(&asked)
+		if asked.Answer != claim.AskAgain {
+			return asked.Answer == claim.Commit
+		}
+		select {
+		case <-asked.Stepped:
+		case <-u.Inbox.Stopped:
+			return false
+		}
+	}
+}
