@@ -140,7 +140,21 @@ linters:
             - github.com/belfry-cron/belfry/internal/telemetry
             - github.com/belfry-cron/belfry/internal/clock
             - github.com/belfry-cron/belfry/internal/kafka
+            - github.com/belfry-cron/belfry/internal/scheduler/
           deny: *belfry
+        # The layers of a scheduler, as in its doc.go. Each layer imports only those below it.
+        scheduler-services:
+          list-mode: lax
+          files: ["**/internal/scheduler/{hostclock,metrics,queues,status}/*.go"]
+          allow: [github.com/belfry-cron/belfry/internal/scheduler/status$]
+          deny:
+            - {pkg: github.com/belfry-cron/belfry/internal/scheduler, desc: "calls go one way: see internal/scheduler/doc.go"}
+        scheduler-layers:
+          list-mode: lax
+          files: ["**/internal/scheduler/*/*.go"]
+          deny:
+            - {pkg: github.com/belfry-cron/belfry/internal/scheduler/membership, desc: "calls go one way: see internal/scheduler/doc.go"}
+            - {pkg: github.com/belfry-cron/belfry/internal/scheduler/export, desc: "calls go one way: see internal/scheduler/doc.go"}
         worker:
           list-mode: lax
           files: ["**/internal/worker/**", "!$test"]
@@ -453,7 +467,7 @@ linters:
 
       # The names are passed in; `promtool check metrics` checks them.
       - linters: [promlinter]
-        path: internal/(telemetry/metric/factory|scheduler/busiest)\.go
+        path: internal/(telemetry/metric/factory|scheduler/metrics/gauges)\.go
 
       # Grafana only provisions dashboards from files in version 1 of the format.
       - linters: [staticcheck]

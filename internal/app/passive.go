@@ -13,7 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/recovery"
-	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/internal/scheduler/owner"
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 )
 
@@ -124,7 +124,7 @@ func (n *process) refuseCopy(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, settingsWait)
 	defer cancel()
-	if err := scheduler.CheckOriginal(ctx, n.client, n.Names); errors.Is(err, scheduler.ErrCopy) {
+	if err := owner.CheckOriginal(ctx, n.client, n.Names); errors.Is(err, owner.ErrCopy) {
 		return err
 	}
 	return nil

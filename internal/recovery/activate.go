@@ -8,7 +8,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
-	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/internal/scheduler/owner"
 )
 
 // Activate removes the passive mark of a Kafka. Its jobs may have run on another one meanwhile, so it first
@@ -18,7 +18,7 @@ func Activate(ctx context.Context, t *query.Topics, warn func(text string)) erro
 		warn("the jobs have moved to " + left.To + `, so they stay paused here. To bring them back with their current state, use "belfry move"`)
 	}
 	switch err := noteAbsence(ctx, t); {
-	case errors.Is(err, scheduler.ErrCopy):
+	case errors.Is(err, owner.ErrCopy):
 		return err
 	case err != nil && !errors.Is(err, topicadmin.ErrNoTopics):
 		warn("if the jobs have run on another Kafka, BELFRY_FENCE may go backwards, and --only-missed may repeat runs: " + err.Error())
@@ -33,7 +33,7 @@ func noteAbsence(ctx context.Context, t *query.Topics) (err error) {
 	if t.Shards, err = t.Admin().Shards(ctx); err != nil {
 		return err
 	}
-	if err := scheduler.CheckOriginal(ctx, t.Client, t.Names); err != nil {
+	if err := owner.CheckOriginal(ctx, t.Client, t.Names); err != nil {
 		return err
 	}
 	return AddGap(ctx, t.Kafka, t.Names, t.Shards, run.Gap{To: time.Now().UTC(), Reason: run.ReasonMoved})

@@ -16,7 +16,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/kafka/txn"
-	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/internal/scheduler/export"
 )
 
 // gap returns the period whose due times the reset counts as decided, with or without events. It
@@ -78,7 +78,7 @@ func AddGap(ctx context.Context, k kafka.Options, names topic.Names, shards int3
 	if err != nil {
 		return err
 	}
-	return scheduler.InParallel(shards, func(number int32) error {
+	return export.InParallel(shards, func(number int32) error {
 		producer, err := (&ImportOptions{Kafka: k, Names: names}).fence(ctx, number)
 		if err != nil {
 			return err

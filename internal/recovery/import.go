@@ -14,7 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/kafka/txn"
-	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/internal/scheduler/owner"
 )
 
 // ImportOptions are the options of Import.
@@ -35,7 +35,7 @@ func (o *ImportOptions) markKey() string { return "~moved/" + o.Mark }
 
 // fence ends the open transaction of a shard, and returns a producer for the next.
 func (o *ImportOptions) fence(ctx context.Context, number int32) (*txn.Producer, error) {
-	producer, err := txn.Open(ctx, o.Kafka, scheduler.TransactionalID(o.Names, number), kgo.TransactionTimeout(txn.ShardTimeout))
+	producer, err := txn.Open(ctx, o.Kafka, owner.TransactionalID(o.Names, number), kgo.TransactionTimeout(txn.ShardTimeout))
 	if err != nil {
 		return nil, fmt.Errorf("fencing the last owner of shard %d: %w", number, err)
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
-	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/internal/scheduler/export"
 )
 
 // clockMargin is how far the timestamps of different writers are not trusted to order their records.
@@ -125,10 +125,10 @@ func (v *MirrorReport) add(ctx context.Context, r *shardReset, requests []*kgo.R
 func (r *shardReset) openUnrecorded() {
 	for name, st := range r.states {
 		for i := range st.Active {
-			r.openIfUnknown(scheduler.EventOn(name, &st.Active[i]), st.Active[i].Override)
+			r.openIfUnknown(export.EventOn(name, &st.Active[i]), st.Active[i].Override)
 		}
 		for _, d := range st.Deferred {
-			r.openIfUnknown(scheduler.EventOn(name, d.AsActive()), d.Override)
+			r.openIfUnknown(export.EventOn(name, d.AsActive()), d.Override)
 		}
 	}
 }

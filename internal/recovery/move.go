@@ -27,7 +27,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
-	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/internal/scheduler/export"
 )
 
 const (
@@ -183,7 +183,7 @@ func activateAfter(ctx context.Context, t *query.Topics, stopped time.Time) erro
 	if passive, err := t.Admin().Passive(ctx); err != nil || !passive {
 		return err
 	}
-	if err := AddGap(ctx, t.Kafka, t.Names, t.Shards, scheduler.MovingGap(stopped)); err != nil {
+	if err := AddGap(ctx, t.Kafka, t.Names, t.Shards, export.MovingGap(stopped)); err != nil {
 		return err
 	}
 	return t.Admin().SetPassive(ctx, false)

@@ -9,13 +9,13 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
-	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/internal/scheduler/export"
 )
 
 // holderSilent is how long a move waits for a heartbeat of a worker that holds a run.
 const holderSilent = 10 * time.Second
 
-// drainWhileWorkersLive is scheduler.Drain, but ends early if a worker has died with a run. Only a scheduler can take
+// drainWhileWorkersLive is export.Drain, but ends early if a worker has died with a run. Only a scheduler can take
 // that run away, and all jobs would stand still in vain.
 func (m *kafkaMove) drainWhileWorkersLive(ctx context.Context, since time.Time) ([]jobstate.JobState, error) {
 	end := time.Now().Add(m.drain)
@@ -24,8 +24,8 @@ func (m *kafkaMove) drainWhileWorkersLive(ctx context.Context, since time.Time) 
 		if err != nil {
 			return nil, err
 		}
-		states, held := scheduler.Drain(ctx, m.from.Kafka, m.from.Names, since, min(time.Until(end), holderSilent))
-		if !errors.Is(held, scheduler.ErrHeld) || time.Now().After(end) {
+		states, held := export.Drain(ctx, m.from.Kafka, m.from.Names, since, min(time.Until(end), holderSilent))
+		if !errors.Is(held, export.ErrHeld) || time.Now().After(end) {
 			return states, held
 		}
 		if err := m.checkHolders(ctx, before); err != nil {
@@ -34,7 +34,7 @@ func (m *kafkaMove) drainWhileWorkersLive(ctx context.Context, since time.Time) 
 	}
 }
 
-// checkHolders returns scheduler.ErrHeld if a run's worker has sent no heartbeat since an earlier look.
+// checkHolders returns export.ErrHeld if a run's worker has sent no heartbeat since an earlier look.
 func (m *kafkaMove) checkHolders(ctx context.Context, before map[string]heartbeat) error {
 	after, errMembers := m.lastHeartbeats(ctx)
 	states, errStates := m.from.States(ctx, "")
@@ -46,7 +46,7 @@ func (m *kafkaMove) checkHolders(ctx context.Context, before map[string]heartbea
 			last := after[a.Holder]
 			dead := last.at.Equal(before[a.Holder].at) || last.incarnation > a.Incarnation
 			if a.WithWorker() && dead {
-				return fmt.Errorf("%w: %s has died or lost contact with run %s of %s. Retry the move after a scheduler has resolved that run", scheduler.ErrHeld, a.Holder, a.ID, name)
+				return fmt.Errorf("%w: %s has died or lost contact with run %s of %s. Retry the move after a scheduler has resolved that run", export.ErrHeld, a.Holder, a.ID, name)
 			}
 		}
 	}

@@ -22,7 +22,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
 	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
-	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/internal/scheduler/export"
 )
 
 // moveFile is the file in the data folder that contains a topicadmin.MoveRecord.
@@ -192,8 +192,8 @@ func (m *folderMove) resume(ctx context.Context) (written bool, err error) {
 // refused move leaves an Up that can be started again.
 func (m *folderMove) copy(ctx context.Context) error {
 	began := time.Now().UTC()
-	states, err := scheduler.Export(ctx, m.from.Kafka, m.from.Names)
-	if errors.Is(err, scheduler.ErrHeld) {
+	states, err := export.States(ctx, m.from.Kafka, m.from.Names)
+	if errors.Is(err, export.ErrHeld) {
 		return fmt.Errorf("%w\nStart \"belfry up\", wait until the run has ended, and stop it with Ctrl-C or SIGTERM", err)
 	}
 	if err != nil {

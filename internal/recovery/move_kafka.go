@@ -16,7 +16,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
-	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/internal/scheduler/export"
+	"github.com/belfry-cron/belfry/internal/scheduler/owner"
 )
 
 // MoveKafka is like Move for an installation on a Kafka, whose members may be running. Commands have the
@@ -51,7 +52,7 @@ func (m *kafkaMove) writeRecord(ctx context.Context) error {
 }
 
 func (m *kafkaMove) run(ctx context.Context) error {
-	checkOriginal := func(ctx context.Context) error { return scheduler.CheckOriginal(ctx, m.from.Client, m.from.Names) }
+	checkOriginal := func(ctx context.Context) error { return owner.CheckOriginal(ctx, m.from.Client, m.from.Names) }
 	for _, step := range []func(context.Context) error{m.survey, m.identify, checkOriginal, m.resume} {
 		if err := step(ctx); err != nil {
 			return err
@@ -161,7 +162,7 @@ func (m *kafkaMove) stop(ctx context.Context) (states []jobstate.JobState, err e
 	if err = awaitNoScheduler(ctx, m.from, "old"); err == nil {
 		states, err = m.drainWhileWorkersLive(ctx, since)
 	}
-	if stuck := errors.Is(err, scheduler.ErrHeld) || errors.Is(err, errStillScheduling); !stuck {
+	if stuck := errors.Is(err, export.ErrHeld) || errors.Is(err, errStillScheduling); !stuck {
 		return states, err
 	} else if wasPassive {
 		return nil, fmt.Errorf(`%w; if it does not end, run "%s"`, err, m.passiveOff())

@@ -25,7 +25,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/recovery"
-	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/internal/scheduler/export"
+	"github.com/belfry-cron/belfry/internal/scheduler/owner"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
@@ -127,7 +128,7 @@ func TestMoveGivesUpIfARunStaysHeld(t *testing.T) {
 		Phase: phase.Claimed, Cluster: "cluster-a", Holder: "w",
 	})
 	_, err := recovery.MoveKafka(t.Context(), east, west, 0)
-	require.ErrorIs(t, err, scheduler.ErrHeld)
+	require.ErrorIs(t, err, export.ErrHeld)
 	require.True(t, !isPassive(t, east) && isPassive(t, west))
 }
 
@@ -158,10 +159,10 @@ func TestRecoverFromACopy(t *testing.T) {
 			t.Parallel()
 			_, west := newKafka(t)
 			mirror := mirrorOf(t, east, west, behind)
-			require.ErrorIs(t, app.Scheduler(t.Context(), app.SchedulerOptions{Node: nodeOn(mirror, "s")}), scheduler.ErrCopy)
-			require.ErrorIs(t, app.Worker(t.Context(), app.WorkerOptions{Node: nodeOn(mirror, "w"), Cluster: "cluster-a"}), scheduler.ErrCopy)
+			require.ErrorIs(t, app.Scheduler(t.Context(), app.SchedulerOptions{Node: nodeOn(mirror, "s")}), owner.ErrCopy)
+			require.ErrorIs(t, app.Worker(t.Context(), app.WorkerOptions{Node: nodeOn(mirror, "w"), Cluster: "cluster-a"}), owner.ErrCopy)
 			_, err := recovery.MoveKafka(t.Context(), mirror, west, 0)
-			require.ErrorIs(t, err, scheduler.ErrCopy)
+			require.ErrorIs(t, err, owner.ErrCopy)
 
 			lost := time.Now()
 			done, err := recovery.Recover(t.Context(), mirror, west)

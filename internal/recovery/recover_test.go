@@ -14,7 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/recovery"
-	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/internal/scheduler/export"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
@@ -64,7 +64,7 @@ func TestRecoverAfterAMoveCancelsNoSuccess(t *testing.T) {
 	}
 	putJob(t, east, runs...)
 	for _, a := range runs[1:] {
-		ev := scheduler.EventOn("asked", &a)
+		ev := export.EventOn("asked", &a)
 		ev.Type, ev.At, ev.Outcome = run.EventFinished, a.Due, &run.Outcome{State: run.StateSucceeded}
 		value, err := topic.EncodeEvent(ev)
 		require.NoError(t, err)

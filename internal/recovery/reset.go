@@ -20,7 +20,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
-	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/internal/scheduler/owner"
 )
 
 // Cause says why states are written without a scheduler. It is the reason with which
@@ -428,7 +428,7 @@ func (r *shardReset) writeAtEnds(ctx context.Context) error {
 	jobs, errJobs := r.end(ctx, r.Names.Jobs())
 	commands, errCommands := r.end(ctx, r.Names.Commands())
 	events, errEvents := r.end(ctx, r.Names.Events())
-	origin, errOrigin := scheduler.LookUpOrigin(ctx, r.cl, r.Names)
+	origin, errOrigin := owner.LookUpOrigin(ctx, r.cl, r.Names)
 	if err := errors.Join(errJobs, errCommands, errEvents, errOrigin); err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
-	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/internal/scheduler/owner"
 )
 
 // forwardedKey is the key of a record in each partition of timer-state. The requests up to the time in it have
@@ -119,7 +119,7 @@ func (c *TimerCopy) forward(ctx context.Context, number int32, inbox *timer.Inbo
 		records, err = poller.Poll(ctx, 0)
 		for _, r := range records {
 			if r.Attrs.IsControl() || topic.Partition(topic.TimerJob(r.Value), c.FromShards) == number {
-				inbox.Add(scheduler.TimerRecord(r, CauseMoved.by()), time.Now())
+				inbox.Add(owner.TimerRecord(r, CauseMoved.by()), time.Now())
 			}
 		}
 		for p, next := range poller.Next() {

@@ -25,7 +25,8 @@ const (
 // record has this offset or a higher one.
 type Offsets struct{ Jobs, Commands, Events int64 }
 
-func (o Offsets) beyond(other Offsets) Offsets {
+// Max returns the higher offset of the two in each topic.
+func (o Offsets) Max(other Offsets) Offsets {
 	return Offsets{max(o.Jobs, other.Jobs), max(o.Commands, other.Commands), max(o.Events, other.Events)}
 }
 
@@ -73,7 +74,7 @@ func (in *Intake) Resume(read Offsets) { in.Read, in.committed = read, read }
 // Take adds inputs, with the positions after them.
 func (in *Intake) Take(inputs []Input, read Offsets) {
 	in.inputs = append(in.inputs, inputs...)
-	in.ahead = in.ahead.beyond(read)
+	in.ahead = in.ahead.Max(read)
 }
 
 // TakeSnapshot adds a membership snapshot that was made when the events ended at end. The
@@ -139,7 +140,7 @@ func (in *Intake) Next(now time.Duration) []Input {
 	if !in.stepped { // the last owner may have committed recalls just before
 		in.stepped, in.recalled = true, now
 	}
-	in.Read = in.Read.beyond(in.ahead)
+	in.Read = in.Read.Max(in.ahead)
 	inputs := append(in.inputs, EventsRead{Next: in.Read.Events})
 	in.inputs, in.plain = nil, 0
 	if in.snapshot != nil && in.Lag() == 0 {
