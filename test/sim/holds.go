@@ -121,8 +121,8 @@ func (k *worker) followDrain() {
 // drains returns the drained workers that the scheduler's shards remember.
 func (s *scheduler) drains() (all []member.Drain) {
 	for _, l := range s.loops {
-		if l.term != nil && l.term.core != nil {
-			all = append(all, l.term.core.Drains()...)
+		if l.term != nil && l.term.state.Core != nil {
+			all = append(all, l.term.state.Core.Drains()...)
 		}
 	}
 	return member.SortDrains(all)

@@ -306,8 +306,8 @@ func (s *scheduler) snapshot() bool {
 func (s *scheduler) searchUnheard() *dispatch.Search {
 	var names []string
 	for _, p := range s.owned() {
-		if t := s.loops[p].term; t != nil && t.core != nil {
-			names = append(names, t.core.Unheard()...)
+		if t := s.loops[p].term; t != nil && t.state.Core != nil {
+			names = append(names, t.state.Core.Unheard()...)
 		}
 	}
 	if len(names) == 0 {

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/ownership"
 	"github.com/belfry-cron/belfry/internal/core/placement"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/core/wallclock"
 )
 
 // loop owns a shard while it belongs to the scheduler. It takes the shard over,
@@ -48,7 +48,7 @@ func (l *loop) takeOver() {
 		})
 		return
 	}
-	t := &term{loop: l, w: l.s.w, intake: shard.NewIntake(l.s.w.cfg.Lead)}
+	t := &term{loop: l, w: l.s.w, state: ownership.State{Intake: shard.NewIntake(l.s.w.cfg.Lead)}}
 	l.s.request(l.txn().at, func(answer func(func())) {
 		l.txn().init(func(epoch int) {
 			answer(func() {
@@ -93,15 +93,9 @@ type term struct {
 	*loop
 	w     *world
 	epoch int
-	core  *shard.Shard
+	state ownership.State
 
-	intake  *shard.Intake
-	written topic.ShardRecord
-	// recordChanged says that the next transaction must write that record.
-	recordChanged bool
-	clockSeen     wallclock.Evidence
-	replayed      int64
-	readers       []*reader
+	readers []*reader
 	// unhandled contains the reports that the last owner had not handled.
 	unhandled []shard.Input
 	// afterCommit, if set, passes on the snapshot that came while the shard was busy.
@@ -160,7 +154,7 @@ func (t *term) load(recs []record, _ int64) {
 		case r.key == topic.BarrierKey:
 			ours = r.value == t.s.incarnation
 		case r.key == topic.ShardKey:
-			t.written = r.value.(topic.ShardRecord)
+			t.state.Written = r.value.(topic.ShardRecord)
 		case r.value == nil:
 			delete(states, r.key)
 		default:
@@ -178,20 +172,19 @@ func (t *term) load(recs []record, _ int64) {
 		all = append(all, t.w.mutant.state(t.w.reread(st), t.s.wall()))
 	}
 	slices.SortFunc(all, func(a, b jobstate.JobState) int { return strings.Compare(a.Job, b.Job) })
-	t.core = shard.New(shard.Config{Shard: t.shard, By: t.s.name, Lead: t.w.cfg.Lead, BatchWindow: shard.BatchWindowFor(t.w.cfg.Lead)}, all)
-	t.core.SetGaps(t.written.Gaps)
-	t.replayed, t.recordChanged = t.written.Jobs, t.written.Stopped
-	t.intake.Resume(shard.Offsets{Jobs: t.written.Jobs, Commands: t.written.Commands, Events: t.written.Events})
+	t.state.Core = shard.New(shard.Config{Shard: t.shard, By: t.s.name, Lead: t.w.cfg.Lead, BatchWindow: shard.BatchWindowFor(t.w.cfg.Lead)}, all)
+	t.state.Resume()
 	t.replay()
-	t.checkExpired()
+	starts := shard.Offsets{Events: t.w.partition("events", t.shard).start}
+	t.w.times.noteLoss(t.shard, t.state.CheckExpired(starts, t.s.wall()))
 	t.read("jobs", 0, func(recs []record, next int64) {
 		var inputs []shard.Input
 		for i := range recs {
 			inputs = append(inputs, t.input(&recs[i]))
 		}
-		t.intake.Read.Jobs = max(t.intake.Read.Jobs, next)
+		t.state.Intake.Read.Jobs = max(t.state.Intake.Read.Jobs, next)
 		t.term = t
-		t.w.trace(t.s.name, "", "", "owns shard %d: %d jobs, %d unfinished runs", t.shard, len(all), t.core.Unfinished())
+		t.w.trace(t.s.name, "", "", "owns shard %d: %d jobs, %d unfinished runs", t.shard, len(all), t.state.Core.Unfinished())
 		t.step(append(append(inputs, shard.JobsLoaded{}), t.unhandled...), t.feed)
 	})
 }
@@ -201,43 +194,23 @@ func (t *term) load(recs []record, _ int64) {
 func (t *term) replay() {
 	p := t.w.partition("events", t.shard)
 	if t.w.mutant.NoReplay {
-		t.written.Replay = p.high
+		t.state.Written.Replay = p.high
 	}
-	p.between(t.written.Replay, p.high, true, func(r *record) {
-		t.core.Replay(run.Logged{Event: r.value.(run.Event), Offset: r.offset})
+	p.between(t.state.Written.Replay, p.high, true, func(r *record) {
+		t.state.Core.Replay(run.Logged{Event: r.value.(run.Event), Offset: r.offset})
 	})
-	handled := t.w.mutant.replayed(t, t.core.EndReplay(t.written.Events, t.written.Replay))
+	handled := t.w.mutant.replayed(t, t.state.Core.EndReplay(t.state.Written.Events, t.state.Written.Replay))
 	p.between(handled, p.stable(), true, func(r *record) {
 		if in := t.input(r); in != nil && !(t.w.mutant.LoseSignals && r.value.(run.Event).Signal != nil) {
 			t.unhandled = append(t.unhandled, in)
 		}
 	})
-	t.intake.Read.Events = max(handled, p.stable())
-}
-
-// checkExpired tells the core of events that it should have replayed, and that are deleted.
-func (t *term) checkExpired() {
-	start, now := t.w.partition("events", t.shard).start, t.s.wall()
-	if t.written.At.IsZero() || !t.written.LacksEvents(start, now) {
-		return
-	}
-	loss := t.core.LoseEvents(shard.LostEvents{Start: start, OnlyReports: t.written.Stopped, SavedAt: t.written.At}, now)
-	t.recordChanged = true
-	t.w.times.noteLoss(t.shard, loss)
-}
-
-// record returns the current record of the shard.
-func (t *term) record() topic.ShardRecord {
-	read := t.intake.Read
-	return topic.ShardRecord{
-		Jobs: read.Jobs, Commands: read.Commands, Events: read.Events, Replay: t.core.ReplayFrom(), ReplayMoves: true,
-		Gaps: t.core.Gaps(), At: t.s.wall(),
-	}
+	t.state.Intake.Read.Events = max(handled, p.stable())
 }
 
 // hasUnreadEvents reports whether the shard must save again before it stops.
 func (t *term) hasUnreadEvents() bool {
-	return t.intake.Read.Events < t.w.partition("events", t.shard).end
+	return t.state.Intake.Read.Events < t.w.partition("events", t.shard).end
 }
 
 // awaitsEvents reports whether events are on their way to the intake.
@@ -247,13 +220,12 @@ func (t *term) awaitsEvents() bool {
 }
 
 // save writes all states.
-func (t *term) save() { t.step(append(t.intake.Next(t.w.now), shard.Stopping{}), func() {}) }
+func (t *term) save() { t.step(append(t.state.Intake.Next(t.w.now), shard.Stopping{}), func() {}) }
 
 // recordStop stops the loop, and writes whether it has saved everything.
 func (t *term) recordStop() {
 	t.stop()
-	stopped := t.record()
-	stopped.Stopped = t.core.Saved()
+	stopped := t.state.FinalRecord(t.s.wall())
 	t.w.trace(t.s.name, "", "", "stops shard %d: saved %t, unread events %t", t.shard, stopped.Stopped, t.hasUnreadEvents())
 	t.transact([]batchOf{{t.w.partition("state", t.shard), []record{{key: topic.ShardKey, value: stopped}}}}, func(error) {})
 }
@@ -272,14 +244,14 @@ func (t *term) feed() {
 				}
 				var read shard.Offsets
 				set(&read, next)
-				t.intake.Take(inputs, read)
+				t.state.Intake.Take(inputs, read)
 				t.scheduleStep()
 			},
 		}))
 	}
-	follow("jobs", t.intake.Read.Jobs, func(o *shard.Offsets, n int64) { o.Jobs = n })
-	follow("commands", t.intake.Read.Commands, func(o *shard.Offsets, n int64) { o.Commands = n })
-	follow("events", t.intake.Read.Events, func(o *shard.Offsets, n int64) { o.Events = n })
+	follow("jobs", t.state.Intake.Read.Jobs, func(o *shard.Offsets, n int64) { o.Jobs = n })
+	follow("commands", t.state.Intake.Read.Commands, func(o *shard.Offsets, n int64) { o.Commands = n })
+	follow("events", t.state.Intake.Read.Events, func(o *shard.Offsets, n int64) { o.Events = n })
 	if t.w.cfg.Timers {
 		t.read("timer-state", 0, t.loadTimers)
 	}
@@ -296,15 +268,15 @@ func (t *term) input(r *record) shard.Input {
 		return shard.Reported{Event: v, Offset: r.offset}
 	case definition:
 		j := t.w.mutant.job(v.job)
-		return shard.JobChanged{Name: r.key, Job: &j, AppliedAt: v.at, Replayed: r.offset < t.replayed}
+		return shard.JobChanged{Name: r.key, Job: &j, AppliedAt: v.at, Replayed: r.offset < t.state.Replayed}
 	}
-	return shard.JobChanged{Name: r.key, Replayed: r.offset < t.replayed}
+	return shard.JobChanged{Name: r.key, Replayed: r.offset < t.state.Replayed}
 }
 
 // untilStep returns the time until the next step, including the wait for the shard's turn.
 func (t *term) untilStep() (time.Duration, bool) {
-	wait, ok := t.intake.Wait(t.core, t.s.wall(), t.w.now)
-	if !t.intake.Urgent(t.core) {
+	wait, ok := t.state.Intake.Wait(t.state.Core, t.s.wall(), t.w.now)
+	if !t.state.Intake.Urgent(t.state.Core) {
 		return wait, ok
 	}
 	t.askedAt = cmp.Or(t.askedAt, t.w.now)
@@ -341,14 +313,14 @@ func (t *term) endTurn() {
 // After a slow commit, a real shard gets the newest snapshot, unless an older one was waiting for its events
 // before the commit. Worlds with slow commits have both cases. The others always keep the older snapshot.
 func (t *term) offerSnapshot(said shard.Heartbeats, end int64) {
-	if !t.intake.Listens() {
+	if !t.state.Intake.Listens() {
 		return
 	}
 	if t.busy && t.w.cfg.SlowCommits {
-		t.afterCommit = func() { t.intake.TakeSnapshot(said, end) }
+		t.afterCommit = func() { t.state.Intake.TakeSnapshot(said, end) }
 		return
 	}
-	t.intake.TakeSnapshot(said, end)
+	t.state.Intake.TakeSnapshot(said, end)
 	t.scheduleStep()
 }
 
@@ -372,7 +344,7 @@ func (t *term) scheduleStep() {
 			t.scheduleStep()
 			return
 		}
-		t.step(t.intake.Next(t.w.now), t.endTurn)
+		t.step(t.state.Intake.Next(t.w.now), t.endTurn)
 	})
 }
 
@@ -383,16 +355,13 @@ func (t *term) step(inputs []shard.Input, then func()) {
 		t.retry(errClockInDoubt)
 		return
 	}
-	if seen := t.s.clock.Evidence; seen != t.clockSeen {
-		inputs, t.clockSeen = append([]shard.Input{shard.ClockSeen{Evidence: seen}}, inputs...), seen
-	}
-	effects := t.core.Step(t.w.mutant.inputs(t, inputs), now)
+	inputs = t.state.WithClockEvidence(inputs, t.s.clock.Evidence)
+	effects := t.state.Core.Step(t.w.mutant.inputs(t, inputs), now)
 	t.w.mutant.effects(t, &effects)
 	decided := !effects.Empty()
 	t.noteSpin(decided, now)
 	finish := func() {
-		wake, ok := t.core.Wake()
-		if ok && !wake.After(now) && decided {
+		if t.state.HasMoreToDecide(decided, now) {
 			t.step(nil, then)
 			return
 		}
@@ -405,16 +374,22 @@ func (t *term) step(inputs []shard.Input, then func()) {
 		t.scheduleStep()
 	}
 	t.busy = true
-	if !t.intake.Commits(&effects, t.recordChanged, t.w.now) {
+	record, mustWriteRecord := t.state.Record(t.s.wall())
+	if !t.state.Intake.Commits(&effects, mustWriteRecord, t.w.now) {
 		finish()
 		return
 	}
-	t.transact(t.batches(effects), func(err error) {
+	var written *topic.ShardRecord
+	if mustWriteRecord || t.state.Intake.Positions(&effects) {
+		written = &record
+		t.state.Wrote(record) // if the commit fails, the term ends
+	}
+	t.transact(t.batches(effects, written), func(err error) {
 		if err != nil || t.closed {
 			t.retry(err)
 			return
 		}
-		t.intake.Committed(&effects, t.w.mutant.commitTime(t, t.w.now))
+		t.state.Intake.Committed(&effects, t.w.mutant.commitTime(t, t.w.now))
 		finish()
 	})
 }
@@ -427,7 +402,7 @@ var ErrSpins = errors.New("a shard keeps stepping without a decision")
 // noteSpin stops a shard that does not come to rest. It would step each microsecond, and its world would take hours.
 func (t *term) noteSpin(decided bool, now time.Time) {
 	const mostSpins = 10_000
-	wake, ok := t.core.Wake()
+	wake, ok := t.state.Core.Wake()
 	if decided || !ok || wake.After(now) {
 		t.spins = 0
 		return
@@ -439,8 +414,8 @@ func (t *term) noteSpin(decided bool, now time.Time) {
 	}
 }
 
-// batches converts effects into records, by partition.
-func (t *term) batches(f shard.Effects) []batchOf {
+// batches converts effects into records, by partition. It adds the shard's record unless that is nil.
+func (t *term) batches(f shard.Effects, own *topic.ShardRecord) []batchOf {
 	var all []batchOf
 	add := func(p *partition, r record) {
 		for i := range all {
@@ -487,9 +462,8 @@ func (t *term) batches(f shard.Effects) []batchOf {
 	for _, name := range f.Forget {
 		add(state, record{key: name})
 	}
-	if t.recordChanged || t.intake.Positions(&f) {
-		add(state, record{key: topic.ShardKey, value: t.record()})
-		t.recordChanged = false
+	if own != nil {
+		add(state, record{key: topic.ShardKey, value: *own})
 	}
 	return all
 }
@@ -498,7 +472,7 @@ func (t *term) batches(f shard.Effects) []batchOf {
 // time, the outcome is unknown.
 func (t *term) transact(batches []batchOf, done func(error)) {
 	t.begun = t.w.now
-	t.intake.Begin(t.w.now)
+	t.state.Intake.Begin(t.w.now)
 	answered := false
 	once := func(err error) {
 		if !answered {
@@ -507,7 +481,7 @@ func (t *term) transact(batches []batchOf, done func(error)) {
 		}
 	}
 	t.s.after(commitWait, func() { once(errUnknown) })
-	read := t.intake.Read
+	read := t.state.Intake.Read
 	t.s.request(t.txn().at, func(answer func(func())) {
 		t.txn().write(t.s.node, t.epoch, batches, func(err error) {
 			answer(func() {

@@ -125,7 +125,7 @@ func (t *term) loadTimers(recs []record, _ int64) {
 	if fault.SkipRequests {
 		from = t.w.partition("timers", 0).high
 	}
-	t.intake.Take([]shard.Input{loaded}, shard.Offsets{})
+	t.state.Intake.Take([]shard.Input{loaded}, shard.Offsets{})
 	t.scheduleStep()
 	t.pollTimers(from)
 }
@@ -147,8 +147,8 @@ func (t *term) pollTimers(from int64) {
 			if t.closed {
 				return
 			}
-			if due := t.core.TimersDue(); len(in.Records) > 0 || !due.IsZero() && !in.AsOf.Before(due) {
-				t.intake.Take([]shard.Input{in}, shard.Offsets{})
+			if due := t.state.Core.TimersDue(); len(in.Records) > 0 || !due.IsZero() && !in.AsOf.Before(due) {
+				t.state.Intake.Take([]shard.Input{in}, shard.Offsets{})
 				t.scheduleStep()
 			}
 			t.s.after(t.w.upTo(time.Second), func() { t.pollTimers(in.Next[0]) })

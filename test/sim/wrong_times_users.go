@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/test/sim/check"
@@ -213,7 +213,7 @@ func (f *timeFaults) followStatus() {
 	w := f.w
 	for _, s := range w.schedulers {
 		for _, p := range s.owned() {
-			if t := s.loops[p].term; t == nil || t.core.ClockWait().Jobs == 0 {
+			if t := s.loops[p].term; t == nil || t.state.Core.ClockWait().Jobs == 0 {
 				continue
 			}
 			w.users.request(run.Request{Type: run.RequestAcceptClock, Job: topic.KeyOfShard(p, w.cfg.Shards), Due: s.wall()})
@@ -228,9 +228,12 @@ func (f *timeFaults) followStatus() {
 var ErrNeedsOperator = errors.New("jobs wait for an operator after a jump that was seen")
 
 // noteLoss is called when a shard has found that its events have expired.
-func (f *timeFaults) noteLoss(number int32, loss shard.Loss) {
+func (f *timeFaults) noteLoss(number int32, loss member.Loss) {
+	if loss == (member.Loss{}) {
+		return
+	}
 	f.w.trace("fault", "", "", "shard %d has lost events: %+v", number, loss)
-	if f.savedAll && loss != (shard.Loss{}) {
+	if f.savedAll {
 		f.w.err = fmt.Errorf("%w: shard %d, %+v", ErrNotSaved, number, loss)
 	}
 }

@@ -14,12 +14,12 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/internal/scheduler/owner"
 )
 
 // holdCommits keeps the transactions of a shard from ending until the fault is removed. It returns when one waits.
 func (w *world) holdCommits(shard int32) *kfake.FaultHandle {
-	owner := scheduler.TransactionalID(w.names, shard)
+	owner := owner.TransactionalID(w.names, shard)
 	held := w.fake.Fault(kfake.Fault{
 		Keys: []kmsg.Key{kmsg.EndTxn}, Err: kerr.CoordinatorLoadInProgress, Count: -1,
 		When: func(r kmsg.Request) bool { return r.(*kmsg.EndTxnRequest).TransactionalID == owner },

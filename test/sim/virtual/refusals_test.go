@@ -16,14 +16,14 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/kafka"
-	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/internal/scheduler/owner"
 )
 
 // refuseEvents calls the next so many writes of a shard to the events too large. It returns how many are left.
 func (w *world) refuseEvents(shard int32, times int64) (left *atomic.Int64) {
 	left = new(atomic.Int64)
 	left.Store(times)
-	events, owner := w.fake.TopicInfo(w.names.Events()).TopicID, scheduler.TransactionalID(w.names, shard)
+	events, owner := w.fake.TopicInfo(w.names.Events()).TopicID, owner.TransactionalID(w.names, shard)
 	w.fake.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		w.fake.KeepControl()
 		req := r.(*kmsg.ProduceRequest)
