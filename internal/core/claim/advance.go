@@ -27,7 +27,7 @@ func (s *State) advance(q *queue, now Now, out *effects) {
 	if !s.heartbeatFresh(now) {
 		return
 	}
-	t := q.slotted()
+	t := q.slotUse()
 	s.execute(q, q.slots-t.executing, now, out)
 	free := min(q.lookahead(now).toAnnounce(q.slots-t.taken), t.mayAnnounce())
 	if looks || free > 0 {
@@ -57,11 +57,11 @@ func (s *State) execute(q *queue, free int, now Now, out *effects) {
 		if free <= 0 {
 			return
 		}
-		if h.stage == ready && !h.unchecked && h.due(now) <= 0 && s.informed(h, now) && !h.awaitsStarting() {
+		if h.stage == ready && !h.unchecked && h.due(now) <= 0 && s.knowsRecalls(h, now) && !h.awaitsStarting() {
 			free--
 			h.stage = running
 			q.executed.note(now.Mono)
-			out.add(Exec{Run: h.run, Cleared: s.cleared(h), Keep: s.keeps(&h.run), TooLarge: !s.fits(&h.run)})
+			out.add(Exec{Run: h.run, Cleared: s.readSinceClaim(h), Keep: s.keeps(&h.run), TooLarge: !s.fits(&h.run)})
 		}
 	}
 }
@@ -90,7 +90,7 @@ func (s *State) announceNext(q *queue, free int, kept *reserve, out *effects) in
 // mayAnnounce reports whether it is time to announce the start of h, and no recall
 // of it can have been missed.
 func (s *State) mayAnnounce(h *held, q *queue, now Now) bool {
-	return !h.unconfirmed && !q.capped(h) && h.due(now) <= s.lead(q) && !h.expired(now) && s.informed(h, now)
+	return !h.unconfirmed && !q.capped(h) && h.due(now) <= s.lead(q) && !h.expired(now) && s.knowsRecalls(h, now)
 }
 
 // returnWaiting returns runs that have waited long enough, as many as other workers have slots free.
@@ -105,7 +105,7 @@ func (s *State) returnWaiting(q *queue, now Now, out *effects) {
 	var plain, labelled []*held
 	for _, share := range q.fair.turns {
 		for _, h := range share.waiting {
-			if len(share.waiting) > free || h.unconfirmed || h.run.Host != "" || share.timer || h.run.Hops >= maxReturns || h.waited(now) < h.patience() {
+			if len(share.waiting) > free || h.unconfirmed || h.run.Host != "" || share.timer || h.run.Hops >= maxReturns || h.waited(now) < h.slotWait() {
 				break
 			}
 			if len(h.run.RunsOn) == 0 {
@@ -163,7 +163,7 @@ func (s *State) settle(h *held, last Effect, out *effects) {
 		q.bytes -= h.size
 	}
 	h.stage = settling
-	q.leave(h)
+	q.removeLazily(h)
 	out.add(last)
 }
 
@@ -273,7 +273,7 @@ func (s *State) wakeFor(q *queue, h *held, now Now, w *wake) {
 	switch h.stage {
 	case waiting:
 		w.after(h.due(now) - s.lead(q))
-		w.after(h.patience() - h.waited(now))
+		w.after(h.slotWait() - h.waited(now))
 		if h.unconfirmed {
 			w.after(h.claimedAt + ConfirmWait - now.Mono)
 		}

@@ -62,9 +62,9 @@ func (s *State) lead(q *queue) time.Duration {
 	return q.acks.lead()
 }
 
-// unanswered returns how long a `starting` may stay unacknowledged before
+// ackTimeout returns how long a `starting` may stay unacknowledged before
 // events count as stalled. 99 of 100 take less.
-func (q *queue) unanswered() time.Duration { return q.acks.lead() * 3 / 4 }
+func (q *queue) ackTimeout() time.Duration { return q.acks.lead() * 3 / 4 }
 
 // noticeStall notes whether some `starting` has stayed unacknowledged for too
 // long. Then heartbeats announce all starts, also those of other shards: a dead
@@ -74,7 +74,7 @@ func (s *State) noticeStall(now Now) {
 	s.stalled = false
 	for _, q := range s.queues() {
 		for _, h := range q.taken {
-			if h.announced && h.mayResend() && now.Mono-h.sentAt >= q.unanswered() {
+			if h.announced && h.mayResend() && now.Mono-h.sentAt >= q.ackTimeout() {
 				s.stalled = true
 				return
 			}
@@ -92,7 +92,7 @@ func (s *State) requestHeartbeat(now Now, out *effects) {
 	}
 	for _, q := range s.queues() {
 		for _, h := range q.taken {
-			if h.stage == starting && h.listed == 0 && !h.crowded {
+			if h.stage == starting && h.listed == 0 && !h.overflowed {
 				s.sendHeartbeatSoon(now, out)
 				return
 			}
@@ -111,10 +111,10 @@ func (s *State) sendHeartbeatSoon(now Now, out *effects) {
 
 // wakeForHeartbeat adds the instant at which a heartbeat may have to announce h.
 func (s *State) wakeForHeartbeat(q *queue, h *held, now Now, w *wake) {
-	if h.listed > 0 || h.crowded {
+	if h.listed > 0 || h.overflowed {
 		return
 	}
-	w.after(h.sentAt + q.unanswered() - now.Mono)
+	w.after(h.sentAt + q.ackTimeout() - now.Mono)
 	if s.heartbeatRequested.set {
 		w.after(s.heartbeatRequested.at + heartbeatApart - now.Mono)
 	}

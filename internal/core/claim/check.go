@@ -68,7 +68,7 @@ func (s *State) check(q *queue, h *held, now Now) {
 // A shard also takes back runs whose claims it has not read, so control must have been read since the claim.
 func (s *State) mayFallBack(h *held) bool {
 	jumpedSince := s.checks.jumped.set && s.checks.jumped.at >= s.control.at
-	return s.cleared(h) && !jumpedSince
+	return s.readSinceClaim(h) && !jumpedSince
 }
 
 // fallsBack reports whether h has waited too long for control.
@@ -76,7 +76,7 @@ func (s *State) fallsBack(q *queue, h *held, now Now) bool {
 	if !h.awaitsCheck() || !s.mayFallBack(h) {
 		return false
 	}
-	return s.stalled || now.Mono-h.writtenAt >= q.unanswered()
+	return s.stalled || now.Mono-h.writtenAt >= q.ackTimeout()
 }
 
 // requestChecks asks for what the announced runs need before they start.
@@ -104,7 +104,7 @@ func (s *State) requestChecks(now Now, out *effects) {
 
 // wakeToFallBack adds the instants at which an announced run that waits for control needs a step.
 func (s *State) wakeToFallBack(q *queue, h *held, now Now, w *wake) {
-	w.after(h.writtenAt + q.unanswered() - now.Mono)
+	w.after(h.writtenAt + q.ackTimeout() - now.Mono)
 	if s.heartbeatRequested.set {
 		w.after(s.heartbeatRequested.at + heartbeatApart - now.Mono)
 	}
@@ -127,12 +127,12 @@ func (s *State) noticeJump(now Now) {
 	}
 }
 
-// noticeDeleted takes the time in a ControlFree. Schedulers write one each second. If they are far apart, and the
+// noticeCompacted takes the time in a ControlFree. Schedulers write one each second. If they are far apart, and the
 // worker has not noticed that time, it was paused while Kafka compacted control. A recall may be gone too.
 //
 // The times alone do not prove that. A dead broker can hold back one record for many seconds, in which the
 // scheduler writes no other. The next one then arrives right behind it, but no offset is missing.
-func (s *State) noticeDeleted(written time.Time, now Now, out *effects) {
+func (s *State) noticeCompacted(written time.Time, now Now, out *effects) {
 	free := Now{Wall: written, Mono: now.Mono}
 	if !s.checks.contiguous && gained(s.checks.lastFree, free) > HeartbeatStale {
 		s.missedControl(out)

@@ -49,8 +49,8 @@ func (s *State) MayCommit(k run.Key, now Now) Permission {
 // heartbeats have announced. Its transaction would write `finished` before it.
 func (h *held) awaitsStarting() bool { return !h.inLog && h.run.Kind().Transactional() }
 
-// handOver leaves a run whose commit was sent to its shard.
-func (s *State) handOver(k run.Key, now Now) {
+// forgetCommitted leaves a run whose commit was sent to its shard.
+func (s *State) forgetCommitted(k run.Key, now Now) {
 	if h := s.find(k); h != nil && h.stage == running {
 		s.queue(h.queue).turnover.add(now)
 		h.noteEnd(now)

@@ -72,7 +72,7 @@ func (s *State) controlled(c run.Control, incarnation int64, now Now, out *effec
 	switch c.Type {
 	case run.ControlFree:
 		if c.Cluster == s.cfg.Cluster {
-			s.noticeDeleted(c.At, now, out)
+			s.noticeCompacted(c.At, now, out)
 			s.runs.setClusterFree(c.FreeSlots, now)
 			s.retries.setClusterFree(c.FreeRetrySlots, now)
 			s.heavy.setClusterFree(c.FreeHeavySlots, now)

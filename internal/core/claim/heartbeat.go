@@ -53,7 +53,7 @@ func (s *State) reportSlots(q *queue, now Now) member.Slots {
 	limited, withheld := q.limitedJobs(now)
 	slots := member.Slots{Total: q.slots, Limited: limited}
 	if q.lacksRoom() {
-		slots.Unused = max(0, q.slots-q.slotted().taken)
+		slots.Unused = max(0, q.slots-q.slotUse().taken)
 	} else if s.takesRuns() {
 		slots.Free = q.freeSoon(withheld, now)
 	}
@@ -89,7 +89,7 @@ func (s *State) announce(runs []*held) []run.Row {
 	slices.SortFunc(runs, func(a, b *held) int { return cmp.Or(earlier(a, b), cmp.Compare(a.number, b.number)) })
 	numbers := make([]int64, 0, len(runs))
 	for _, h := range runs {
-		if h.crowded = h.listed == 0 && len(numbers) >= maxAnnounced; h.crowded {
+		if h.overflowed = h.listed == 0 && len(numbers) >= maxAnnounced; h.overflowed {
 			continue
 		}
 		numbers = append(numbers, h.number)
@@ -137,5 +137,5 @@ func (q *queue) ahead(now Now) time.Duration {
 func (q *queue) freeSoon(withheld int, now Now) int {
 	wanted := max(q.dueWithin(StartAhead, now), q.dueWithin(time.Second, now)-q.turnover.lastSecond(now))
 	wanted -= withheld
-	return max(0, q.slots-q.slotted().taken-wanted)
+	return max(0, q.slots-q.slotUse().taken-wanted)
 }

@@ -57,11 +57,11 @@ type held struct {
 	sentAt, retryAt time.Duration
 	retry           bool
 	// inLog says that its `starting` is in the log. listed is the number of the
-	// first heartbeat that announces the run instead; crowded says that a heartbeat had no
+	// first heartbeat that announces the run instead; overflowed says that a heartbeat had no
 	// room for it. outcome keeps how the command ended until it may be reported.
-	outcome        run.Outcome
-	inLog, crowded bool
-	listed         int64
+	outcome           run.Outcome
+	inLog, overflowed bool
+	listed            int64
 
 	// unchecked says that the worker has written something about the run, and has yet to see that the run is
 	// still its own (check.go). writtenAt is when that record was acknowledged, and provedBy is the number
@@ -108,9 +108,9 @@ func (h *held) waited(now Now) time.Duration {
 	return min(-h.due(now), now.Mono-h.claimedAt)
 }
 
-// patience returns how long the run waits for a slot before it is returned. With a slow Kafka that
+// slotWait returns how long the run waits for a slot before it is returned. With a slow Kafka that
 // is as long as the way to another worker, which takes about three times as long as a claim.
-func (h *held) patience() time.Duration { return max(NoSlotWait, 3*(h.claimedAt-h.polledAt)) }
+func (h *held) slotWait() time.Duration { return max(NoSlotWait, 3*(h.claimedAt-h.polledAt)) }
 
 // untilDeadline returns how long the run may still start, and false if it has no
 // deadline. The deadline has passed only if the wall clock says so and would also
@@ -213,29 +213,29 @@ type report struct {
 	free int
 }
 
-// slotted counts the runs of a queue that have a slot.
-type slotted struct {
+// slotUse counts the runs of a queue that have a slot.
+type slotUse struct {
 	// taken counts the runs that have a slot, executing those of them whose commands run.
 	taken, executing int
 	// announcing counts those that wait for Kafka before they may start.
 	announcing int
 }
 
-// mostAnnouncing limits slotted.announcing. A worker that announces 2,000 calls at once then starts them at once,
+// mostAnnouncing limits slotUse.announcing. A worker that announces 2,000 calls at once then starts them at once,
 // and each step of another job's start waits for a processor behind all of them. With the limit, a worker
 // that is short of processors gets Kafka's answers later, and so starts fewer.
 const mostAnnouncing = 256
 
 // mayAnnounce returns how many more runs the limit allows. It refills once half are through, so that they share a request.
-func (t slotted) mayAnnounce() int {
+func (t slotUse) mayAnnounce() int {
 	if t.announcing > mostAnnouncing/2 {
 		return 0
 	}
 	return mostAnnouncing - t.announcing
 }
 
-func (q *queue) slotted() slotted {
-	var t slotted
+func (q *queue) slotUse() slotUse {
+	var t slotUse
 	for _, h := range q.taken {
 		if !h.takesSlot() {
 			continue
@@ -244,7 +244,7 @@ func (q *queue) slotted() slotted {
 		switch {
 		case h.stage == running:
 			t.executing++
-		case h.crowded && !h.inLog: // its partition may be offline, which must not hold up the runs of other shards
+		case h.overflowed && !h.inLog: // its partition may be offline, which must not hold up the runs of other shards
 		case h.stage == starting || h.unchecked:
 			t.announcing++
 		}

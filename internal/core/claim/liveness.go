@@ -39,7 +39,7 @@ func (s *State) NeedsControlEnd(now Now) bool {
 
 // controlFetched keeps an idle worker ready to claim. A fetch does not prove that control was read to its
 // end, because the broker may have been replaced. So it counts as older than any later poll, and
-// a run still needs a look-up of its own to start (informed).
+// a run still needs a look-up of its own to start (knowsRecalls).
 func (s *State) controlFetched(now Now) {
 	if !s.NeedsControlEnd(now) {
 		s.control.note(now.Mono - 1)
@@ -92,7 +92,7 @@ func (s *State) noticeSilence(now Now, out *effects) {
 			s.returnAll(q, run.ReasonOutOfTouch, out)
 		}
 	} else if s.controlAge(now) > HeartbeatStale {
-		s.returnUncleared(out)
+		s.returnNewClaims(out)
 	}
 	if d <= HeartbeatLost {
 		return
@@ -106,30 +106,32 @@ func (s *State) noticeSilence(now Now, out *effects) {
 	}
 }
 
-// returnUncleared returns the runs that cannot be started before control is
+// returnNewClaims returns the runs that cannot be started before control is
 // read again.
-func (s *State) returnUncleared(out *effects) {
-	if s.control.at >= s.took.at {
+func (s *State) returnNewClaims(out *effects) {
+	if s.control.at >= s.lastClaim.at {
 		return
 	}
 	for _, q := range s.queues() {
 		for _, h := range q.all() {
-			if h.unexecuted() && !s.cleared(h) {
+			if h.unexecuted() && !s.readSinceClaim(h) {
 				s.returnRun(h, run.ReasonOutOfTouch, out)
 			}
 		}
 	}
 }
 
-// cleared reports whether control was read to an end that was looked up after h
+// readSinceClaim reports whether control was read to an end that was looked up after h
 // was claimed. A recall beyond that end was written after the claim, and its
 // shard reads the claim before it withdraws the run.
-func (s *State) cleared(h *held) bool { return h.stage != claiming && s.control.at >= h.claimedAt }
+func (s *State) readSinceClaim(h *held) bool {
+	return h.stage != claiming && s.control.at >= h.claimedAt
+}
 
-// informed reports whether the worker knows enough of control to start h.
+// knowsRecalls reports whether the worker knows enough of control to start h.
 // Either it knows control as of a moment ago, and no older than the poll of h,
 // or it has read control to an end that was looked up after the claim.
-func (s *State) informed(h *held, now Now) bool {
-	deaf := s.controlAge(now)
-	return deaf <= ControlFresh && s.control.at >= h.polledAt || deaf <= ControlLost && s.cleared(h)
+func (s *State) knowsRecalls(h *held, now Now) bool {
+	age := s.controlAge(now)
+	return age <= ControlFresh && s.control.at >= h.polledAt || age <= ControlLost && s.readSinceClaim(h)
 }

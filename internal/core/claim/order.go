@@ -188,9 +188,9 @@ func (q *queue) pending() []*held {
 // all returns the runs whose last event was not sent yet.
 func (q *queue) all() []*held { return slices.Concat(q.taken, q.pending(), q.far.runs) }
 
-// leave removes h, whose last event is being written. It stays in taken or near until
+// removeLazily removes h, whose last event is being written. It stays in taken or near until
 // the next arrange.
-func (q *queue) leave(h *held) {
+func (q *queue) removeLazily(h *held) {
 	q.confirm(h)
 	q.fair.remove(h)
 	if h.heapIndex >= 0 {

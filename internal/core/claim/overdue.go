@@ -33,7 +33,7 @@ func (s *State) Overdue(now Now) (n int, longest time.Duration) {
 // allSlotsInUse reports whether all slots of q are in use. With a backlog of short commands, some slots always
 // belong to runs that wait for Kafka to acknowledge their start. They are in use as long as commands start.
 func (q *queue) allSlotsInUse(now Now) bool {
-	slots := q.slotted()
+	slots := q.slotUse()
 	startsCommands := q.executed.set && now.Mono-q.executed.at < stuckAfter
 	if startsCommands {
 		return slots.taken >= q.slots || slots.mayAnnounce() == 0

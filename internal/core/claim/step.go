@@ -68,9 +68,9 @@ type State struct {
 	heartbeat, control mark
 	checks             checks
 	gaps               gaps
-	// took is when a run was claimed last.
-	took     mark
-	draining bool
+	// lastClaim is when a run was claimed last.
+	lastClaim mark
+	draining  bool
 	// drained says that an operator has drained the worker. Unlike draining, it ends no command and can be undone.
 	drained bool
 	// leaving says that commands may go on without this process, left that some do.
@@ -175,7 +175,7 @@ func (s *State) apply(in Input, now Now, out *effects) {
 			s.beginCheck(h, s.heartbeats+1, now)
 		}
 	case Committed:
-		s.handOver(in.Key, now)
+		s.forgetCommitted(in.Key, now)
 	case Settled:
 		if h := s.find(in.Key); h != nil && h.stage == settling {
 			s.forget(h)

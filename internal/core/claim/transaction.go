@@ -94,7 +94,7 @@ func (s *State) claimed(k run.Key, now Now, out *effects) {
 		return
 	}
 	h.stage, h.claimedAt = waiting, now.Mono
-	s.took.note(now.Mono)
+	s.lastClaim.note(now.Mono)
 	reason, asked := s.recalls.reasonFor(k)
 	switch {
 	case asked:

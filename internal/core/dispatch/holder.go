@@ -21,8 +21,8 @@ const goneSnapshots = member.WorkerGone / 2
 // whyGone returns why the holder of r does not seem to hold it any more, or "". It counts in w the
 // snapshots that do not show the holder.
 func (t *Tracker) whyGone(r *Run, w *watch) (reason string) {
-	patience := t.patience(r)
-	if patience == 0 {
+	limit := t.snapshotsUntilLost(r)
+	if limit == 0 {
 		w.unseen = 0
 		return t.whyLost(r)
 	}
@@ -32,7 +32,7 @@ func (t *Tracker) whyGone(r *Run, w *watch) (reason string) {
 	case !t.snapshot.Deaf:
 		w.unseen++
 	}
-	if w.unseen < patience || t.mayStartUnchecked(r) {
+	if w.unseen < limit || t.mayStartUnchecked(r) {
 		return ""
 	}
 	return run.ReasonWorkerLost
@@ -42,12 +42,12 @@ func (t *Tracker) whyGone(r *Run, w *watch) (reason string) {
 func (t *Tracker) mayStartUnchecked(r *Run) bool {
 	w := t.snapshot.Workers[r.Worker]
 	shown := w != nil && w.Incarnation == r.Incarnation
-	return r.Phase == phase.Claimed && shown && w.WithoutGap && !t.saidGoodbye(r.Holder)
+	return r.Phase == phase.Claimed && shown && w.WithoutGap && !t.sentLastHeartbeat(r.Holder)
 }
 
-// patience returns after how many snapshots without its holder r counts as lost. It returns zero if
+// snapshotsUntilLost returns after how many snapshots without its holder r counts as lost. It returns zero if
 // this snapshot shows the holder.
-func (t *Tracker) patience(r *Run) int {
+func (t *Tracker) snapshotsUntilLost(r *Run) int {
 	switch w := t.snapshot.Workers[r.Worker]; {
 	case t.precedes(r) && r.Phase == phase.Running:
 		return member.WorkerGone
@@ -82,8 +82,8 @@ func (t *Tracker) replacedButActive(r *Run) bool {
 	return w != nil && w.Incarnation > r.Incarnation && w.PreviousActive
 }
 
-// saidGoodbye reports whether the last heartbeat of a process was read.
-func (t *Tracker) saidGoodbye(h Holder) bool {
+// sentLastHeartbeat reports whether the last heartbeat of a process was read.
+func (t *Tracker) sentLastHeartbeat(h Holder) bool {
 	w := t.snapshot.Workers[h.Worker]
 	if w == nil {
 		return false

@@ -71,7 +71,7 @@ func (t *Tracker) Observe(s Snapshot) {
 // Concerns reports whether the snapshot can say anything new about a claimed run. Most are staged ahead with
 // a worker that lists them, and a shard can have tens of thousands.
 func (t *Tracker) Concerns(r *Run) bool {
-	return t.patience(r) > 0 || t.whyLost(r) != "" || t.announced(r)
+	return t.snapshotsUntilLost(r) > 0 || t.whyLost(r) != "" || t.announced(r)
 }
 
 // Judge returns the verdict of the snapshot on a run.
@@ -185,7 +185,7 @@ func (t *Tracker) readSinceRecall(r *Run, w *watch) bool {
 		return false
 	}
 	// The last heartbeat of a process repeats its announcements, and a started run has been announced already.
-	needsLanes := r.Phase == phase.Claimed && !t.saidGoodbye(r.Holder)
+	needsLanes := r.Phase == phase.Claimed && !t.sentLastHeartbeat(r.Holder)
 	return !needsLanes || t.snapshot.LanesRead > w.recalledAt
 }
 
