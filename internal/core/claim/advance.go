@@ -7,7 +7,10 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// advance does for the runs of q what has become due or possible.
+// advance does whatever has become due or possible for the runs of q. Steps calls it for each queue, after the
+// inputs. It drops the runs that are past their deadline, finishes checks, and resends `starting` events that
+// failed. If the worker's heartbeat is fresh, it then starts the commands that are due, announces further runs
+// for the free slots, and returns runs that have waited too long for one.
 func (s *State) advance(q *queue, now Now, out *effects) {
 	q.prune(now)
 	s.expire(q.taken, now, out)
@@ -42,7 +45,8 @@ func (s *State) advance(q *queue, now Now, out *effects) {
 	}
 }
 
-// expire drops the runs whose deadline has passed before they started.
+// expire drops those of the runs whose start deadline has passed before their commands started. advance calls
+// it before it starts anything.
 func (s *State) expire(runs []*held, now Now, out *effects) {
 	for _, h := range runs {
 		if h.expired(now) && h.unexecuted() {
@@ -51,7 +55,8 @@ func (s *State) expire(runs []*held, now Now, out *effects) {
 	}
 }
 
-// execute starts the commands of announced runs that are due, at most free of them.
+// execute adds an Exec for each announced run of q that is due and has passed its check, for at most free
+// runs. advance calls it in every step in which the worker's heartbeat is fresh.
 func (s *State) execute(q *queue, free int, now Now, out *effects) {
 	for _, h := range q.taken {
 		if free <= 0 {
@@ -66,7 +71,9 @@ func (s *State) execute(q *queue, free int, now Now, out *effects) {
 	}
 }
 
-// announceNext announces the starts of the next runs, at most free of them, and returns how many.
+// announceNext gives up to free slots to waiting runs, in the order of the fair queue, and adds a SendStarting
+// for each. It returns their number. advance calls it after it has started what is due. It skips a job whose
+// next run may not be announced yet, would take a reserved slot, or lacks CPU or memory.
 func (s *State) announceNext(q *queue, free int, kept *reserve, out *effects) int {
 	room, now := admission{s: s}, kept.now
 	granted := q.fair.grant(free, now, func(h *held) bool {
@@ -87,16 +94,19 @@ func (s *State) announceNext(q *queue, free int, kept *reserve, out *effects) in
 	return len(granted)
 }
 
-// mayAnnounce reports whether it is time to announce the start of h, and no recall
-// of it can have been missed.
+// mayAnnounce reports whether the waiting run h may get a slot and be announced now. It must be due within the
+// lead, confirmed if that is needed, within its deadline and within the timers' share of the slots. The worker
+// must also have read the control topic recently enough to know of a recall.
 func (s *State) mayAnnounce(h *held, q *queue, now Now) bool {
 	return !h.unconfirmed && !q.capped(h) && h.due(now) <= s.lead(q) && !h.expired(now) && s.knowsRecalls(h, now)
 }
 
-// returnWaiting returns runs that have waited long enough, as many as other workers have slots free.
-// This is the quick way for a few runs. Backlogs are moved by the shards, which know the labels and
-// the load of each worker. A run with runs_on comes last and goes back only once: the workers with
-// free slots may lack its labels.
+// returnWaiting returns due runs that have waited too long for a slot here, at most as many as other workers
+// have slots free. advance calls it when it scans the waiting runs.
+//
+// This is the quick way to move a few runs. Backlogs are moved by the shards, which know the labels and the
+// load of each worker. A run with runs_on comes last and is returned only once, because the workers with free
+// slots may lack its labels.
 func (s *State) returnWaiting(q *queue, now Now, out *effects) {
 	free := q.freeElsewhere(now)
 	if free == 0 {
@@ -128,9 +138,9 @@ func (s *State) returnWaiting(q *queue, now Now, out *effects) {
 	}
 }
 
-// returnAll returns every run of q that was not handed to the executor. If
-// its heartbeats are stale, it marks the others as stale: a run that is being
-// claimed, or that the shell refuses to start, goes back later.
+// returnAll returns every claimed run of q whose command has not started. It is called when the worker drains
+// or is out of touch. In the second case it also marks all runs as stale, so that one whose claim is still
+// open, or whose start the shell refuses, is returned later.
 func (s *State) returnAll(q *queue, reason string, out *effects) {
 	for _, h := range q.all() {
 		if h.unexecuted() {
@@ -140,23 +150,30 @@ func (s *State) returnAll(q *queue, reason string, out *effects) {
 	}
 }
 
+// returnRun gives h back to its shard with a `returned` event, so that it is dispatched again. Its command
+// must not have started.
 func (s *State) returnRun(h *held, reason string, out *effects) {
 	s.settle(h, SendReturned{Run: h.run, Reason: reason}, out)
 }
 
+// drop gives h up with a `dropped` event, because it was recalled or cancelled or has missed its start
+// deadline. Its command must not have started.
 func (s *State) drop(h *held, reason string, out *effects) {
 	s.settle(h, SendDropped{Run: h.run, Reason: reason}, out)
 }
 
-// cancelUnexecuted ends a run that was announced but not executed.
+// cancelUnexecuted reports h as finished with the state cancelled. It is for a run that is cancelled after its
+// start was announced but before its command started. The shard may count such a run as started, so it expects
+// a `finished` event.
 func (s *State) cancelUnexecuted(h *held, reason string, out *effects) {
 	s.settle(h, SendFinished{Run: h.run, Outcome: run.Outcome{
 		State: run.StateCancelled, ExitCode: -1, Reason: reason,
 	}}, out)
 }
 
-// settle asks the shell to write the last event of a run. Heartbeats list the run
-// until that event is in the log.
+// settle frees the slot or the place in the queue of h, and adds last, the effect that writes its last event.
+// Every run that is finished, returned or dropped goes through it. Heartbeats keep listing the run until
+// Settled says that the event is in the log.
 func (s *State) settle(h *held, last Effect, out *effects) {
 	q := s.queue(h.queue)
 	if h.stage == waiting {
@@ -167,7 +184,8 @@ func (s *State) settle(h *held, last Effect, out *effects) {
 	out.add(last)
 }
 
-// kill asks the shell to kill the command of h, if it runs and was not killed
+// kill adds a Kill for the command of h, and keeps state and reason to report once it has exited. It is called
+// after a cancel, a drain or a long silence. It does nothing if the command is not running, or was killed
 // before.
 func (s *State) kill(h *held, state run.State, reason string, out *effects) {
 	if h.stage != running || h.killState != "" {
@@ -177,7 +195,8 @@ func (s *State) kill(h *held, state run.State, reason string, out *effects) {
 	out.add(Kill{Key: h.run.Key(), Reason: reason})
 }
 
-// find returns the run held under that key, nil if there is none.
+// find returns the held run with that ID and fence, or nil. Every input about a run begins with it, and is
+// ignored if the worker has forgotten the run.
 func (s *State) find(k run.Key) *held {
 	h := s.byRun[k.ID]
 	for h != nil && h.run.Fence != k.Fence {
@@ -186,13 +205,15 @@ func (s *State) find(k run.Key) *held {
 	return h
 }
 
-// hold keeps a run that is to be claimed.
+// hold adds a run that Decide has chosen to claim, to the heartbeats and to its queue. That happens before the
+// claim is committed, so that no heartbeat after the commit can lack the run.
 func (s *State) hold(h *held, now Now) {
 	s.list(h)
 	s.queue(h.queue).insert(h, now)
 }
 
-// list gives a run the next number, under which heartbeats list it.
+// list gives h the next claim number, and adds it to the index by ID and to what heartbeats list. It is called
+// once for each run, when that is claimed or adopted.
 func (s *State) list(h *held) {
 	s.given++
 	s.n++
@@ -201,6 +222,10 @@ func (s *State) list(h *held) {
 	s.listing.add(h)
 }
 
+// forget removes h from the state, so that heartbeats no longer list it. It is called when the run's last
+// event is in the log, its claim has failed, its own transaction was committed, or it is left to the next
+// process. If the run was announced, its key is remembered, so that a duplicate record does not start it
+// again.
 func (s *State) forget(h *held) {
 	q := s.queue(h.queue)
 	if h.stage == claiming {
@@ -226,8 +251,9 @@ func (s *State) forget(h *held) {
 	}
 }
 
-// Wake returns how long the shell may wait before it calls Step with a Tick, and
-// false if only another input can change anything. now must be the time of the last Step.
+// Wake returns how long the shell may wait before it must call Step with a Tick, or false if only another
+// input can change anything. The shell calls it before each wait. now must be the time of the last Step,
+// because Wake takes every earlier instant for handled.
 func (s *State) Wake(now Now) (time.Duration, bool) {
 	w, unexecuted := wake{}, false
 	for _, q := range s.queues() {
@@ -254,6 +280,9 @@ func (s *State) Wake(now Now) (time.Duration, bool) {
 	return w.in, w.set
 }
 
+// wakeFor adds to w each instant at which h needs a step without any input: to be announced, started, dropped,
+// returned or killed, or to have its `starting` sent again. Wake calls it for each run that has a slot or is
+// due soon.
 func (s *State) wakeFor(q *queue, h *held, now Now, w *wake) {
 	if h.stage == running && h.run.EndsOutOfTouch() && h.killState == "" {
 		w.after(HeartbeatLost - s.heartbeatAge(now) + 1)
@@ -286,7 +315,9 @@ func (s *State) wakeFor(q *queue, h *held, now Now, w *wake) {
 	}
 }
 
-// wakeToReturn adds the instants at which runs that have not started go back.
+// wakeToReturn adds to w the instants at which the worker would be out of touch, and so must return the runs
+// that have not started. Wake calls it if there are such runs. It also limits the wait to recheck, because no
+// timer notices a jump of the wall clock.
 func (s *State) wakeToReturn(now Now, w *wake) {
 	silent, _ := s.silence(now)
 	w.after(recheck)
@@ -295,14 +326,14 @@ func (s *State) wakeToReturn(now Now, w *wake) {
 	w.after(ControlLost - s.controlAge(now) + 1)
 }
 
-// wake is the earliest of several future instants.
+// wake collects the earliest of the instants at which a step is needed, while Wake runs.
 type wake struct {
 	in  time.Duration
 	set bool
 }
 
-// after adds the instant that is d from now. It ignores instants that have
-// passed: the last step has acted on them.
+// after asks for a step in d from now, unless an earlier one is needed already. It ignores instants that have
+// passed, because the last step has acted on them.
 func (w *wake) after(d time.Duration) {
 	if d > 0 && (!w.set || d < w.in) {
 		w.in, w.set = d, true

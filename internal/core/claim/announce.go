@@ -17,10 +17,9 @@ const (
 	heartbeatApart = 100 * time.Millisecond
 )
 
-// acks remembers how long the acknowledgement of the latest announcements
-// took, and works out how long before its due time a run is to be announced.
-// The later the better: if the worker dies after the announcement, nobody knows
-// whether the run has started.
+// acks measures how long Kafka takes to acknowledge a queue's announcements, and derives from that how long
+// before its due time a run is announced. Later is better: if the worker dies after the announcement, nobody
+// knows whether the run has started.
 type acks struct {
 	took   []time.Duration // oldest first
 	sentAt time.Duration   // of the newest
@@ -28,8 +27,10 @@ type acks struct {
 	ahead  time.Duration
 }
 
-// add takes the acknowledgement of an event. The events of one step are one sample, the slowest:
-// they share a request, so a thousand of them say no more about the next request than one.
+// add records how long an announcement took that was sent at sentAt, and computes the lead again after every
+// ackStep samples. It is called when a `starting` is acknowledged or fails, and when its check ends. The
+// events of one step count as one sample, the slowest. They share a request, so a thousand of them say no more
+// about the next request than one.
 func (a *acks) add(sentAt, took time.Duration) {
 	if last := len(a.took) - 1; last >= 0 && sentAt == a.sentAt {
 		a.took[last] = max(a.took[last], took)
@@ -45,7 +46,8 @@ func (a *acks) add(sentAt, took time.Duration) {
 	a.ahead = min(max(slow*3/2+aheadMargin, LeastAhead), StartAhead)
 }
 
-// lead returns how long before its due time a run is announced.
+// lead returns how long before its due time a run should be announced, judging by recent acknowledgements.
+// Until there are enough samples, that is StartAhead.
 func (a *acks) lead() time.Duration {
 	if a.ahead == 0 {
 		return StartAhead
@@ -53,8 +55,8 @@ func (a *acks) lead() time.Duration {
 	return a.ahead
 }
 
-// lead returns how long before its due time a run of q is announced. Heartbeats need more time
-// for it than events.
+// lead returns how long before its due time a run of q is announced. Usually that follows the measured latency
+// of events. While events are stalled it is StartAhead, because announcing by heartbeat takes longer.
 func (s *State) lead(q *queue) time.Duration {
 	if s.stalled {
 		return StartAhead
@@ -62,14 +64,16 @@ func (s *State) lead(q *queue) time.Duration {
 	return q.acks.lead()
 }
 
-// ackTimeout returns how long a `starting` may stay unacknowledged before
-// events count as stalled. 99 of 100 take less.
+// ackTimeout returns how long a `starting` may stay unacknowledged before events count as stalled. A check
+// waits as long for the control topic before it falls back on the lanes. 99 of 100 acknowledgements take less.
 func (q *queue) ackTimeout() time.Duration { return q.acks.lead() * 3 / 4 }
 
-// noticeStall notes whether some `starting` has stayed unacknowledged for too
-// long. Then heartbeats announce all starts, also those of other shards: a dead
-// broker holds up every partition of which it has a copy, and if the worker
-// noticed that for each shard alone, a run of each would start late.
+// noticeStall sets s.stalled if some `starting` has stayed unacknowledged for too long, and clears it
+// otherwise. It is called in every step and before each heartbeat.
+//
+// While events are stalled, heartbeats announce all starts, also those of other shards. A dead broker holds up
+// every partition of which it has a replica. If the worker noticed that for each shard alone, one run of each
+// would start late.
 func (s *State) noticeStall(now Now) {
 	s.stalled = false
 	for _, q := range s.queues() {
@@ -82,10 +86,12 @@ func (s *State) noticeStall(now Now) {
 	}
 }
 
-// wantsHeartbeat reports whether the next heartbeat has to announce h.
+// wantsHeartbeat reports whether the heartbeat that is being built must announce the start of h, because
+// events are stalled and its `starting` is not in the log.
 func (s *State) wantsHeartbeat(h *held) bool { return s.stalled && h.announced && !h.inLog }
 
-// requestHeartbeat asks for a heartbeat if the start of a run waits to be announced by one.
+// requestHeartbeat asks for an early heartbeat if events are stalled, and some run's start has not been
+// announced by a heartbeat yet. It is called at the end of every step.
 func (s *State) requestHeartbeat(now Now, out *effects) {
 	if !s.stalled {
 		return
@@ -100,7 +106,8 @@ func (s *State) requestHeartbeat(now Now, out *effects) {
 	}
 }
 
-// sendHeartbeatSoon asks for a heartbeat, unless it has just done so.
+// sendHeartbeatSoon adds a SendHeartbeat for a start that waits for one, unless it did so within
+// heartbeatApart. Without that limit, a stall would cause a heartbeat for each run.
 func (s *State) sendHeartbeatSoon(now Now, out *effects) {
 	if s.heartbeatRequested.set && now.Mono-s.heartbeatRequested.at < heartbeatApart {
 		return
@@ -109,7 +116,8 @@ func (s *State) sendHeartbeatSoon(now Now, out *effects) {
 	out.add(SendHeartbeat{})
 }
 
-// wakeForHeartbeat adds the instant at which a heartbeat may have to announce h.
+// wakeForHeartbeat adds to w the instants at which the unacknowledged `starting` of h counts as stalled, and
+// at which another heartbeat may be requested for it. Wake uses it for runs in the stage starting.
 func (s *State) wakeForHeartbeat(q *queue, h *held, now Now, w *wake) {
 	if h.listed > 0 || h.overflowed {
 		return
@@ -120,7 +128,9 @@ func (s *State) wakeForHeartbeat(q *queue, h *held, now Now, w *wake) {
 	}
 }
 
-// startingAcked notes that the `starting` of h is in the log.
+// startingAcked handles the input StartingAcked: the `starting` of h is in the log. Usually h becomes ready,
+// and the check begins that it was not recalled. If a heartbeat had announced the run and its command has
+// ended since, its `finished` is sent now.
 func (s *State) startingAcked(h *held, now Now, out *effects) {
 	q := s.queue(h.queue)
 	q.acks.add(h.sentAt, now.Mono-h.sentAt)
@@ -137,9 +147,9 @@ func (s *State) startingAcked(h *held, now Now, out *effects) {
 	s.beginCheck(h, cmp.Or(h.listed, s.heartbeats+1), now)
 }
 
-// heartbeatAcked notes that a lane has acknowledged a heartbeat. The runs that the heartbeat
-// announces count as announced: a scheduler reads every lane before it judges this
-// worker.
+// heartbeatAcked handles the input HeartbeatAcked, which keeps the worker in touch. Runs whose starts that
+// heartbeat announces become ready and begin their check, as after an acknowledged `starting`. One lane is
+// enough, because a scheduler reads every lane before it judges a worker.
 func (s *State) heartbeatAcked(in HeartbeatAcked, now Now) {
 	s.gaps.acked(in, now)
 	s.acks.Acked(in.Lane, in.Number, in.Sent)

@@ -31,13 +31,15 @@ type Capacity struct {
 	Run job.Resources
 }
 
-// use is a part of a Room.
+// use is an amount of CPU and memory, which is compared with the worker's Capacity.
 type use struct {
 	cpu    float64
 	memory job.Size
 }
 
-// need returns what r counts for.
+// need returns how much CPU and memory r counts for against the worker's capacity. That is its job's
+// resources, or else the worker's default, unless its executor computes its own figure. A call counts for
+// nothing.
 func (s *State) need(r *run.Run) use {
 	can := s.cfg.Executors[r.Kind()]
 	if can.Call {
@@ -50,16 +52,19 @@ func (s *State) need(r *run.Run) use {
 	return use{cmp.Or(r.Resources.CPU, s.cfg.Room.Run.CPU), cmp.Or(r.Resources.Memory, s.cfg.Room.Run.Memory)}
 }
 
+// has reports whether u is within the capacity, in both CPU and memory. A limit of zero allows any amount.
 func (r *Capacity) has(u use) bool {
 	return (r.CPU == 0 || u.cpu <= r.CPU) && (r.Memory == 0 || u.memory <= r.Memory)
 }
 
-// fits reports whether r could start if no other command ran.
+// fits reports whether the worker's capacity would be enough for r if no other command ran. A run that does
+// not fit is returned when it is polled. After run.MaxHops it is claimed all the same, and fails instead of
+// starting.
 func (s *State) fits(r *run.Run) bool { return s.cfg.Room.has(s.need(r)) }
 
-// admit decides whether a due run that has a slot may start. It has to fit
-// beside what is taken, and pressure holds it back for a time. A run that never
-// fits is let through: the worker fails it with a reason.
+// admit reports whether a run may get a slot, given what it needs and what the runs with slots have taken.
+// late is how long it has been due. Memory pressure (pressed) holds it back for at most LongestHold. A run
+// that can never fit is let through, so that the worker fails it with a reason.
 func (r *Capacity) admit(taken, need use, pressed bool, late time.Duration) bool {
 	if pressed && late < LongestHold {
 		return false
@@ -67,7 +72,8 @@ func (r *Capacity) admit(taken, need use, pressed bool, late time.Duration) bool
 	return r.has(use{taken.cpu + need.cpu, taken.memory + need.memory}) || !r.has(need)
 }
 
-// admission applies the policy to the runs of one step, in the order of their turns.
+// admission hands out CPU and memory to the runs that get slots in one call of announceNext, in the order of
+// their turns.
 type admission struct {
 	s     *State
 	taken use
@@ -75,6 +81,9 @@ type admission struct {
 	full  bool // a run has waited so long that no other may overtake it
 }
 
+// admits reports whether there is CPU and memory for h, and if so counts them as taken. announceNext asks it
+// last, before it gives h a slot. A refused run is marked with noRoom. Once such a run is more than roomWait
+// late, the runs behind it are refused too, so that small runs cannot starve a large one.
 func (a *admission) admits(h *held, now Now) bool {
 	need := a.s.need(&h.run)
 	if need == (use{}) && (!a.s.underPressure || a.s.isCall(&h.run)) {
@@ -93,7 +102,8 @@ func (a *admission) admits(h *held, now Now) bool {
 	return true
 }
 
-// reserved returns what the runs with a slot count for.
+// reserved returns the CPU and memory that all runs with a slot count for together. An admission calls it
+// once, when it first meets a run that needs any.
 func (s *State) reserved() use {
 	var sum use
 	for _, q := range s.queues() {
@@ -111,7 +121,8 @@ func (s *State) reserved() use {
 	return sum
 }
 
-// notePressure takes the latest pressure of the host.
+// notePressure handles the input Pressure, and decides whether the host is so short of memory that starts are
+// held back. That begins above memoryPressed and ends at half of it, so that it does not flap.
 func (s *State) notePressure(p Pressure) {
 	part := 1.0
 	if s.underPressure {
@@ -120,11 +131,12 @@ func (s *State) notePressure(p Pressure) {
 	s.underPressure = p.Memory > memoryPressed*part
 }
 
-// UnderPressure reports whether the host is so short of memory that commands are held back.
+// UnderPressure reports whether the host is so short of memory that commands are held back. The shell asks
+// before and after a Pressure input, to log a change.
 func (s *State) UnderPressure() bool { return s.underPressure }
 
-// lacksRoom reports whether a run of q waits for room: then its free slots are of
-// no use to others.
+// lacksRoom reports whether the next run of some job in q is held back for lack of CPU or memory. Heartbeats
+// then report no free slots, because further runs could not use them.
 func (q *queue) lacksRoom() bool {
 	return slices.ContainsFunc(q.fair.turns, func(s *share) bool { return s.waiting[0].noRoom })
 }

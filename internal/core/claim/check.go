@@ -17,7 +17,8 @@ import (
 // does not count the time in which a machine is suspended in the monotonic clock.
 const clockJump = time.Second
 
-// checks is what a worker knows about whether it may have been paused.
+// checks holds what the checks of all runs share: whether a look-up is needed, and the signs that the worker's
+// machine was paused.
 type checks struct {
 	// lookUp says that a check has begun in this step.
 	lookUp bool
@@ -30,19 +31,26 @@ type checks struct {
 	contiguous bool
 }
 
-// beginCheck notes that a record about h is in the log. Heartbeats from that number on announce h, or follow the record.
+// beginCheck makes h wait until the worker has seen that the run is still its own, and has the step look up
+// the end of the control topic. It is called when the run's announcement, or the `finished` in its
+// transaction, has been acknowledged. It is called again if that check may be outdated. heartbeat is the first
+// heartbeat that announces h or follows that record.
 func (s *State) beginCheck(h *held, heartbeat int64, now Now) {
 	h.unchecked, h.writtenAt, h.provedBy = true, now.Mono, heartbeat
 	s.checks.lookUp = true
 }
 
-// awaitsCheck reports whether the start of h, or the commit of its message, waits for a check.
+// awaitsCheck reports whether the start of h, or the commit of its message, waits for a check that beginCheck
+// has begun.
 func (h *held) awaitsCheck() bool {
 	inProgress := h.stage == ready || h.stage == running
 	return h.unchecked && inProgress
 }
 
-// check ends the check of h, once no shard can have taken the run without seeing what the worker has written.
+// check ends the check of h once no shard can have taken the run without seeing what the worker has written.
+// advance calls it in every step, for each announced run. Either the control topic was read up to an end that
+// was looked up after the write, or a lane shows that the worker's heartbeats had no gap. If the look-up is
+// too old by now, the check of a start begins again.
 func (s *State) check(q *queue, h *held, now Now) {
 	if !h.awaitsCheck() {
 		return
@@ -64,14 +72,16 @@ func (s *State) check(q *queue, h *held, now Now) {
 	}
 }
 
-// mayFallBack reports whether the lanes can stand in for control. They only show whether the worker was silent.
-// A shard also takes back runs whose claims it has not read, so control must have been read since the claim.
+// mayFallBack reports whether the check of h may rely on the lanes instead of the control topic. The lanes
+// only show whether the worker was silent. A shard also takes back runs whose claims it has not read, so the
+// control topic must have been read since the claim, and since the last jump of the wall clock.
 func (s *State) mayFallBack(h *held) bool {
 	jumpedSince := s.checks.jumped.set && s.checks.jumped.at >= s.control.at
 	return s.readSinceClaim(h) && !jumpedSince
 }
 
-// fallsBack reports whether h has waited too long for control.
+// fallsBack reports whether the check of h should turn to the lanes now, because it may, and because events
+// are stalled or the control topic has taken too long. requestChecks asks at the end of every step.
 func (s *State) fallsBack(q *queue, h *held, now Now) bool {
 	if !h.awaitsCheck() || !s.mayFallBack(h) {
 		return false
@@ -79,7 +89,9 @@ func (s *State) fallsBack(q *queue, h *held, now Now) bool {
 	return s.stalled || now.Mono-h.writtenAt >= q.ackTimeout()
 }
 
-// requestChecks asks for what the announced runs need before they start.
+// requestChecks adds the effects that open checks need, at the end of every step. If a check has begun, that
+// is a LookUpControl. For checks that fall back on the lanes, it is a heartbeat if none has followed their
+// record yet, and reads of the lanes.
 func (s *State) requestChecks(now Now, out *effects) {
 	if s.checks.lookUp {
 		s.checks.lookUp = false
@@ -102,7 +114,8 @@ func (s *State) requestChecks(now Now, out *effects) {
 	s.gaps.requestReads(out)
 }
 
-// wakeToFallBack adds the instants at which an announced run that waits for control needs a step.
+// wakeToFallBack adds to w the instants at which the check of h stops waiting for the control topic, and at
+// which it may request another heartbeat. Wake uses it for runs whose check is open.
 func (s *State) wakeToFallBack(q *queue, h *held, now Now, w *wake) {
 	w.after(h.writtenAt + q.ackTimeout() - now.Mono)
 	if s.heartbeatRequested.set {
@@ -110,7 +123,9 @@ func (s *State) wakeToFallBack(q *queue, h *held, now Now, w *wake) {
 	}
 }
 
-// noticeJump checks the announced runs again if the wall clock has jumped ahead since the last step.
+// noticeJump begins the check of every ready run again if the wall clock has jumped ahead since the last step.
+// It is the first thing that a step does. Such a jump is how a suspended machine looks from inside, and shards
+// may have taken the runs meanwhile.
 func (s *State) noticeJump(now Now) {
 	jumped := gained(s.checks.lastStep, now) > clockJump
 	s.checks.lastStep = now
@@ -127,11 +142,13 @@ func (s *State) noticeJump(now Now) {
 	}
 }
 
-// noticeCompacted takes the time in a ControlFree. Schedulers write one each second. If they are far apart, and the
-// worker has not noticed that time, it was paused while Kafka compacted control. A recall may be gone too.
+// noticeCompacted returns all runs that have not started if records of the control topic seem to have been
+// compacted before the worker read them, because a recall may be among them. It is called for each
+// ControlFree, with the time at which that was written.
 //
-// The times alone do not prove that. A dead broker can hold back one record for many seconds, in which the
-// scheduler writes no other. The next one then arrives right behind it, but no offset is missing.
+// Schedulers write one each second. If two are far apart, and the worker's own clock has not seen that time
+// pass, it was paused. That alone proves nothing, because a dead broker can hold one record back for many
+// seconds, and the next then arrives right behind it. So an offset must be missing too.
 func (s *State) noticeCompacted(written time.Time, now Now, out *effects) {
 	free := Now{Wall: written, Mono: now.Mono}
 	if !s.checks.contiguous && gained(s.checks.lastFree, free) > HeartbeatStale {
@@ -140,14 +157,16 @@ func (s *State) noticeCompacted(written time.Time, now Now, out *effects) {
 	s.checks.lastFree, s.checks.contiguous = free, true
 }
 
-// missedControl gives back all runs that have not started, because they may have been recalled.
+// missedControl returns all runs that have not started, because they may have been recalled. It is called when
+// records of the control topic were deleted or compacted before the worker read them.
 func (s *State) missedControl(out *effects) {
 	for _, q := range s.queues() {
 		s.returnAll(q, run.ReasonOutOfTouch, out)
 	}
 }
 
-// gained returns how much further Wall has moved than Mono, or zero if a reading is missing.
+// gained returns how much further Wall has moved than Mono between two readings, or zero if one is missing. A
+// large value shows that the machine was paused, or that a clock was set ahead.
 func gained(from, to Now) time.Duration {
 	if from.Wall.IsZero() || to.Wall.IsZero() {
 		return 0

@@ -14,8 +14,9 @@ const (
 	clockAhead = 10 * time.Second
 )
 
-// Clock keeps a worker whose clock is ahead from starting runs as soon as it has claimed them. It
-// only ever sets the time back, which delays no run for longer than its lead (longestHold).
+// Clock keeps a worker whose wall clock is ahead from starting runs as soon as it has claimed them. It learns
+// the schedulers' time from the control topic, and belongs to the worker's loop. It only ever sets the time
+// back, which delays no run for longer than its lead (longestHold).
 type Clock struct {
 	// origins contains what the schedulers' time was at least when the monotonic clock began.
 	origins [clockSamples]time.Time
@@ -23,7 +24,8 @@ type Clock struct {
 	origin  time.Time // the latest of them
 }
 
-// Observe takes the time in a record that a scheduler has just written.
+// Observe records the schedulers' time at, which the worker has read at the monotonic time mono. The loop
+// calls it for each ControlFree, about once a second. A zero time is ignored.
 func (c *Clock) Observe(at time.Time, mono time.Duration) {
 	if at.IsZero() {
 		return
@@ -32,7 +34,8 @@ func (c *Clock) Observe(at time.Time, mono time.Duration) {
 	c.origin = slices.MaxFunc(c.origins[:], time.Time.Compare)
 }
 
-// Correct returns now, with the time of the schedulers if the wall clock is far ahead of it.
+// Correct returns now unchanged, unless its wall clock is more than clockAhead ahead of the schedulers' time,
+// which then replaces it. The loop passes every reading of the clocks through it before State sees that.
 func (c *Clock) Correct(now Now) Now {
 	if theirs := c.origin.Add(now.Mono); !c.origin.IsZero() && now.Wall.Sub(theirs) > clockAhead {
 		now.Wall = theirs

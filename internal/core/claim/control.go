@@ -16,7 +16,8 @@ const (
 	mayMatter    = 10 * ConfirmAfter
 )
 
-// recallLog holds recalls and cancels, which may arrive before their run is claimed.
+// recallLog remembers the recalls and cancels from the control topic. One can arrive before the worker has
+// polled its run, so each claim is looked up here.
 type recallLog struct {
 	byRun map[run.ID]recall
 	// order lists the recalls and cancels by when they arrived.
@@ -39,6 +40,9 @@ type arrival struct {
 	at, ago time.Duration
 }
 
+// add remembers a recall or cancel that was read from the control topic, whether or not the worker holds its
+// run. It also forgets the oldest ones beyond rememberMost and rememberFor, and notes for how long their runs
+// could still arrive.
 func (m *recallLog) add(c run.Control, reason string, now Now) {
 	fence := max(c.Fence, m.byRun[c.Run].fence)
 	m.byRun[c.Run] = recall{fence: fence, reason: reason, at: now.Mono}
@@ -53,18 +57,21 @@ func (m *recallLog) add(c run.Control, reason string, now Now) {
 	}
 }
 
-// forgets reports whether the recall of a run that arrives now may have been forgotten.
+// forgets reports whether the log has had to forget a recall so recent that its run could still be polled now.
+// While that is so, Decide has the shards confirm every claim.
 func (m *recallLog) forgets(now Now) bool { return m.lost.set && now.Mono < m.lost.at }
 
-// reasonFor returns the reason for which a run was recalled or cancelled, and false if
-// it was not.
+// reasonFor returns why the dispatch k was recalled or cancelled, or false if it was not. A recall also covers
+// the lower fences of its run. It is asked before and after a claim, after a refused start, and before a
+// message is committed.
 func (m *recallLog) reasonFor(k run.Key) (string, bool) {
 	r, ok := m.byRun[k.ID]
 	return r.reason, ok && k.Fence <= r.fence
 }
 
-// controlled takes a control record. One that names another worker answers a claim of
-// that worker, and does not concern a run that we hold.
+// controlled handles one record of the control topic: a report of the cluster's free slots, a confirmation, a
+// recall, a cancel, or an operator's drain or undrain. It ignores a record that is addressed to another
+// worker. Such a recall answers that worker's claim, and does not concern the same run here.
 func (s *State) controlled(c run.Control, incarnation int64, now Now, out *effects) {
 	if c.Member != "" && c.Member != s.cfg.Name {
 		return
@@ -107,8 +114,9 @@ func (s *State) controlled(c run.Control, incarnation int64, now Now, out *effec
 	}
 }
 
-// recall gives up h, unless its command has started. An announced run is returned and not dropped, because a
-// shard of an earlier release forgets the recall when it reads the announcement, and would end a dropped run.
+// recall gives up h when a recall for it arrives, unless its command has started. A waiting run is dropped. An
+// announced one is returned instead, because a shard of an earlier release forgets the recall when it reads
+// the announcement, and would end a dropped run.
 func (s *State) recall(h *held, reason string, out *effects) {
 	switch h.stage {
 	case waiting:
@@ -120,6 +128,9 @@ func (s *State) recall(h *held, reason string, out *effects) {
 	}
 }
 
+// cancel ends h when a cancel for it arrives. A waiting run is dropped, an announced one finishes as
+// cancelled, and a running command is killed. A run whose claim is still open is dropped when that is
+// committed.
 func (s *State) cancel(h *held, reason string, out *effects) {
 	switch h.stage {
 	case waiting:
@@ -132,7 +143,8 @@ func (s *State) cancel(h *held, reason string, out *effects) {
 	}
 }
 
-// each calls do with every run that c is about.
+// each calls do for every held dispatch that the recall or cancel c applies to: those of its run, with its
+// fence or a lower one.
 func (s *State) each(c run.Control, do func(*held)) {
 	for h := s.byRun[c.Run]; h != nil; h = h.next {
 		if h.run.Fence <= c.Fence {

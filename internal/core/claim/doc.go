@@ -1,6 +1,6 @@
 // Package claim decides for a worker which runs to take, when to start them, what to
-// give back and what to end. The shell (package worker) tells it what happened and what
-// time it is, and does what it answers:
+// give back and what to end. The shell (package worker/loop) tells it what happened and
+// what time it is, and does what it answers:
 //
 //	Limit → poll → Decide → claim transaction → Step(Claimed) → SendStarting →
 //	Step(StartingAcked) → LookUpControl → Step(ControlRead) → Exec on the due time →
@@ -25,7 +25,7 @@
 //	Unclaimed       forgotten  -           -         -          -        -
 //	its time comes  -          starting    -         running    -        -
 //	StartingAcked   -          -           ready     -          -        end
-//	HeartbeatAcked ³     -          -           ready     -          -        -
+//	HeartbeatAcked³ -          -           ready     -          -        -
 //	StartingFailed  -          -           again     again      again    again
 //	Refused         -          -           -         -          ready    -
 //	Exited          -          -           -         -          end ⁴    -

@@ -2,24 +2,27 @@ package claim
 
 import "github.com/belfry-cron/belfry/internal/core/run"
 
-// Effect is one thing that the shell is to do: one of the types below.
+// Effect is something that a step asks the shell to do. It is one of the types below. The shell carries
+// effects out in order, and reports their results as inputs.
 type Effect interface{ effect() }
 
 type (
-	// SendStarting writes the `starting` event. StartingAcked or StartingFailed
-	// follows.
+	// SendStarting writes the `starting` event, once. StartingAcked or StartingFailed follows.
 	SendStarting struct{ Run run.Run }
 
-	// Exec starts the command now, unless MayStart, which takes Cleared, forbids it.
-	// Exited or Refused follows. With Keep the command must be able to outlive this
-	// process. With TooLarge it fails instead of starting: it needs more than all of
-	// the worker's Room.
+	// Exec starts the command now, unless MayStart forbids it. Exited, Committed, Refused or Unavailable
+	// follows.
+	//
+	// Cleared is the argument for MayStart, and says that the control topic was read after the run's claim.
+	// With Keep, the command must be able to outlive this process. With TooLarge, it fails instead of
+	// starting, because it needs more than the worker's whole capacity.
 	Exec struct {
 		Run                     run.Run
 		Cleared, Keep, TooLarge bool
 	}
 
-	// SendHeartbeat sends a heartbeat soon: a start waits for it to be announced.
+	// SendHeartbeat sends a heartbeat before the next regular one, because a start waits for it or the health
+	// of an executor has changed.
 	SendHeartbeat struct{}
 
 	// LookUpControl looks up the end of the control topic at once: a start waits for it. ControlRead follows.
@@ -71,6 +74,8 @@ func (SendFinished) effect()  {}
 func (SendReturned) effect()  {}
 func (SendDropped) effect()   {}
 
+// effects collects the effects of one step.
 type effects []Effect
 
+// add appends an effect to those that the current step will return.
 func (e *effects) add(one Effect) { *e = append(*e, one) }

@@ -35,7 +35,7 @@ type shareKey struct {
 	backfill, timer bool
 }
 
-// share is the part that one job has in a fairQueue.
+// share is one job's entry in a fairQueue, with its waiting runs and the number of its runs that have a slot.
 type share struct {
 	shareKey
 	waiting  []*held // ordered by compareDue
@@ -48,6 +48,8 @@ type share struct {
 	index    int // in turns, -1 if it is not there
 }
 
+// shareOf returns the entry for the job of h, and creates it if there is none. It is called when h joins the
+// fair queue. A job's backfills and timers have entries of their own.
 func (f *fairQueue) shareOf(h *held) *share {
 	key := shareKey{h.run.Job, h.run.Trigger == run.TriggerBackfill, h.run.FromTimer()}
 	if f.shares == nil {
@@ -59,7 +61,8 @@ func (f *fairQueue) shareOf(h *held) *share {
 	return f.shares[key]
 }
 
-// add lets h wait for a slot.
+// add puts h among the runs of its job that wait for a slot, in the order of their times. promote calls it
+// when a claimed run is due within the lead.
 func (f *fairQueue) add(h *held) {
 	s := f.shareOf(h)
 	i, _ := slices.BinarySearchFunc(s.waiting, h, compareDue)
@@ -68,14 +71,16 @@ func (f *fairQueue) add(h *held) {
 	f.update(s)
 }
 
-// addRunning counts a run that has a slot already.
+// addRunning counts h as having a slot, without its having waited for one. Adopt calls it for a command that
+// is already running.
 func (f *fairQueue) addRunning(h *held) {
 	h.share = f.shareOf(h)
 	f.count(h.share, 1)
 	f.update(h.share)
 }
 
-// count changes the number of running runs of s.
+// count adds by, which is 1 or -1, to the number of runs of s that have a slot, and to the queue's totals. The
+// caller must call update afterwards.
 func (f *fairQueue) count(s *share, by int) {
 	f.running += by
 	s.parallel = s.parallel || s.running+len(s.waiting)+by > 1
@@ -84,13 +89,15 @@ func (f *fairQueue) count(s *share, by int) {
 	}
 }
 
-// capped reports whether h is the run of a timer, and timers have all the slots that they may have.
-// A quarter stays free for scheduled runs, unless there is only one.
+// capped reports whether h must wait because it is the run of a timer, and timers already have three quarters
+// of the slots. The rest stays free for scheduled runs, unless there is only one slot. It is asked before a
+// run is announced.
 func (q *queue) capped(h *held) bool {
 	return h.run.FromTimer() && q.fair.timers >= max(q.slots*3/4, 1)
 }
 
-// remove ends the wait of h, or frees its slot. It ignores a run that it does not hold.
+// remove takes h out of the waiting runs, or frees its slot if it has one. It is called when a command ends,
+// and when a run is settled or forgotten. It ignores a run that is not in the fair queue.
 func (f *fairQueue) remove(h *held) {
 	s := h.share
 	if s == nil {
@@ -106,8 +113,9 @@ func (f *fairQueue) remove(h *held) {
 	f.update(s)
 }
 
-// grant gives out at most free slots and returns the runs that got one. It passes over
-// the jobs whose oldest run mayStart refuses.
+// grant gives out at most free slots, each to the oldest run of the job whose turn it is, and returns the runs
+// that got one. announceNext calls it. If mayStart refuses a job's oldest run, that job is skipped for the
+// rest of the call.
 func (f *fairQueue) grant(free int, now Now, mayStart func(*held) bool) (granted []*held) {
 	var passed []*share
 	for len(granted) < free && len(f.turns) > 0 {
@@ -129,7 +137,8 @@ func (f *fairQueue) grant(free int, now Now, mayStart func(*held) bool) (granted
 	return granted
 }
 
-// restoreTurn is for a run that got a slot and will not start. Its job must not go to the back for that.
+// restoreTurn gives the job of h back the place in line that it had before h got a slot. It is called when h
+// is recalled after its announcement. The run never starts, so its job must not go to the back for it.
 func (f *fairQueue) restoreTurn(h *held) {
 	if s := h.share; s != nil {
 		s.servedAt = instant.Earliest(s.servedAt, h.servedBefore)
@@ -137,7 +146,8 @@ func (f *fairQueue) restoreTurn(h *held) {
 	}
 }
 
-// update moves s to its place after a change.
+// update restores the order of the heap after any change of s. Only jobs with a waiting run are in the heap.
+// If s has no runs left at all, it is deleted.
 func (f *fairQueue) update(s *share) {
 	switch waits := len(s.waiting) > 0; {
 	case waits && s.index < 0:
@@ -153,7 +163,8 @@ func (f *fairQueue) update(s *share) {
 	}
 }
 
-// waitingSince returns since when the job has waited for a slot.
+// waitingSince returns when the job's oldest waiting run was due, or when the job last got a slot if that is
+// later. The heap uses it to order jobs with equally many running runs. s must have a waiting run.
 func (s *share) waitingSince() time.Time {
 	if due := s.waiting[0].run.NotBefore; due.After(s.servedAt) {
 		return due
@@ -167,7 +178,8 @@ type turns []*share
 // Len implements heap.Interface.
 func (t *turns) Len() int { return len(*t) }
 
-// Less implements heap.Interface.
+// Less implements heap.Interface. It reports whether job i gets a slot before job j, by the rules of
+// fairQueue.
 func (t *turns) Less(i, j int) bool {
 	a, b := (*t)[i], (*t)[j]
 	if a.backfill != b.backfill {

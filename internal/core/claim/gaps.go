@@ -27,9 +27,11 @@ type LaneRecord struct {
 	At     time.Time
 }
 
-// gaps looks for gaps between the worker's heartbeats, in each lane.
+// gaps has an entry for each lane, and looks there for gaps between the worker's own heartbeats. A check uses
+// it when the control topic does not answer.
 type gaps []laneGaps
 
+// laneGaps is how far one lane is known to have no gap.
 type laneGaps struct {
 	// own has the acknowledged heartbeats, oldest first. It begins with the last one before the latest look-up
 	// of control. A shard that has taken runs during an earlier gap had committed their recalls before that look-up.
@@ -43,12 +45,15 @@ type laneGaps struct {
 	reading bool
 }
 
+// ownHeartbeat is a heartbeat of this worker that a lane has acknowledged.
 type ownHeartbeat struct {
 	offset, number int64
 	ackedAt        time.Duration
 }
 
-// acked notes a heartbeat that a lane has acknowledged.
+// acked records the offset of a heartbeat that a lane has acknowledged, for each HeartbeatAcked. If few
+// records lie between it and the one before, that proves at once that there is no gap. The lane starts over if
+// its offsets went back, or if it has maxOwnHeartbeats.
 func (g gaps) acked(in HeartbeatAcked, now Now) {
 	// A broker that takes a heartbeat for a duplicate may not know its offset.
 	if in.Lane < 0 || in.Lane >= len(g) || in.Offset < 0 {
@@ -63,7 +68,9 @@ func (g gaps) acked(in HeartbeatAcked, now Now) {
 	l.prove(nil)
 }
 
-// controlRead forgets the heartbeats that a look-up of control at that time has made irrelevant.
+// controlRead forgets the worker's heartbeats from before asked, except for the last one in each lane. It is
+// called when the control topic has been read as of that time. Earlier gaps no longer matter, because the
+// worker has read any recall that they caused.
 func (g gaps) controlRead(asked time.Duration) {
 	for i := range g {
 		l := &g[i]
@@ -75,7 +82,9 @@ func (g gaps) controlRead(asked time.Duration) {
 	}
 }
 
-// provedUpTo returns the number of the latest heartbeat up to which some lane has no gap since the latest look-up of control.
+// provedUpTo returns the number of the latest heartbeat up to which some lane has had no gap since the control
+// topic was last read, or 0. A check that falls back on the lanes passes when this reaches the heartbeat that
+// it waits for.
 func (g gaps) provedUpTo() (number int64) {
 	for i := range g {
 		if l := &g[i]; l.anchored {
@@ -85,7 +94,9 @@ func (g gaps) provedUpTo() (number int64) {
 	return number
 }
 
-// requestReads asks for the records between the heartbeats that may have a gap. It asks once for each new heartbeat.
+// requestReads adds a ReadLane for each lane in which the offsets alone do not rule out a gap. It is called at
+// the end of a step while a check falls back on the lanes. A lane has one read at a time, and at most one for
+// each new heartbeat.
 func (g gaps) requestReads(out *effects) {
 	for i := range g {
 		l := &g[i]
@@ -100,21 +111,26 @@ func (g gaps) requestReads(out *effects) {
 	}
 }
 
-// read takes the answer to a ReadLane.
+// read handles the input LaneRead. It uses the records to prove what it can about that lane, and allows the
+// next read.
 func (g gaps) read(in LaneRead) {
 	g[in.Lane].reading = false
 	g[in.Lane].prove(in.Records)
 }
 
-// prove moves proved on, as far as the offsets and these records show that there is no gap.
+// prove advances l.proved over each pair of consecutive own heartbeats that has no gap between them, and stops
+// at the first that may have one. It is called after every change of the lane. records are those of a
+// LaneRead, or nil if only the offsets are known.
 func (l *laneGaps) prove(records []LaneRecord) {
 	for l.proved+1 < len(l.own) && withoutGap(l.own[l.proved].offset, l.own[l.proved+1].offset, records) {
 		l.proved++
 	}
 }
 
-// withoutGap reports whether the records between two offsets are known to span only a short time. The worker's own
-// heartbeats are told by their offsets, because a process that has replaced it would use the same key.
+// withoutGap reports whether the records between two of the worker's heartbeats, at the offsets after and
+// before, are known to span only a short time. That is so if they are very few, or if records has all of them
+// and member.IsGap finds no gap. The worker's heartbeats are identified by their offsets, because a process
+// that has replaced it would use the same key.
 func withoutGap(after, before int64, records []LaneRecord) bool {
 	count := before - after - 1
 	if count < member.FewestInGap {

@@ -18,17 +18,23 @@ type (
 func (Health) input()      {}
 func (Unavailable) input() {}
 
-// noteHealth returns the runs that wait for an unhealthy executor, and tells the schedulers.
+// noteHealth handles the input Health, which comes when an executor fails or recovers. It returns the runs
+// that wait for an unhealthy executor, and asks for a heartbeat, so that schedulers learn of the change at
+// once.
 func (s *State) noteHealth(in Health, out *effects) {
 	s.unhealthy = in.Unhealthy
 	s.returnUnhealthy(out)
 	out.add(SendHeartbeat{})
 }
 
+// isUnhealthy reports whether the latest Health input named the executor of r. Such a run is returned instead
+// of being claimed or started.
 func (s *State) isUnhealthy(r *run.Run) bool {
 	return len(s.unhealthy) > 0 && slices.Contains(s.unhealthy, r.Kind())
 }
 
+// returnUnhealthy returns every claimed run that has not started and whose executor is unhealthy, so that
+// another worker can run it. noteHealth calls it.
 func (s *State) returnUnhealthy(out *effects) {
 	for _, q := range s.queues() {
 		for _, h := range q.all() {
@@ -39,7 +45,8 @@ func (s *State) returnUnhealthy(out *effects) {
 	}
 }
 
-// unavailable returns a run that its executor could not begin, unless it was cancelled meanwhile.
+// unavailable handles the input Unavailable: the executor could not begin the attempt. The run is returned to
+// its shard, unless it was cancelled meanwhile, in which case it finishes as cancelled.
 func (s *State) unavailable(k run.Key, out *effects) {
 	h := s.find(k)
 	if h == nil || h.stage != running {

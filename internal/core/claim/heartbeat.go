@@ -33,7 +33,9 @@ type Heartbeat struct {
 	Ahead time.Duration
 }
 
-// Heartbeat returns the contents of a heartbeat that is sent now.
+// Heartbeat returns what the next heartbeat says about the worker's runs and slots. The shell calls it once
+// for each heartbeat, just before it sends that. It changes the state: the heartbeat gets the next number, and
+// the starts that it announces wait for its acknowledgement.
 func (s *State) Heartbeat(now Now) Heartbeat {
 	s.heartbeats++
 	s.noticeStall(now)
@@ -48,7 +50,9 @@ func (s *State) Heartbeat(now Now) Heartbeat {
 	return b
 }
 
-// reportSlots returns the slots of q for a heartbeat, and remembers the free ones for setClusterFree.
+// reportSlots returns the total and free slots of q for a heartbeat. If runs have to wait, it adds how fast
+// slots come free. A worker that is draining, or lacks CPU or memory, reports none as free. The number is
+// remembered, so that setClusterFree can subtract it from the cluster's total.
 func (s *State) reportSlots(q *queue, now Now) member.Slots {
 	limited, withheld := q.limitedJobs(now)
 	slots := member.Slots{Total: q.slots, Limited: limited}
@@ -65,8 +69,9 @@ func (s *State) reportSlots(q *queue, now Now) member.Slots {
 	return slots
 }
 
-// claims lists the runs that the worker holds, the started ones first if there is not room
-// for all.
+// claims returns the claim numbers that a heartbeat lists: the runs that are started, those that are only
+// held, and the starts that this heartbeat announces. If there are more ranges than maxRows, the started runs
+// come first, and the rest are only counted.
 func (s *State) claims() run.Claims {
 	var started []int64
 	var announced []*held
@@ -83,8 +88,9 @@ func (s *State) claims() run.Claims {
 	return c
 }
 
-// announce lists the runs whose starts this heartbeat announces. Each heartbeat repeats what those
-// before it have announced until events have the `starting`.
+// announce returns the claim numbers of the runs whose starts the current heartbeat announces, and notes in
+// each run which heartbeat did so first. Every heartbeat repeats earlier announcements until the `starting`
+// event is in the log. New ones beyond maxAnnounced are marked as overflowed, and wait.
 func (s *State) announce(runs []*held) []run.Row {
 	slices.SortFunc(runs, func(a, b *held) int { return cmp.Or(earlier(a, b), cmp.Compare(a.number, b.number)) })
 	numbers := make([]int64, 0, len(runs))
@@ -100,8 +106,8 @@ func (s *State) announce(runs []*held) []run.Row {
 	return run.Rows(numbers)
 }
 
-// earlier compares two runs for sorting: those that an earlier heartbeat has
-// announced come first.
+// earlier is the order in which announce sorts runs: those that an earlier heartbeat has announced come first,
+// because they must be repeated.
 func earlier(a, b *held) int {
 	switch {
 	case a.listed > 0 && b.listed == 0:
@@ -112,14 +118,15 @@ func earlier(a, b *held) int {
 	return 0
 }
 
-// list returns a copy of the first rows, at most that many. It adds the count of the
-// numbers that it leaves out to unlisted.
+// list returns a copy of the first ranges of claim numbers, as many as still fit into a heartbeat (most). It
+// also returns unlisted, increased by the number of claims that it left out.
 func list(rows []run.Row, most int, unlisted int) ([]run.Row, int) {
 	most = min(most, len(rows))
 	return append([]run.Row(nil), rows[:most]...), unlisted + run.Count(rows[most:])
 }
 
-// ahead returns the time until the last of the runs in q is due.
+// ahead returns the time until the last waiting run of q is due, or 0. It is computed with each heartbeat, for
+// a metric.
 func (q *queue) ahead(now Now) time.Duration {
 	last := time.Duration(0)
 	if h := q.far.latest(); h != nil {
@@ -133,7 +140,9 @@ func (q *queue) ahead(now Now) time.Duration {
 	return last
 }
 
-// freeSoon returns how many slots stay free for the next second. withheld runs wait, but do not get one.
+// freeSoon returns how many slots of q a heartbeat reports as free: those that are unused now, and that no
+// held run is expected to take within a second. withheld is the number of waiting runs that get no slot
+// because of the reserve, and so do not count.
 func (q *queue) freeSoon(withheld int, now Now) int {
 	wanted := max(q.dueWithin(StartAhead, now), q.dueWithin(time.Second, now)-q.turnover.lastSecond(now))
 	wanted -= withheld

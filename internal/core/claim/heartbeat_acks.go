@@ -2,7 +2,8 @@ package claim
 
 import "time"
 
-// HeartbeatAcks knows the latest acknowledged heartbeat of a worker in each lane.
+// HeartbeatAcks holds the latest acknowledged heartbeat of a worker in each lane. State has one, and the shell
+// keeps another for the goroutines that cannot ask State. It is not safe for concurrent use.
 type HeartbeatAcks struct{ lanes []acked }
 
 // acked is the latest acknowledged heartbeat of a lane.
@@ -11,10 +12,12 @@ type acked struct {
 	number int64
 }
 
-// NewHeartbeatAcks returns the HeartbeatAcks of a worker that heartbeats in that many lanes, at least one.
+// NewHeartbeatAcks returns a HeartbeatAcks for that many lanes, or for one if lanes is 0. It is called when a
+// worker starts.
 func NewHeartbeatAcks(lanes int) HeartbeatAcks { return HeartbeatAcks{make([]acked, max(lanes, 1))} }
 
-// Acked notes that a lane has acknowledged the heartbeat of that number, which was sent at sent.
+// Acked records that a lane has acknowledged the heartbeat with that number, which was sent at sent. It is
+// called for every acknowledgement. One that is out of order, or for an unknown lane, changes nothing.
 func (c *HeartbeatAcks) Acked(lane int, number int64, sent time.Duration) {
 	if lane < 0 || lane >= len(c.lanes) {
 		return
@@ -24,8 +27,8 @@ func (c *HeartbeatAcks) Acked(lane int, number int64, sent time.Duration) {
 	l.number = max(l.number, number)
 }
 
-// Since returns when the latest heartbeat was sent that any lane has acknowledged. It returns
-// false before the first.
+// Since returns when the latest heartbeat was sent that any lane has acknowledged, or false if there is none
+// yet. The worker's silence is measured from that instant.
 func (c *HeartbeatAcks) Since() (time.Duration, bool) {
 	var latest mark
 	for _, l := range c.lanes {
@@ -36,7 +39,8 @@ func (c *HeartbeatAcks) Since() (time.Duration, bool) {
 	return latest.at, latest.set
 }
 
-// Number returns the highest number of a heartbeat that any lane has acknowledged.
+// Number returns the highest number of a heartbeat that any lane has acknowledged. After each acknowledgement,
+// the starts that heartbeats up to this one have announced count as announced.
 func (c *HeartbeatAcks) Number() int64 {
 	var highest int64
 	for _, l := range c.lanes {
@@ -45,8 +49,8 @@ func (c *HeartbeatAcks) Number() int64 {
 	return highest
 }
 
-// Ages returns for each lane how long ago the heartbeat was sent that it acknowledged last, and -1
-// if it has acknowledged none.
+// Ages returns for each lane how long ago its latest acknowledged heartbeat was sent, or -1 if it has none.
+// The shell reads it for the metrics.
 func (c *HeartbeatAcks) Ages(now time.Duration) []time.Duration {
 	ages := make([]time.Duration, 0, len(c.lanes))
 	for _, l := range c.lanes {

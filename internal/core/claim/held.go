@@ -21,7 +21,8 @@ const (
 	settling              // its last event is on its way to the log
 )
 
-// held is one run between Decide and Settled.
+// held is one dispatch that the worker holds, from Decide or Adopt until it is forgotten. The package's
+// documentation shows its stages.
 type held struct {
 	run   run.Run
 	queue run.Queue
@@ -87,15 +88,16 @@ type held struct {
 	killReason string
 }
 
-// due returns how long it is until the run is due, negative once it is. A run is
-// due when the wall clock says so, or when it was held for the time its scheduler
-// meant.
+// due returns how long it is until the run's planned start, which is negative once that has passed. A run is
+// due when the wall clock says so, but at the latest when the worker has held it for as long as its scheduler
+// staged it ahead. So a clock that is behind cannot delay it for long.
 func (h *held) due(now Now) time.Duration {
 	return min(h.run.NotBefore.Sub(now.Wall), h.hold-(now.Mono-h.polledAt))
 }
 
-// longestHold returns how long a worker may hold r before it is due, by the clock of
-// the scheduler that staged it.
+// longestHold returns how far ahead of its start r was staged, by its scheduler's clock, or the longest
+// duration if that is unknown. Decide stores it as the longest that the worker waits before it takes the run
+// for due.
 func longestHold(r *run.Run) time.Duration {
 	if r.StagedAt.IsZero() {
 		return math.MaxInt64
@@ -103,19 +105,21 @@ func longestHold(r *run.Run) time.Duration {
 	return max(0, r.NotBefore.Sub(r.StagedAt))
 }
 
-// waited returns how long the run has been both claimed and due.
+// waited returns for how long the run has been both claimed and due, which is the delay that this worker is
+// responsible for. It is negative before the run is due.
 func (h *held) waited(now Now) time.Duration {
 	return min(-h.due(now), now.Mono-h.claimedAt)
 }
 
-// slotWait returns how long the run waits for a slot before it is returned. With a slow Kafka that
-// is as long as the way to another worker, which takes about three times as long as a claim.
+// slotWait returns how long a due run waits for a slot before it may be returned for another worker. That is
+// NoSlotWait, or three times as long as its claim took, because on a slow Kafka the way to another worker
+// takes about that long.
 func (h *held) slotWait() time.Duration { return max(NoSlotWait, 3*(h.claimedAt-h.polledAt)) }
 
-// untilDeadline returns how long the run may still start, and false if it has no
-// deadline. The deadline has passed only if the wall clock says so and would also
-// say so had it not jumped since the run was polled, or if the run was held for
-// all the time that its scheduler gave it.
+// untilDeadline returns how much longer the run may start, or false if it has no start deadline. A jump of the
+// wall clock must not drop a run. So the deadline has passed only if the wall clock says so, and would also
+// say so had it not jumped since the poll. It has also passed once the run was held for all the time that its
+// scheduler gave it.
 func (h *held) untilDeadline(now Now) (time.Duration, bool) {
 	if h.run.Deadline.IsZero() {
 		return 0, false
@@ -130,24 +134,27 @@ func (h *held) untilDeadline(now Now) (time.Duration, bool) {
 	return left, true
 }
 
-// expired reports whether the deadline for the start of the run has passed.
+// expired reports whether the run's start deadline has passed. Such a run is not announced any more, and is
+// dropped unless its command has started.
 func (h *held) expired(now Now) bool {
 	left, bound := h.untilDeadline(now)
 	return bound && left < 0
 }
 
-// unexecuted reports whether the run is claimed and was not handed to the executor.
+// unexecuted reports whether the run's claim is committed and its command has not been handed to an executor.
+// Only such a run can be returned or dropped.
 func (h *held) unexecuted() bool {
 	return h.stage == waiting || h.stage == starting || h.stage == ready
 }
 
-// takesSlot reports whether the run has a slot, or was announced within the lookahead.
+// takesSlot reports whether the run counts against the slots, which it does from its announcement until its
+// command ends. That includes runs that the lookahead has announced early.
 func (h *held) takesSlot() bool {
 	return h.stage == starting || h.stage == ready || h.stage == running
 }
 
-// mayResend reports whether a `starting` that failed is to be sent again. The last
-// event about a run must come after it.
+// mayResend reports whether the run still needs its `starting` event in the log, so that a failed one is to be
+// sent again. That is so even after its command has ended, because `finished` must come after `starting`.
 func (h *held) mayResend() bool { return !h.inLog && (h.takesSlot() || h.stage == ended) }
 
 // The dedicated queues exist only within a worker. They hold the runs that have slots of their
@@ -157,7 +164,8 @@ const (
 	QueueCalls run.Queue = "calls"
 )
 
-// queue is one of the two queues, or a dedicated one: its slots and the runs held from it.
+// queue holds one pool of slots, and the runs that have or want one. There is one for each of the two Kafka
+// queues, and one for each dedicated queue.
 type queue struct {
 	name  run.Queue
 	slots int
@@ -213,7 +221,7 @@ type report struct {
 	free int
 }
 
-// slotUse counts the runs of a queue that have a slot.
+// slotUse counts the runs of a queue that have a slot, by what they are doing.
 type slotUse struct {
 	// taken counts the runs that have a slot, executing those of them whose commands run.
 	taken, executing int
@@ -226,7 +234,8 @@ type slotUse struct {
 // that is short of processors gets Kafka's answers later, and so starts fewer.
 const mostAnnouncing = 256
 
-// mayAnnounce returns how many more runs the limit allows. It refills once half are through, so that they share a request.
+// mayAnnounce returns how many more runs a step may announce without exceeding mostAnnouncing. It returns 0
+// until half of the open announcements are through, so that the next ones share a request.
 func (t slotUse) mayAnnounce() int {
 	if t.announcing > mostAnnouncing/2 {
 		return 0
@@ -234,6 +243,8 @@ func (t slotUse) mayAnnounce() int {
 	return mostAnnouncing - t.announcing
 }
 
+// slotUse counts the runs of q that have a slot, those of them whose commands run, and those that wait for
+// Kafka. Steps and heartbeats call it to find out how many slots are free.
 func (q *queue) slotUse() slotUse {
 	var t slotUse
 	for _, h := range q.taken {
@@ -252,7 +263,8 @@ func (q *queue) slotUse() slotUse {
 	return t
 }
 
-// dueWithin returns how many runs without a slot are due within d.
+// dueWithin returns how many runs of q have no slot yet and will want one within d. Heartbeats use it to leave
+// those slots out of the free ones.
 func (q *queue) dueWithin(d time.Duration, now Now) int {
 	n := q.fair.waiting + q.far.dueWithin(0, d, now)
 	for _, h := range q.near {

@@ -6,7 +6,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Input is one event that the shell reports: one of the types below.
+// Input is something that has happened, which the shell passes to Step. It is one of the types below, or of
+// those in commit.go and health.go.
 type Input interface{ input() }
 
 type (
@@ -81,11 +82,12 @@ type (
 	// host waited for memory.
 	Pressure struct{ Memory float64 }
 
-	// Drain asks the worker to claim nothing more and to give back every run that
-	// has not started.
+	// Drain says that the worker is shutting down. It claims nothing more, and returns every run that has not
+	// started.
 	Drain struct{}
 
-	// DrainExpired asks the worker to end every command that still runs.
+	// DrainExpired says that the drain time is over. The worker kills every command that still runs and is not
+	// to outlive it.
 	DrainExpired struct{}
 
 	// Unreported says that the process ends now, although the log lacks its last

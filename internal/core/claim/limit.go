@@ -14,20 +14,23 @@ const (
 	freeLag = 2500 * time.Millisecond
 )
 
-// Limit returns how many runs to poll from a queue now; 0 means none until
-// something changes. Only the queue's claimer calls it: the call counts as a sign
-// that the claimer is able to claim.
+// Limit returns how many runs the claimer of a queue may poll now. 0 means none until something changes. Only
+// that claimer may call it, before each poll, because the call also counts as a sign that the claimer works.
+// Without such signs, heartbeats stop listing its partitions.
 func (s *State) Limit(name run.Queue, now Now) int {
 	q := s.queue(name)
 	s.noteClaimerAlive(q, now)
 	return s.limit(q, now)
 }
 
-// CanPoll reports whether Limit is not 0.
+// CanPoll reports whether Limit would return more than 0, but does not count as a sign that the claimer works.
+// The loop uses it to decide when to wake a claimer that waits.
 func (s *State) CanPoll(name run.Queue, now Now) bool { return s.limit(s.queue(name), now) > 0 }
 
-// limit returns how many runs to poll: as many as may be held, whether slots are free or not.
-// A queue is in the order of dispatch, so the run that deserves the next slot may be its last.
+// limit computes the answer of Limit and CanPoll. It is 0 while the worker is draining or out of touch, or
+// holds too many bytes or unconfirmed runs. Otherwise it is as many runs as the worker may still hold, whether
+// or not slots are free. A queue is in the order of dispatch, so the run that deserves the next slot may be
+// its last.
 func (s *State) limit(q *queue, now Now) int {
 	if !s.takesRuns() || q.slots == 0 || !s.mayClaim(now) {
 		return 0
@@ -44,9 +47,11 @@ func (s *State) limit(q *queue, now Now) int {
 	return min(pollMost, max(0, s.cfg.Ahead-runs))
 }
 
-// Decide returns what the transaction that moves past polled runs is to say of each.
-// The state holds the runs to claim from now on, and lists them in heartbeats. Claimed or
-// Unclaimed must tell how the transaction ended.
+// Decide chooses for each polled run whether the worker claims, returns or drops it. The claimer calls it
+// after each poll, and commits the resulting events in one transaction with the polled offsets.
+//
+// The runs to claim are held from now on, and heartbeats list them, but they cannot start yet. The shell must
+// report the end of the transaction with Claimed or Unclaimed, before the next Decide for this queue.
 func (s *State) Decide(name run.Queue, polled []Polled, now Now) Claim {
 	q := s.queue(name)
 	s.supersede(q, now)
@@ -76,6 +81,10 @@ func (s *State) Decide(name run.Queue, polled []Polled, now Now) Claim {
 	return c
 }
 
+// decide returns the verdict on one polled run, for Decide. A duplicate gets no event, and a recalled run is
+// dropped. A run is returned if this worker is the wrong host for it, or lacks its executor, its labels or the
+// capacity. Any other run is claimed, with a request for confirmation if it is old or its recall may have been
+// missed.
 func (s *State) decide(q *queue, p *Polled, now Now) Verdict {
 	if s.find(p.Run.Key()) != nil || s.started.keys[p.Run.Key()] {
 		return Verdict{}
@@ -106,7 +115,8 @@ func (s *State) decide(q *queue, p *Polled, now Now) Verdict {
 	return Verdict{Event: run.EventClaimed, Confirm: old || mayMissRecall}
 }
 
-// freeElsewhere returns how many slots other workers have free.
+// freeElsewhere returns how many slots of this kind the cluster's other workers have free, or 0 if the latest
+// report is older than freeFresh. returnWaiting returns no more runs than that.
 func (q *queue) freeElsewhere(now Now) int {
 	if !q.othersKnown || now.Mono-q.othersAt > freeFresh {
 		return 0
@@ -114,8 +124,9 @@ func (q *queue) freeElsewhere(now Now) int {
 	return max(0, q.others)
 }
 
-// setClusterFree takes a report of the cluster's free slots. It leaves out the slots that our
-// own recent heartbeats reported, which may be among them.
+// setClusterFree stores how many slots the other workers have free, for each ControlFree. The scheduler's
+// total includes this worker, so it subtracts the most that our own recent heartbeats have reported. The step
+// then looks at the waiting runs, which may now be returned.
 func (q *queue) setClusterFree(free int, now Now) {
 	own := 0
 	for _, r := range q.reported {
@@ -126,8 +137,8 @@ func (q *queue) setClusterFree(free int, now Now) {
 	q.others, q.othersKnown, q.othersAt, q.scanAt = free-own, true, now.Mono, now.Mono
 }
 
-// prune drops old reports of our free slots, and moves runs that are due soon to
-// near.
+// prune brings q up to date before a step, a claim or a heartbeat looks at it. It calls arrange, and forgets
+// the free slots that our heartbeats reported more than freeLag ago.
 func (q *queue) prune(now Now) {
 	q.arrange(now)
 	q.reported = slices.DeleteFunc(q.reported, func(r report) bool { return now.Mono-r.at > freeLag })

@@ -6,40 +6,43 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// mark is the latest time of something, by the monotonic clock.
+// mark is when something last happened, by the monotonic clock. set is false until it has happened once.
 type mark struct {
 	at  time.Duration
 	set bool
 }
 
-// note moves the mark on, never back.
+// note records that the thing happened at that time. An earlier time than the one stored is ignored, because
+// acknowledgements can arrive out of order.
 func (m *mark) note(at time.Duration) {
 	if !m.set || at > m.at {
 		m.at, m.set = at, true
 	}
 }
 
-// silence returns how long ago the latest heartbeat was sent that any lane has
-// acknowledged. It returns false until there is one, and until control was read
-// to an end once.
+// silence returns how long ago the latest acknowledged heartbeat was sent. It returns false while the worker
+// is still starting: until a heartbeat has been acknowledged, and the control topic has been read to its end
+// once.
 func (s *State) silence(now Now) (time.Duration, bool) {
 	return now.Mono - s.heartbeat.at, s.heartbeat.set && s.control.set
 }
 
-// controlAge returns how old the worker's knowledge of control is: the time since
-// it looked up the latest end to which it has read.
+// controlAge returns how old the worker's knowledge of the control topic is. That is the time since it asked
+// for the latest end offset up to which it has read. It may not know of a recall that is younger.
 func (s *State) controlAge(now Now) time.Duration { return now.Mono - s.control.at }
 
-// NeedsControlEnd reports whether the shell must look up the end of control. A worker that holds no
-// run has nothing to recall. But if it could not read control while it held its last one, or since it
-// started, it must first show that it can. Otherwise it would keep claiming runs that it cannot start.
+// NeedsControlEnd reports whether the shell must keep looking up the end of the control topic. The loop asks
+// after everything that it handles. A worker that holds no run has nothing that could be recalled, and can
+// pause the look-ups. But if its knowledge of the topic is missing or old, it must first show that it can read
+// it. Otherwise it would keep claiming runs that it cannot start.
 func (s *State) NeedsControlEnd(now Now) bool {
 	return s.n > 0 || !s.control.set || s.controlAge(now) > ControlFresh
 }
 
-// controlFetched keeps an idle worker ready to claim. A fetch does not prove that control was read to its
-// end, because the broker may have been replaced. So it counts as older than any later poll, and
-// a run still needs a look-up of its own to start (knowsRecalls).
+// controlFetched handles the input ControlFetched. It lets an idle worker count its knowledge of the control
+// topic as fresh, so that it stays ready to claim without look-ups. A fetch does not prove that the topic was
+// read to its end, because the broker may have been replaced. So it counts as older than any later poll, and a
+// run still needs a look-up of its own to start (knowsRecalls).
 func (s *State) controlFetched(now Now) {
 	if !s.NeedsControlEnd(now) {
 		s.control.note(now.Mono - 1)
@@ -47,27 +50,30 @@ func (s *State) controlFetched(now Now) {
 	}
 }
 
-// heartbeatAge returns how long ago the latest heartbeat was sent that was acknowledged.
-// Shards know nothing newer of this worker.
+// heartbeatAge returns how long ago the latest acknowledged heartbeat was sent. Shards may know nothing newer
+// of this worker, so it decides when commands are killed and messages are aborted.
 func (s *State) heartbeatAge(now Now) time.Duration { return now.Mono - s.heartbeat.at }
 
-// heartbeatFresh reports whether heartbeats were acknowledged recently enough to start
-// runs.
+// heartbeatFresh reports whether a heartbeat that was sent within HeartbeatFresh has been acknowledged.
+// Without one, the worker does not claim, announce or start any run.
 func (s *State) heartbeatFresh(now Now) bool {
 	silent, known := s.silence(now)
 	return known && silent <= HeartbeatFresh
 }
 
-// mayClaim reports whether runs may be claimed, and started right after their claim.
+// mayClaim reports whether the worker is in touch: it has a fresh heartbeat, and has read the control topic
+// within ControlFresh. Only then does it poll, because it could not start what it claimed otherwise.
 func (s *State) mayClaim(now Now) bool {
 	return s.heartbeatFresh(now) && s.controlAge(now) <= ControlFresh
 }
 
-// MayStart reports whether a command may start at now. The shell asks right
-// before it starts the command, as it may have stood still since the state
-// decided so. beaten is when the latest acknowledged heartbeat was sent, controlled
-// when the worker looked up the latest end of control to which it has read.
-// cleared is the field of Exec.
+// MayStart reports whether a command may still start at now. The run's goroutine asks right before it starts
+// the command, because the process may have been paused since the Exec effect. It needs no State, so any
+// goroutine may call it.
+//
+// Three instants must be recent: that of the decision, that at which the latest acknowledged heartbeat was
+// sent, and that as of which the control topic has been read. cleared comes from the Exec, and allows the last
+// one to be as old as ControlLost.
 func MayStart(now, decided, lastHeartbeat, controlled time.Duration, cleared bool) bool {
 	fresh := ControlFresh
 	if cleared {
@@ -76,9 +82,10 @@ func MayStart(now, decided, lastHeartbeat, controlled time.Duration, cleared boo
 	return now-decided <= ExecSoon && now-lastHeartbeat <= HeartbeatFresh && now-controlled <= fresh
 }
 
-// noticeSilence gives runs back if heartbeats were not acknowledged in time or control cannot be
-// read. It is called before every input, so that a late acknowledgement cannot hide the gap
-// before it.
+// noticeSilence returns the runs that have not started if heartbeats have gone unacknowledged, or the control
+// topic unread, for too long. After HeartbeatLost, it also kills the commands that must not go on while the
+// worker is out of touch. It is called before every input, so that a late acknowledgement cannot hide the
+// silence before it.
 func (s *State) noticeSilence(now Now, out *effects) {
 	d, ok := s.silence(now)
 	if !ok {
@@ -106,8 +113,9 @@ func (s *State) noticeSilence(now Now, out *effects) {
 	}
 }
 
-// returnNewClaims returns the runs that cannot be started before control is
-// read again.
+// returnNewClaims returns the runs that were claimed after the control topic was last read. noticeSilence
+// calls it when that was more than HeartbeatStale ago. These runs cannot start until the topic answers again,
+// while those that were claimed earlier can.
 func (s *State) returnNewClaims(out *effects) {
 	if s.control.at >= s.lastClaim.at {
 		return
@@ -121,16 +129,16 @@ func (s *State) returnNewClaims(out *effects) {
 	}
 }
 
-// readSinceClaim reports whether control was read to an end that was looked up after h
-// was claimed. A recall beyond that end was written after the claim, and its
-// shard reads the claim before it withdraws the run.
+// readSinceClaim reports whether the control topic has been read up to an end that was looked up after the
+// claim of h was committed. Any recall beyond that end was written after the claim, and its shard reads the
+// claim before it withdraws the run. So such a run may start while the topic is unavailable.
 func (s *State) readSinceClaim(h *held) bool {
 	return h.stage != claiming && s.control.at >= h.claimedAt
 }
 
-// knowsRecalls reports whether the worker knows enough of control to start h.
-// Either it knows control as of a moment ago, and no older than the poll of h,
-// or it has read control to an end that was looked up after the claim.
+// knowsRecalls reports whether the worker has read the control topic recently enough to announce or start h.
+// It must have read it within ControlFresh and after it polled h, or within ControlLost and after it claimed
+// h.
 func (s *State) knowsRecalls(h *held, now Now) bool {
 	age := s.controlAge(now)
 	return age <= ControlFresh && s.control.at >= h.polledAt || age <= ControlLost && s.readSinceClaim(h)

@@ -23,8 +23,9 @@ const (
 // It is the number of runs that may be announced beyond the slots.
 type lookahead int
 
-// lookahead returns lookaheadPerSlot for each slot if at least as many commands have ended in the
-// last second, and at least lookaheadFrom. Otherwise it returns none.
+// lookahead returns how many runs of q a step may announce beyond its slots. That is lookaheadPerSlot for each
+// slot if at least that many commands, and at least lookaheadFrom, have ended in the last second. Otherwise it
+// is 0.
 func (q *queue) lookahead(now Now) lookahead {
 	most := lookaheadPerSlot * q.slots
 	if q.turnover.lastSecond(now) < max(most, lookaheadFrom) {
@@ -33,8 +34,9 @@ func (q *queue) lookahead(now Now) lookahead {
 	return lookahead(most)
 }
 
-// toAnnounce returns how many more runs to announce if that many slots are free, which is negative
-// while runs wait without one. It refills once half are used up, so that they share a request.
+// toAnnounce returns how many more runs a step may announce. free is the number of free slots, which is
+// negative while announced runs wait for one. It returns 0 until half of the lookahead is used up, so that the
+// next announcements share a request.
 func (l lookahead) toAnnounce(free int) int {
 	if -free > int(l)/2 {
 		return 0
@@ -42,7 +44,9 @@ func (l lookahead) toAnnounce(free int) int {
 	return free + int(l)
 }
 
-// returnSlotless returns the announced runs whose slots did not come free in time.
+// returnSlotless returns the runs that the lookahead has announced, and for which no slot has come free within
+// lookaheadWait. advance calls it when it scans the waiting runs. That happens when a stream of short commands
+// is followed by long ones.
 func (s *State) returnSlotless(q *queue, now Now, out *effects) {
 	for _, h := range q.taken[min(q.slots, len(q.taken)):] {
 		if h.stage == ready && now.Mono-h.sentAt >= lookaheadWait {

@@ -25,7 +25,8 @@ const (
 	scanDelayPerRun = 10 * time.Microsecond
 )
 
-// far is a heap of runs by when they are due on the monotonic clock. set is the
+// far is a heap of the held runs that are not due soon, with the earliest on top. Steps only look at its top,
+// so thousands of staged runs cost them nothing. The runs are ordered by the monotonic clock, and set is the
 // reading of both clocks from which those instants were computed.
 type far struct {
 	runs []*held
@@ -65,7 +66,8 @@ func (f *far) Pop() any {
 	return h
 }
 
-// latest returns the run that is due last, or nil.
+// latest returns the run in the heap that is due last, or nil if it is empty. It is needed for each heartbeat,
+// so the result is cached.
 func (f *far) latest() *held {
 	if len(f.runs) == 0 {
 		return nil
@@ -76,7 +78,8 @@ func (f *far) latest() *held {
 	return f.last
 }
 
-// dueWithin counts the runs from place i down that are due within d.
+// dueWithin counts the runs that are due within d in the subtree at index i of the heap, where 0 is the whole
+// heap. It skips the subtrees that are due later. Heartbeats use it to predict the free slots.
 func (f *far) dueWithin(i int, d time.Duration, now Now) int {
 	if i >= len(f.runs) || f.runs[i].at-now.Mono > d+jumpMost {
 		return 0
@@ -88,7 +91,8 @@ func (f *far) dueWithin(i int, d time.Duration, now Now) int {
 	return n
 }
 
-// dueAt returns when h is due by the monotonic clock.
+// dueAt returns when h is due by the monotonic clock, or the largest duration if that would overflow. It is
+// the key of the far heap, and is computed when h is inserted and after a jump of the wall clock.
 func (h *held) dueAt(now Now) time.Duration {
 	due := h.due(now)
 	if at := now.Mono + due; due < 0 || at >= now.Mono {
@@ -97,7 +101,8 @@ func (h *held) dueAt(now Now) time.Duration {
 	return math.MaxInt64 // later than the clock can tell
 }
 
-// insert adds a run that is to be claimed.
+// insert adds a run that Decide is claiming to q. It goes into near if it is due soon or needs a confirmation,
+// and otherwise into far.
 func (q *queue) insert(h *held, now Now) {
 	q.bytes += h.size
 	h.heapIndex = -1
@@ -114,13 +119,16 @@ func (q *queue) insert(h *held, now Now) {
 	heap.Push(&q.far, h)
 }
 
+// insertNear adds h to near, which stays sorted by due time. It is called for a new run that is due soon, and
+// for one that moves over from far.
 func (q *queue) insertNear(h *held) {
 	i, _ := slices.BinarySearchFunc(q.near, h, compareDue)
 	q.near = slices.Insert(q.near, i, h)
 }
 
-// arrange moves runs that are due soon from far to near, also after a jump of the
-// wall clock, and drops settled runs from near.
+// arrange moves the runs that are now due soon from far to near, and removes settled runs from taken and near.
+// If the wall clock has jumped, it first sorts far again. It is called before a step, a claim, a limit or a
+// heartbeat looks at the queue.
 func (q *queue) arrange(now Now) {
 	settled := func(h *held) bool { return h.stage == settling }
 	if q.settledTaken {
@@ -143,7 +151,8 @@ func (q *queue) arrange(now Now) {
 	}
 }
 
-// promote moves the claimed runs that are due within lead from near to fair.
+// promote moves the claimed runs that are due within lead from near to the fair queue, where they compete for
+// slots. advance calls it just before it gives slots out.
 func (q *queue) promote(lead time.Duration, now Now) {
 	q.near = slices.DeleteFunc(q.near, func(h *held) bool {
 		if h.stage != waiting || h.due(now) > lead {
@@ -154,9 +163,10 @@ func (q *queue) promote(lead time.Duration, now Now) {
 	})
 }
 
-// scans reports whether a step is to look at all pending runs for those that have waited for
-// too long. If more runs wait than there are slots, it does so only every scanEvery:
-// thousands may be due at the same instant, and each of them causes several steps.
+// scans reports whether this step should go through all pending runs, to find those that have waited too long.
+// If so, it schedules the next scan. advance calls it once in each step. While more runs wait than there are
+// slots, scans are spaced out, because thousands may be due at the same instant and each of them causes
+// several steps.
 func (q *queue) scans(now Now) bool {
 	q.scanSkipped = q.fair.waiting+len(q.near) > q.slots && now.Mono < q.nextScan()
 	if !q.scanSkipped {
@@ -165,6 +175,8 @@ func (q *queue) scans(now Now) bool {
 	return !q.scanSkipped
 }
 
+// nextScan returns the earliest time for the next scan of the pending runs. While all slots are taken and many
+// runs wait, it is later in proportion to their number. Both scans and Wake use it.
 func (q *queue) nextScan() time.Duration {
 	if n := q.fair.waiting + len(q.near); q.full && n > manyWaiting {
 		return q.scanAt + fullScanDelay + time.Duration(n)*scanDelayPerRun
@@ -172,11 +184,12 @@ func (q *queue) nextScan() time.Duration {
 	return q.scanAt
 }
 
-// slotless returns how many runs of q have no slot. It may count some whose last event is
-// being written.
+// slotless returns how many held runs of q have no slot, which limits how many more are polled. It may include
+// some whose last event is being written.
 func (q *queue) slotless() int { return q.fair.waiting + len(q.near) + len(q.far.runs) }
 
-// pending returns the runs in fair and near. Those of one job are in order.
+// pending returns a new slice of the runs that have no slot and are due, due soon or unconfirmed: those in
+// fair and near. Scans and Wake go through it. The runs of one job are in order.
 func (q *queue) pending() []*held {
 	runs := make([]*held, 0, q.fair.waiting+len(q.near))
 	for _, s := range q.fair.turns {
@@ -185,11 +198,13 @@ func (q *queue) pending() []*held {
 	return append(runs, q.near...)
 }
 
-// all returns the runs whose last event was not sent yet.
+// all returns a new slice of all runs in q, with or without a slot, so the caller may settle them while it
+// iterates. It is for the rare events that concern every run, such as a drain. It may include runs that were
+// settled since the last arrange.
 func (q *queue) all() []*held { return slices.Concat(q.taken, q.pending(), q.far.runs) }
 
-// removeLazily removes h, whose last event is being written. It stays in taken or near until
-// the next arrange.
+// removeLazily takes h out of q when its last event is sent, and frees its slot. h stays in taken or near
+// until the next arrange, because the caller may be iterating over those.
 func (q *queue) removeLazily(h *held) {
 	q.confirm(h)
 	q.fair.remove(h)
@@ -200,7 +215,7 @@ func (q *queue) removeLazily(h *held) {
 	q.settledTaken, q.settledNear = true, q.settledNear || !h.announced
 }
 
-// remove removes h from wherever it is.
+// remove takes h out of q at once, from whichever list it is in. forget calls it.
 func (q *queue) remove(h *held) {
 	q.confirm(h)
 	q.fair.remove(h)
@@ -213,8 +228,9 @@ func (q *queue) remove(h *held) {
 	}
 }
 
-// compareDue orders runs that are due at the same time as they were claimed. Heartbeats list claims as ranges
-// of numbers, and in any other order a burst would break those into thousands.
+// compareDue orders the runs of a queue by their planned start, then by their due time, and then by claim
+// number. The last matters in a burst: heartbeats list claims as ranges of numbers, and any other order would
+// break those into thousands.
 func compareDue(a, b *held) int {
 	return cmp.Or(a.run.NotBefore.Compare(b.run.NotBefore), a.run.Due.Compare(b.run.Due), cmp.Compare(a.number, b.number))
 }

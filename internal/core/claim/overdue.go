@@ -12,8 +12,9 @@ const overdueAfter = time.Second
 // stuckAfter is how long a queue may start no command although runs have slots, before these count as idle.
 const stuckAfter = 5 * time.Second
 
-// Overdue returns how many runs are late and have not started although slots are idle,
-// and how long the first of them has waited here.
+// Overdue returns how many runs are at least overdueAfter late although slots are idle, and the longest that
+// one of them has waited here. The shell asks with each heartbeat, for /readyz and a metric. Runs that wait
+// because the slots are in use or reserved do not count, so any other result than 0 points to a fault.
 func (s *State) Overdue(now Now) (n int, longest time.Duration) {
 	for _, q := range s.queues() {
 		if q.allSlotsInUse(now) {
@@ -30,8 +31,9 @@ func (s *State) Overdue(now Now) (n int, longest time.Duration) {
 	return n, longest
 }
 
-// allSlotsInUse reports whether all slots of q are in use. With a backlog of short commands, some slots always
-// belong to runs that wait for Kafka to acknowledge their start. They are in use as long as commands start.
+// allSlotsInUse reports whether q is simply full, so that Overdue does not count its late runs. With a backlog
+// of short commands, some slots always belong to runs that wait for Kafka to acknowledge their start. Those
+// count as in use for as long as commands keep starting.
 func (q *queue) allSlotsInUse(now Now) bool {
 	slots := q.slotUse()
 	startsCommands := q.executed.set && now.Mono-q.executed.at < stuckAfter

@@ -19,6 +19,8 @@ type startedLog struct {
 	order []run.Key
 }
 
+// add remembers a dispatch that was announced, when the worker forgets its run. Decide then ignores a second
+// record of it. Beyond maxStarted, the oldest is dropped.
 func (l *startedLog) add(k run.Key) {
 	l.keys[k] = true
 	l.order = append(l.order, k)
@@ -42,6 +44,8 @@ type failedClaims struct {
 // returnedInClaim stands for a run that the transaction returned. Its shard does not wait for a silence.
 const returnedInClaim time.Duration = math.MinInt64
 
+// add remembers a dispatch whose claim transaction was aborted or has an unknown outcome. If that has happened
+// to it before, the earliest time of a poll is kept.
 func (f *failedClaims) add(k run.Key, polledAt time.Duration, now Now) {
 	earlier, known := f.polledAt[k]
 	if known {
@@ -50,16 +54,18 @@ func (f *failedClaims) add(k run.Key, polledAt time.Duration, now Now) {
 	f.polledAt[k], f.latest = polledAt, now.Mono
 }
 
-// expire forgets the dispatches when they need a confirmation because of their age.
+// expire forgets all failed claims once the latest is older than mayMatter. Decide calls it. By then their
+// runs are so old that they need a confirmation in any case.
 func (f *failedClaims) expire(now Now) {
 	if len(f.polledAt) > 0 && now.Mono-f.latest > mayMatter {
 		f.polledAt = map[run.Key]time.Duration{}
 	}
 }
 
-// mayBeReplaced reports whether the shard may have dispatched the run again without a recall. It does
-// so with the runs of a silent worker, and with returned ones. In all other cases it recalls the run
-// first, so an ordinary abort does not make a run wait for its shard.
+// mayBeReplaced reports whether an earlier claim of k seemed to fail, and the shard may since have dispatched
+// the run again without a recall. Decide then asks for a confirmation. A shard does that with the runs of a
+// silent worker, and with returned ones. In all other cases it recalls the run first, so an ordinary abort
+// does not make a run wait for its shard.
 func (f *failedClaims) mayBeReplaced(k run.Key) bool {
 	polledAt, failed := f.polledAt[k]
 	if !failed {

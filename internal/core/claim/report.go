@@ -6,14 +6,15 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Author names the worker, and its incarnation, that reports an event. About a run that a
-// worker holds, a shard believes only that worker.
+// Author is the worker and incarnation that write an event. A shard only believes reports about a run that
+// come from the process that holds it.
 type Author struct {
 	Name        string
 	Incarnation int64
 }
 
-// Event returns an event about r with the fields that all events have.
+// Event returns an event of type t about r, with the fields that all of a worker's events have. The caller
+// adds those of the type, such as a reason or an outcome.
 func (a Author) Event(t run.EventType, r *run.Run, at time.Time) run.Event {
 	return run.Event{
 		Type: t, Job: r.Job, Run: r.ID, Cluster: r.Cluster, Due: r.Due, Attempt: r.Attempt, Fence: r.Fence,
@@ -21,9 +22,9 @@ func (a Author) Event(t run.EventType, r *run.Run, at time.Time) run.Event {
 	}
 }
 
-// Decided returns the event that a claim's transaction writes about r, and false if it
-// writes none. heartbeat is the number of the latest heartbeat sent before the decision: later
-// heartbeats list the run.
+// Decided returns the event that a claim transaction writes for the verdict on r, or false if the verdict has
+// none. The claimer calls it for each verdict of Decide. heartbeat is the number of the latest heartbeat
+// before the decision, which tells the shard that later ones must list the run.
 func (a Author) Decided(v Verdict, r *run.Run, heartbeat int64, at time.Time) (run.Event, bool) {
 	ev := a.Event(v.Event, r, at)
 	ev.Reason, ev.Confirm = v.Reason, v.Confirm
@@ -33,8 +34,8 @@ func (a Author) Decided(v Verdict, r *run.Run, heartbeat int64, at time.Time) (r
 	return ev, v.Event != ""
 }
 
-// Report returns the event that an effect asks to be written, with its run, and false
-// if it asks for none.
+// Report returns the event that a SendStarting, SendFinished, SendReturned or SendDropped asks for, with its
+// run. The shell calls it when it carries out the effect. For any other effect it returns false.
 func (a Author) Report(e Effect, at time.Time) (run.Event, run.Run, bool) {
 	switch e := e.(type) {
 	case SendStarting:

@@ -42,14 +42,18 @@ type reserve struct {
 	shortRuns int
 }
 
-// withholds reports whether the free slots are kept from the next run of s.
+// withholds reports whether the next waiting run of s must not get a slot, because only reserved ones are free
+// and its job may not use them. It is asked before a slot is granted, and remembers a refusal in r.withheld. s
+// must have a waiting run.
 func (r *reserve) withholds(s *share) bool {
 	limited := r.limits(s) && !s.waiting[0].run.UsesReserve
 	r.withheld = r.withheld || limited
 	return limited
 }
 
-// limits reports whether s has reached its share, unless its job has max_parallel.
+// limits reports whether s has reached its share of the slots: it has a run in progress, its runs are not
+// short, and no more than the reserve is free or held by short runs. The caller must still exempt a job with
+// max_parallel.
 func (r *reserve) limits(s *share) bool {
 	free := r.q.slots - r.q.fair.running
 	if r.q.reserved == 0 || s.running == 0 || free > r.q.reserved {
@@ -59,7 +63,8 @@ func (r *reserve) limits(s *share) bool {
 	return !r.isShort(s) && free+r.shortRuns <= r.q.reserved
 }
 
-// granted is called when s gets a slot. Its run is not in the queue's taken yet.
+// granted updates the count of short runs when s gets a slot. announceNext calls it, because the new run is
+// not in the queue's taken yet, and the next decision of the same step must include it.
 func (r *reserve) granted(s *share) {
 	if r.q.reserved > 0 && s.endedShortLately(r.now) {
 		r.count()
@@ -69,16 +74,22 @@ func (r *reserve) granted(s *share) {
 	}
 }
 
-// isShort allows a job a few slow runs. If every tenth run hangs, those add up to half of its share before they
-// can fill the reserve.
+// isShort reports whether the job of s counts as one with short runs, and so may use reserved slots. Its last
+// run must have been short and recent, and its slow runs must fill less than half of the unreserved slots.
+// That allows a few slow runs, but stops a job of which every tenth run hangs before those can fill the
+// reserve. count must have been called.
 func (r *reserve) isShort(s *share) bool {
 	return s.endedShortLately(r.now) && 2*r.long[s] < r.q.slots-r.q.reserved
 }
 
+// endedShortLately reports whether the job's latest run to end was short, and ended within shortFor. That is
+// the first condition for using reserved slots.
 func (s *share) endedShortLately(now Now) bool {
 	return s.shortEnded.set && now.Mono-s.shortEnded.at <= shortFor
 }
 
+// count fills in r.long and r.shortRuns from the runs that have slots. It is called when they are first
+// needed, and does nothing after that, so most steps never pay for it.
 func (r *reserve) count() {
 	if r.counted {
 		return
@@ -99,7 +110,8 @@ func (r *reserve) count() {
 	}
 }
 
-// noteEnd is called when the command of h has ended, while h still has its slot.
+// noteEnd records in the job's share whether the run that has just ended was short, which decides whether the
+// job may use reserved slots. It must be called while h still has its slot.
 func (h *held) noteEnd(now Now) {
 	if h.share != nil {
 		h.share.shortEnded = mark{at: now.Mono, set: now.Mono-h.grantedAt <= shortRun}
@@ -113,6 +125,8 @@ type shortJobs struct {
 	since           time.Duration // when recent was begun
 }
 
+// add remembers when the last short run of s ended. The fair queue calls it as it deletes a share that has no
+// runs left. Old entries are dropped by swapping the two maps, at most once in shortFor.
 func (j *shortJobs) add(s *share) {
 	if !s.shortEnded.set || !s.parallel {
 		return
@@ -123,17 +137,22 @@ func (j *shortJobs) add(s *share) {
 	j.recent[s.shareKey] = s.shortEnded
 }
 
+// find returns when the last short run of a job ended, or an unset mark if none is remembered. The fair queue
+// calls it when it creates the job's share again.
 func (j *shortJobs) find(key shareKey) mark { return cmp.Or(j.recent[key], j.earlier[key]) }
 
-// keptFrom reports whether h waits only because its job has reached its share.
+// keptFrom reports whether h waits because its job has reached its share, and the free slots are reserved.
+// Overdue does not count such a run.
 func (r *reserve) keptFrom(h *held) bool {
 	return h.stage == waiting && h.share != nil && r.withholds(h.share)
 }
 
-// limitedJobs returns the jobs that have reached their share, for a heartbeat, and the number of their runs that
-// wait. The slots that are kept from those count as free, or the backlog of one job would hide them.
+// limitedJobs returns the jobs that have reached their share of the slots, for a heartbeat, and the number of
+// their runs that wait. The slots that are kept from those runs count as free, or the backlog of one job would
+// hide them.
 //
-// Waiting timers and backfills are not counted, because shards keep dispatching those to a worker with free slots.
+// Waiting timers and backfills are not counted, because shards keep dispatching those to a worker with free
+// slots.
 func (q *queue) limitedJobs(now Now) (jobs []member.LimitedJob, waiting int) {
 	r := reserve{q: q, now: now}
 	seen := map[*share]bool{}
@@ -165,7 +184,8 @@ func (q *queue) limitedJobs(now Now) (jobs []member.LimitedJob, waiting int) {
 	return jobs, waiting
 }
 
-// newQueue returns a queue that reserves a percentage of its slots.
+// newQueue returns an empty queue with that many slots, of which percent are reserved for jobs without a run
+// in progress. New calls it for each of the four queues.
 func newQueue(name run.Queue, slots, percent int) queue {
 	return queue{name: name, slots: slots, reserved: member.ReservedSlots(slots, percent)}
 }

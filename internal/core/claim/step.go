@@ -45,7 +45,8 @@ type Config struct {
 	Lanes int
 }
 
-// State is everything a worker knows. It is not safe for concurrent use.
+// State is everything that a worker knows about its runs, its slots and its contact with Kafka. The worker's
+// loop owns it. It is not safe for concurrent use.
 type State struct {
 	cfg     Config
 	runs    queue
@@ -53,7 +54,7 @@ type State struct {
 	heavy   queue
 	calls   queue
 	// byRun holds all runs by ID; a run held under several fences is linked by its
-	// next. given is the number of the latest claim, n the number of runs held.
+	// field next. given is the number of the latest claim, n the number of runs held.
 	byRun   map[run.ID]*held
 	given   int64
 	n       int
@@ -63,7 +64,7 @@ type State struct {
 	failed  failedClaims
 
 	// heartbeat is when the latest heartbeat was sent that some lane has acknowledged.
-	// control is when the latest end of control was looked up that was reached.
+	// control is the instant as of which the control topic has been read to its end.
 	acks               HeartbeatAcks
 	heartbeat, control mark
 	checks             checks
@@ -81,14 +82,15 @@ type State struct {
 	// unhealthy are the kinds whose runs go back to their shards.
 	unhealthy []job.Kind
 
-	// heartbeats counts the heartbeats. nudged is when the state last asked for a heartbeat to
-	// announce starts. stalled says that Kafka does not acknowledge events.
+	// heartbeats is the number of the latest heartbeat. heartbeatRequested is when the state last asked for an
+	// early one. stalled says that Kafka is slow to acknowledge events (noticeStall).
 	heartbeats         int64
 	heartbeatRequested mark
 	stalled            bool
 }
 
-// New returns the state of a worker that holds nothing.
+// New returns the state of a worker that has just started, with defaults for what cfg leaves out. It holds no
+// runs, and claims none before it has been told of an acknowledged heartbeat and a read of the control topic.
 func New(cfg Config) *State {
 	if cfg.Ahead == 0 {
 		cfg.Ahead = DefaultAhead
@@ -116,11 +118,14 @@ func New(cfg Config) *State {
 	}
 }
 
-// Step takes one input and returns the effects to carry out, in order.
+// Step is Steps for a single input. Only tests and simulations use it, because the worker passes its inputs in
+// batches.
 func (s *State) Step(in Input, now Now) []Effect { return s.Steps([]Input{in}, now) }
 
-// Steps takes several inputs, in order, and returns the effects of all of them. It
-// looks for what has become due only once, which is cheaper than a Step for each.
+// Steps applies the inputs in order, then does whatever has become due by now, and returns the effects for the
+// shell to carry out in order. The worker's loop calls it whenever inputs have arrived, and with a Tick when
+// the time from Wake has passed. It looks for what is due only once, which is cheaper than a Step for each
+// input.
 func (s *State) Steps(inputs []Input, now Now) []Effect {
 	var out effects
 	s.noticeJump(now)
@@ -138,15 +143,20 @@ func (s *State) Steps(inputs []Input, now Now) []Effect {
 	return out
 }
 
-// Done reports whether a draining worker has finished: every run has ended, and the
-// last event of each is in the log.
+// Done reports whether a worker that is shutting down has finished: it holds no run any more, and the last
+// event of each is in the log. The loop ends when it is true.
 func (s *State) Done() bool { return s.draining && s.n == 0 }
 
-// Drained reports whether an operator has drained the worker.
+// Drained reports whether an operator has drained the worker through the control topic. The shell asks after
+// each step, and keeps its claimers out of their consumer groups while it is true.
 func (s *State) Drained() bool { return s.drained }
 
+// takesRuns reports whether the worker accepts new runs, which it does unless it is shutting down or an
+// operator has drained it.
 func (s *State) takesRuns() bool { return !s.draining && !s.drained }
 
+// apply changes the state for one input, and adds the effects that follow directly. Steps calls it for each
+// input. An input about a run that is no longer held, or is in another stage, is ignored.
 func (s *State) apply(in Input, now Now, out *effects) {
 	switch in := in.(type) {
 	case Claimed:
@@ -215,8 +225,9 @@ func (s *State) apply(in Input, now Now, out *effects) {
 	}
 }
 
-// drain stops claiming and gives back every run whose command has not started. It lets go of
-// the attempts that another worker can adopt.
+// drain begins the shutdown, after the input Drain or Replaced. The worker stops claiming for good, and
+// returns every run whose command has not started. Attempts that another worker can adopt get a Kill, upon
+// which their executor lets go of them. Other commands keep running.
 func (s *State) drain(reason string, out *effects) {
 	s.draining = true
 	for _, q := range s.queues() {
@@ -229,8 +240,8 @@ func (s *State) drain(reason string, out *effects) {
 	}
 }
 
-// killAll kills every command that does not outlive this process. Their runs count as
-// lost.
+// killAll kills every running command that is not to outlive this process, and has its run reported as lost.
+// It is called when the drain time is over, or another process has taken the worker's name.
 func (s *State) killAll(reason string, out *effects) {
 	for _, q := range s.queues() {
 		for _, h := range q.taken {
@@ -241,8 +252,9 @@ func (s *State) killAll(reason string, out *effects) {
 	}
 }
 
-// refused takes back a run that the shell did not start because of MayStart, and
-// does to it what was decided meanwhile.
+// refused takes back a run that the shell did not start after its Exec, because MayStart or the executor
+// refused. The run becomes ready again, and a later step starts it. But if it was cancelled, killed or
+// recalled meanwhile, or the worker was out of touch or is draining, it is finished or returned now.
 func (s *State) refused(h *held, out *effects) {
 	h.stage = ready
 	reason, recalled := s.recalls.reasonFor(h.run.Key())
@@ -260,6 +272,9 @@ func (s *State) refused(h *held, out *effects) {
 	}
 }
 
+// exited handles the input Exited: it frees the run's slot and reports the outcome. If the worker had killed
+// the command, the outcome gets the state and reason of that kill. If the run's `starting` is not in the log
+// yet, the report waits for it.
 func (s *State) exited(h *held, outcome run.Outcome, now Now, out *effects) {
 	q := s.queue(h.queue)
 	q.turnover.add(now)
@@ -275,13 +290,18 @@ func (s *State) exited(h *held, outcome run.Outcome, now Now, out *effects) {
 	s.finish(h, out)
 }
 
-// finish reports how the command of h ended.
+// finish adds the SendFinished with the stored outcome of h. It is called once the command has ended and the
+// run's `starting` is in the log, whichever comes last.
 func (s *State) finish(h *held, out *effects) {
 	s.settle(h, SendFinished{Run: h.run, Outcome: h.outcome}, out)
 }
 
+// queues returns all four pools of slots, for code that must look at every run: first attempts, retries, heavy
+// runs and calls.
 func (s *State) queues() [4]*queue { return [4]*queue{&s.runs, &s.retries, &s.heavy, &s.calls} }
 
+// queue returns the pool of slots with that name, as it is found in an input or a held run. Any unknown name
+// means the queue of first attempts.
 func (s *State) queue(name run.Queue) *queue {
 	switch name {
 	case run.QueueRetries:
@@ -295,7 +315,8 @@ func (s *State) queue(name run.Queue) *queue {
 	return &s.runs
 }
 
-// queueFor returns the queue whose slots r takes after it was polled from the named one.
+// queueFor returns the pool of slots that r will use, when it is claimed or adopted. Calls and heavy runs use
+// their own if the worker has such slots. All others use that of the queue from which they were polled.
 func (s *State) queueFor(r *run.Run, polled run.Queue) *queue {
 	switch {
 	case s.calls.slots > 0 && s.isCall(r):
@@ -306,5 +327,6 @@ func (s *State) queueFor(r *run.Run, polled run.Queue) *queue {
 	return s.queue(polled)
 }
 
-// isCall reports whether the executor of r makes calls, which take nothing of the host.
+// isCall reports whether the executor of r only makes calls, such as HTTP requests. Such a run takes a call
+// slot if there are any, and memory pressure does not hold it back.
 func (s *State) isCall(r *run.Run) bool { return s.cfg.Executors[r.Kind()].Call }

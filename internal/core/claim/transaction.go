@@ -2,8 +2,8 @@ package claim
 
 import "github.com/belfry-cron/belfry/internal/core/run"
 
-// Claim says what to do with the runs of one poll, in one transaction. Claimed and
-// Unclaimed name it by its queue and number.
+// Claim is the answer of Decide: what one transaction writes about the runs of one poll. Claimed and Unclaimed
+// refer to it by its queue and number.
 type Claim struct {
 	Queue  run.Queue
 	Number int64
@@ -20,7 +20,8 @@ type Verdict struct {
 	Number  int64 // with claimed: the number of the claim in the worker's incarnation
 }
 
-// Claims returns how many runs are to be claimed.
+// Claims returns how many of the polled runs are claimed, as opposed to returned, dropped or ignored. The
+// shell counts them, and looks up the end of the control topic if there are any.
 func (c *Claim) Claims() int {
 	n := 0
 	for _, v := range c.Verdicts {
@@ -31,23 +32,23 @@ func (c *Claim) Claims() int {
 	return n
 }
 
-// open is the claim of a queue whose end is not known yet. A queue has one at a
-// time.
+// open is the claim transaction of a queue whose outcome is not known yet. A queue has one at a time.
 type open struct {
 	number int64
 	// keys are the runs that it claims, and returned those that it returns.
 	keys, returned []run.Key
 }
 
-// supersede forgets the runs of a claim whose end was not reported before the next
-// Decide: they are polled again, or are not ours. A later report about that claim is
-// ignored.
+// supersede opens the next claim of q, at the start of Decide. If the outcome of the previous one was never
+// reported, it counts as failed, and its runs are forgotten: they will be polled again, or are not ours. A
+// later report about it is ignored.
 func (s *State) supersede(q *queue, now Now) {
 	s.forgetOpen(q, now)
 	q.open = open{number: q.open.number + 1}
 }
 
-// forgetOpen forgets the runs of the open claim, which has failed.
+// forgetOpen forgets the runs of the open claim of q, when that has failed or is superseded. It keeps their
+// keys in s.failed, because Kafka may have committed the transaction all the same.
 func (s *State) forgetOpen(q *queue, now Now) {
 	for _, k := range q.open.keys {
 		if h := s.find(k); h != nil && h.stage == claiming {
@@ -61,7 +62,8 @@ func (s *State) forgetOpen(q *queue, now Now) {
 	q.open.keys, q.open.returned = nil, nil
 }
 
-// committed takes over the runs of a committed claim.
+// committed handles the input Claimed: the runs of that claim are now this worker's, and wait for their time
+// and a slot. It ignores a claim that has been superseded.
 func (s *State) committed(in Claimed, now Now, out *effects) {
 	q := s.queue(in.Queue)
 	if q.open.number != in.Number {
@@ -77,7 +79,8 @@ func (s *State) committed(in Claimed, now Now, out *effects) {
 	q.scanAt = now.Mono
 }
 
-// uncommitted forgets the runs of a claim that was not committed.
+// uncommitted handles the input Unclaimed: it forgets the runs of that claim, and notes the failure for
+// noteClaimerAlive. It ignores a claim that has been superseded.
 func (s *State) uncommitted(in Unclaimed, now Now) {
 	q := s.queue(in.Queue)
 	if q.open.number != in.Number {
@@ -87,7 +90,9 @@ func (s *State) uncommitted(in Unclaimed, now Now) {
 	s.forgetOpen(q, now)
 }
 
-// claimed takes over one run, or settles it at once if it must not start here.
+// claimed moves one run of a committed claim to the stage waiting. Things may have changed during the
+// transaction, so it drops the run at once if that was recalled, and returns it if the worker was out of touch
+// or is draining.
 func (s *State) claimed(k run.Key, now Now, out *effects) {
 	h := s.find(k)
 	if h == nil || h.stage != claiming {
@@ -106,13 +111,16 @@ func (s *State) claimed(k run.Key, now Now, out *effects) {
 	}
 }
 
-// claims reports whether the worker is able to claim from q: see noteClaimerAlive.
+// claims reports whether the claimer of q has shown within ClaimStuck that it can claim, or has yet to show it
+// for the first time. Heartbeats list the queue's partitions only while that is so, or schedulers would keep
+// placing runs there.
 func (q *queue) claims(now Now) bool {
 	return !q.claimerAlive.set || now.Mono-q.claimerAlive.at <= ClaimStuck
 }
 
-// noteClaimerAlive notes that the claimer asks for runs. That counts as being able to
-// claim while the worker has a fresh heartbeat and no claim has failed lately.
+// noteClaimerAlive records that the claimer of q is able to claim, when it calls Limit. The call only counts
+// while the worker is in touch and no claim has failed lately, because a claimer whose transactions all fail
+// keeps asking too.
 func (s *State) noteClaimerAlive(q *queue, now Now) {
 	if s.mayClaim(now) && (!q.failed.set || now.Mono-q.failed.at > ClaimStuck/2) {
 		q.claimerAlive.note(now.Mono)

@@ -16,7 +16,8 @@ import (
 // earlyStart is how long before its time a worker whose clock is ahead can start a run (claim.Clock).
 const earlyStart = 10 * time.Second
 
-// Search is what all lanes contain about some workers.
+// Search is the result of reading all lanes from their beginning, for the heartbeats of some workers. The
+// scheduler makes one when Unheard asks for it.
 type Search struct {
 	// Asked is when the search began, by the scheduler's monotonic clock.
 	Asked time.Duration
@@ -24,7 +25,9 @@ type Search struct {
 	Found member.Workers
 }
 
-// Unheard returns the workers for which the next snapshots need a Search, by name.
+// Unheard returns the sorted names of the workers whose last heartbeats the current snapshot lacked for a
+// verdict. The scheduler asks after the shard has judged its runs. It searches the members topic for these
+// workers, and puts the result into later snapshots.
 func (t *Tracker) Unheard() []string { return slices.Sorted(maps.Keys(t.unheard)) }
 
 // finding is what the heartbeats say about the start of a claimed run.
@@ -36,7 +39,13 @@ const (
 	mayHaveStarted
 )
 
-// evidence judges a recalled run whose start the snapshot does not announce.
+// evidence decides whether a claimed run may have started, although the snapshot shows no announcement.
+// judgeClaimed calls it when the holder is gone and the recall is committed, as the last step before the run
+// is taken away.
+//
+// The run has not started if the holder's last heartbeats are known and do not announce it, or if it is not
+// nearly due. If they are missing, evidence asks for a Search and returns searching. If the search does not
+// find them either, the run may have started.
 func (t *Tracker) evidence(r *Run, w *watch, now time.Time) finding {
 	holder := t.snapshot.Workers[r.Worker]
 	heard := holder != nil && holder.Heard(r.Incarnation)
@@ -63,7 +72,9 @@ func (t *Tracker) evidence(r *Run, w *watch, now time.Time) finding {
 	return mayHaveStarted
 }
 
-// find returns what a search that began after the given time has found of a worker. s may be nil.
+// find returns what the search has found of a worker, for evidence. searched is false if s is nil, did not
+// include that worker, or did not begin after the given time. An earlier search could have missed an
+// announcement.
 func (s *Search) find(worker string, after time.Duration) (found *member.Member, searched bool) {
 	if s == nil || s.Asked <= after {
 		return nil, false

@@ -13,8 +13,9 @@ import (
 // maxLateStarts limits the late starts that a Tracker knows. At the limit, all are forgotten.
 const maxLateStarts = 1000
 
-// IsLate reports whether the ledger must show a report that does not count: a start, an end, or the
-// return of a run whose start was late.
+// IsLate reports whether the shard must record a `late` event for a report that it refuses, because that is
+// about an old dispatch or is not from the holder. It must for a start and for an end. It must also for the
+// return of a run whose late start it has recorded, which shows that the run did not start after all.
 func (t *Tracker) IsLate(ev *run.Event) bool {
 	_, announced := t.lateStarts[ev.Key()]
 	if givesBack(ev) {
@@ -23,7 +24,8 @@ func (t *Tracker) IsLate(ev *run.Event) bool {
 	return ev.Type == run.EventStarting || ev.Type == run.EventFinished
 }
 
-// NoteLate takes the event with which the shard has recorded such a report.
+// NoteLate updates the late starts from a `late` event, when the shard writes one or a new owner replays it. A
+// late start is remembered with the time at, and forgotten when its worker gives the run back.
 func (t *Tracker) NoteLate(late *run.Event, at time.Time) {
 	switch {
 	case strings.HasPrefix(late.Reason, string(run.EventStarting)):
@@ -36,7 +38,8 @@ func (t *Tracker) NoteLate(late *run.Event, at time.Time) {
 	}
 }
 
-// LateStarts counts the late starts after since that were not given back.
+// LateStarts returns how many late starts were noted after since and have not been given back. Each may be an
+// attempt that started twice. The scheduler reads the number for its status.
 func (t *Tracker) LateStarts(since time.Time) (n int) {
 	for _, at := range t.lateStarts {
 		if at.After(since) {

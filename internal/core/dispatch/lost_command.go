@@ -23,7 +23,9 @@ const (
 	CommandEnded
 )
 
-// JudgeLost returns what the snapshot shows of the command of a dispatch that was taken from its holder.
+// JudgeLost returns whether the command of a lost run is still running on h, as far as the current snapshot
+// shows. It is asked when a started run is taken from its holder. If the command may go on, the shard asks
+// again with each snapshot, until it has ended or is forgotten.
 func (t *Tracker) JudgeLost(key run.Key, h Holder) CommandState {
 	switch w := t.snapshot.Workers[h.Worker]; {
 	case w == nil || w.Incarnation < h.Incarnation:

@@ -10,7 +10,9 @@ import (
 // A run that is pinned to a host cannot move to another worker. So while its host is silent, it is unknown and
 // not lost: it keeps its place and its permit, and its worker's report settles it.
 
-// judgeUnknown judges a run that is unknown.
+// judgeUnknown is Judge for a pinned run that was marked unknown because its host fell silent. If the host is
+// no longer silent, the run is marked known again. If it still is, the run waits until it is cancelled or its
+// timeout has surely ended it, and is then lost.
 func (t *Tracker) judgeUnknown(r *Run, w *watch, now time.Time) Verdict {
 	switch {
 	case !t.silent(r):
@@ -21,7 +23,9 @@ func (t *Tracker) judgeUnknown(r *Run, w *watch, now time.Time) Verdict {
 	return t.loseStarted(r, w, run.ReasonWorkerLost, now)
 }
 
-// staysUnknown reports whether the started run r outlasts the silence of its worker.
+// staysUnknown reports whether the shard keeps waiting for the silent host of the started run r, instead of
+// calling the run lost. It does if r is pinned, nobody has cancelled it, and its command may still be within
+// its timeout.
 func (t *Tracker) staysUnknown(r *Run, now time.Time) bool {
 	if r.Pin == nil || r.Pin.Cancelled || !t.silent(r) {
 		return false
@@ -29,8 +33,9 @@ func (t *Tracker) staysUnknown(r *Run, now time.Time) bool {
 	return r.Pin.Until.IsZero() || now.Before(r.Pin.Until)
 }
 
-// silent reports whether nothing is known of the process that holds r. One that has said goodbye has
-// ended its commands, unless they are to outlive it.
+// silent reports whether the snapshot leaves open what has become of the command of r, because nothing is
+// heard from the process that holds it. It is asked for pinned runs. A process that has shut down or was
+// reported dead is not silent, because it has ended its commands, unless they are to outlive it.
 func (t *Tracker) silent(r *Run) bool {
 	switch w := t.snapshot.Workers[r.Worker]; {
 	case w == nil:

@@ -7,7 +7,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Run has the facts about the latest dispatch of a run.
+// Run is what the shard knows about the latest dispatch of a run. The shard builds one for each call of Judge
+// or Concerns.
 type Run struct {
 	run.Key
 	// Phase is Dispatched, Claimed or Running.
@@ -38,7 +39,7 @@ type RecallState uint8
 // The states of a recall.
 const (
 	NotRecalled RecallState = iota
-	// RecallPending is a recall in the Step that is being decided. No worker can read it before the commit,
+	// RecallPending is a recall in the shard's step that is being decided. No worker can read it before the commit,
 	// which takes many seconds on a slow Kafka.
 	RecallPending
 	RecallCommitted
@@ -54,7 +55,7 @@ type Pin struct {
 	Exclusive bool
 }
 
-// Verdict says what the shard must do with a run.
+// Verdict tells the shard what to do with a run. The zero value leaves the run as it is.
 type Verdict struct {
 	// Started says that a Claimed run counts as started from now on. The shard records that before Do.
 	Started bool

@@ -26,8 +26,11 @@ type Snapshot struct {
 	Search *Search
 }
 
-// Tracker follows the dispatches of one shard. It is not stored: a new owner waits from the beginning, and
-// passes on the reports that it replays. It is not safe for concurrent use.
+// Tracker decides for one shard what has become of the runs that it has dispatched. The shard gives it each
+// membership snapshot with Observe, and then asks Judge about each run.
+//
+// A Tracker is not stored. A new owner of the shard begins all waits again, and passes on the reports that it
+// replays. It is not safe for concurrent use.
 type Tracker struct {
 	snapshot Snapshot
 	// listed has the keys in the heartbeats of workers that do not number their claims. It is filled on demand.
@@ -53,7 +56,7 @@ type watch struct {
 	recalled   bool
 }
 
-// NewTracker returns a Tracker that knows nothing.
+// NewTracker returns a Tracker without a snapshot. A shard creates one when a scheduler takes it over.
 func NewTracker() *Tracker {
 	return &Tracker{
 		secondClaims: map[run.Key][]run.Event{},
@@ -62,19 +65,25 @@ func NewTracker() *Tracker {
 	}
 }
 
-// Observe takes the next snapshot. Call Judge once for each run that it Concerns.
+// Observe makes s the snapshot by which runs are judged. The shard calls it for each membership snapshot. It
+// must then call Judge once for each run that is started, is recalled from a queue, or is claimed and passes
+// Concerns. What the Tracker has counted for any other run is forgotten.
 func (t *Tracker) Observe(s Snapshot) {
 	t.snapshot, t.listed, t.unheard = s, nil, nil
 	t.watchesBefore, t.watches = t.watches, map[run.Key]watch{}
 }
 
-// Concerns reports whether the snapshot can say anything new about a claimed run. Most are staged ahead with
-// a worker that lists them, and a shard can have tens of thousands.
+// Concerns reports whether the current snapshot can say anything new about a claimed run, so that the shard
+// must call Judge for it. It is a cheap filter, and changes no verdict. Most claimed runs are staged ahead
+// with a worker that lists them, and a shard can have tens of thousands.
 func (t *Tracker) Concerns(r *Run) bool {
 	return t.snapshotsUntilLost(r) > 0 || t.whyLost(r) != "" || t.announced(r)
 }
 
-// Judge returns the verdict of the snapshot on a run.
+// Judge returns what the shard must do with a dispatched, claimed or started run, given the current snapshot.
+// The shard calls it after Observe, at most once for each run, because it counts snapshots. A run is taken
+// from its worker in two steps: one verdict recalls it, and a later one declares it lost, once a snapshot was
+// made after the recall was committed.
 func (t *Tracker) Judge(r Run, now time.Time) Verdict {
 	w := t.watchesBefore[r.Key]
 	if r.Recall == RecallCommitted && !w.recalled {
@@ -101,7 +110,8 @@ func (t *Tracker) Judge(r Run, now time.Time) Verdict {
 	return v
 }
 
-// judgeQueued judges a run that nobody holds, so that nobody answers its recall.
+// judgeQueued is Judge for a recalled run that is still on its queue. No worker holds it, so none will answer
+// the recall. The run is withdrawn once recallTakes has passed since the recall was committed.
 func (t *Tracker) judgeQueued(w *watch) Verdict {
 	if t.recallExpired(w) {
 		return Verdict{Do: Withdraw}
@@ -109,6 +119,10 @@ func (t *Tracker) judgeQueued(w *watch) Verdict {
 	return Verdict{}
 }
 
+// judgeClaimed is Judge for a run that a worker has claimed and not announced. It keeps the run while the
+// holder seems to have it. If the holder is gone, a worker with a second claim takes its place. Otherwise the
+// run is recalled, and is lost once a later snapshot proves that it has not started. If that cannot be proved,
+// it counts as started.
 func (t *Tracker) judgeClaimed(r *Run, w *watch, now time.Time) Verdict {
 	reason := t.whyGone(r, w)
 	switch {
@@ -133,7 +147,9 @@ func (t *Tracker) judgeClaimed(r *Run, w *watch, now time.Time) Verdict {
 	return Verdict{}
 }
 
-// judgeUnheard judges a claimed run that may have started, although the snapshot does not announce that.
+// judgeUnheard returns the verdict on a claimed run whose holder is gone, when the heartbeats cannot prove
+// that it has not started. The run counts as started, so that it does not start twice. If the snapshot no
+// longer has the worker at all, the run is also judged as a started one whose holder is gone.
 func (t *Tracker) judgeUnheard(r *Run, w *watch, now time.Time) Verdict {
 	v := Verdict{}
 	forgotten := t.snapshot.Workers[r.Worker] == nil // so it has been silent for minutes
@@ -144,6 +160,9 @@ func (t *Tracker) judgeUnheard(r *Run, w *watch, now time.Time) Verdict {
 	return v
 }
 
+// judgeStarted is Judge for a run whose start was announced. It keeps the run while the holder seems to have
+// it, and otherwise leaves it to loseStarted. If the worker was last heard before the run was due, the reason
+// says that the command may never have started.
 func (t *Tracker) judgeStarted(r *Run, w *watch, now time.Time) Verdict {
 	w.heard = instant.Latest(w.heard, t.lastHeard(r))
 	reason := t.whyGone(r, w)
@@ -157,8 +176,10 @@ func (t *Tracker) judgeStarted(r *Run, w *watch, now time.Time) Verdict {
 	return t.loseStarted(r, w, reason, now)
 }
 
-// loseStarted judges a started run whose holder is gone. It needs a recall too: the holder may have been
-// paused between the announcement and the start, or before it committed a message.
+// loseStarted returns the verdict on a started run whose holder is gone. A pinned run that waits for its host
+// is marked unknown. Any other is first recalled, and is lost with a later snapshot. The recall is needed
+// because the holder may have been paused between the announcement and the start, or before it committed a
+// message.
 func (t *Tracker) loseStarted(r *Run, w *watch, reason string, now time.Time) Verdict {
 	switch {
 	case t.staysUnknown(r, now):
@@ -170,7 +191,8 @@ func (t *Tracker) loseStarted(r *Run, w *watch, reason string, now time.Time) Ve
 	return Verdict{Do: Lose, Reason: reason, MayContinue: command == CommandUnknown || command == CommandUnchanged}
 }
 
-// awaitRecall returns the verdict on a run that cannot be taken from its holder yet.
+// awaitRecall returns the verdict on a run whose holder is gone, but which cannot be taken from it before a
+// snapshot follows its recall. That is Recall if there is none yet, and otherwise Keep.
 func awaitRecall(r *Run) Verdict {
 	if r.Recall != NotRecalled {
 		return Verdict{}
@@ -179,7 +201,8 @@ func awaitRecall(r *Run) Verdict {
 }
 
 // readSinceRecall reports whether the snapshot shows everything that the holder of r had written when the
-// recall was committed. A holder that writes later reads the recall before it starts anything.
+// recall was committed. That must hold before any run is taken from its holder. A holder that writes later
+// reads the recall before it starts anything.
 func (t *Tracker) readSinceRecall(r *Run, w *watch) bool {
 	if !w.recalled || t.snapshot.Asked <= w.recalledAt {
 		return false
@@ -189,17 +212,21 @@ func (t *Tracker) readSinceRecall(r *Run, w *watch) bool {
 	return !needsLanes || t.snapshot.LanesRead > w.recalledAt
 }
 
-// recallExpired reports whether a worker of an earlier release, which does not read control after its
-// announcement, must have read the recall too.
+// recallExpired reports whether the snapshot was made at least recallTakes after the run's recall was
+// committed. It is asked before a run is taken that some worker may be claiming unseen. By then even a worker
+// of an earlier release, which does not read the control topic after its announcement, must have read the
+// recall.
 func (t *Tracker) recallExpired(w *watch) bool {
 	return w.recalled && t.snapshot.Asked >= w.recalledAt+recallTakes
 }
 
-// MayBeQueued reports whether the record of a run may still be on its queue, although a worker has
-// claimed and returned it in one transaction. That is so if no heartbeat shows the worker.
+// MayBeQueued reports whether the record of a run may still be on its queue, despite a `returned` event from a
+// worker that never held it. That is so if no heartbeat shows that worker. The shard asks when it reads such
+// an event, and then recalls the run before it dispatches it again.
 func (t *Tracker) MayBeQueued(returned *run.Event) bool {
 	return !t.snapshot.Workers.Lives(returned.By, returned.Incarnation)
 }
 
-// Remembered returns the number of entries that the Tracker has about runs.
+// Remembered returns how many runs the Tracker watches or has second claims for. Tests use it to check that
+// nothing is left when all runs have ended.
 func (t *Tracker) Remembered() int { return len(t.watches) + len(t.secondClaims) }

@@ -13,8 +13,9 @@ import "github.com/belfry-cron/belfry/internal/core/run"
 // At the limit, all are forgotten.
 const MaxUnrecorded = 9000
 
-// attempt has the job, because a fence is checked against the job that the report names. A report
-// that names one job and a run of another must not move the fence of the second.
+// attempt is the key of an unrecorded dispatch. It includes the job, because a fence is checked against the
+// job that the report names. A report that names one job and a run of another must not move the fence of the
+// second.
 type attempt struct {
 	job    string
 	id     run.ID
@@ -28,8 +29,10 @@ type Unrecorded struct {
 	Starting, Finished *run.Event
 }
 
-// NoteUnknownDispatch takes a report that is not about the latest dispatch of its run. jobFence is the highest
-// fence that its job has given out.
+// NoteUnknownDispatch is called by the shard for each report that it refuses. jobFence is the highest fence
+// that the job has given out. A claim with a higher fence shows a dispatch that Kafka committed without the
+// shard's events. The Tracker keeps that claim and the same worker's later reports for TakeUnrecorded, until
+// the worker gives the run back.
 func (t *Tracker) NoteUnknownDispatch(ev run.Event, jobFence int64) {
 	key := attempt{ev.Job, ev.Run, ev.Attempt}
 	u := t.unrecorded[key]
@@ -55,10 +58,14 @@ func (t *Tracker) NoteUnknownDispatch(ev run.Event, jobFence int64) {
 	}
 }
 
+// givesBack reports whether ev is a `returned` or `dropped` event, with which a worker says that it has not
+// started the run and never will.
 func givesBack(ev *run.Event) bool {
 	return ev.Type == run.EventReturned || ev.Type == run.EventDropped
 }
 
+// addUnrecorded stores the claim of a dispatch that the shard has no record of, for NoteUnknownDispatch. At
+// MaxUnrecorded, it first forgets all others, so that stray reports cannot fill the memory.
 func (t *Tracker) addUnrecorded(key attempt, claimed run.Event) {
 	if len(t.unrecorded) == MaxUnrecorded {
 		clear(t.unrecorded)
@@ -66,8 +73,10 @@ func (t *Tracker) addUnrecorded(key attempt, claimed run.Event) {
 	t.unrecorded[key] = &Unrecorded{Claimed: claimed}
 }
 
-// TakeUnrecorded removes and returns the dispatch of an attempt that the shard is about to dispatch, or
-// nil if there is none. last is the run's last recorded dispatch.
+// TakeUnrecorded removes and returns what workers have reported about an unrecorded dispatch of an attempt, or
+// nil if there is none. The shard calls it each time it is about to dispatch an attempt, and then records the
+// existing dispatch instead of making a second one. last is the run's last recorded dispatch, and anything
+// that is not newer is ignored.
 func (t *Tracker) TakeUnrecorded(job string, last run.Key, number int) *Unrecorded {
 	key := attempt{job, last.ID, number}
 	u := t.unrecorded[key]
