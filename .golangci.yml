@@ -167,6 +167,65 @@ linters:
             - github.com/belfry-cron/belfry/internal/kafka
             - github.com/belfry-cron/belfry/internal/worker
           deny: *belfry
+        # The layers of a worker, from the bottom up.
+        worker-base:
+          list-mode: lax
+          files:
+            - "**/internal/worker/incarnation/*.go"
+            - "**/internal/worker/metrics/*.go"
+            - "**/internal/worker/topics/*.go"
+          deny: &worker-layers
+            - pkg: github.com/belfry-cron/belfry/internal/worker
+              desc: "a part of the worker only calls those below it: see internal/worker/doc.go"
+        worker-shared:
+          list-mode: lax
+          files:
+            - "**/internal/worker/inbox/*.go"
+            - "**/internal/worker/status/*.go"
+            - "**/internal/worker/death/*.go"
+          allow:
+            - github.com/belfry-cron/belfry/internal/worker/incarnation$
+            - github.com/belfry-cron/belfry/internal/worker/executor$
+            - github.com/belfry-cron/belfry/internal/worker/keeper$
+          deny: *worker-layers
+        worker-writers:
+          list-mode: lax
+          files:
+            - "**/internal/worker/reporting/*.go"
+            - "**/internal/worker/output/*.go"
+          allow:
+            - github.com/belfry-cron/belfry/internal/worker/incarnation$
+            - github.com/belfry-cron/belfry/internal/worker/metrics$
+            - github.com/belfry-cron/belfry/internal/worker/topics$
+            - github.com/belfry-cron/belfry/internal/worker/inbox$
+            - github.com/belfry-cron/belfry/internal/worker/death$
+            - github.com/belfry-cron/belfry/internal/worker/executor$
+          deny: *worker-layers
+        worker-parts:
+          list-mode: lax
+          files:
+            - "**/internal/worker/claiming/*.go"
+            - "**/internal/worker/control/*.go"
+            - "**/internal/worker/running/*.go"
+            - "**/internal/worker/heartbeats/*.go"
+          allow:
+            - github.com/belfry-cron/belfry/internal/worker/incarnation$
+            - github.com/belfry-cron/belfry/internal/worker/metrics$
+            - github.com/belfry-cron/belfry/internal/worker/inbox$
+            - github.com/belfry-cron/belfry/internal/worker/status$
+            - github.com/belfry-cron/belfry/internal/worker/death$
+            - github.com/belfry-cron/belfry/internal/worker/reporting$
+            - github.com/belfry-cron/belfry/internal/worker/output$
+            - github.com/belfry-cron/belfry/internal/worker/executor$
+            - github.com/belfry-cron/belfry/internal/worker/executor/shim$
+            - github.com/belfry-cron/belfry/internal/worker/outputlog$
+            - github.com/belfry-cron/belfry/internal/worker/secret$
+          deny: *worker-layers
+        worker-loop:
+          files: ["**/internal/worker/loop/*.go"]
+          deny:
+            - {pkg: github.com/belfry-cron/belfry/internal/worker/claiming$, desc: &inbox "this part calls the loop through its inbox, and the loop does not call it"}
+            - {pkg: github.com/belfry-cron/belfry/internal/worker/control$, desc: *inbox}
         admin:
           list-mode: lax
           files: ["**/internal/admin/**", "!$test"]
