@@ -94,11 +94,25 @@ func TestCharts(t *testing.T) {
 			}
 			want, err := os.ReadFile(golden)
 			require.NoError(t, err)
-			require.Equal(t, string(want), got, rewriteVariable+"=1 go test ./deploy writes it anew")
+			require.Equal(t, documents(t, string(want)), documents(t, got), rewriteVariable+"=1 go test ./deploy writes it anew")
 			out, err := helm(t, append([]string{"lint", "--strict", c.chart}, c.args...)...)
 			require.NoError(t, err, out)
 		})
 	}
+}
+
+// documents parses rendered manifests, and leaves out empty ones. Versions of Helm differ in the blank lines between them.
+func documents(t *testing.T, manifests string) (all []any) {
+	t.Helper()
+	for part := range strings.SplitSeq(manifests, "\n---\n") {
+		var document any
+		require.NoError(t, yaml.Unmarshal([]byte(part+"\n"), &document), part)
+		if document != nil {
+			all = append(all, document)
+		}
+	}
+	require.NotEmpty(t, all)
+	return all
 }
 
 // TestValuesThatCannotWork checks that invalid values are refused with a

@@ -72,6 +72,10 @@ test-mail: ## Test e-mail on a real Exim that only queues it (apt: exim4-daemon-
 test-release: ## Build the archive, the deb and the rpm, install them and `go install` in temporary folders, and run a job; needs goreleaser (apt: rpm man-db zsh fish).
 	BELFRY_TEST_RELEASE=1 $(GO) test -count=1 -timeout 30m -v ./test/e2e/release/
 
+.PHONY: test-workflows
+test-workflows: ## Run the GitHub workflows with act, without a network and with stand-ins for builds and registries; needs act and helm (apt: iproute2).
+	BELFRY_TEST_WORKFLOWS=1 $(GOTEST) -v ./test/e2e/workflows/
+
 FIRST_START := BELFRY_TEST_FIRST_START=1 $(GOTEST) -timeout 90m -v ./test/e2e/firststart/
 
 .PHONY: test-first-start

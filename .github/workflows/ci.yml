@@ -1,12 +1,12 @@
 # Runs the gate and builds the images for each push and each release. A pull request gets the gate and the
-# suites that it concerns. Every night, all suites and govulncheck run. .ci/suites lists the suites.
-# The checkout uses git directly, and the only actions are GitHub's own.
+# suites that it concerns. Once a week, all suites and govulncheck run. .ci/suites lists the suites.
+# The only actions are GitHub's own. `make test-workflows` tests this file.
 name: ci
 
 on:
   push: {branches: [main]}
   pull_request:
-  schedule: [{cron: "17 2 * * *"}]
+  schedule: [{cron: "17 2 * * 6"}]
   workflow_dispatch:
   workflow_call:
 
@@ -19,47 +19,50 @@ concurrency:
 defaults:
   run: {shell: bash}
 
-env:
-  GOTOOLCHAIN: auto
-  REPOSITORY: ${{ github.server_url }}/${{ github.repository }}
-  COMMIT: ${{ github.sha }} # not the branch, which may have moved on before a re-run
-
 jobs:
   select:
+    if: github.event_name != 'schedule' || !github.event.repository.fork
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     outputs:
-      suites: ${{ steps.select.outputs.suites }}
+      hosted: ${{ steps.select.outputs.hosted }}
+      own: ${{ steps.select.outputs.own }}
     steps:
-      - name: check out
-        env: {TOKEN: "${{ github.token }}"}
-        run: |
-          git init -q .
-          git -c "http.extraheader=AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)" fetch -q "$REPOSITORY" "$COMMIT"
-          git checkout -q FETCH_HEAD
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: {fetch-depth: 0, persist-credentials: false}
       - id: select
         env:
           BASE: ${{ github.event.pull_request.base.sha }}
           KUBERNETES_RUNNER: ${{ vars.KUBERNETES_RUNNER }}
-        # The Kubernetes node needs cgroup v1, which hosted runners lack. The repository's variable KUBERNETES_RUNNER
-        # names a Debian host with a Docker engine. The code of a pull request must not run there.
+          FIRECRACKER_RUNNER: ${{ vars.FIRECRACKER_RUNNER }}
+        # GitHub's runners lack cgroup v1 for the Kubernetes node, and Firecracker. Each of those variables of the repository
+        # names a Debian host for that suite. CONTRIBUTING.md says how to keep pull requests off such a host.
         run: |
           case $GITHUB_EVENT_NAME in
             push) suites= ;;
-            pull_request) suites=$(.ci/select --changed "$BASE"); KUBERNETES_RUNNER= ;;
+            pull_request) suites=$(.ci/select --changed "$BASE"); KUBERNETES_RUNNER=; FIRECRACKER_RUNNER= ;;
             *) suites=$(.ci/select) ;;
           esac
-          {
-            echo '{"suite": "gate", "part": "gate"}'
-            for suite in $suites; do
-              part=$(.ci/select --column 2 "$suite")
-              case $part in
-                gate-*) continue ;;
-                kubernetes) [ -n "$KUBERNETES_RUNNER" ] || continue ;;
-              esac
-              jq -n --arg suite "$suite" --arg part "$part" '{suite: $suite, part: $part}'
-            done
-          } | jq -rs '"suites=" + tojson' >>"$GITHUB_OUTPUT"
+          hosted='{"suite": "gate", "minutes": 90}' own=
+          for suite in $suites; do
+            part=$(.ci/select --column 2 "$suite")
+            row="\"suite\": \"$suite\", \"minutes\": $(.ci/select --column 3 "$suite")"
+            case $part/$suite in
+              gate-*) continue ;;
+              */kubernetes) runner=$KUBERNETES_RUNNER ;;
+              */firecracker) runner=$FIRECRACKER_RUNNER ;;
+              # The virtual machines get their kernel and their root folder from Debian's packages.
+              machines/*) hosted+=", {$row, \"image\": \"golang:1.26-bookworm\"}"; continue ;;
+              *) hosted+=", {$row}"; continue ;;
+            esac
+            if [ -z "$runner" ]; then
+              echo "::warning::The suite $suite did not run, because it needs a self-hosted runner."
+              echo "- NOT RUN: $suite" >>"$GITHUB_STEP_SUMMARY"
+              continue
+            fi
+            own+="${own:+, }{$row, \"runner\": \"$runner\"}"
+          done
+          printf 'hosted=[%s]\nown=[%s]\n' "$hosted" "$own" >>"$GITHUB_OUTPUT"
 
   run:
     name: ${{ matrix.suite }}
@@ -67,70 +70,75 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        include: ${{ fromJSON(needs.select.outputs.suites) }}
-    runs-on: ${{ matrix.part == 'kubernetes' && vars.KUBERNETES_RUNNER || 'ubuntu-24.04' }}
-    # The virtual machines get their kernel and their root folder from Debian's packages.
+        include: ${{ fromJSON(needs.select.outputs.hosted) }}
+    runs-on: ubuntu-24.04
     container:
-      image: ${{ matrix.part == 'machines' && 'golang:1.26-bookworm' || '' }}
+      image: ${{ matrix.image || '' }}
       options: --privileged
-    timeout-minutes: 360
-    env:
+    timeout-minutes: ${{ matrix.minutes }}
+    env: &suite-env
       NAME: ${{ matrix.suite }}
       XDG_CACHE_HOME: /tmp/cache
       GOMODCACHE: /tmp/cache/go-modules
-    steps:
-      - name: check out, with the history from which test/e2e/compat builds the releases
-        env: {TOKEN: "${{ github.token }}"}
-        run: |
-          git config --global safe.directory "$PWD"
-          git init -q .
-          git -c "http.extraheader=AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)" fetch -q "$REPOSITORY" "$COMMIT"
-          git checkout -q FETCH_HEAD
-      - uses: actions/setup-go@d35c59abb061a4a6fb18e82ac0862c26744d6ab5 # v5.5.0
+    steps: &suite-steps
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: {fetch-depth: 0, persist-credentials: false} # test/e2e/compat builds the releases from the history
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with: {go-version: "1.26", check-latest: true, cache: false}
-      - uses: actions/cache/restore@5a3ec84eff668545956fd18022155c47e93e2684 # v4.2.3
+      - uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with: {path: /tmp/cache, key: "build-${{ github.sha }}", restore-keys: build-}
+      # setup-go forbids other toolchains, but a tool may ask for a later one.
       - if: matrix.suite == 'release'
-        run: GOBIN="$PWD/bin" go install github.com/goreleaser/goreleaser/v2@v2.16.0
+        run: GOTOOLCHAIN=auto GOBIN="$PWD/bin" go install github.com/goreleaser/goreleaser/v2@v2.16.0
+      - if: matrix.suite == 'workflows'
+        run: GOTOOLCHAIN=auto GOBIN="$PWD/bin" go install github.com/nektos/act@v0.2.87
       - name: ${{ matrix.suite }}, as root
         run: |
+          git config --global safe.directory "$PWD"
           command=(.ci/run)
           [ "$NAME" = gate ] || command+=("$NAME")
           [ "$UID" = 0 ] || command=(sudo "--preserve-env=CI,GITHUB_ACTIONS,GOTOOLCHAIN,GOMODCACHE,XDG_CACHE_HOME" env "PATH=$PWD/bin:$PATH" "${command[@]}")
           "${command[@]}"
+      - name: give root's files to the runner, which saves the cache and cleans the workspace
+        if: always()
+        run: '[ "$UID" = 0 ] || sudo chown -R "$UID" . /tmp/cache'
       # One cache serves all suites, because the gate compiles everything.
       - if: matrix.suite == 'gate' && github.event_name == 'push'
-        run: sudo chown -R "$UID" /tmp/cache
-      - if: matrix.suite == 'gate' && github.event_name == 'push'
-        uses: actions/cache/save@5a3ec84eff668545956fd18022155c47e93e2684 # v4.2.3
+        uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with: {path: /tmp/cache, key: "build-${{ github.sha }}"}
+
+  # Without such a runner, GitHub shows this job as skipped.
+  self-hosted:
+    needs: select
+    if: needs.select.outputs.own != '[]'
+    strategy:
+      fail-fast: false
+      matrix:
+        include: ${{ fromJSON(needs.select.outputs.own) }}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: ${{ matrix.minutes }}
+    env: *suite-env
+    steps: *suite-steps
 
   images:
     if: github.event_name == 'push'
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - name: check out
-        env: {TOKEN: "${{ github.token }}"}
-        run: |
-          git init -q .
-          git -c "http.extraheader=AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)" fetch -q --depth 1 "$REPOSITORY" "$COMMIT"
-          git checkout -q FETCH_HEAD
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: {persist-credentials: false}
       - run: make images KAFKA=zookeeper PROFILE="full pipeline"
 
   govulncheck:
+    needs: select
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
-      - name: check out
-        env: {TOKEN: "${{ github.token }}"}
-        run: |
-          git init -q .
-          git -c "http.extraheader=AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)" fetch -q --depth 1 "$REPOSITORY" "$COMMIT"
-          git checkout -q FETCH_HEAD
-      - uses: actions/setup-go@d35c59abb061a4a6fb18e82ac0862c26744d6ab5 # v5.5.0
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: {persist-credentials: false}
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with: {go-version: "1.26", check-latest: true, cache: false}
-      - run: go install golang.org/x/vuln/cmd/govulncheck@v1.10.0
+      - run: GOTOOLCHAIN=auto go install golang.org/x/vuln/cmd/govulncheck@v1.10.0
       - run: govulncheck ./...
       - run: govulncheck -C client ./...

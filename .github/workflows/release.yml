@@ -13,8 +13,6 @@ defaults:
   run: {shell: bash}
 
 env:
-  GOTOOLCHAIN: auto
-  REPOSITORY: ${{ github.server_url }}/${{ github.repository }}
   TAG: ${{ github.ref_name }}
   OWNER: ${{ github.repository_owner }} # may have capital letters, which the name of an image must not
   ACTOR: ${{ github.actor }}
@@ -35,21 +33,21 @@ jobs:
         target: [scheduler, server, worker, up, worker-spark, pipeline-web, pingpong, kafka]
     env: {TARGET: "${{ matrix.target }}"}
     steps:
-      - name: check out
-        run: |
-          git init -q .
-          git -c "http.extraheader=AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)" fetch -q --depth 1 "$REPOSITORY" "refs/tags/$TAG"
-          git checkout -q FETCH_HEAD
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: {fetch-depth: 0, persist-credentials: false}
       - name: build and push
         run: |
+          # The charts of a checkout use the tag dev. It follows the highest release, and not a release candidate or a fix of an old version.
+          tags=(--tag "ghcr.io/${OWNER,,}/$TARGET:${TAG#v}")
+          highest=$(git tag --list --sort=version:refname | grep -E '^v[0-9]+\.[0-9]+\.[0-9]+$' | tail -n 1 || true)
+          [ "$TAG" != "$highest" ] || tags+=(--tag "ghcr.io/${OWNER,,}/$TARGET:dev")
           # The programs are cross-compiled. Only the RUN lines of the other
           # architecture are emulated.
           sudo apt-get update -q && sudo apt-get install -qy qemu-user-static
           docker buildx create --use
           docker login ghcr.io --username "$ACTOR" --password-stdin <<<"$TOKEN"
           docker buildx build --push --platform linux/amd64,linux/arm64 --sbom=true --provenance=mode=max \
-            --file deploy/docker/Dockerfile --target "$TARGET" --tag "ghcr.io/${OWNER,,}/$TARGET:${TAG#v}" \
-            --tag "ghcr.io/${OWNER,,}/$TARGET:dev" \
+            --file deploy/docker/Dockerfile --target "$TARGET" "${tags[@]}" \
             --build-arg "REVISION=$(git rev-parse HEAD)" --build-arg "VERSION=${TAG#v}" .
 
   archives:
@@ -58,15 +56,11 @@ jobs:
     timeout-minutes: 60
     permissions: {contents: write}
     steps:
-      - name: check out
-        run: |
-          git init -q .
-          git -c "http.extraheader=AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)" fetch -q --tags "$REPOSITORY" "refs/tags/$TAG"
-          git checkout -q FETCH_HEAD
-          git remote add origin "$REPOSITORY"
-      - uses: actions/setup-go@d35c59abb061a4a6fb18e82ac0862c26744d6ab5 # v5.5.0
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: {fetch-depth: 0, persist-credentials: false}
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with: {go-version: "1.26", check-latest: true, cache: false}
-      - run: go run github.com/goreleaser/goreleaser/v2@v2.16.0 release --clean
+      - run: GOTOOLCHAIN=auto go run github.com/goreleaser/goreleaser/v2@v2.16.0 release --clean
         env: {GITHUB_TOKEN: "${{ github.token }}"}
 
   # Go finds the versions of a nested module by tags that begin with its folder. GitHub refuses the workflow's token a tag
@@ -79,12 +73,10 @@ jobs:
     timeout-minutes: 5
     permissions: {contents: write}
     steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - name: tag the Go package
         run: |
-          git init -q .
-          git config http.extraheader "AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)"
-          git fetch -q "$REPOSITORY" "refs/tags/$TAG"
-          git push "$REPOSITORY" "FETCH_HEAD^{commit}:refs/tags/client/$TAG" || {
+          git push origin "HEAD:refs/tags/client/$TAG" || {
             echo "::error::The Go package has no tag yet. Run: git push origin '$TAG^{commit}:refs/tags/client/$TAG'"
             exit 1
           }
@@ -95,11 +87,8 @@ jobs:
     timeout-minutes: 15
     permissions: {contents: read, packages: write}
     steps:
-      - name: check out
-        run: |
-          git init -q .
-          git -c "http.extraheader=AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)" fetch -q --depth 1 "$REPOSITORY" "refs/tags/$TAG"
-          git checkout -q FETCH_HEAD
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: {persist-credentials: false}
       - name: package and push
         run: |
           helm registry login ghcr.io --username "$ACTOR" --password-stdin <<<"$TOKEN"

@@ -28,8 +28,9 @@ func readRows(t *testing.T) (rows []row) {
 			continue
 		}
 		columns := strings.Split(line, " |")
-		require.Len(t, columns, 5, "the columns of %s", line)
-		rows = append(rows, row{name: strings.TrimSpace(columns[0]), arguments: strings.Fields(columns[2]), paths: strings.Fields(columns[4])})
+		require.Len(t, columns, 6, "the columns of %s", line)
+		require.Regexp(t, `^ +[1-9][0-9]*$`, columns[2], "the minutes of %s", line)
+		rows = append(rows, row{name: strings.TrimSpace(columns[0]), arguments: strings.Fields(columns[3]), paths: strings.Fields(columns[5])})
 	}
 	return rows
 }
@@ -104,11 +105,11 @@ func TestRowsNameWhatExists(t *testing.T) {
 func TestSelect(t *testing.T) {
 	dir := t.TempDir()
 	write(t, dir, ".ci/select", read(t, repo.Path(t, ".ci/select")))
-	write(t, dir, ".ci/suites", `# name | part | arguments | needs | paths
-lint    | gate-lint | lint      | | *
-core    | go        | a B=c|d   | root | go.mod core/
-web     | programs  | b         | | web/
-nightly | go        | c         | |
+	write(t, dir, ".ci/suites", `# name | part | minutes | arguments | needs | paths
+lint    | gate-lint | 9 | lint      | | *
+core    | go        | 9 | a B=c|d   | root | go.mod core/
+web     | programs  | 9 | b         | | web/
+nightly | go        | 9 | c         | |
 `)
 	write(t, dir, "core/a.go", "package core")
 	commit := func() {
@@ -123,7 +124,7 @@ nightly | go        | c         | |
 
 	require.Equal(t, "lint core web nightly", selected())
 	require.Equal(t, "lint core nightly", selected("go", "gate"))
-	require.Equal(t, "a B=c|d", selected("--column", "3", "core"))
+	require.Equal(t, "a B=c|d", selected("--column", "4", "core"))
 	require.Empty(t, selected("--changed", "HEAD"))
 
 	write(t, dir, "docs/web/page.md", "")
