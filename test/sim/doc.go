@@ -17,6 +17,9 @@
 // brokers. While one of them is away, its partitions acknowledge nothing until its
 // session has ended.
 //
+// It has no deposed leader that still answers, no unreadable records, no missing queues, no two live
+// processes with one name, and it loses no replicated record. Only the clocks of workers stop or run at another rate.
+//
 // # Shells
 //
 // The simulated shells do the same as packages scheduler and worker, in the same
@@ -65,5 +68,5 @@
 // A Mutant changes the inputs or effects of a core, as if the core or its shell had a
 // fault. For each mutant, several of a few seeds must fail (TestMutantsAreFound), so most have
 // a world (mutant_worlds.go) or a trap (trap.go) in which they often matter. Package check only
-// sees the records of a world and does not know about mutants.
+// sees the records of a world and does not know about mutants. Such a world or trap must pass without the fault.
 package sim

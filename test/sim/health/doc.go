@@ -6,4 +6,6 @@
 //
 // Each history has two jobs that break and two that never do, with a schedule between five seconds and a year.
 // mutants_test.go plants bugs in the source, and requires that the judge finds each.
+// `-run InAYear` plays a year of 200 healthy jobs, which must raise no alarm after the first five weeks.
+// There are no lost workers and no failures on single hosts, which the shard's scenarios cover.
 package health

@@ -5,4 +5,8 @@
 // says what a need means as docs/jobs/needs.md does. The shards have limits of two or three. Where the
 // order of signals decides, several outcomes are right. So the model judges each decision of the
 // shards, and when they have come to rest, that none is missing (judge_test.go).
+//
+// A history has three weeks of failures, outages, pauses, edits, requeues and backfills. Repairs come from the real planner. A plan
+// must have all that was lost, nothing that has succeeded, and nothing that would wait in vain. The model has no jitter and no
+// deletions, which the simulator has.
 package model
