@@ -74,6 +74,7 @@ func (t *Trial) Describe(r *run.Run) (string, error) {
 }
 
 // Check returns why r could not start on this machine, as far as its executor can tell without starting it.
+// `belfry try --dry-run` calls it, and prints the error as a warning.
 func (t *Trial) Check(ctx context.Context, r *run.Run) error {
 	check := t.Drivers[r.Kind()].Check
 	if check == nil {

@@ -118,8 +118,9 @@ func (g gaps) read(in LaneRead) {
 	g[in.Lane].prove(in.Records)
 }
 
-// prove advances l.proved over each pair of consecutive own heartbeats that has no gap between them, and stops
-// at the first that may have one. It is called after every change of the lane. records are those of a
+// prove finds out how far this worker's heartbeats in one partition of members follow each other without a pause
+// in which a scheduler could have found it silent. It advances l.proved over each such pair, and stops at the
+// first that may have a gap. It is called after every change of the lane. records are those of a
 // LaneRead, or nil if only the offsets are known.
 func (l *laneGaps) prove(records []LaneRecord) {
 	for l.proved+1 < len(l.own) && withoutGap(l.own[l.proved].offset, l.own[l.proved+1].offset, records) {

@@ -68,7 +68,7 @@ type refusals struct {
 // refusal is a job whose records are too large, or a topic that may not be written.
 type refusal struct{ job, topic string }
 
-// newRefusals returns a shard's refusals before its first term, when there are none.
+// newRefusals returns the empty memory of the records that Kafka keeps refusing. An owner calls it once, before its first term.
 func newRefusals(p *process.Process, st *status.Shard) *refusals {
 	return &refusals{p: p, status: st, until: map[string]int64{}, closed: map[string]time.Time{}, muted: map[string]time.Time{}, counts: map[refusal]int{}}
 }
