@@ -19,7 +19,7 @@ import (
 // more periods to reopen than its state holds, and those due times stay skipped.
 func TestWrongTimeSeeds(t *testing.T) {
 	t.Parallel()
-	for _, seed := range []uint64{1, 2, 3, 4, 5, 6, 7, 9, 160, 365, 428, 518} {
+	for _, seed := range []uint64{1, 2, 3, 4, 5, 6, 7, 9, 50, 160, 365, 428, 518} {
 		r, err := sim.Run(sim.WithWrongTimes(seed))
 		require.NoError(t, err)
 		require.Equal(t, check.Pass, r.Report.Verdict, "again with: go run ./test/sim/run -clocks -seed %d\n%s", seed, r.Report)
