@@ -117,7 +117,7 @@ func RenameCalendars(jobs []job.Job) map[string]string {
 	rename := func(c job.Calendar) job.Calendar {
 		old := c.Name
 		for _, v := range variants[old] {
-			if v.Days == c.Days && slices.Equal(v.Rules, c.Rules) {
+			if v.Days == c.Days && v.Final == c.Final && slices.Equal(v.Rules, c.Rules) {
 				return v
 			}
 		}

@@ -92,14 +92,14 @@ func NewJobStatus(c *job.Compiler, j topic.Job, paused bool, aside string, now t
 
 // endedCalendar returns the calendar that leaves j no further due time, or "".
 func endedCalendar(c *job.Compiler, j *job.Job, now time.Time) string {
-	name, _ := c.CalendarEnd(j)
-	if name == "" {
+	ending, _ := c.CalendarEnd(j)
+	if ending.Name == "" {
 		return ""
 	}
 	if _, dueAgain := c.Due(j, now); dueAgain { // it is only paused
 		return ""
 	}
-	return name
+	return ending.Name
 }
 
 // applyAdjustments adds the holds of the job's state to a result of NewJobStatus. holdsOf returns those of a job that it follows.

@@ -22,11 +22,12 @@ const (
 	NoticeCA         Kind = "notice_ca"
 	Token            Kind = "token"
 	JoinFile         Kind = "join_file"
+	ExcludedDays     Kind = "excluded_days"
 )
 
 // Kinds returns all kinds.
 func Kinds() []Kind {
-	return []Kind{Calendar, Signature, TrustedKey, HTTPSCertificate, KafkaCertificate, KafkaCA, CallCertificate, CallCA, NoticeCA, Token, JoinFile}
+	return []Kind{Calendar, Signature, TrustedKey, HTTPSCertificate, KafkaCertificate, KafkaCA, CallCertificate, CallCA, NoticeCA, Token, JoinFile, ExcludedDays}
 }
 
 const (

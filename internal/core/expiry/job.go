@@ -3,6 +3,7 @@ package expiry
 import (
 	"crypto/ed25519"
 	"encoding/hex"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/signature"
@@ -17,11 +18,18 @@ func OfJob(c *job.Compiler, j *job.Job) (ends []End) {
 	if s, err := signature.Parse(j.Signature); err == nil {
 		ends = append(ends, End{Kind: Signature, Name: KeyID(s.Key), At: s.Until})
 	}
-	if j.Follows() != "" {
-		return ends
+	var ending job.Calendar
+	var end time.Time
+	if j.Follows() == "" {
+		ending, end = c.CalendarEnd(j)
 	}
-	if name, at := c.CalendarEnd(j); name != "" {
-		ends = append(ends, End{Kind: Calendar, Name: name, At: at})
+	if ending.Name != "" && !ending.Final {
+		ends = append(ends, End{Kind: Calendar, Name: ending.Name, At: end})
+	}
+	name, at := c.ExceptionsEnd(j)
+	dueAfterwards := ending.Name == "" || end.After(at)
+	if name != "" && dueAfterwards {
+		ends = append(ends, End{Kind: ExcludedDays, Name: name, At: at})
 	}
 	return ends
 }

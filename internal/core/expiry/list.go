@@ -102,8 +102,8 @@ func (l *List) AddFollowers(g *job.Graph) {
 		if j == nil || j.Follows() == "" || j.Paused {
 			continue
 		}
-		if calendar, at := compiler.CalendarEnd(j); calendar != "" {
-			l.AddEndOfJob(End{Kind: Calendar, Name: calendar, At: at}, name, j.Cluster, time.Time{})
+		if calendar, at := compiler.CalendarEnd(j); calendar.Name != "" && !calendar.Final {
+			l.AddEndOfJob(End{Kind: Calendar, Name: calendar.Name, At: at}, name, j.Cluster, time.Time{})
 		}
 	}
 }

@@ -37,13 +37,17 @@ func TestAChainEndsWithItsFirstCertificateAndABundleWithItsLast(t *testing.T) {
 
 func TestCalendars(t *testing.T) {
 	set, err := jobfile.Parse([]jobfile.File{{Name: "jobs.yaml", Data: []byte(`
-calendars: {old: [2026-01-01], paydays: [2027-03-19], mondays: [{rrule: "FREQ=WEEKLY;BYDAY=MO"}]}
+calendars: {old: [2026-01-01], paydays: [2027-03-19], campaign: [2027-03-19, final: true], mondays: [{rrule: "FREQ=WEEKLY;BYDAY=MO"}]}
 jobs:
 - {name: pay, command: x, schedule: "@daily", timezone: Europe/Berlin, only_on: [old, paydays]}
 - {name: follower, command: x, needs: [pay]}
 - {name: paused-follower, command: x, needs: [pay], paused: true}
 - {name: endless, command: x, schedule: "@daily", only_on: [paydays, mondays]}
-- {name: except, command: x, schedule: "@daily", except_on: paydays}
+- {name: except, command: x, schedule: "@daily", except_on: [mondays, campaign, paydays]}
+- {name: manual, command: x, except_on: paydays}
+- {name: final-except, command: x, schedule: "@daily", except_on: campaign}
+- {name: final, command: x, schedule: "@daily", only_on: campaign, except_on: paydays}
+- {name: final-follower, command: x, needs: [final]}
 - {name: paused, command: x, schedule: "@daily", only_on: paydays, paused: true}
 `)}})
 	require.NoError(t, err)
@@ -62,10 +66,33 @@ jobs:
 	texts, _ := at(march(5))
 	require.Empty(t, texts)
 	texts, ended := at(march(6))
-	require.Equal(t, []string{`The calendar "paydays" expires at 2027-03-19 23:00:00. After that, its jobs never run again. This affects follower, pay.`}, texts)
+	require.Equal(t, []string{
+		`The calendar "paydays" expires at 2027-03-19 23:00:00. After that, its jobs never run again. This affects follower, pay.`,
+		`The calendar "paydays" in except_on expires at 2027-03-20 00:00:00. After that, its jobs run on days that you may want to exclude. This affects except.`,
+	}, texts)
 	require.Zero(t, ended)
 	_, ended = at(march(20))
 	require.Equal(t, 2, ended)
+}
+
+// Older releases drop the field, and must agree with this one on the version and the signature.
+func TestAFinalCalendarKeepsVersionAndSignature(t *testing.T) {
+	parse := func(text string) job.Job {
+		set, err := jobfile.Parse([]jobfile.File{{Name: "jobs.yaml", Data: []byte(text)}})
+		require.NoError(t, err)
+		return set.Jobs[0]
+	}
+	const jobs = `jobs: [{name: pay, command: x, schedule: "@daily", except_on: move}]`
+	plain, final := parse("calendars: {move: [2027-03-19]}\n"+jobs), parse("calendars: {move: [2027-03-19, final: true]}\n"+jobs)
+	require.Equal(t, plain.Version(), final.Version())
+	require.NotEqual(t, plain.Digest(), final.Digest())
+
+	var err error
+	plain.Signature, err = signature.Sign(&final, ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)), march(1))
+	require.NoError(t, err)
+	_, err = signature.Of(&plain)
+	require.NoError(t, err)
+	require.True(t, parse(jobfile.YAML(final)).ExceptOn[0].Final)
 }
 
 func TestSignaturesAndTrust(t *testing.T) {

@@ -54,6 +54,9 @@ func describe(e End, p Process) Warning {
 	switch e.Kind {
 	case Calendar:
 		return warning(fmt.Sprintf("calendar %q", e.Name), "its jobs never run again", CalendarRemedy)
+	case ExcludedDays:
+		return warning(fmt.Sprintf("calendar %q in except_on", e.Name), "its jobs run on days that you may want to exclude",
+			`Add days to the calendar, and apply its jobs. If the calendar is meant to end, add the entry "final: true" to it.`)
 	case Signature:
 		return warning("earliest signature of a job", "workers with --trusted-keys refuse the job's runs", "Apply the jobs again with --sign.")
 	case TrustedKey:

@@ -14,6 +14,7 @@ type Calendar struct {
 	Name  string `json:"name"`
 	Days  string `json:"days,omitempty"`
 	Rules []Rule `json:"rules,omitempty"`
+	Final bool   `json:"final,omitzero"`
 }
 
 // Fields declares the fields of a calendar in a record.
@@ -25,6 +26,7 @@ func (c *Calendar) Fields(yield func(Field) bool) {
 		},
 		{Name: "days", Value: &c.Days, Help: "Dates and ranges with both ends, in ascending order: `2026-05-01 2026-12-24..2027-01-01`."},
 		{Name: "rules", Value: &c.Rules, Max: MaxRules, RecordLimit: 400, Help: "Rules for days that recur."},
+		{Name: "final", Value: &c.Final, Help: "The calendar is meant to end, so no warning says that it runs out."},
 	})
 }
 

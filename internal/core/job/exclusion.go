@@ -250,7 +250,7 @@ func (cs *Calendars) window(b Blackout, local *time.Location) (*window, error) {
 
 func (cs *Calendars) compile(c Calendar) compiledCalendar {
 	var key strings.Builder
-	fmt.Fprintf(&key, "%s\n%s", c.Name, c.Days)
+	fmt.Fprintf(&key, "%s\n%s\n%t", c.Name, c.Days, c.Final)
 	for _, r := range c.Rules {
 		fmt.Fprintf(&key, "\n%s\n%s\n%d\n%s", r.RRule, r.From, r.Length, r.Except)
 	}

@@ -11,11 +11,12 @@ import (
 
 // Version returns a short hash of everything that determines when, where and
 // how the job runs. Jobs with equal versions behave alike. The name counts;
-// Description, Labels, Source, Signature and notices do not. The version is the same in
+// Description, Labels, Source, Signature, notices and Calendar.Final do not. The version is the same in
 // every process and in every release that knows the same fields.
 func (j Job) Version() string {
 	j.Description, j.Labels, j.Source, j.Signature = "", nil, "", ""
 	j.Notify, j.ExpectSuccessWithin, j.ExpectedDuration, j.DoneBy, j.PauseAfterFailures = nil, 0, 0, "", 0
+	j.ClearFinal()
 	sum := j.sum()
 	return hex.EncodeToString(sum[:6])
 }

@@ -202,9 +202,9 @@ func (r *calendarReader) item(field string, n *node) {
 	}
 }
 
-// mapped reads {rrule: …, from: …, except: […]} or {ical: …}.
+// mapped reads {rrule: …, from: …, except: […]}, {ical: …} or {final: true}.
 func (r *calendarReader) mapped(field string, n *node) {
-	known := []string{"rrule", "from", "except", "ical"}
+	known := []string{"rrule", "from", "except", "ical", "final"}
 	values := map[string]*node{}
 	before := r.p.failures()
 	for _, kv := range n.Pairs {
@@ -223,6 +223,10 @@ func (r *calendarReader) mapped(field string, n *node) {
 	}
 	switch {
 	case r.p.failures() > before:
+	case values["final"] != nil && len(values) > 1:
+		r.fail(r.source.at(n), field, "final cannot be combined with other fields", "write two entries")
+	case values["final"] != nil:
+		r.final(field+".final", values["final"])
 	case values["ical"] != nil && len(values) > 1:
 		r.fail(r.source.at(n), field, "ical cannot be combined with other fields", "write two entries")
 	case values["ical"] != nil:
@@ -232,6 +236,15 @@ func (r *calendarReader) mapped(field string, n *node) {
 	default:
 		r.fail(r.source.at(n), field, "has neither rrule nor ical", "write a date without a key, as in 2026-12-24")
 	}
+}
+
+// final reads the entry that says whether the calendar is meant to end.
+func (r *calendarReader) final(field string, n *node) {
+	value, ok := job.ParseBool(n.Text)
+	if !ok {
+		r.fail(r.source.at(n), field, "expected true or false, found "+job.Quote(n.Text), "")
+	}
+	r.calendar.Final = value
 }
 
 func (r *calendarReader) rule(field string, values map[string]*node) {

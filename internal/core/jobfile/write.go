@@ -222,6 +222,9 @@ func (w *writer) calendars(all []job.Calendar) {
 				w.line(6, "except: ["+strings.Join(strings.Fields(r.Except), ", ")+"]")
 			}
 		}
+		if c.Final {
+			w.line(4, "- final: true")
+		}
 	}
 }
 

@@ -39,6 +39,7 @@ func File() []byte {
 		"from":   text().about("The first day of the rule."),
 		"except": oneOrList(days).about("Days that the rule leaves out."),
 		"ical":   text().about("An iCalendar file, relative to this file."),
+		"final":  schema{"type": "boolean"}.about("The calendar is meant to end, so no warning says that it runs out."),
 	})
 	file := extensible(object(schema{
 		"$schema":   text(),

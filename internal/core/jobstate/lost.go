@@ -29,6 +29,9 @@ type Blocked struct {
 	LastLostDue time.Time `json:"last_lost_due,omitzero"`
 }
 
+// MaxLostCount is the count from which Blocked.Lost may be too low.
+const MaxLostCount = 100_000
+
 // Blocked returns what is blocked or lost, or nil if nothing is. l may be nil.
 func (l *Links) Blocked() *Blocked {
 	w := l.FirstWaiting((*Waiting).Blocked)

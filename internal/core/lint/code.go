@@ -50,6 +50,7 @@ const (
 	ImpliedWindow     Code = "BF041"
 	OddPattern        Code = "BF042"
 	ShortDeadline     Code = "BF043"
+	StarMinute        Code = "BF044"
 )
 
 // FailsStrict reports whether validate --strict fails on the lint. The list is closed, so that a file
@@ -123,6 +124,7 @@ func Lints() []Lint {
 		{ImpliedWindow, Note, "start_deadline also limits catching up"},
 		{OddPattern, Warning, "a body pattern does not mean what it seems to"},
 		{ShortDeadline, Warning, "the schedule cannot meet expect_success_within"},
+		{StarMinute, Warning, "due every minute of separate hours or days"},
 	}
 }
 

@@ -169,9 +169,9 @@ func (c *checker) calendarEnds(s *subject) {
 				end.last, end.ends = cal.Last()
 				c.ends[cal.Name] = end
 			}
-			if end.ends && end.last.Before(c.now.Add(ahead)) {
+			if end.ends && !cal.Final && end.last.Before(c.now.Add(ahead)) {
 				c.found(s, CalendarsLast, fmt.Sprintf("%s[%d]", list.field, i),
-					fmt.Sprintf("the calendar %q ends on %s: %s", cal.Name, end.last.Format(time.DateOnly), list.then), "add days to it, or a rule without an end date")
+					fmt.Sprintf("the calendar %q ends on %s: %s", cal.Name, end.last.Format(time.DateOnly), list.then), `add days to it, or a rule without an end date. If it is meant to end, add the entry "final: true"`)
 			}
 		}
 	}

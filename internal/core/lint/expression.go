@@ -16,6 +16,7 @@ func (c *checker) expression(s *subject) {
 	}
 	c.seconds(s)
 	c.everyMinute(s)
+	c.starMinute(s)
 	c.eitherDay(s)
 	c.quartzDay(s)
 	c.steps(s)
@@ -50,6 +51,29 @@ func (c *checker) everyMinute(s *subject) {
 	c.foundIn(s, EveryMinute, "schedule", w, fmt.Sprintf("the job runs 60 times, every minute from %02d:00 to %02d:59", at, at),
 		"write 0 as the minute to run once, or */5 to run every five minutes")
 }
+
+// starMinute finds schedules such as "* */2 * * *", which is often written for "every two hours". Adjacent hours
+// or days are left alone, because "* 9-11,13-17 * * *" is meant to run all the time in those periods.
+func (c *checker) starMinute(s *subject) {
+	w, ok := s.column(minute)
+	if !ok || s.fields[minute] != "*" {
+		return
+	}
+	hours, days := expand(s.fields[hour], 0, 23), expand(s.fields[dayOfMonth], 1, 31)
+	n := bits.OnesCount64(hours)
+	acrossMidnight := hours&1 != 0 && hours&(1<<23) != 0
+	switch {
+	case n > 1 && !hasAdjacent(hours) && !acrossMidnight: // everyMinute reports a single hour
+		c.foundIn(s, StarMinute, "schedule", w, fmt.Sprintf("the job runs every minute of %d separate hours, not once in each of them", n),
+			"write 0 as the minute to run once in each of those hours")
+	case n == 24 && days != 0 && !hasAdjacent(days):
+		c.foundIn(s, StarMinute, "schedule", w, "the job runs every minute of each day that matches, not once a day",
+			"write 0 as the minute and as the hour to run once on each of those days")
+	}
+}
+
+// hasAdjacent reports whether a result of expand has two consecutive values.
+func hasAdjacent(values uint64) bool { return values&(values>>1) != 0 }
 
 // eitherDay finds two day fields that are joined by or.
 func (c *checker) eitherDay(s *subject) {

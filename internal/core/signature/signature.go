@@ -138,6 +138,7 @@ func Parse(text string) (s Signature, err error) {
 // hashes returns the hash of the fields of j that runs copy, and that of the rest.
 func hashes(j *job.Job) (copied, rest []byte, err error) {
 	complete := j.WithDefaults()
+	complete.ClearFinal()
 	all, err := fieldsOf(&complete)
 	if err != nil {
 		return nil, nil, err

@@ -19,7 +19,7 @@ func (w *Writer) storeTraits(row *definitionRow) {
 		w.Exec("DELETE FROM traits WHERE name = ?", row.name)
 		return
 	}
-	w.Exec("REPLACE INTO traits VALUES (?, ?, ?, ?, ?)", row.name, row.digest, len(j.Needs) > 0, j.Each != "", w.demandOf(j))
+	w.Exec("REPLACE INTO traits VALUES (?, ? || ?, ?, ?, ?)", row.name, row.digest, model.TraitsRevision, len(j.Needs) > 0, j.Each != "", w.demandOf(j))
 	for _, e := range expiry.OfJob(w.times, j) {
 		w.Exec("INSERT INTO ends VALUES (?, ?, ?, ?)", row.name, string(e.Kind), e.Name, model.Micros(e.At))
 	}
@@ -41,13 +41,13 @@ func (w *Writer) demandOf(j *job.Job) any {
 	return w.lastDemand
 }
 
-// updateTraits corrects the traits of the jobs that an earlier release has changed.
+// updateTraits corrects the traits of the jobs that another release has stored.
 func (w *Writer) updateTraits() {
 	const outdated = `SELECT j.name, j.digest, c.body FROM jobs j LEFT JOIN contents c ON c.digest = j.digest
-		WHERE j.id IN (SELECT id FROM jobs LEFT JOIN traits t USING (name) WHERE t.digest IS NOT jobs.digest)`
+		WHERE j.id IN (SELECT id FROM jobs LEFT JOIN traits t USING (name) WHERE t.digest IS NOT jobs.digest || ?)`
 	var row definitionRow
 	var body []byte
-	for range w.Query(outdated).Rows(&row.name, &row.digest, &body) {
+	for range w.Query(outdated, model.TraitsRevision).Rows(&row.name, &row.digest, &body) {
 		row.job = &job.Job{}
 		if stored, err := topic.DecodeJobWith(&w.Fields, body); err == nil {
 			row.job = &stored.Job

@@ -22,6 +22,8 @@ type Record struct {
 	Key, Value []byte    // a nil value is a tombstone
 	// Marker means that there is only the end of a transaction at this offset.
 	Marker bool
+	// Moved means that "belfry move" has copied the record from other topics, which the file may have read too.
+	Moved bool
 }
 
 // Place returns the position of the record.
@@ -124,6 +126,10 @@ type RunRow struct {
 
 	Skip *ledger.Skip `json:"skip,omitempty"`
 }
+
+// TraitsRevision follows the digest in the table traits. Change it when the rows of traits or ends are computed
+// differently: after an upgrade or a rollback, each release then computes them again.
+const TraitsRevision = "/2"
 
 // TailBytes is the maximum size of the stored output of a run.
 const TailBytes = 64 << 10

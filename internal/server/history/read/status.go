@@ -140,7 +140,7 @@ func (q *snapshot) addAttempts(jobs []admin.JobState) {
 
 // surveyDemanding adds the first jobs of each demand in the table traits.
 func (q *snapshot) surveyDemanding(v *status.Survey) {
-	const next = `SELECT t.demand, t.name FROM traits t CROSS JOIN jobs j ON j.name = t.name AND j.digest = t.digest
+	const next = `SELECT t.demand, t.name FROM traits t CROSS JOIN jobs j ON j.name = t.name AND j.digest || '` + model.TraitsRevision + `' = t.digest
 		WHERE t.demand > ? ORDER BY t.demand LIMIT 1`
 	known, current := *cmp.Or(q.file.demands.Load(), new(map[int64]diagnosis.Job)), map[int64]diagnosis.Job{}
 	var example string
