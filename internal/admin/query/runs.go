@@ -109,7 +109,11 @@ func (t *Topics) Run(ctx context.Context, prefix string) (ledger.Run, error) {
 	defer release()
 	lower := strings.ToLower(prefix)
 	var runs []ledger.Run
-	err = t.eachStateOfAll(ctx, func(st *jobstate.JobState) { runs = append(runs, remembered(st, lower)...) })
+	search := stateSearch{
+		inState: func(st *jobstate.JobState) bool { return len(remembered(st, lower)) > 0 },
+		inEvent: func(e topic.EventHead) bool { return bytes.HasPrefix(e.Run, []byte(lower)) },
+	}
+	err = t.searchStates(ctx, search, func(st *jobstate.JobState) { runs = append(runs, remembered(st, lower)...) })
 	if err != nil {
 		return ledger.Run{}, err
 	}

@@ -149,11 +149,14 @@ const (
 	appearWait = 5 * time.Second
 )
 
+// MayAppear reports whether a missing run with this ID may just have been requested.
+func MayAppear(id string) bool { return len(id) == idLength }
+
 // FindRun returns the run whose ID begins with prefix.
 func FindRun(ctx context.Context, from admin.Reader, prefix string) (r ledger.Run, err error) {
 	interrupted := Poll(ctx, appearWait, func() (bool, error) {
 		r, err = from.Run(ctx, prefix)
-		return len(prefix) != idLength || !errors.As(err, new(*admin.NoRunError)), nil
+		return !MayAppear(prefix) || !errors.As(err, new(*admin.NoRunError)), nil
 	})
 	return r, cmp.Or(interrupted, err)
 }

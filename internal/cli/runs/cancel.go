@@ -61,10 +61,13 @@ func (c *CancelCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return c.cancelBacklog(ctx, s, k)
 	}
 	f, err := k.Run(ctx, c.ID)
-	if errors.As(err, new(*admin.NoRunError)) || strings.HasPrefix(c.ID, "key-") { // as with an idempotency key
+	missing := errors.As(err, new(*admin.NoRunError))
+	if missing || strings.HasPrefix(c.ID, "key-") { // as with an idempotency key
 		if err := changeChain(ctx, s, k, c.ID, admin.ChainStop, "is being cancelled"); !errors.As(err, new(*admin.NoChainError)) {
 			return err
 		}
+	}
+	if missing && cmdutil.MayAppear(c.ID) { // otherwise a second search would only take as long again
 		f, err = cmdutil.FindRun(ctx, k, c.ID)
 	}
 	if err != nil {
