@@ -126,6 +126,14 @@ func ConcernsOneLetter(err error) bool {
 	return errors.As(err, new(*RerunError)) || errors.As(err, new(*SettledError)) || errors.As(err, new(*NoJobError))
 }
 
+// identity is the ID, except for the letter of a run. After a move, the history and Kafka can have that at different positions.
+func (l DeadLetter) identity() string {
+	if l.Run == nil {
+		return l.ID
+	}
+	return fmt.Sprintf("%s@%d", l.Run.ID, l.At.UnixMicro())
+}
+
 func (l DeadLetter) cursor() Cursor { return Cursor{l.At.UnixMicro(), l.ID} }
 
 // Open reports whether the letter waits for somebody to requeue or discard it.
@@ -187,13 +195,14 @@ type DeadPage struct {
 func CompleteLetters(inKafka, kept DeadPage, p Page) (page DeadPage, completed bool, err error) {
 	byID := map[string]DeadLetter{}
 	for _, l := range inKafka.Letters {
-		byID[l.ID] = l
+		byID[l.identity()] = l
 	}
 	for _, l := range kept.Letters {
-		known, found := byID[l.ID]
+		id := l.identity()
+		known, found := byID[id]
 		lacksMarks := known.Expired && !l.Expired
 		if !found || lacksMarks {
-			byID[l.ID], completed = l, true
+			byID[id], completed = l, true
 		}
 	}
 	if !completed {

@@ -23,15 +23,12 @@ const (
 	copyRecords = 20_000
 )
 
-// movedHeader begins the headers with which a Copy marks its records. Source follows.
-const movedHeader = "moved-"
-
 // IsMoved reports whether a Copy has written a record.
 func IsMoved(r *kgo.Record) bool { return MovedFrom(r, "") }
 
 // MovedFrom reports whether a record has once been copied from a source.
 func MovedFrom(r *kgo.Record, source string) bool {
-	return slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool { return strings.HasPrefix(h.Key, movedHeader+source) })
+	return slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool { return strings.HasPrefix(h.Key, topic.MovedHeader+source) })
 }
 
 // Copy copies the committed records of a topic to another Kafka, with their times. Their
@@ -73,7 +70,7 @@ func (c *Copy) Run(ctx context.Context) error {
 		if c.Rewrite != nil {
 			r.Value = c.Rewrite(r.Value)
 		}
-		origin := kgo.RecordHeader{Key: movedHeader + c.Source, Value: fmt.Append(nil, r.Partition, r.Offset)}
+		origin := kgo.RecordHeader{Key: topic.MovedHeader + c.Source, Value: fmt.Append(nil, r.Partition, r.Offset)}
 		chunk = append(chunk, &kgo.Record{
 			Topic: c.ToTopic, Partition: topic.Partition(string(r.Key), int32(len(leaders))),
 			Key: r.Key, Value: r.Value, Timestamp: r.Timestamp, Headers: append(slices.Clip(r.Headers), origin),
@@ -121,7 +118,7 @@ func (c *Copy) copied(ctx context.Context) (map[int32]int64, error) {
 	return copied, fetch.ReadAll(ctx, c.To, c.ToTopic, nil, fetch.ReadResolved, func(r *kgo.Record) error {
 		for _, h := range r.Headers {
 			var at topic.Position
-			if _, err := fmt.Sscan(string(h.Value), &at.Partition, &at.Offset); err == nil && h.Key == movedHeader+c.Source {
+			if _, err := fmt.Sscan(string(h.Value), &at.Partition, &at.Offset); err == nil && h.Key == topic.MovedHeader+c.Source {
 				copied[at.Partition] = max(copied[at.Partition], at.Offset+1)
 			}
 		}

@@ -70,6 +70,9 @@ func Unreadable(at time.Time, by string, why error, place Position, key, value [
 	return d
 }
 
+// MovedHeader begins the header of each record that "belfry move" has copied. An ID of the source follows.
+const MovedHeader = "moved-"
+
 // DeadDigest identifies a letter without a run by its content. It leaves out Topic, which a move may rename.
 func DeadDigest(d *run.DeadLetter) string {
 	content := fmt.Appendf(nil, "%d %d %d %x %x %x", d.At.UnixMicro(), d.Partition, d.Offset, d.Reason, d.Key, d.Value)

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -280,11 +282,13 @@ func recordsOf(fetches kgo.Fetches) []history.Record {
 	fetches.EachRecord(func(r *kgo.Record) {
 		records = append(records, history.Record{
 			Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, At: r.Timestamp, Key: r.Key, Value: r.Value,
-			Marker: r.Attrs.IsControl(),
+			Marker: r.Attrs.IsControl(), Moved: slices.ContainsFunc(r.Headers, marksCopy),
 		})
 	})
 	return records
 }
+
+func marksCopy(h kgo.RecordHeader) bool { return strings.HasPrefix(h.Key, topic.MovedHeader) }
 
 // fold folds records and sends the changes. It retries while the disk is full,
 // and prunes in between, because that may be the only way to get space.

@@ -56,6 +56,7 @@ func (b *batch) letter(r *model.Record) error {
 }
 
 func (b *batch) writeLetters() {
+	originals := map[int64]map[letterContent]string{} // by their time
 	for i := range b.letters {
 		l := &b.letters[i]
 		body, err := topic.EncodeDeadLetter(l.value)
@@ -69,6 +70,9 @@ func (b *batch) writeLetters() {
 		if r := letter.Run; r != nil {
 			change.Run, about = r.ID, model.KeyOf(r.ID).Column()
 		}
+		if l.at.Moved {
+			b.deleteOriginal(&letter, originals)
+		}
 		b.w.Exec(`INSERT INTO dead (id, at, cluster, job, reason, run, place, body) VALUES (?, ?, ?, ?, ?, ?, ?, ?)
 			ON CONFLICT DO UPDATE SET at = excluded.at, cluster = excluded.cluster, job = excluded.job, reason = excluded.reason,
 			run = excluded.run, place = excluded.place, body = excluded.body
@@ -76,4 +80,45 @@ func (b *batch) writeLetters() {
 			letter.ID, model.Micros(letter.At), letter.Cluster, letter.Job, letter.Reason, about, l.at.Place().String(), body)
 		b.publish(change, l.at)
 	}
+}
+
+// letterContent identifies a letter wherever it is stored. Its ID is a position, which a move changes.
+type letterContent struct {
+	run    run.ID
+	digest string
+}
+
+func contentOf(d *run.DeadLetter) letterContent {
+	content := letterContent{digest: topic.DeadDigest(d)}
+	if d.Run != nil {
+		content.run = d.Run.ID
+	}
+	return content
+}
+
+// deleteOriginal deletes the letter of which a move has made a copy. A server that keeps its folder
+// after a change of shards would otherwise list both. originals caches the IDs of the stored letters,
+// because thousands can have the same time.
+func (b *batch) deleteOriginal(copied *admin.DeadLetter, originals map[int64]map[letterContent]string) {
+	at := model.Micros(copied.At)
+	if originals[at] == nil {
+		originals[at] = b.lettersAt(at)
+	}
+	id, found := originals[at][contentOf(&copied.DeadLetter)]
+	if found && id != copied.ID {
+		b.w.Exec("DELETE FROM dead WHERE id = ?", id)
+	}
+}
+
+// lettersAt returns the IDs of the stored letters of one instant.
+func (b *batch) lettersAt(at int64) map[letterContent]string {
+	ids := map[letterContent]string{}
+	var id string
+	var body []byte
+	for range b.w.Query("SELECT id, body FROM dead WHERE at = ?", at).Rows(&id, &body) {
+		d, err := topic.DecodeDeadLetter(body)
+		b.w.Check(err)
+		ids[contentOf(&d)] = id
+	}
+	return ids
 }

@@ -32,6 +32,10 @@ func (b *batch) writeEntries() {
 			kind = model.KindNotice
 			b.w.noteDeadline(e.value.Record)
 		}
+		if e.at.Moved { // the copy replaces its original, whose ID is another position
+			b.w.Exec("DELETE FROM entries INDEXED BY entries_job WHERE kind = ? AND job = ? AND at = ? AND body = ?",
+				string(kind), e.value.Job, model.Micros(e.value.At), []byte(e.value.Record))
+		}
 		b.w.Exec("REPLACE INTO entries (kind, at, id, job, by, body) VALUES (?, ?, ?, ?, ?, ?)",
 			string(kind), model.Micros(e.value.At), e.value.ID, e.value.Job, e.value.By, []byte(e.value.Record))
 		b.publish(model.Change{Kind: kind, Job: e.value.Job, Entry: &e.value}, e.at)
