@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -27,13 +28,13 @@ type BackedUp struct {
 }
 
 // Backup writes the data folder of an Up into a file that only its owner can read. If the Up is
-// running, listen is the address of its broker. An earlier backup of that name stays until the
+// running, its broker is at one of the addresses. An earlier backup of that name stays until the
 // new one is complete.
-func Backup(ctx context.Context, dir, listen, file string) (done BackedUp, err error) {
+func Backup(ctx context.Context, dir string, addresses []string, file string) (done BackedUp, err error) {
 	if err := errors.Join(disk.CheckFolder(dir), checkReplaceable(file)); err != nil {
 		return done, err
 	}
-	o := kafka.Options{Brokers: []string{listen}, SASL: kafka.SASL{Mechanism: broker.Mechanism, User: broker.User, PasswordFile: broker.SecretIn(dir)}}
+	o := kafka.Options{SASL: kafka.SASL{Mechanism: broker.Mechanism, User: broker.User, PasswordFile: broker.SecretIn(dir)}}
 	switch b, started := broker.Start(ctx, broker.Options{Dir: dir}); {
 	case started == nil:
 		defer func() { err = errors.Join(err, b.Close()) }()
@@ -41,12 +42,25 @@ func Backup(ctx context.Context, dir, listen, file string) (done BackedUp, err e
 	case !errors.Is(started, disk.ErrInUse):
 		return done, started
 	default:
-		if err := kafka.Await(ctx, o, runningWait, slog.New(slog.DiscardHandler)); err != nil {
+		if o.Brokers, err = firstAnswering(ctx, o, addresses); err != nil {
 			// The advice for an unreachable Kafka does not apply.
-			return done, fmt.Errorf("%s is in use, but its broker does not answer at %s; pass the --listen of \"belfry up\": %s", dir, listen, err.Error())
+			return done, fmt.Errorf("%s is in use, but its broker does not answer at %s; pass the --listen of \"belfry up\": %s", dir, strings.Join(addresses, " or "), err.Error())
 		}
 	}
 	return writeBackup(ctx, o, dir, file)
+}
+
+// firstAnswering returns the first address at which a broker accepts the login of o. It tries one at a time,
+// because another Kafka at one of them would refuse the login.
+func firstAnswering(ctx context.Context, o kafka.Options, addresses []string) (brokers []string, err error) {
+	for _, address := range addresses {
+		o.Brokers = []string{address}
+		err = kafka.Await(ctx, o, runningWait, slog.New(slog.DiscardHandler))
+		if err == nil {
+			break
+		}
+	}
+	return o.Brokers, err
 }
 
 // runningWait is how long Backup waits for the broker of a running Up.

@@ -55,14 +55,14 @@ func TestLettersWithoutARunSurviveAMoveAndBack(t *testing.T) {
 	discardLetter(t, east, "second hook")
 	send(t, west, west.Names.Dead(), "shifts the offsets")
 
-	_, err := recovery.MoveKafka(t.Context(), east, west, time.Minute)
+	_, err := recovery.MoveKafka(t.Context(), east, west, time.Minute, nil)
 	require.NoError(t, err)
 	sendLetter(t, west, run.DeadLetter{At: at.Add(time.Second), Reason: "west's timer", Topic: west.Names.Timers(), Offset: 3})
 	requireOpenLetters(t, west, "first hook", "east's timer", "west's timer")
 
 	discardLetter(t, west, "first hook")
 	discardLetter(t, west, "east's timer")
-	_, err = recovery.MoveKafka(t.Context(), west, east, time.Minute)
+	_, err = recovery.MoveKafka(t.Context(), west, east, time.Minute, nil)
 	require.NoError(t, err)
 	requireOpenLetters(t, east, "west's timer")
 }

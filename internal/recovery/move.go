@@ -70,6 +70,16 @@ type move struct {
 	read   map[string]map[int32]int64 // see Copy
 	starts map[int32]time.Time        // see ledgerStarts
 	done   Moved
+	report Report
+}
+
+// Report gets a line whenever a move begins a step or a wait. It may be nil.
+type Report func(doing string)
+
+func (r Report) say(format string, args ...any) {
+	if r != nil {
+		r(fmt.Sprintf(format, args...))
+	}
 }
 
 func describeKafka(t *query.Topics) string {
@@ -109,6 +119,7 @@ func (m *move) identify(ctx context.Context) error {
 
 // write gives the new Kafka the ledger, the timers and then the jobs of a source on which nothing runs.
 func (m *move) write(ctx context.Context, records []*kgo.Record, states []jobstate.JobState) error {
+	m.report.say("writing the jobs, their timers and their latest runs to the new Kafka")
 	if err := m.copyLedger(ctx); err != nil {
 		return err
 	}
@@ -267,6 +278,7 @@ func (m *move) prepareLike(ctx context.Context) error {
 // prepare makes the topics of the new Kafka, and returns when it is passive and has neither
 // jobs nor working schedulers. It marks no Kafka that has jobs.
 func (m *move) prepare(ctx context.Context, clusters []string, shards int32) (err error) {
+	m.report.say("preparing the topics of the new Kafka")
 	to := m.to.Admin()
 	if _, err := to.EnsureTopics(ctx, clusters, shards, topicadmin.EnsureOptions{Timers: m.has(m.from.Names.Timers())}); err != nil {
 		return fmt.Errorf("creating the topics: %w", err)
@@ -280,7 +292,7 @@ func (m *move) prepare(ctx context.Context, clusters []string, shards int32) (er
 	if err := to.SetPassive(ctx, true); err != nil {
 		return err
 	}
-	if err := awaitNoScheduler(ctx, m.to, "new"); err != nil {
+	if err := m.awaitNoScheduler(ctx, m.to, "new"); err != nil {
 		return err
 	}
 	return m.checkEmpty(ctx)
@@ -300,9 +312,15 @@ func liveScheduler(ctx context.Context, t *query.Topics) (string, error) {
 var errStillScheduling = errors.New("although that Kafka is marked passive. Stop the scheduler")
 
 // awaitNoScheduler waits until the schedulers of a passive Kafka have ended. which is "old" or "new".
-func awaitNoScheduler(ctx context.Context, t *query.Topics, which string) error {
+func (m *move) awaitNoScheduler(ctx context.Context, t *query.Topics, which string) error {
+	reported := ""
 	for began := time.Now(); ; {
-		switch name, err := liveScheduler(ctx, t); {
+		name, err := liveScheduler(ctx, t)
+		if name != "" && name != reported {
+			reported = name
+			m.report.say("waiting for scheduler %s on the %s Kafka to stop scheduling", name, which)
+		}
+		switch {
 		case name == "":
 			return err
 		case name == upScheduler && time.Since(began) > upLeaves:

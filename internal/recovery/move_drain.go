@@ -18,6 +18,7 @@ const holderSilent = 10 * time.Second
 // drainWhileWorkersLive is export.Drain, but ends early if a worker has died with a run. Only a scheduler can take
 // that run away, and all jobs would stand still in vain.
 func (m *kafkaMove) drainWhileWorkersLive(ctx context.Context, since time.Time) ([]jobstate.JobState, error) {
+	m.report.say("waiting for the old workers to finish or return their runs (--drain %s)", m.drain)
 	end := time.Now().Add(m.drain)
 	for {
 		before, err := m.lastHeartbeats(ctx)
@@ -31,6 +32,7 @@ func (m *kafkaMove) drainWhileWorkersLive(ctx context.Context, since time.Time) 
 		if err := m.checkHolders(ctx, before); err != nil {
 			return nil, err
 		}
+		m.report.say("still waiting: %v", held)
 	}
 }
 

@@ -63,7 +63,7 @@ func writeMove(m *topicadmin.MoveRecord, dir string) error {
 //
 // Jobs never run in both places: both are marked passive, the ledger is copied, one transaction writes
 // the jobs, those in the folder are paused, and only then the new Kafka becomes active.
-func Move(ctx context.Context, dir string, to *query.Topics) (done Moved, err error) {
+func Move(ctx context.Context, dir string, to *query.Topics, report Report) (done Moved, err error) {
 	if err := disk.CheckFolder(dir); err != nil {
 		return done, err
 	}
@@ -75,7 +75,7 @@ func Move(ctx context.Context, dir string, to *query.Topics) (done Moved, err er
 		return done, err
 	}
 	defer func() { err = errors.Join(err, b.Close()) }()
-	m := &folderMove{dir: dir, move: move{from: &query.Topics{Kafka: OptionsFor(b), Names: to.Names}, to: to}}
+	m := &folderMove{dir: dir, move: move{from: &query.Topics{Kafka: OptionsFor(b), Names: to.Names}, to: to, report: report}}
 	var all []topic.Names
 	if m.from.Client, all, err = openInstallations(ctx, m.from.Kafka); err != nil {
 		return done, err
@@ -134,6 +134,7 @@ func (m *folderMove) run(ctx context.Context) (err error) {
 	if err := m.forwardTimerRequests(ctx); err != nil {
 		return err
 	}
+	m.report.say("activating the new Kafka")
 	// The pauses also hold for releases whose Up ignores the passive mark.
 	reset := ResetOptions{Kafka: m.from.Kafka, Names: m.from.Names, Cause: CauseMoved, Now: time.Now().UTC()}
 	if err := Reset(ctx, reset, &ResetReport{}); err != nil {

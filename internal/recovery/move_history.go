@@ -202,6 +202,7 @@ func (m *move) isThere(r *kgo.Record) bool {
 
 // copyOutput copies the logs. They are the largest part, so the jobs do not wait for them.
 func (m *move) copyOutput(ctx context.Context) error {
+	m.report.say("copying the logs. The jobs do not wait for them")
 	c, err := m.newCopy(ctx)
 	if err == nil {
 		defer c.Producer.Close()

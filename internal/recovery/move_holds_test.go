@@ -30,7 +30,7 @@ func TestMoveTakesHoldsAndDrainsAlong(t *testing.T) {
 	})
 
 	_, to := newKafka(t)
-	_, err := recovery.Move(t.Context(), dir, to)
+	_, err := recovery.Move(t.Context(), dir, to, nil)
 	require.NoError(t, err)
 	require.Equal(t, holds, stateOf(t, to).Adjustments)
 

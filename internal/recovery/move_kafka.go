@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -23,8 +24,8 @@ import (
 // MoveKafka is like Move for an installation on a Kafka, whose members may be running. Commands have the
 // time drain to end. The jobs stand still only from the passive mark to the activation, and the due
 // times in between run afterwards.
-func MoveKafka(ctx context.Context, from, to *query.Topics, drain time.Duration) (Moved, error) {
-	m := &kafkaMove{move: move{from: from, to: to}, drain: drain}
+func MoveKafka(ctx context.Context, from, to *query.Topics, drain time.Duration, report Report) (Moved, error) {
+	m := &kafkaMove{move: move{from: from, to: to, report: report}, drain: drain}
 	err := m.run(ctx)
 	if err != nil && m.record != nil && !m.record.Done {
 		return m.done, incomplete(err)
@@ -66,6 +67,7 @@ func (m *kafkaMove) run(ctx context.Context) error {
 	if err := m.forwardTimerRequests(ctx); err != nil || m.record.Done {
 		return err
 	}
+	m.report.say("activating the new Kafka")
 	var report ResetReport
 	reset := ResetOptions{Kafka: m.from.Kafka, Names: m.from.Names, Cause: CauseMoved, Now: time.Now().UTC(), OnlyStates: true}
 	if err := Reset(ctx, reset, &report); err != nil {
@@ -104,7 +106,7 @@ func (m *kafkaMove) copy(ctx context.Context) error {
 	if name, err := liveScheduler(ctx, m.from); err != nil || name == upScheduler {
 		return cmp.Or(err, errors.New(`a "belfry up" serves the old Kafka; stop it, and move its data folder with --dir`))
 	}
-	for _, step := range []func(context.Context) error{m.prepareLike, m.countDeadLetters, m.copyLedger, m.awaitCommands} {
+	for _, step := range []func(context.Context) error{m.prepareLike, m.countDeadLetters, m.copyAhead, m.awaitCommands} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -120,18 +122,29 @@ func (m *kafkaMove) copy(ctx context.Context) error {
 	return m.write(ctx, records, states)
 }
 
+func (m *kafkaMove) copyAhead(ctx context.Context) error {
+	m.report.say("copying past runs, dead letters and the audit log")
+	return m.copyLedger(ctx)
+}
+
 // awaitCommands waits for the commands that run now, so that a long one does not hold up all other jobs.
 func (m *kafkaMove) awaitCommands(ctx context.Context) error {
 	if passive, err := m.from.Admin().Passive(ctx); err != nil || passive {
 		return err
 	}
+	reported := ""
 	for began := time.Now(); ; {
 		states, err := m.from.States(ctx, "")
 		running := ""
-		for name, st := range states.Jobs {
+		for _, name := range slices.Sorted(maps.Keys(states.Jobs)) { // so that each look names the same run
+			st := states.Jobs[name]
 			if i := slices.IndexFunc(st.Active, func(a jobstate.Active) bool { return a.WithWorker() && a.Running() && a.Started.Before(began) }); i >= 0 {
 				running = fmt.Sprintf("run %s of %s", st.Active[i].ID, name)
 			}
+		}
+		if running != "" && running != reported {
+			reported = running
+			m.report.say("waiting for %s to end (--drain %s). Other jobs continue meanwhile", running, m.drain)
 		}
 		switch {
 		case err != nil || running == "":
@@ -151,6 +164,7 @@ func (m *kafkaMove) stop(ctx context.Context) (states []jobstate.JobState, err e
 	if err != nil {
 		return nil, err
 	}
+	m.report.say("putting the old Kafka on standby. No new runs start until the move is complete")
 	if m.record == nil {
 		m.record = &topicadmin.MoveRecord{To: describeKafka(m.to), TopicID: m.toID, Mark: rand.Text(), AwaySince: time.Now().UTC()}
 		m.mark = m.record.Mark
@@ -159,7 +173,7 @@ func (m *kafkaMove) stop(ctx context.Context) (states []jobstate.JobState, err e
 		}
 	}
 	since := m.record.AwaySince
-	if err = awaitNoScheduler(ctx, m.from, "old"); err == nil {
+	if err = m.awaitNoScheduler(ctx, m.from, "old"); err == nil {
 		states, err = m.drainWhileWorkersLive(ctx, since)
 	}
 	if stuck := errors.Is(err, export.ErrHeld) || errors.Is(err, errStillScheduling); !stuck {

@@ -69,15 +69,15 @@ func TestMoveBetweenKafkasAndBack(t *testing.T) {
 		interrupt()
 		return nil, kerr.NetworkException, true
 	})
-	_, err := recovery.MoveKafka(ctx, east, west, time.Minute)
+	_, err := recovery.MoveKafka(ctx, east, west, time.Minute, nil)
 	require.ErrorContains(t, err, "Run this command again")
 	require.True(t, isPassive(t, east) && isPassive(t, west))
 	_, third := newKafka(t)
-	_, err = recovery.MoveKafka(t.Context(), east, third, time.Minute)
+	_, err = recovery.MoveKafka(t.Context(), east, third, time.Minute, nil)
 	require.ErrorContains(t, err, "already moved to another Kafka")
 
 	setTimer(t, east, "late", time.Hour)
-	done, err := recovery.MoveKafka(t.Context(), east, west, time.Minute)
+	done, err := recovery.MoveKafka(t.Context(), east, west, time.Minute, nil)
 	require.NoError(t, err)
 	require.Equal(t, 1, done.TimerRequests)
 	states, err := west.States(t.Context(), "")
@@ -91,7 +91,7 @@ func TestMoveBetweenKafkasAndBack(t *testing.T) {
 	for _, way := range [][2]*query.Topics{{west, east}, {east, west}} {
 		from, to := way[0], way[1]
 		before := stateOf(t, from)
-		_, err = recovery.MoveKafka(t.Context(), from, to, time.Minute)
+		_, err = recovery.MoveKafka(t.Context(), from, to, time.Minute, nil)
 		require.NoError(t, err)
 		require.True(t, isPassive(t, from) && !isPassive(t, to))
 		after := stateOf(t, to)
@@ -127,7 +127,7 @@ func TestMoveGivesUpIfARunStaysHeld(t *testing.T) {
 		ID: run.NewID("asked", now, "1"), Due: now, NotBefore: now, Trigger: run.TriggerManual, Attempt: 1, Fence: 1,
 		Phase: phase.Claimed, Cluster: "cluster-a", Holder: "w",
 	})
-	_, err := recovery.MoveKafka(t.Context(), east, west, 0)
+	_, err := recovery.MoveKafka(t.Context(), east, west, 0, nil)
 	require.ErrorIs(t, err, export.ErrHeld)
 	require.True(t, !isPassive(t, east) && isPassive(t, west))
 }
@@ -161,7 +161,7 @@ func TestRecoverFromACopy(t *testing.T) {
 			mirror := mirrorOf(t, east, west, behind)
 			require.ErrorIs(t, app.Scheduler(t.Context(), app.SchedulerOptions{Node: nodeOn(mirror, "s")}), owner.ErrCopy)
 			require.ErrorIs(t, app.Worker(t.Context(), app.WorkerOptions{Node: nodeOn(mirror, "w"), Cluster: "cluster-a"}), owner.ErrCopy)
-			_, err := recovery.MoveKafka(t.Context(), mirror, west, 0)
+			_, err := recovery.MoveKafka(t.Context(), mirror, west, 0, nil)
 			require.ErrorIs(t, err, owner.ErrCopy)
 
 			lost := time.Now()
@@ -231,6 +231,24 @@ func TestResetKeepsTheLastResults(t *testing.T) {
 	require.Equal(t, []run.State{run.StateSucceeded, run.StateDead}, []run.State{recent[0].State, recent[1].State})
 }
 
+func TestResetJudgesOnlyTheLastRecordOfAKey(t *testing.T) {
+	t.Parallel()
+	_, topics := newKafka(t)
+	putJob(t, topics)
+	store := func(value []byte) {
+		r := &kgo.Record{Topic: topics.Names.State(), Partition: topic.Partition("asked", topics.Shards), Key: []byte("asked"), Value: value}
+		require.NoError(t, topics.Client.ProduceSync(t.Context(), r).FirstErr())
+	}
+	readable, err := topic.EncodeState(stateOf(t, topics))
+	require.NoError(t, err)
+	o := recovery.ResetOptions{Kafka: topics.Kafka, Names: topics.Names, Cause: recovery.CauseRestored, Now: time.Now()}
+
+	store([]byte(`{"v":999,"job":"asked"}`))
+	require.ErrorIs(t, recovery.Reset(t.Context(), o, &recovery.ResetReport{}), topic.ErrVersion)
+	store(readable)
+	require.NoError(t, recovery.Reset(t.Context(), o, &recovery.ResetReport{}))
+}
+
 func TestActivationRaisesFencesAndLeavesAGap(t *testing.T) {
 	t.Parallel()
 	_, topics := newKafka(t)
@@ -255,7 +273,7 @@ func TestNoDueTimeOfAMoveIsMissed(t *testing.T) {
 	const behind = 40 // seconds
 	stopped := jobstate.JobState{Job: "asked", Version: j.Job.Version(), Through: time.Now().Add(-behind * time.Second).UTC()}
 	require.NoError(t, recovery.Import(t.Context(), recovery.ImportOptions{Kafka: east.Kafka, Names: east.Names, Shards: 1}, nil, []jobstate.JobState{stopped}))
-	_, err = recovery.MoveKafka(t.Context(), east, west, time.Minute)
+	_, err = recovery.MoveKafka(t.Context(), east, west, time.Minute, nil)
 	require.NoError(t, err)
 	moved := time.Now()
 	schedule(t, west)

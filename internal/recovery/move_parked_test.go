@@ -31,7 +31,7 @@ func TestMoveTakesParkedRetriesAlong(t *testing.T) {
 	inFolder(t, dir, func(from *query.Topics) { putParked(t, from, parked) })
 
 	_, to := newKafka(t)
-	_, err := recovery.Move(t.Context(), dir, to)
+	_, err := recovery.Move(t.Context(), dir, to, nil)
 	require.NoError(t, err)
 
 	loaded := shard.NoTimers()

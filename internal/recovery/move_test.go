@@ -103,15 +103,15 @@ func TestInterruptedMoveContinues(t *testing.T) {
 				interrupt()
 				return nil, kerr.NetworkException, true
 			})
-			_, err := recovery.Move(ctx, dir, to)
+			_, err := recovery.Move(ctx, dir, to, nil)
 			require.ErrorContains(t, err, "Run this command again")
 			require.True(t, isPassive(t, to))
 			inFolder(t, dir, func(from *query.Topics) { require.True(t, isPassive(t, from)) })
 
 			_, other := newKafka(t)
-			_, err = recovery.Move(t.Context(), dir, other)
+			_, err = recovery.Move(t.Context(), dir, other, nil)
 			require.ErrorContains(t, err, "already moved to another Kafka")
-			_, err = recovery.Move(t.Context(), dir, to)
+			_, err = recovery.Move(t.Context(), dir, to, nil)
 			require.NoError(t, err)
 			require.False(t, isPassive(t, to))
 			state := stateOf(t, to)
@@ -138,7 +138,7 @@ func TestDeletionOfAWatchedJobMoves(t *testing.T) {
 		require.NoError(t, from.Client.ProduceSync(t.Context(), deleted).FirstErr())
 	})
 	_, to := newKafka(t)
-	done, err := recovery.Move(t.Context(), dir, to)
+	done, err := recovery.Move(t.Context(), dir, to, nil)
 	require.NoError(t, err)
 	require.Equal(t, 1, done.Jobs)
 	overrides, err := mutate.New(mutate.Options{Topics: to}).Overrides(t.Context())
@@ -161,12 +161,12 @@ func TestRefusedMoveMarksNothing(t *testing.T) {
 			if active == nil {
 				putJob(t, to)
 			}
-			_, err := recovery.Move(t.Context(), dir, to)
+			_, err := recovery.Move(t.Context(), dir, to, nil)
 			require.ErrorContains(t, err, want)
 			require.False(t, isPassive(t, to))
 			inFolder(t, dir, func(from *query.Topics) {
 				require.False(t, isPassive(t, from))
-				_, err := recovery.Move(t.Context(), dir, to)
+				_, err := recovery.Move(t.Context(), dir, to, nil)
 				require.ErrorIs(t, err, disk.ErrInUse)
 			})
 		})
@@ -204,9 +204,9 @@ func TestMoveCopiesALongLedgerOnce(t *testing.T) {
 		interrupt()
 		return nil, kerr.NetworkException, true
 	})
-	_, err := recovery.Move(ctx, dir, to)
+	_, err := recovery.Move(ctx, dir, to, nil)
 	require.ErrorContains(t, err, "Run this command again")
-	_, err = recovery.Move(t.Context(), dir, to)
+	_, err = recovery.Move(t.Context(), dir, to, nil)
 	require.NoError(t, err)
 	require.NoError(t, fetch.ReadAll(t.Context(), to.Kafka, to.Names.Events(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		got = append(got, line(r))

@@ -42,12 +42,12 @@ func TestMoveFailsIfTheBrokerDropsLargeRequests(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
-	_, err := recovery.MoveKafka(ctx, east, west, time.Minute)
+	_, err := recovery.MoveKafka(ctx, east, west, time.Minute, nil)
 	require.ErrorContains(t, err, "--max-request-bytes")
 	require.False(t, isPassive(t, east), "the jobs still run on the old Kafka")
 
 	unlimited.Store(true)
-	done, err := recovery.MoveKafka(t.Context(), east, west, time.Minute)
+	done, err := recovery.MoveKafka(t.Context(), east, west, time.Minute, nil)
 	require.NoError(t, err)
 	require.Equal(t, jobs, done.Jobs)
 }

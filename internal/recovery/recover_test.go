@@ -85,7 +85,7 @@ func TestMoveDoesNotWaitForADeadWorker(t *testing.T) {
 		ID: run.NewID("asked", now, "1"), Due: now, NotBefore: now, Trigger: run.TriggerManual, Attempt: 1, Fence: 1,
 		Phase: phase.Claimed, Cluster: "cluster-a", Holder: "w",
 	})
-	_, err := recovery.MoveKafka(t.Context(), east, west, 2*time.Minute)
+	_, err := recovery.MoveKafka(t.Context(), east, west, 2*time.Minute, nil)
 	require.ErrorContains(t, err, "w has died")
 	require.False(t, isPassive(t, east))
 }

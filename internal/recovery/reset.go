@@ -191,8 +191,11 @@ func (r *shardReset) end(ctx context.Context, name string) (int64, error) {
 	return ends[r.shard], err
 }
 
+// readStates fails if the last record of a key is too new. An earlier one does not count: after a rollback,
+// the topic keeps the records of the later release until they are compacted.
 func (r *shardReset) readStates(ctx context.Context) error {
-	return r.read(ctx, r.Names.State(), func(rec *kgo.Record) (err error) {
+	tooNew := map[string]error{}
+	err := r.read(ctx, r.Names.State(), func(rec *kgo.Record) (err error) {
 		key := string(rec.Key)
 		switch {
 		case key == topic.ShardKey:
@@ -205,11 +208,17 @@ func (r *shardReset) readStates(ctx context.Context) error {
 			slices.SortFunc(r.states[key].Active, func(a, b jobstate.Active) int { return cmp.Compare(a.ID, b.ID) }) // a move of 0.8 wrote them by due time
 			r.step, r.stored[key] = max(r.step, r.states[key].Step), rec.Timestamp
 		}
+		delete(tooNew, key)
 		if errors.Is(err, topic.ErrVersion) {
-			return fmt.Errorf("the state of %s was written by a later release, so use that release: %w", key, err)
+			tooNew[key] = err
 		}
 		return nil
 	})
+	if err != nil || len(tooNew) == 0 {
+		return err
+	}
+	key := slices.Min(slices.Collect(maps.Keys(tooNew)))
+	return fmt.Errorf("the state of %s was written by a later release, so use that release: %w", key, tooNew[key])
 }
 
 func (r *shardReset) readDefinitions(ctx context.Context) error {

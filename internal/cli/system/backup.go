@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"os"
+	"path/filepath"
 
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/kafka/broker"
 	"github.com/belfry-cron/belfry/internal/recovery"
 )
 
@@ -16,6 +19,8 @@ type BackupCmd struct {
 	File   string `arg:"" predictor:"file" help:"The file to write; it may be an earlier backup."`
 	Dir    string `default:"belfry-data" placeholder:"DIR" env:"BELFRY_DIR" help:"Data folder of \"belfry up\"."`
 	Listen string `default:"${brokers}" env:"BELFRY_LISTEN" help:"Address of the broker of \"belfry up\", if that is running."`
+
+	Brokers []string `placeholder:"HOST:PORT" default:"${brokers}" env:"BELFRY_BROKERS" help:"Find \"belfry up\" at this address, as the other commands do."`
 }
 
 func (BackupCmd) Help() string {
@@ -27,16 +32,44 @@ func (BackupCmd) Help() string {
 // Run writes the backup.
 func (c *BackupCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	s.Progress.Say("writing " + c.File)
-	done, err := recovery.Backup(ctx, c.Dir, c.Listen, c.File)
+	dir, addresses := c.findUp()
+	done, err := recovery.Backup(ctx, dir, addresses, c.File)
 	switch {
 	case err != nil:
 		return missingIsNotFound(err)
 	case c.Output == "json":
 		return s.PrintJSON(done)
 	}
-	s.Printf("The file %s contains a backup of the folder %s as of %s (%d bytes). It has secrets, so keep it private.\n", done.File, c.Dir, render.When(done.At), done.Bytes)
+	s.Printf("The file %s contains a backup of the folder %s as of %s (%d bytes). It has secrets, so keep it private.\n", done.File, dir, render.When(done.At), done.Bytes)
 	return nil
 }
+
+// findUp returns the data folder, and the addresses at which its broker may listen. If the default folder does not
+// exist, it takes that of the "belfry up" which the other commands would connect to.
+func (c *BackupCmd) findUp() (dir string, addresses []string) {
+	dir, addresses = c.Dir, []string{c.Listen}
+	if len(c.Brokers) != 1 {
+		return dir, addresses
+	}
+	other := c.Brokers[0]
+	secret, announced := broker.SecretFile(cmdutil.SecretFolders(), other)
+	_, err := os.Stat(dir)
+	noFolder := dir == defaultDir && errors.Is(err, fs.ErrNotExist)
+	if announced && noFolder && c.Listen == cmdutil.DefaultListen {
+		dir = filepath.Dir(secret)
+	}
+	own, _ := filepath.Abs(broker.SecretIn(dir)) // without one, both addresses are tried
+	switch {
+	case announced && secret == own:
+		return dir, []string{other}
+	case !announced && other != c.Listen && other != cmdutil.DefaultListen: // a service cannot announce its broker
+		return dir, append(addresses, other)
+	}
+	return dir, addresses
+}
+
+// defaultDir is the default of --dir.
+const defaultDir = "belfry-data"
 
 // missingIsNotFound gives an error about a missing file or folder its exit code.
 func missingIsNotFound(err error) error {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
@@ -54,7 +55,7 @@ func (c *MoveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		if done.Timers > 0 {
 			s.Printf("Moved %s. Point the applications that set timers at the new Kafka.\n", cmdutil.Counted(done.Timers, "pending timer"))
 		}
-		s.Printf("Past runs, chains, logs, the audit log and the dead letters (%d unresolved) have moved too.\n", done.DeadLetters)
+		s.Printf("Past runs, chains, logs, the audit log and the dead letters (%s%d unresolved) have moved too.\n", admin.AtLeast(done.DeadLetters, admin.MaxTotal), done.DeadLetters)
 		s.Printf("The new Kafka is active. To run jobs, it needs a scheduler, and workers for these clusters: %s\n", render.OrDash(strings.Join(done.Clusters, ", ")))
 	}
 	flags := diagnosis.Flags(c.Brokers, c.Prefix)
@@ -79,7 +80,7 @@ func (c *MoveCmd) fromFolder(ctx context.Context, s *cmdutil.Session) (recovery.
 	defer k.Close()
 	k.Kafka.Brokers = c.Brokers // an interrupted move knows its target by them
 	s.Progress.Say("moving " + c.Dir)
-	return recovery.Move(ctx, c.Dir, &k.Topics)
+	return recovery.Move(ctx, c.Dir, &k.Topics, reportTo(s))
 }
 
 func (c *MoveCmd) fromKafka(ctx context.Context, s *cmdutil.Session) (recovery.Moved, error) {
@@ -89,8 +90,12 @@ func (c *MoveCmd) fromKafka(ctx context.Context, s *cmdutil.Session) (recovery.M
 	}
 	defer from.Close()
 	defer to.Close()
-	s.Progress.Say("moving the jobs")
-	return recovery.MoveKafka(ctx, &from.Topics, &to.Topics, c.Drain)
+	return recovery.MoveKafka(ctx, &from.Topics, &to.Topics, c.Drain, reportTo(s))
+}
+
+// reportTo prints each step on a line of its own, so that the log of a move shows where it has stopped.
+func reportTo(s *cmdutil.Session) recovery.Report {
+	return func(doing string) { s.Note("%s", doing) }
 }
 
 func leftBehind(left *recovery.LeftBehind, also, flags string) []string {
