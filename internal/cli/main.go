@@ -235,7 +235,7 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 	if err != nil && ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		return cmdutil.ExitInterrupted
 	}
-	code := cmdutil.Complain(s.Err, err)
+	code := cmdutil.Complain(s.Err, s.Annotate(err))
 	flushed := flush()
 	if pointToManual && flushed {
 		offerManual(stderr, s.Err, s.Out)

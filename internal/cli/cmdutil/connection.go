@@ -90,6 +90,7 @@ func (c *Connection) Dial(ctx context.Context, s *Session) (*Connected, error) {
 	}
 	s.Progress.Say("reaching Kafka")
 	seed, err := app.AwaitKafka(ctx, &o, c.FindLogin, c.Wait, o.Log)
+	s.reachedKafka = err == nil
 	if err != nil && fullDisk != "" {
 		return nil, fmt.Errorf("%w\n%w", err, errFullDisk)
 	}

@@ -221,8 +221,23 @@ func unreachableAdvice(err error) string {
 		return "\n  Start the brokers that hold this partition. Until then, \"belfry status --server URL\" still answers."
 	case errors.As(err, new(*kerr.Error)): // a broker has answered, so the address is right
 		return ""
+	case errors.As(err, new(*afterContactError)):
+		return "\n  A broker answered at first, so the address is right. Check that enough brokers are running, and try again."
 	}
 	return "\n  Set the address with --brokers or BELFRY_BROKERS, or start \"belfry up\", which includes a broker."
+}
+
+// afterContactError is the error of a command that had reached a broker.
+type afterContactError struct{ error }
+
+func (e *afterContactError) Unwrap() error { return e.error }
+
+// Annotate adds to the error of a command what the session knows, for Complain. err may be nil.
+func (s *Session) Annotate(err error) error {
+	if err == nil || !s.reachedKafka {
+		return err
+	}
+	return &afterContactError{err}
 }
 
 // indented indents all lines except the first. Text quoted in an error may

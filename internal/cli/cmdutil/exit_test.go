@@ -22,6 +22,15 @@ func TestOnlyAnUnreachableBrokerGetsAdviceAboutItsAddress(t *testing.T) {
 	require.Contains(t, complaint(kerr.LeaderNotAvailable), "Start the brokers that hold this partition")
 }
 
+func TestABrokerThatHasAnsweredHasTheRightAddress(t *testing.T) {
+	t.Parallel()
+	var said strings.Builder
+	s := &Session{reachedKafka: true}
+	require.Equal(t, ExitUnreachable, Complain(&said, s.Annotate(syscall.ECONNREFUSED)))
+	require.NotContains(t, said.String(), "--brokers")
+	require.Contains(t, said.String(), "Check that enough brokers are running")
+}
+
 func TestHintComesAfterTheCauseAndTheUsualAdvice(t *testing.T) {
 	t.Parallel()
 	var said strings.Builder

@@ -39,6 +39,8 @@ type Session struct {
 
 	errQueue  *outputlog.Log
 	unwritten error // the last error of Printf
+	// reachedKafka says that a broker has answered the last Dial.
+	reachedKafka bool
 }
 
 // NewSession returns the session of a command that writes to stdout and stderr.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -49,7 +50,9 @@ func (c *ApplyCmd) Run(ctx context.Context, s *cmdutil.Session, parsed *kong.Con
 			return cmdutil.UsageError(err)
 		}
 	}
+	stop := c.adviseIfInterrupted(ctx, s)
 	changes, err := c.apply(ctx, s, set, by)
+	stop()
 	if err != nil {
 		return cmdutil.PlaceProblems(err, files)
 	}
@@ -57,6 +60,24 @@ func (c *ApplyCmd) Run(ctx context.Context, s *cmdutil.Session, parsed *kong.Con
 		c.warnOfPaths(s)
 	}
 	return c.report(s, changes, len(set.Jobs))
+}
+
+// adviseIfInterrupted says what to do as soon as ctx ends, until stop is called. It cannot wait for the error:
+// writes that have begun go on for a while, and a second Ctrl-C ends the process at once.
+func (c *ApplyCmd) adviseIfInterrupted(ctx context.Context, s *cmdutil.Session) (stop func()) {
+	if c.DryRun {
+		return func() {}
+	}
+	advise := sync.OnceFunc(func() {
+		s.Note("apply was interrupted, so some changes may be missing. Run the same command again to make them")
+	})
+	cancel := context.AfterFunc(ctx, advise)
+	return func() {
+		cancel()
+		if ctx.Err() != nil { // the command may have noticed it first
+			advise()
+		}
+	}
 }
 
 // apply makes the changes, or only computes them. If by is nil, the jobs are not signed.
