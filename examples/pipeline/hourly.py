@@ -9,6 +9,7 @@ import os
 import sys
 
 import psycopg
+from pyspark import SparkContext
 from pyspark.sql import SparkSession, functions as F
 
 from settings import BROKERS, DATABASE, HOUR, TOPIC, count_of, due_hour, fence, milliseconds, write_count
@@ -55,6 +56,17 @@ def store(hour, rows, fence):
         return True
 
 
+def stop(spark: SparkSession) -> None:
+    """Stops Spark and waits for its Java process, which would otherwise outlive this program for a moment."""
+    spark.stop()
+    gateway = SparkContext._gateway  # PySpark has no public way to end the process
+    java = getattr(gateway, "proc", None)  # None under spark-submit, where Java starts Python
+    if gateway is not None and java is not None:
+        gateway.shutdown()
+        java.stdin.close()  # it exits at the end of its input
+        java.wait()
+
+
 def main():
     spark = (
         SparkSession.builder.appName("hourly")
@@ -66,8 +78,10 @@ def main():
         .getOrCreate()
     )
     hour = due_hour()
-    rows = sums(spark, hour)
-    spark.stop()
+    try:
+        rows = sums(spark, hour)
+    finally:
+        stop(spark)
     count, written = sum(row[1] for row in rows), count_of("orders")
     if written is not None and count < written:
         sys.exit(f"{hour}: Spark has read {count} of {written} orders; nothing was changed")

@@ -248,6 +248,7 @@ func (w *world) backfill(end time.Time, meanwhile func()) {
 	w.requireAfter(orders, hourly)
 	w.requireAfter(hourly, check)
 	require.Contains(w.t, w.belfry("logs", string(hourly[0].ID)), "216 orders in 4 regions; written: 216")
+	require.Empty(w.t, hourly[0].Attempts[len(hourly[0].Attempts)-1].Outcome.Killed, "Spark's Java process has outlived hourly.py")
 	require.Contains(w.t, w.belfry("logs", string(check[0].ID)), "in both; stored: 216")
 }
 
