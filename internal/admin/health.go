@@ -27,9 +27,17 @@ func BlockedText(b *jobstate.Blocked) string {
 	case b.Lost == 0:
 		return fmt.Sprintf("%s %s blocked by a dependency", counted(b.Waiting, "run"), isOrAre(b.Waiting))
 	case b.Waiting == 0:
-		return fmt.Sprintf("%s skipped because of a dependency", counted(b.Lost, "run"))
+		return fmt.Sprintf("%s%s skipped because of a dependency", AtLeast(b.Lost, jobstate.MaxLostCount), counted(b.Lost, "run"))
 	}
-	return fmt.Sprintf("%s blocked and %d skipped because of a dependency", counted(b.Waiting, "run"), b.Lost)
+	return fmt.Sprintf("%s blocked and %s%d skipped because of a dependency", counted(b.Waiting, "run"), AtLeast(b.Lost, jobstate.MaxLostCount), b.Lost)
+}
+
+// AtLeast returns what to write before a count that stops at limit: "at least ", or "" if it is exact.
+func AtLeast(n, limit int) string {
+	if n >= limit {
+		return "at least "
+	}
+	return ""
 }
 
 // Failing reports whether the job's last run failed.

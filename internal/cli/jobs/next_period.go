@@ -192,6 +192,7 @@ func (c *NextCmd) dueJob(j *job.Job, compiler *job.Compiler, zone *time.Location
 		return dueJob{}, err
 	}
 	in := admin.DueIn(due, c.span, maxCounted)
+	bound := admin.AtLeast(in.Count+in.Excluded, maxCounted)
 	row := dueJob{Job: j.Name, Schedule: j.Schedule, Follows: j.Follows(), Timezone: originOf(j, compiler).Timezone, Paused: j.Paused, Excluded: in.Excluded}
 	if j.Paused {
 		row.note = "paused"
@@ -204,10 +205,10 @@ func (c *NextCmd) dueJob(j *job.Job, compiler *job.Compiler, zone *time.Location
 		}
 	}
 	if c.All && row.Omitted > 0 {
-		row.note = joinNotes(row.note, fmt.Sprintf("%d will not run (paused, or skipped on request)", row.Omitted))
+		row.note = joinNotes(row.note, fmt.Sprintf("%s%d will not run (paused, or skipped on request)", bound, row.Omitted))
 	}
 	if row.Excluded > 0 {
-		row.note = joinNotes(row.note, fmt.Sprintf("%d skipped by calendars or blackouts", row.Excluded))
+		row.note = joinNotes(row.note, fmt.Sprintf("%s%d skipped by calendars or blackouts", bound, row.Excluded))
 	}
 	row.First, row.Last, row.Count, row.More = in.First.In(zone), in.Last.In(zone), in.Count, in.More
 	return row, nil

@@ -30,7 +30,7 @@ type deadListCmd struct {
 }
 
 func (deadListCmd) Help() string {
-	return "A dead letter is a failure that is kept for you to review: a failed run with no retries left, a timer that could not be set or was deleted with its job, or a Kafka record that could not be read. " +
+	return "A dead letter is a failure that is kept for you to review: a failed run with no retries left, a timer that could not be set or was deleted with its job, a notice that could not be delivered, or a Kafka record that could not be read. " +
 		"REQUEUED says whether it was run again with \"belfry dead requeue\".\n\n" +
 		"Examples:\n\n    belfry dead list\n    belfry dead list --job backup -o json"
 }

@@ -161,7 +161,7 @@ func (s *sender) sendUnknownWork() {
 }
 
 // MaxSkippedAtOnce is how many missed due times one event has at most. Further events follow.
-const MaxSkippedAtOnce = 10_000
+const MaxSkippedAtOnce = run.MaxMissedCount
 
 // sendMissed sends the notice about missed due times. A run that was staged before an outage is found
 // missed only when its worker is found gone, and the job may have caught up by then. Such a notice must

@@ -51,6 +51,12 @@ func NoticeWordsWith(n *Notice, clock func(time.Time) string) string {
 	return text + n.Outcome.causeClause(n.Reason)
 }
 
+// ReasonUndelivered begins the reason of the dead letter of a notice. The target follows.
+const ReasonUndelivered = "notice not delivered to "
+
+// MaxMissedCount is how far one notice counts missed due times.
+const MaxMissedCount = 10_000
+
 func occasion(n *Notice, clock func(time.Time) string) string {
 	due := clock(n.Due)
 	switch n.When {
@@ -94,6 +100,9 @@ func occasion(n *Notice, clock func(time.Time) string) string {
 		}
 		if BareReason(n.Reason) == ReasonHostsMissed {
 			return "the run due at " + due + " was " + Words(n.Reason)
+		}
+		if n.Count >= MaxMissedCount {
+			return fmt.Sprintf("at least %d runs due since %s were missed: %s", n.Count, due, Words(n.Reason))
 		}
 		if n.Count > 1 {
 			return fmt.Sprintf("%d runs due since %s were missed: %s", n.Count, due, Words(n.Reason))

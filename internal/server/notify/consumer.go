@@ -352,7 +352,7 @@ func (d *consumer) deadLetter(h heldNotice, at topic.Position, result *run.Notic
 	if err != nil {
 		return nil
 	}
-	why := errors.New("notice not delivered to " + result.Target + ": " + result.Error)
+	why := errors.New(run.ReasonUndelivered + result.Target + ": " + result.Error)
 	letter := topic.Unreadable(result.At, d.o.Name, why, at, []byte(result.Job), value)
 	value, err = topic.EncodeDeadLetter(letter)
 	if err != nil {

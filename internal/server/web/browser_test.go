@@ -17,8 +17,6 @@ import (
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
-
-	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
 // Tests find elements by their role, ID or address, so that styles and sentences can change.
@@ -409,7 +407,7 @@ func TestALogIsLive(t *testing.T) {
 	require.Equal(t, 62, value[int](p, `document.querySelectorAll("#log > div").length`), "the log stays as it was")
 }
 
-// TestScreenshots makes the pictures of docs/jobs/web.md: make screenshots.
+// TestScreenshots makes the pictures of the README and of docs/jobs/web.md: make screenshots.
 func TestScreenshots(t *testing.T) {
 	folder := os.Getenv("BELFRY_SCREENSHOTS")
 	if folder == "" {
@@ -446,31 +444,16 @@ func TestScreenshots(t *testing.T) {
 			picture(p, s.path, folder+"/"+s.name+".png")
 		})
 	}
+	t.Run("overview", func(t *testing.T) {
+		l := liveOf(t, busyHour(t, time.Now().UTC()))
+		p := b.open(t, l.url, look{"light", 1280, 860})
+		l.heartbeat(t)
+		picture(p, "/", folder+"/overview.png")
+	})
 	t.Run("graph", func(t *testing.T) {
 		l, _ := livePipeline(t)
 		picture(b.open(t, l.url, look{"light", 1280, 1080}), "/graph/load?label=", folder+"/graph.png")
 	})
-}
-
-// TestScreenshotsOfUp makes the README's picture from a real run of "belfry up", which takes about four minutes.
-func TestScreenshotsOfUp(t *testing.T) {
-	folder := os.Getenv("BELFRY_SCREENSHOTS")
-	if folder == "" {
-		t.Skip("SKIPPED: the picture of the README is made by make screenshots")
-	}
-	b := newBrowser(t)
-	jobs, err := os.ReadFile("testdata/screenshot.yaml")
-	require.NoError(t, err)
-	once := startUp(t, strings.ReplaceAll(string(jobs), "FOLDER", t.TempDir()))
-	p := b.open(t, "", look{"light", 1280, 860})
-	p.to(once)
-	p.until(`location.pathname === "/"`)
-	p.base = value[string](p, "location.origin")
-	site.Await(t, 10*time.Minute, "a failing job and a late one", func() bool {
-		text := p.text("main") // the page updates itself
-		return strings.Contains(text, "failures in a row") && strings.Contains(text, "Late to start")
-	})
-	picture(p, "/", folder+"/overview.png")
 }
 
 // picture takes a picture of a page.

@@ -60,6 +60,6 @@ func TestDrainForms(t *testing.T) {
 	u.agree(u.press(host.one(".actions")))
 	u.await("/members", note)
 
-	u.press(u.await("/", note).one(".held"))
+	u.press(u.await("/", note).one("#problems"))
 	u.await("/hosts/up-cluster-a", "Drain…")
 }

@@ -32,7 +32,7 @@ func TestOverviewShowsProblemsWithinTheScope(t *testing.T) {
 	site := w.site(Options{})
 	all := words(get(t, as(root(), site), "/").one("#problems"))
 	require.Contains(t, all, "payroll.yaml:3:5")
-	require.Contains(t, all, "cluster finance has no live worker, so these jobs wait: payroll")
+	require.Contains(t, all, "Cluster finance has no live worker, so these jobs wait: payroll")
 
 	labelled := words(get(t, as(root(), site), "/?label=team%3Dshop").one("#problems"))
 	require.Contains(t, labelled, "payroll.yaml:3:5", "a label takes no rights away")
@@ -79,7 +79,7 @@ func TestPagesUsePlainWords(t *testing.T) {
 	w.fold()
 	h := as(root(), w.site(Options{}))
 
-	require.Regexp(t, "^cluster finance has no live worker", words(get(t, h, "/").one("#problems")), "the name of the check does not come first")
+	require.Regexp(t, "^Cluster finance has no live worker", words(get(t, h, "/").all(".problem")[0]), "the name of the check does not come first")
 	page := get(t, h, "/jobs/weekly")
 	require.Equal(t, "Notify chat when: failing", words(page.one("#rules")))
 	require.Empty(t, page.all(".state.bad"), "the job is healthy")

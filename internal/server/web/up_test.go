@@ -119,7 +119,7 @@ func TestBrokenTargetInABrowser(t *testing.T) {
 	p := b.open(t, "", looks()[0])
 	p.to(once)
 	names := func(text string) {
-		p.until(`document.querySelector("#problems")?.innerText.includes(` + strconv.Quote(text) + `)`)
+		p.until(`document.querySelector("#problems")?.textContent.includes(` + strconv.Quote(text) + `)`)
 	}
 	names("--notices")
 	p.base = value[string](p, "location.origin")

@@ -14,7 +14,7 @@ import (
 
 // maxLost is how many entries Links.Lost has. Beyond that, the oldest ones are joined, and
 // counted up to maxJoined.
-const maxLost, maxJoined = 32, 100_000
+const maxLost, maxJoined = 32, jobstate.MaxLostCount
 
 // recordLost updates the lost due times of j, which has links, before its results are.
 func (j *Job) recordLost(ev *run.Event) {

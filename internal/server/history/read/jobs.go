@@ -78,7 +78,7 @@ type JobRow struct {
 	LastEnd     time.Time `json:"last_end,omitzero"`
 	// FailuresInRow is the number of failures since the last success, within
 	// the strip.
-	FailuresInRow int `json:"failures_in_row,omitzero"`
+	FailuresInRow int `json:"failures_in_row,omitzero" doc:"Only the last 30 runs are counted."`
 	Running       int `json:"running,omitzero"` // runs that have started
 	Queued        int `json:"queued,omitzero"`  // unfinished runs that have not started
 
@@ -429,4 +429,19 @@ func (q *snapshot) backfills(only string) map[string][]run.Progress {
 		}
 	}
 	return all
+}
+
+// FailuresCapped reports whether FailuresInRow may be too low, because the failures reach the end of the strip.
+func (r *JobRow) FailuresCapped() bool {
+	failed := 0
+	for _, one := range r.Strip {
+		result := jobstate.Summary{State: one.State}
+		if result.Succeeded() {
+			return false
+		}
+		if result.Failed() {
+			failed++
+		}
+	}
+	return len(r.Strip) == model.StripRuns && failed > 0 && failed == r.FailuresInRow
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/auth"
 	"github.com/belfry-cron/belfry/internal/server/web/static"
@@ -94,7 +95,9 @@ func helpers(a static.Files) template.FuncMap {
 		"short":     view.ShortID,
 		"jobPath":   view.JobPath,
 		"segment":   url.PathEscape,
-		"manual":    view.LinkManual,
+		"manual":    view.Message,
+		"sentence":  view.Sentence,
+		"letters":   func(n int) string { return view.Capped(n, admin.MaxTotal) },
 		"linked":    view.LinkURLs,
 		"join":      strings.Join,
 		"add":       func(a, b int) int { return a + b },

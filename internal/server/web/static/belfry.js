@@ -272,6 +272,49 @@
     if (e.target.matches("dialog") && e.target === pressed) e.target.close();
   });
 
+  // An action loads the page again, and an update can replace the control that has the focus. The focus then returns
+  // to the same place. That is a position within the nearest element with an ID, because Pause has become Resume.
+  const controls = (within) => $$("a[href], button:enabled, summary, input:enabled, select, textarea", within).filter((c) => c.checkVisibility?.() ?? c.offsetParent);
+  function placeOf(element) {
+    const control = element.closest("details.menu")?.firstElementChild ?? element;
+    const place = [];
+    for (let box = control.closest("[id]"); main().contains(box); box = box.parentElement.closest("[id]")) {
+      place.push([box.getAttribute("id"), controls(box).indexOf(control)]);
+    }
+    return place;
+  }
+  function focusAt(place, options) {
+    for (const [id, index] of place) {
+      const box = document.getElementById(id);
+      if (!box) continue;
+      const all = controls(box);
+      (index < 0 ? box : all[Math.min(index, all.length - 1)])?.focus(options);
+      if (box.contains(document.activeElement)) return;
+    }
+  }
+  const focusIsLost = () => document.activeElement === document.body;
+  let origin = []; // of the last action
+  addEventListener("click", (e) => {
+    const control = e.target.closest("#main :is(a, button)");
+    if (control) origin = placeOf(control);
+  }, true);
+  addEventListener("submit", () => sessionStorage.setItem("belfry-origin", JSON.stringify({ path: location.pathname, place: origin })), true);
+  $("#dialog").addEventListener("close", () => { if (!main().contains(document.activeElement)) focusAt(origin); });
+  const acted = JSON.parse(sessionStorage.getItem("belfry-origin"));
+  sessionStorage.removeItem("belfry-origin");
+  if (acted && $("#toast .note")) focusAt(acted.path === location.pathname ? acted.place : [["main", -1]]);
+
+  // An update keeps the focus, and leaves open what the reader has opened.
+  let focused = [], opened = [];
+  document.addEventListener("htmx:before:swap", () => {
+    focused = main().contains(document.activeElement) ? placeOf(document.activeElement) : [];
+    opened = $$("details[data-kept][id][open]").map((d) => d.id);
+  });
+  document.addEventListener("htmx:after:swap", () => {
+    for (const id of opened) document.getElementById(id)?.setAttribute("open", "");
+    if (focusIsLost()) focusAt(focused, { preventScroll: true });
+  });
+
   // Copy buttons. Over plain HTTP a browser has no clipboard API, so the text is selected instead.
   addEventListener("click", async (e) => {
     const from = e.target.closest("[data-copy]")?.dataset.copy;

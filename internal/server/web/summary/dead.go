@@ -1,7 +1,9 @@
 package summary
 
 import (
+	"cmp"
 	"fmt"
+	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -14,6 +16,7 @@ type DeadLetter struct {
 	Name     string // for forms
 	TimerKey string
 	Job      string
+	Subject  string // what a letter without a Job is about
 	Cluster  string
 	At       view.Moment
 	Due      view.Moment
@@ -40,8 +43,15 @@ func DeadLetterOf(l *admin.DeadLetter, c view.Clock) DeadLetter {
 		row.Action, row.Params = admin.ActionText(&l.Run.Action), admin.PairsText(l.Run.ParamValues)
 	case l.Timer != nil:
 		row.Action, row.Due, row.Params = string(l.Timer.Type), c.Moment(l.Timer.At), admin.PairsText(l.Timer.Params)
+	case strings.HasPrefix(l.Reason, run.ReasonUndelivered):
+		row.Subject = "an undelivered notice"
+		if len(l.Key) > 0 {
+			row.Subject += " about " + string(l.Key)
+		}
+	case l.Topic == "": // the key names a job that was stopped or lost
+		row.Subject = cmp.Or(string(l.Key), "a failure without a run")
 	default:
-		row.Place = RecordPosition(l.Topic, l.Partition, l.Offset)
+		row.Subject, row.Place = "an unreadable record", RecordPosition(l.Topic, l.Partition, l.Offset)
 	}
 	switch {
 	case l.Requeued:

@@ -19,3 +19,11 @@ func TestDeadRowShowsCause(t *testing.T) {
 	require.Equal(t, "exit code 1", row.Why)
 	require.Equal(t, "disk full", row.Cause)
 }
+
+func TestAnUndeliveredNoticeIsNoUnreadableRecord(t *testing.T) {
+	var l admin.DeadLetter
+	l.Topic, l.Key, l.Reason = "belfry.notices", []byte("backup"), "notice not delivered to chat: 404"
+	require.Equal(t, "an undelivered notice about backup", DeadLetterOf(&l, view.Clock{Zone: time.UTC}).Subject)
+	l.Reason = "invalid character"
+	require.Equal(t, "an unreadable record", DeadLetterOf(&l, view.Clock{Zone: time.UTC}).Subject)
+}

@@ -68,6 +68,8 @@ func JobOf(j *history.JobRow, c view.Clock) Job {
 		l.Needs = run.JobList(needs)
 	}
 	switch {
+	case j.FailuresCapped():
+		l.Note = fmt.Sprintf("%d+ in a row", j.FailuresInRow)
 	case j.FailuresInRow > 1:
 		l.Note = fmt.Sprintf("%d in a row", j.FailuresInRow)
 	case j.FailuresInRow == 0 && j.Blocked != nil: // later due times may have succeeded

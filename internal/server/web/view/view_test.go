@@ -14,7 +14,7 @@ import (
 )
 
 func TestRemediesLinkToTheManual(t *testing.T) {
-	require.EqualValues(t, `&lt;b&gt;; see <a href="/docs/kafka.md#topics">docs/kafka.md#topics</a>.`, LinkManual("<b>; see docs/kafka.md#topics."))
+	require.EqualValues(t, `&lt;b&gt;; see <a href="/docs/kafka.md#topics">docs/kafka.md#topics</a>.`, Message("<b>; see docs/kafka.md#topics."))
 }
 
 func TestWordsForTimes(t *testing.T) {

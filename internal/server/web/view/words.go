@@ -51,10 +51,12 @@ func Grouped(n int) string {
 	return b.String()
 }
 
-// LinkManual escapes a message, and links the pages of the manual that it names.
-func LinkManual(message string) template.HTML {
-	page := regexp.MustCompile(`\bdocs/[\w/-]+\.md(#[\w-]+)?`)
-	return template.HTML(page.ReplaceAllString(template.HTMLEscapeString(message), `<a href="/$0">$0</a>`))
+// Capped writes a count that stops at limit, such as "10,000+".
+func Capped(n, limit int) string {
+	if n >= limit {
+		return Grouped(n) + "+"
+	}
+	return Grouped(n)
 }
 
 // Capital returns a text that begins with a capital.

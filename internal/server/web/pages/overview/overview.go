@@ -11,13 +11,11 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/web/charts"
 	"github.com/belfry-cron/belfry/internal/server/web/forecast"
-	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/listing"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
 	"github.com/belfry-cron/belfry/internal/server/web/summary"
@@ -29,14 +27,10 @@ type overviewBody struct {
 	Tone          view.Tone
 	Sentence      string
 	Overview      history.Overview
-	Problems      []forms.ProblemRow // what keeps jobs from running or changing
-	Drained       []forms.Advice
-	Expiring      []expiringRow
-	MoreExpiring  int
-	Held          []heldRow
-	NotStarted    int // runs that are due
-	Retrying      int // jobs
-	RetryError    *admin.RetryError
+	Problems      []problemLine // other than those of single jobs
+	MoreProblems  []problemLine // they are folded
+	NotStarted    int           // runs that are due
+	Retrying      int           // jobs
 	Locks         []admin.Lock
 	Fires         charts.Columns
 	Hour          charts.Columns
@@ -55,22 +49,14 @@ type overviewBody struct {
 	IdleSlots     []slotRow // of the clusters without jobs
 	Recovered     []recoveredJob
 	MoreRecovered int
+	RecoveredCut  bool // only the latest dead letters were examined, so the counts may be too low
 	Unresolved    bool // there are dead letters whose jobs have not recovered
 	Pending       forecast.PendingList
 }
 
-// expiringRow is something that expires soon or has expired.
-type expiringRow struct {
-	Text, Remedy string
-	IsToken      bool
-}
-
-func (b *overviewBody) addExpiring(expiring *admin.Expiring, c view.Clock) {
-	warnings, more := expiring.ToPrint()
-	for _, w := range warnings {
-		b.Expiring = append(b.Expiring, expiringRow{Text: w.Text(c.Short), Remedy: w.Remedy, IsToken: w.Kind == expiry.Token})
-	}
-	b.MoreExpiring = more
+// ListsJobs reports whether the page has a list of jobs that need attention.
+func (b overviewBody) ListsJobs() bool {
+	return len(b.Failing)+len(b.Blocked)+len(b.Late)+len(b.Unmet) > 0
 }
 
 // soonRow is a job that is due soon.
@@ -78,6 +64,7 @@ type soonRow struct {
 	Name  string
 	Due   view.Moment // for the first time
 	Times int
+	More  bool // not all were counted
 	Kind  admin.PendingKind
 }
 
@@ -94,7 +81,7 @@ func (b *overviewBody) addForecast(ahead *forecast.Forecast, pending *forecast.P
 	for _, d := range due {
 		b.Total += d.Count * len(d.Jobs)
 		for i := 0; d.Count > 0 && i < len(d.Jobs) && len(b.Soon) < overviewRows; i++ {
-			b.Soon = append(b.Soon, soonRow{Name: d.Jobs[i].Name, Due: c.Moment(d.First), Times: d.Count, Kind: d.Kind})
+			b.Soon = append(b.Soon, soonRow{Name: d.Jobs[i].Name, Due: c.Moment(d.First), Times: d.Count, More: d.More, Kind: d.Kind})
 		}
 	}
 	slices.SortStableFunc(b.Soon, func(x, y soonRow) int { return x.Due.At.Compare(y.Due.At) })
@@ -181,14 +168,10 @@ func (s Pages) addStatus(ctx context.Context, rd site.Reader, b *overviewBody) e
 	}
 	level, sentence := status.Headline()
 	b.Tone = map[admin.Level]view.Tone{admin.LevelEmpty: view.Neutral, admin.LevelOK: view.Good, admin.LevelWarning: view.Late, admin.LevelError: view.Bad}[level]
-	b.Sentence, b.Problems, b.Locks = sentence, forms.ProblemRows(s.Env, &status, rd, "/"), status.Locks
-	b.Drained = forms.DrainNotes(s.Env, status.Drained, rd, "/")
-	b.Retrying, b.RetryError = status.Counts.Retrying, status.RetryError
-	b.addExpiring(&status.Expiring, rd.Clock)
-	for i := range status.Held {
-		g := &status.Held[i]
-		b.Held = append(b.Held, heldRow{Text: g.Text(rd.Clock.Now, rd.Clock.Short), Command: g.Command(), Forgotten: g.Forgotten})
-	}
+	b.Sentence, b.Locks, b.Retrying = sentence, status.Locks, status.Counts.Retrying
+	lines := s.problemLines(&status, rd)
+	shown := min(len(lines), shownProblems)
+	b.Problems, b.MoreProblems = lines[:shown], lines[shown:]
 	var errs [4]error
 	b.Failing, errs[0] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionFailing)
 	b.Blocked, errs[1] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionBlocked)
@@ -241,8 +224,8 @@ func (s Pages) addCause(ctx context.Context, rd site.Reader, t *problemJob, j *h
 func failingWhy(j *history.JobRow) string {
 	n := j.FailuresInRow
 	switch {
-	case n >= charts.StripRuns:
-		return fmt.Sprintf("the last %d runs failed", n)
+	case j.FailuresCapped():
+		return fmt.Sprintf("%d+ failures in a row", n)
 	case n > 1:
 		return fmt.Sprintf("%d failures in a row", n)
 	}
@@ -276,9 +259,4 @@ func (s Pages) addRunning(ctx context.Context, rd site.Reader, b *overviewBody) 
 		b.Running = append(b.Running, runLine{ID: r.ID, Job: r.Job, Worker: cmp.Or(r.Worker, admin.HostsText(r.Hosts)), Started: rd.Clock.Moment(r.StartedAt)})
 	}
 	return nil
-}
-
-type heldRow struct {
-	Text, Command string
-	Forgotten     bool
 }

@@ -55,6 +55,7 @@ func (s Pages) addDeadLetters(ctx context.Context, rd site.Reader, b *overviewBo
 	}
 	b.Recovered = recovered[:min(overviewRows, len(recovered))]
 	b.MoreRecovered, b.Unresolved = len(recovered)-len(b.Recovered), unresolved > 0
+	b.RecoveredCut = page.Next != ""
 	calm := b.Tone == view.Good || b.Tone == view.Neutral
 	if calm && b.Unresolved {
 		b.Tone, b.Sentence = view.Late, unresolvedText(unresolved, page.Next != "")

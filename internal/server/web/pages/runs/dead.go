@@ -24,7 +24,6 @@ type deadBody struct {
 	List                           listing.List
 	Rows                           []summary.DeadLetter
 	Total                          int
-	More                           bool // there are more than Total
 	Choices                        []listing.Choice
 	Clusters, Reasons              listing.Picker
 	Unreadable                     history.UnreadablePage
@@ -70,7 +69,7 @@ func (s Pages) listDead(ctx context.Context, rd site.Reader, b *deadBody, f admi
 	if err != nil {
 		return fmt.Errorf("reading the dead letters: %w", err)
 	}
-	b.Total, b.More = page.Total, page.Total >= admin.MaxTotal
+	b.Total = page.Total
 	for i := range page.Letters {
 		b.Rows = append(b.Rows, summary.DeadLetterOf(&page.Letters[i], rd.Clock))
 	}
