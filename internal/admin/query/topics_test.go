@@ -98,6 +98,22 @@ func (w *world) wrote(id run.ID, partition int32, attempt int, text string, last
 	w.put(w.Names.Output("east"), string(id), partition, value, err)
 }
 
+func TestTheSearchForARunReplaysOnlyItsJob(t *testing.T) {
+	w := newWorld(t)
+	for p := range w.Shards {
+		value, err := topic.EncodeShard(topic.ShardRecord{Shard: p, Owner: "s", At: w.due})
+		w.put(w.Names.State(), topic.ShardKey, p, value, err)
+	}
+	w.state(jobstate.JobState{Job: "backup", Version: "v", Recent: []jobstate.Summary{{ID: "aa11", Due: w.due, State: run.StateDead, EndedAt: w.due}}})
+	w.state(jobstate.JobState{Job: "report", Version: "v"})
+	w.ran("report", "bb11", w.due, 0)
+	for prefix, want := range map[string][]string{"aa11": {"backup"}, "bb11": {"report"}, "deadbeef": nil} {
+		replayed, err := w.JobsReplayedFor(t.Context(), prefix)
+		require.NoError(t, err)
+		require.Equal(t, want, replayed, prefix)
+	}
+}
+
 func TestARunIsFoundWhereItIsRemembered(t *testing.T) {
 	w := newWorld(t)
 	w.state(jobstate.JobState{
