@@ -585,7 +585,7 @@ linters:
       # for flash messages, labels and requested runs contain nothing secret.
       - linters: [gosec]
         text: G203
-        path: internal/server/web/(pages/runs/log|pages/manual/manual|view/words)\.go|test/harness/chart/chart\.go
+        path: internal/server/web/(pages/runs/log|pages/manual/manual|view/words|view/message)\.go|test/harness/chart/chart\.go
       - linters: [gosec]
         text: G124
         path: internal/server/web/(site/flash|site/label|forms/requested)\.go

@@ -1,8 +1,8 @@
 package overview
 
 import (
-	"strings"
 	"fmt"
+	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/expiry"
