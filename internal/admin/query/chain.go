@@ -186,11 +186,7 @@ func (t *Topics) ChainRequests(ctx context.Context, prefix string) (id string, r
 
 // eachUnfinishedBackfill rebuilds their requests, which a long backfill outlasts in Kafka.
 func (t *Topics) eachUnfinishedBackfill(ctx context.Context, each func(*run.Request)) error {
-	search := stateSearch{
-		inState: func(st *jobstate.JobState) bool { return len(st.Backfills) > 0 },
-		inEvent: func(e topic.EventHead) bool { return e.Is(run.EventBackfill) },
-	}
-	return t.searchStates(ctx, search, func(st *jobstate.JobState) {
+	return t.searchStates(ctx, "backfill", func(st *jobstate.JobState) {
 		for _, b := range st.Backfills {
 			p := &b.Progress
 			each(&run.Request{Type: run.RequestBackfill, ID: p.ID, Job: st.Job, At: p.At, By: p.By, From: p.From, To: p.To, Ranges: b.Ranges, Chain: p.Chain})

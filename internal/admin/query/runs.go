@@ -109,7 +109,7 @@ func (t *Topics) Run(ctx context.Context, prefix string) (ledger.Run, error) {
 	defer release()
 	lower := strings.ToLower(prefix)
 	var runs []ledger.Run
-	err = t.searchStates(ctx, searchForRun(lower), func(st *jobstate.JobState) { runs = append(runs, remembered(st, lower)...) })
+	err = t.searchStates(ctx, lower, func(st *jobstate.JobState) { runs = append(runs, remembered(st, lower)...) })
 	if err != nil {
 		return ledger.Run{}, err
 	}
@@ -122,14 +122,6 @@ func (t *Topics) Run(ctx context.Context, prefix string) (ledger.Run, error) {
 		return ledger.Run{}, err
 	}
 	return t.completeRun(ctx, prefix, append(l.Runs(), runs...))
-}
-
-// searchForRun matches the jobs that have a run whose ID begins with prefix.
-func searchForRun(prefix string) stateSearch {
-	return stateSearch{
-		inState: func(st *jobstate.JobState) bool { return len(remembered(st, prefix)) > 0 },
-		inEvent: func(e topic.EventHead) bool { return bytes.HasPrefix(e.Run, []byte(prefix)) },
-	}
 }
 
 // firstWithPrefix returns a function that selects the events of the runs whose ID begins with prefix. It leaves

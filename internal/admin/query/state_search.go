@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -12,76 +13,67 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
-// stateSearch looks for a run or a backfill whose job is not known. Bringing all states up to date would
-// decode and hold every event since they were written, which is hundreds of megabytes on a busy
-// installation. So it only does that for the jobs whose stored state or later events match.
-type stateSearch struct {
-	inState func(*jobstate.JobState) bool
-	inEvent func(topic.EventHead) bool
-}
+// inShardRecord is a text that the record of each shard contains.
+const inShardRecord = "replay_offset"
 
-// searchStates calls each for the current states of the jobs that match. It reads a few shards at a time.
-func (t *Topics) searchStates(ctx context.Context, search stateSearch, each func(*jobstate.JobState)) error {
+// searchStates calls each for the current states of the jobs whose records contain a text, such as the ID of a run.
+// Bringing all states up to date would unpack each outdated record, and hold every event since the states
+// were written. On a busy installation, that is hundreds of megabytes.
+func (t *Topics) searchStates(ctx context.Context, text string, each func(*jobstate.JobState)) error {
+	jobs, err := t.jobsMentioning(ctx, text)
+	if err != nil {
+		return fmt.Errorf("reading the schedulers' state: %w", err)
+	}
+	if len(jobs) == 0 {
+		return nil
+	}
 	passes, err := t.passes(ctx)
 	if err != nil {
 		return fmt.Errorf("reading the jobs: %w", err)
 	}
+	shards := t.shardsOfJobs(maps.Keys(jobs))
 	for _, partitions := range passes {
-		records, err := t.latestStates(ctx, partitions, anyJob)
-		if err != nil {
-			return fmt.Errorf("reading the schedulers' state: %w", err)
+		partitions = slices.DeleteFunc(partitions, func(p int32) bool { return !slices.Contains(shards, p) })
+		if len(partitions) == 0 {
+			continue
 		}
-		jobs, err := t.matchingJobs(ctx, records, search)
-		if err != nil {
-			return fmt.Errorf("reading the schedulers' state: %w", err)
-		}
-		wanted := func(name string) bool { return jobs[name] }
-		keepJobs(records, jobs, t.Shards)
-		if _, err := t.eachReplayed(ctx, records, wanted, each); err != nil {
+		if _, err := t.eachState(ctx, partitions, func(name string) bool { return jobs[name] }, each); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// matchingJobs returns the jobs that match a search, given a result of latestStates.
-func (t *Topics) matchingJobs(ctx context.Context, records map[int32]map[string][]byte, search stateSearch) (map[string]bool, error) {
-	jobs, from := map[string]bool{}, map[int32]int64{}
-	for p, byKey := range records {
-		if shard, err := topic.DecodeShard(byKey[topic.ShardKey]); err == nil {
-			from[p] = shard.Replay
-		}
-		for key, value := range byKey {
-			if key == topic.ShardKey || len(value) == 0 {
-				continue
-			}
-			t.countDecoded()
-			if st, err := topic.DecodeState(value); err == nil && search.inState(&st) {
-				jobs[key] = true
-			}
-		}
+// jobsMentioning returns the jobs that have a text in one of their stored states, or in a later event.
+func (t *Topics) jobsMentioning(ctx context.Context, text string) (map[string]bool, error) {
+	cl, err := t.Kafka.Client()
+	if err != nil {
+		return nil, err
 	}
-	if len(from) == 0 {
-		return jobs, nil // there was never a scheduler
+	defer cl.Close()
+
+	jobs, replayFrom := map[string]bool{}, map[int32]int64{}
+	mentions := func(value []byte) bool { return topic.MayContain(value, text) }
+	states := fetch.Range{Filter: func(value []byte) bool { return mentions(value) || topic.MayContain(value, inShardRecord) }}
+	_, err = fetch.ReadRange(ctx, cl, t.Names.State(), states, t.counted(t.Names.State(), func(r *kgo.Record) error {
+		if string(r.Key) == topic.ShardKey {
+			if shard, err := topic.DecodeShard(r.Value); err == nil {
+				replayFrom[r.Partition] = shard.Replay
+			}
+		} else if mentions(r.Value) {
+			jobs[string(r.Key)] = true
+		}
+		return nil
+	}))
+	if err != nil || len(replayFrom) == 0 { // there was never a scheduler
+		return jobs, err
 	}
-	// An aborted event only adds a job that was not needed.
-	_, err := fetch.ReadFrom(ctx, t.Kafka, t.Names.Events(), from, fetch.ReadUncommitted, func(r *kgo.Record) error {
-		if head, err := topic.PeekEvent(r.Value); err == nil && search.inEvent(head) {
+
+	_, err = fetch.ReadRange(ctx, cl, t.Names.Events(), fetch.Range{From: replayFrom, Filter: mentions}, func(r *kgo.Record) error {
+		if head, err := topic.PeekEvent(r.Value); err == nil && mentions(r.Value) {
 			jobs[string(head.Job)] = true
 		}
 		return nil
 	})
 	return jobs, err
-}
-
-// keepJobs removes the other jobs from a result of latestStates, and the shards that have none of the jobs.
-func keepJobs(records map[int32]map[string][]byte, jobs map[string]bool, shards int32) {
-	used := map[int32]bool{}
-	for name := range jobs {
-		used[topic.Partition(name, shards)] = true
-	}
-	maps.DeleteFunc(records, func(p int32, _ map[string][]byte) bool { return !used[p] })
-	for _, byKey := range records {
-		maps.DeleteFunc(byKey, func(key string, _ []byte) bool { return key != topic.ShardKey && !jobs[key] })
-	}
 }

@@ -95,11 +95,6 @@ func (t *Topics) eachState(ctx context.Context, partitions []int32, wanted func(
 	if err != nil {
 		return States{}, fmt.Errorf("reading the schedulers' state: %w", err)
 	}
-	return t.eachReplayed(ctx, records, wanted, each)
-}
-
-// eachReplayed is eachState for a result of latestStates.
-func (t *Topics) eachReplayed(ctx context.Context, records map[int32]map[string][]byte, wanted func(string) bool, each func(*jobstate.JobState)) (States, error) {
 	states := States{Gaps: map[int32]run.Gaps{}, complete: map[int32]bool{}}
 	shards, from := map[int32]*storedShard{}, map[int32]int64{}
 	for p, byKey := range records {
