@@ -169,6 +169,8 @@ func (j Job) Undo() (undone bool) {
 		}
 	}
 	st.Clock.Reopened = without(st.Clock.Reopened, passed)
-	restoreDeadlines(st.Watch, j.Seen)
+	if !j.Seen.Repeats { // a clock that is ahead again and again must not postpone the deadlines each time
+		restoreDeadlines(st.Watch, j.Seen)
+	}
 	return true
 }

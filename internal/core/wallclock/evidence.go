@@ -18,6 +18,8 @@ type Evidence struct {
 	BackFrom time.Time
 	// Undone says that Ahead has undone the last step back, so that step was the wrong one.
 	Undone bool
+	// Repeats says that Ahead repeats an earlier jump, which has lasted less long than the return from it. So it is probably wrong again.
+	Repeats bool
 	// Skipped is the latest period in which no command could run: a jump ahead, or a suspension of the machine.
 	Skipped jobstate.Jump
 }
@@ -27,6 +29,8 @@ type Watch struct {
 	Evidence
 	// origin is when the monotonic clock began, according to the wall clock at the last reading.
 	origin time.Time
+	// aheadFor is how long the jump has lasted that Back has reversed, or zero.
+	aheadFor time.Duration
 	// suspended is how long the machine had been suspended at the last reading.
 	suspended time.Duration
 }
@@ -40,10 +44,15 @@ func (w *Watch) Observe(wall time.Time, elapsed time.Duration) {
 	switch {
 	case last.IsZero(), by.Abs() < jobstate.ClockTolerance:
 	case by < 0:
+		w.aheadFor = 0
+		if reverses(step, w.Ahead) {
+			w.aheadFor = step.From.Sub(w.Ahead.To)
+		}
 		w.Evidence = Evidence{Back: step, BackFrom: instant.Latest(w.BackFrom, step.From)}
 	default:
 		returns := !w.Back.From.After(Horizon(wall)) && by < w.Back.From.Sub(w.Back.To)+jobstate.ClockSettles
 		w.Undone = !w.Back.To.IsZero() && returns
+		w.Repeats = w.aheadFor > 0 && w.aheadFor < step.From.Sub(w.Back.To)
 		w.Ahead, w.Skipped, w.Back = step, step, jobstate.Jump{}
 	}
 }

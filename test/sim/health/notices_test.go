@@ -85,7 +85,9 @@ func (w *world) mayBeTrue(f *facts, n *run.Notice) bool {
 	}
 	switch n.When {
 	case job.WhenFailed, job.WhenFailing, run.WhenPaused:
-		return ran((*command).failed) || n.Run == "" && f.any((*command).failed) || w.mayFailUnstarted(f)
+		// A failed attempt is the last one if its retry is given up, because the events are lost.
+		retryGivenUp := w.lostEvents.Equal(w.now) && ran(func(c *command) bool { return c.state == run.StateFailed })
+		return ran((*command).failed) || retryGivenUp || n.Run == "" && f.any((*command).failed) || w.mayFailUnstarted(f)
 	case job.WhenSucceeded:
 		return ran((*command).succeeded)
 	case job.WhenOutput:
