@@ -20,11 +20,15 @@ func NoSchedulerWarning(roster *member.Roster, now time.Time) string {
 	return "no scheduler is running, so this takes effect when you start one. Until then, runs that were already sent to workers may still start"
 }
 
-// UnprocessedNote says that a list of future runs lacks recent requests. It returns "" if a scheduler
-// lives, or if the members cannot be read, as with a token for timers.
-func UnprocessedNote(ctx context.Context, from Reader, now time.Time) string {
+// NoScheduler reports whether no scheduler lives. It returns false if the members cannot be read, as with a token for timers.
+func NoScheduler(ctx context.Context, from Reader, now time.Time) bool {
 	roster, err := from.Members(ctx, MemberFilter{})
-	if err != nil || hasScheduler(&roster, now) {
+	return err == nil && !hasScheduler(&roster, now)
+}
+
+// UnprocessedNote says that a list of future runs lacks recent requests, or returns "".
+func UnprocessedNote(ctx context.Context, from Reader, now time.Time) string {
+	if !NoScheduler(ctx, from, now) {
 		return ""
 	}
 	return "no scheduler is running, so timers and runs that were requested since it stopped are not listed, and do not start"

@@ -294,9 +294,15 @@ func withSignature(before *job.Job, j job.Job) job.Job {
 		return j
 	}
 	j.Signature = before.Signature
-	if !same(*before, j) {
+	if !same(signedPart(*before), signedPart(j)) {
 		j.Signature = ""
 	}
+	return j
+}
+
+// signedPart returns j without what a signature leaves out. Signing an edit of only that gives the old signature again.
+func signedPart(j job.Job) job.Job {
+	j.ClearFinal()
 	return j
 }
 

@@ -359,6 +359,8 @@ func TestPlanNamesWhatChanged(t *testing.T) {
 func TestASignatureStaysUntilTheJobChanges(t *testing.T) {
 	signed := backup().WithDefaults()
 	signed.Signature = "old"
+	signed.ExceptOn = []job.Calendar{{Name: "holidays"}}
+	final := []job.Calendar{{Name: "holidays", Final: true}}
 	have := map[string]topic.Job{signed.Name: {Job: signed}}
 	for name, c := range map[string]struct {
 		change func(*job.Job)
@@ -370,6 +372,7 @@ func TestASignatureStaysUntilTheJobChanges(t *testing.T) {
 		"an edit":                       {func(j *job.Job) { j.Signature, j.Stdin = "", "x" }, []string{"stdin", "signature"}, ""},
 		"an edit with the old one":      {func(j *job.Job) { j.Stdin = "x" }, []string{"stdin", "signature"}, ""},
 		"an edit that was signed":       {func(j *job.Job) { j.Signature, j.Stdin = "new", "x" }, []string{"stdin", "signature"}, "new"},
+		"a calendar is made final":      {func(j *job.Job) { j.ExceptOn = final }, []string{"except_on"}, "old"},
 		"signed again without a change": {func(j *job.Job) { j.Signature = "new" }, []string{"signature"}, "new"},
 	} {
 		want := signed

@@ -158,5 +158,9 @@ func FindRun(ctx context.Context, from admin.Reader, prefix string) (r ledger.Ru
 		r, err = from.Run(ctx, prefix)
 		return !MayAppear(prefix) || !errors.As(err, new(*admin.NoRunError)), nil
 	})
+	mayBeRequested := interrupted == nil && MayAppear(prefix) && errors.As(err, new(*admin.NoRunError))
+	if mayBeRequested && admin.NoScheduler(ctx, from, time.Now()) {
+		return r, NotFound("%w yet, and no scheduler is running. If the run was requested, it starts when a scheduler does; try again then", err)
+	}
 	return r, cmp.Or(interrupted, err)
 }

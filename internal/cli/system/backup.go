@@ -6,6 +6,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+
+	"github.com/alecthomas/kong"
 
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
@@ -30,9 +33,15 @@ func (BackupCmd) Help() string {
 }
 
 // Run writes the backup.
-func (c *BackupCmd) Run(ctx context.Context, s *cmdutil.Session) error {
+func (c *BackupCmd) Run(ctx context.Context, s *cmdutil.Session, parsed *kong.Context) error {
+	typedBrokers := slices.ContainsFunc(parsed.Path, func(p *kong.Path) bool {
+		return p.Flag != nil && p.Flag.Name == "brokers" && !p.Resolved
+	})
+	dir, addresses, err := c.findUp(s, typedBrokers)
+	if err != nil {
+		return err
+	}
 	s.Progress.Say("writing " + c.File)
-	dir, addresses := c.findUp()
 	done, err := recovery.Backup(ctx, dir, addresses, c.File)
 	switch {
 	case err != nil:
@@ -44,28 +53,35 @@ func (c *BackupCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	return nil
 }
 
-// findUp returns the data folder, and the addresses at which its broker may listen. If the default folder does not
-// exist, it takes that of the "belfry up" which the other commands would connect to.
-func (c *BackupCmd) findUp() (dir string, addresses []string) {
+// findUp returns the data folder, and the addresses at which its broker may listen. Without --dir, it takes the
+// folder of the "belfry up" at --brokers. If that address only comes from the environment or the settings, the
+// default folder goes first, because scripts for older releases rely on that.
+func (c *BackupCmd) findUp(s *cmdutil.Session, typedBrokers bool) (dir string, addresses []string, err error) {
 	dir, addresses = c.Dir, []string{c.Listen}
 	if len(c.Brokers) != 1 {
-		return dir, addresses
+		return dir, addresses, nil
 	}
 	other := c.Brokers[0]
 	secret, announced := broker.SecretFile(cmdutil.SecretFolders(), other)
-	_, err := os.Stat(dir)
-	noFolder := dir == defaultDir && errors.Is(err, fs.ErrNotExist)
-	if announced && noFolder && c.Listen == cmdutil.DefaultListen {
+	_, statErr := os.Stat(dir)
+	nothingElseNamed := errors.Is(statErr, fs.ErrNotExist) && c.Listen == cmdutil.DefaultListen
+	switch {
+	case dir != defaultDir:
+	case announced && (typedBrokers || nothingElseNamed):
 		dir = filepath.Dir(secret)
+	case typedBrokers:
+		return "", nil, cmdutil.NotFound("no \"belfry up\" of this user is known at %s; name its data folder with --dir", other)
 	}
 	own, _ := filepath.Abs(broker.SecretIn(dir)) // without one, both addresses are tried
 	switch {
 	case announced && secret == own:
-		return dir, []string{other}
+		addresses = []string{other}
+	case announced && dir == defaultDir:
+		s.Note("warning: the \"belfry up\" at %s uses the folder %s, not %s. To back up that one, pass it as --dir", other, filepath.Dir(secret), dir)
 	case !announced && other != c.Listen && other != cmdutil.DefaultListen: // a service cannot announce its broker
-		return dir, append(addresses, other)
+		addresses = append(addresses, other)
 	}
-	return dir, addresses
+	return dir, addresses, nil
 }
 
 // defaultDir is the default of --dir.

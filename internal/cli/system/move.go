@@ -43,6 +43,8 @@ func (c *MoveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	done, err := move(ctx, s)
 	switch {
+	case err != nil && ctx.Err() != nil: // the error says how to go on
+		return cmdutil.WithExitCode(cmdutil.ExitInterrupted, fmt.Errorf("the move was interrupted: %w", err))
 	case err != nil:
 		return missingIsNotFound(err)
 	case c.Output == "json":

@@ -45,6 +45,7 @@ const CalendarRemedy = `Add days to the calendar, and apply its jobs. If a job i
 func describe(e End, p Process) Warning {
 	const (
 		renew   = "Renew the certificate in that file. No restart is needed."
+		orFinal = ` If the calendar is meant to end, add the entry "final: true" to it.`
 		renewCA = "Add the new CA certificate to that file. No restart is needed."
 	)
 	process := p.Role + " " + p.Name
@@ -53,10 +54,10 @@ func describe(e End, p Process) Warning {
 	}
 	switch e.Kind {
 	case Calendar:
-		return warning(fmt.Sprintf("calendar %q", e.Name), "its jobs never run again", CalendarRemedy)
+		return warning(fmt.Sprintf("calendar %q", e.Name), "its jobs never run again", CalendarRemedy+orFinal)
 	case ExcludedDays:
 		return warning(fmt.Sprintf("calendar %q in except_on", e.Name), "its jobs run on days that you may want to exclude",
-			`Add days to the calendar, and apply its jobs. If the calendar is meant to end, add the entry "final: true" to it.`)
+			"Add days to the calendar, and apply its jobs."+orFinal)
 	case Signature:
 		return warning("earliest signature of a job", "workers with --trusted-keys refuse the job's runs", "Apply the jobs again with --sign.")
 	case TrustedKey:

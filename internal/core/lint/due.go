@@ -161,7 +161,7 @@ func (c *checker) calendarEnds(s *subject) {
 		all         []job.Calendar
 	}{
 		{"only_on", "after that, the job does not run", s.OnlyOn},
-		{"except_on", "after that, nothing is excluded", s.ExceptOn},
+		{"except_on", "after that, it excludes no day", s.ExceptOn},
 	} {
 		for i, cal := range list.all {
 			end, known := c.ends[cal.Name]

@@ -56,7 +56,8 @@ func (c *checker) everyMinute(s *subject) {
 // or days are left alone, because "* 9-11,13-17 * * *" is meant to run all the time in those periods.
 func (c *checker) starMinute(s *subject) {
 	w, ok := s.column(minute)
-	if !ok || s.fields[minute] != "*" {
+	allMinutes := bits.OnesCount64(expand(s.fields[minute], 0, 59)) == 60
+	if !ok || !allMinutes {
 		return
 	}
 	hours, days := expand(s.fields[hour], 0, 23), expand(s.fields[dayOfMonth], 1, 31)

@@ -29,6 +29,7 @@ type overviewBody struct {
 	Overview      history.Overview
 	Problems      []problemLine // other than those of single jobs
 	MoreProblems  []problemLine // they are folded
+	MoreCount     int           // one of those lines may stand for many problems
 	NotStarted    int           // runs that are due
 	Retrying      int           // jobs
 	Locks         []admin.Lock
@@ -172,6 +173,7 @@ func (s Pages) addStatus(ctx context.Context, rd site.Reader, b *overviewBody) e
 	lines := s.problemLines(&status, rd)
 	shown := min(len(lines), shownProblems)
 	b.Problems, b.MoreProblems = lines[:shown], lines[shown:]
+	b.MoreCount = countProblems(b.MoreProblems)
 	var errs [4]error
 	b.Failing, errs[0] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionFailing)
 	b.Blocked, errs[1] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionBlocked)

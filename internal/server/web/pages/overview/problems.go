@@ -23,6 +23,15 @@ type problemLine struct {
 	Line    string
 	Details string // empty if the line says it all
 	Remedy  forms.Advice
+	// count is the number of problems that the line stands for.
+	count int
+}
+
+func countProblems(lines []problemLine) (n int) {
+	for i := range lines {
+		n += lines[i].count
+	}
+	return n
 }
 
 // problemList gathers the lines of a page.
@@ -47,7 +56,7 @@ func (l *problemList) add(kind string, tone view.Tone, text string, remedy forms
 func (l *problemList) addLine(kind string, tone view.Tone, line, details string, remedy forms.Advice) {
 	l.ofKind[kind]++
 	id := fmt.Sprintf("problem-%x-%d", kind, l.ofKind[kind]) // the name of a check may have spaces
-	l.lines = append(l.lines, problemLine{ID: id, Tone: tone, Line: view.Sentence(line), Details: details, Remedy: remedy})
+	l.lines = append(l.lines, problemLine{ID: id, Tone: tone, Line: view.Sentence(line), Details: details, Remedy: remedy, count: 1})
 }
 
 // problemLines returns what a status reports beside its jobs, the most urgent kind first.
@@ -94,6 +103,7 @@ func (l *problemList) addExpiring(expiring *admin.Expiring, c view.Clock) {
 	}
 	if more > 0 {
 		l.addLine("expiry", view.Neutral, view.Counted(more, "more item")+" will expire later", fmt.Sprintf("Only the first %d of each kind are listed.", expiry.MaxOfKind), forms.Advice{})
+		l.lines[len(l.lines)-1].count = more
 	}
 }
 
