@@ -92,6 +92,13 @@ func (u *Upstream) NeededChains(now time.Time) (n int) {
 	return n
 }
 
+// ExpectsQueries reports whether a dependant may still ask about a chain. The shard asks before it drops the
+// results of a job without dependants: right after an apply, a chain's request can come before their subscriptions.
+func (u *Upstream) ExpectsQueries(now time.Time) bool {
+	recent := func(c Chain) bool { return now.Sub(c.At) < askWithin }
+	return slices.ContainsFunc(u.Chains, recent) || u.NeededChains(now) > 0
+}
+
 func (u *Upstream) needsChained(c *ChainedRun, now time.Time) bool {
 	asks := func(d Dependant) bool {
 		return slices.ContainsFunc(d.Queries, func(q OpenQuery) bool { return q.Chain == c.Entry.Chain })

@@ -94,7 +94,8 @@ func (dt *dueTimes) publishLinks(j *store.Job, now time.Time) {
 		l.Compact(dt.store.Config.Limits, now)
 	}
 	mayDeclareLinks := !dt.store.Loaded || j.Unreadable || j.DeclaresLinks()
-	if !mayDeclareLinks && len(l.Waiting)+len(l.Carried)+len(l.Dependants) == 0 {
+	inUse := len(l.Waiting)+len(l.Carried)+len(l.Dependants) > 0 || l.ExpectsQueries(now)
+	if !mayDeclareLinks && !inUse {
 		j.State.Links = nil
 		dt.store.Write(j)
 	}
