@@ -69,7 +69,7 @@ func (c *ApplyCmd) adviseIfInterrupted(ctx context.Context, s *cmdutil.Session) 
 		return func() {}
 	}
 	advise := sync.OnceFunc(func() {
-		s.Note("apply was interrupted. Unless it still lists its changes, some may be missing: run the same command again")
+		s.Note("apply was interrupted. Unless it still lists its changes, some may be missing. Run the same command again")
 	})
 	cancel := context.AfterFunc(ctx, advise)
 	return func() {
