@@ -147,7 +147,9 @@ func (t *term) pollTimers(from int64) {
 			if t.closed {
 				return
 			}
-			if due := t.state.Core.TimersDue(); len(in.Records) > 0 || !due.IsZero() && !in.AsOf.Before(due) {
+			due := t.state.Core.TimersDue()
+			timerIsDue := !due.IsZero() && !in.AsOf.Before(due)
+			if len(in.Records) > 0 || timerIsDue {
 				t.state.Intake.Take([]shard.Input{in}, shard.Offsets{})
 				t.scheduleStep()
 			}

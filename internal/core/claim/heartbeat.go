@@ -95,7 +95,8 @@ func (s *State) announce(runs []*held) []run.Row {
 	slices.SortFunc(runs, func(a, b *held) int { return cmp.Or(earlier(a, b), cmp.Compare(a.number, b.number)) })
 	numbers := make([]int64, 0, len(runs))
 	for _, h := range runs {
-		if h.overflowed = h.listed == 0 && len(numbers) >= maxAnnounced; h.overflowed {
+		h.overflowed = h.listed == 0 && len(numbers) >= maxAnnounced
+		if h.overflowed {
 			continue
 		}
 		numbers = append(numbers, h.number)

@@ -94,7 +94,8 @@ func WarnUnassigned(ctx context.Context, cfg *Config) {
 		if err != nil || needed == logged { // the claimers report Kafka's errors
 			continue
 		}
-		if logged = needed; needed > 0 {
+		logged = needed
+		if needed > 0 {
 			cfg.Log.Warn("this worker gets no runs from some queues because they have fewer partitions than workers",
 				"queues", queues, "do", topic.ResizeCommand(cfg.Cluster, needed))
 		}
