@@ -18,19 +18,11 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
+	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
 // patience is how long a test waits for a condition.
 const patience = time.Minute
-
-// freeAddr returns an address that was free when it was called.
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	require.NoError(t, l.Close())
-	return l.Addr().String()
-}
 
 // askReady returns the status and the answer of /readyz.
 func askReady(t *testing.T, addr string) (status int, answer readiness.Answer) {
@@ -89,12 +81,12 @@ func (b *diskBroker) start(t *testing.T) {
 // while they wait for Kafka, ready once they work, not ready while Kafka is
 // down, and ready again when it is back. /healthz must succeed all the time.
 func TestReadyzFollowsTheState(t *testing.T) {
-	broker := &diskBroker{dir: t.TempDir(), addr: freeAddr(t)}
+	broker := &diskBroker{dir: t.TempDir(), addr: site.FreeAddress(t)}
 	node := func(name string) Node {
 		return Node{
 			Name: name, Kafka: kafka.Options{Brokers: []string{broker.addr}}, Wait: patience,
 			Names: topic.Names{Prefix: topic.DefaultPrefix}, CreateTopics: true, Shards: 2,
-			MetricsAddr: freeAddr(t), Registry: prometheus.NewRegistry(), Log: slog.New(slog.DiscardHandler),
+			MetricsAddr: site.FreeAddress(t), Registry: prometheus.NewRegistry(), Log: slog.New(slog.DiscardHandler),
 		}
 	}
 	scheduler, worker := node("s"), node("w")

@@ -15,6 +15,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/belfry-cron/belfry/test/harness/repo"
+	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
 // TestServerParity checks that commands give the same exit code, stdout and stderr with --server
@@ -25,11 +26,11 @@ func TestServerParity(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Files: []string{"testdata/parity.txtar"},
 		Setup: func(env *testscript.Env) error {
-			broker := freeAddr(t)
+			broker := site.FreeAddress(t)
 			env.Setenv("BELFRY_LISTEN", broker)
 			env.Setenv("BELFRY_BROKERS", broker)
-			env.Setenv("SERVER", freeAddr(t))
-			env.Setenv("HOSTS", freeAddr(t))
+			env.Setenv("SERVER", site.FreeAddress(t))
+			env.Setenv("HOSTS", site.FreeAddress(t))
 			env.Setenv("TZ", "UTC")
 			env.Setenv("GOGC", "400")
 			env.Setenv("HOME", filepath.Join(env.WorkDir, "home"))

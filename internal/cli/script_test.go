@@ -5,14 +5,12 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -54,12 +52,12 @@ func TestScript(t *testing.T) {
 		Files:         files,
 		UpdateScripts: os.Getenv("UPDATE_SCRIPTS") != "",
 		Setup: func(env *testscript.Env) error {
-			addr := freeAddr(t)
+			addr := site.FreeAddress(t)
 			env.Setenv("BELFRY_LISTEN", addr)
 			env.Setenv("BELFRY_BROKERS", addr)
-			metrics := freeAddr(t)
+			metrics := site.FreeAddress(t)
 			env.Setenv("METRICS", metrics)
-			server := freeAddr(t)
+			server := site.FreeAddress(t)
 			env.Setenv("SERVER", server)
 			env.Setenv("TZ", "UTC")
 			env.Setenv("GOGC", "400")                              // a fifth of a short command is garbage collection
@@ -82,12 +80,6 @@ func TestScript(t *testing.T) {
 			"service":   serveCalls,
 		},
 	})
-}
-
-// freeAddr returns a loopback address that nothing else takes for the time being.
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	return net.JoinHostPort("127.0.0.1", strconv.Itoa(site.FreePort(t)))
 }
 
 // awaitLimit is how long await tries. It is much longer than necessary on an

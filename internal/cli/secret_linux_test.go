@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/belfry-cron/belfry/test/harness/repo"
+	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
 // nobody is an account without rights, for tests that run as root.
@@ -104,7 +105,7 @@ func spyOn(t *testing.T, who *syscall.SysProcAttr) (pid int, found string) {
 	t.Helper()
 	dir := ownFolder(t)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "jobs.yaml"), []byte(spy), 0o644))
-	addr := freeAddr(t)
+	addr := site.FreeAddress(t)
 	environment := []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "BELFRY_LISTEN=" + addr, "BELFRY_BROKERS=" + addr}
 	up := exec.Command(filepath.Join(dir, "belfry"), "up", "--jobs", "jobs.yaml", "--quiet", "--clusters", "cluster-a")
 	up.Dir, up.SysProcAttr = dir, who

@@ -25,6 +25,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/test/harness/kafkatest"
+	"github.com/belfry-cron/belfry/test/harness/ports"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )
 
@@ -33,10 +34,9 @@ func discard() *slog.Logger { return slog.New(slog.DiscardHandler) }
 // closedPort returns an address on which nobody listens.
 func closedPort(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	address, err := ports.Address()
 	require.NoError(t, err)
-	require.NoError(t, l.Close())
-	return l.Addr().String()
+	return address
 }
 
 func TestAwaitLogsAndTimesOut(t *testing.T) {

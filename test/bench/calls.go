@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/test/harness/ports"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -110,7 +111,7 @@ func (b *bench) hangWorker(ctx context.Context, bin string) (idle, peak int64, e
 	}
 	defer in.close()
 	policy := filepath.Join(in.Dir, "policy.yaml")
-	metrics, err := freeAddress()
+	metrics, err := ports.Address()
 	if err := errors.Join(err, os.WriteFile(policy, []byte("addresses: [127.0.0.1]\n"), 0o600)); err != nil {
 		return 0, 0, err
 	}

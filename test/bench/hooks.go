@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/test/harness/ports"
 )
 
 const (
@@ -26,7 +27,7 @@ const (
 // hooks measures the peak memory of `belfry up` while deliveries of many small objects arrive.
 func (b *bench) hooks(ctx context.Context) error {
 	file, secret := filepath.Join(b.dir, "hooks.yaml"), rand.Text()
-	address, errAddress := freeAddress()
+	address, errAddress := ports.Address()
 	errSecret := os.WriteFile(filepath.Join(b.dir, "hook.secret"), []byte(secret), 0o600)
 	if err := errors.Join(errAddress, errSecret, os.WriteFile(file, []byte(hooksFile), 0o600)); err != nil {
 		return err

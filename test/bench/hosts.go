@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/test/harness/ports"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -38,7 +39,7 @@ func (in *installation) startHosts(ctx context.Context, n int) ([]*site.Process,
 	}
 	workers, metrics := make([]*site.Process, n), make([]string, n)
 	for i := range workers {
-		addr, err := freeAddress()
+		addr, err := ports.Address()
 		if err != nil {
 			return nil, err
 		}

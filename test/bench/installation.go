@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -20,6 +19,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
+	"github.com/belfry-cron/belfry/test/harness/ports"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -132,7 +132,7 @@ func (in *installation) startScheduler(ctx context.Context, bin string, args ...
 
 // startReady starts a process and waits until it is ready. It returns the address of its metrics.
 func (in *installation) startReady(ctx context.Context, name string, args ...string) (*site.Process, string, error) {
-	metrics, err := freeAddress()
+	metrics, err := ports.Address()
 	if err != nil {
 		return nil, "", err
 	}
@@ -155,9 +155,9 @@ func (b *bench) defaultUp(ctx context.Context, bin string, args ...string) (*ins
 
 // upIn is defaultUp with a data folder, unless that is empty.
 func (b *bench) upIn(ctx context.Context, bin, data string, args ...string) (*installation, *site.Process, error) {
-	listen, err1 := freeAddress()
-	metrics, err2 := freeAddress()
-	web, err3 := freeAddress()
+	listen, err1 := ports.Address()
+	metrics, err2 := ports.Address()
+	web, err3 := ports.Address()
 	in, err4 := b.install(kafka.Options{Brokers: []string{listen}}, topic.DefaultPrefix)
 	if err := errors.Join(err1, err2, err3, err4); err != nil {
 		return nil, nil, err
@@ -248,13 +248,4 @@ func awaitReady(ctx context.Context, p *site.Process, addr string) error {
 		}
 	}
 	return fmt.Errorf("%s ended with exit code %d before it was ready; see %[1]s.log", p.Name, p.ExitCode())
-}
-
-func freeAddress() (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = l.Close() }()
-	return l.Addr().String(), nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/test/harness/ports"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -125,7 +126,7 @@ func (b *bench) manyJobsSizes(ctx context.Context, start startWatching) error {
 
 func (b *bench) measureManyJobs(ctx context.Context, start startWatching, bin string, n int) error {
 	folder, errFolder := os.MkdirTemp(b.dir, "jobs-")
-	web, errWeb := freeAddress()
+	web, errWeb := ports.Address()
 	if err := errors.Join(errFolder, errWeb); err != nil {
 		return err
 	}

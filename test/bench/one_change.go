@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/test/harness/ports"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -24,7 +25,7 @@ type jobChange struct{ name, method, suffix, body string }
 
 // oneChange measures what an application does that has a job for each customer.
 func (b *bench) oneChange(ctx context.Context) error {
-	address, err := freeAddress()
+	address, err := ports.Address()
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
+	"github.com/belfry-cron/belfry/test/harness/ports"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -41,7 +42,7 @@ func (b *bench) upWithPast(ctx context.Context, p *past) (*served, error) {
 	} else {
 		err = fillFolder(ctx, data, p)
 	}
-	web, errWeb := freeAddress()
+	web, errWeb := ports.Address()
 	if err := errors.Join(err, errWeb); err != nil {
 		return nil, err
 	}
@@ -83,7 +84,7 @@ func fillFolder(ctx context.Context, data string, p *past) (err error) {
 
 // kafkaWithPast writes the past to the real Kafka, and starts a scheduler, a worker and a server.
 func (b *bench) kafkaWithPast(ctx context.Context, p *past) (*served, error) {
-	web, err := freeAddress()
+	web, err := ports.Address()
 	if err != nil {
 		return nil, err
 	}

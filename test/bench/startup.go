@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"time"
 
+	"github.com/belfry-cron/belfry/test/harness/ports"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -69,8 +70,8 @@ func (b *bench) firstOutput(ctx context.Context) error {
 
 func (b *bench) firstLine(ctx context.Context, bin string) (time.Duration, error) {
 	dir, err1 := os.MkdirTemp(b.dir, "up-")
-	listen, err2 := freeAddress()
-	web, err3 := freeAddress()
+	listen, err2 := ports.Address()
+	web, err3 := ports.Address()
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return 0, err
 	}

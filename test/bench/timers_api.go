@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/test/harness/ports"
 )
 
 // apiSets are set one by one, by apiSenders at a time. Then apiReads keys are read, and deadTimers requeued.
@@ -21,7 +22,7 @@ const apiSets, apiSenders, apiReads, deadTimers = 10_000, 200, 200, 5000
 
 // timersByAPI measures what an application and an operator do with timerSets pending timers.
 func (b *bench) timersByAPI(ctx context.Context) error {
-	address, err := freeAddress()
+	address, err := ports.Address()
 	if err != nil {
 		return err
 	}

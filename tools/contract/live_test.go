@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -42,7 +41,7 @@ func TestProcessesShowWhatThePageSays(t *testing.T) {
 	known, err := described()
 	require.NoError(t, err)
 	s, listen, metrics := upSite(t)
-	worker := freeAddress(t)
+	worker := site.FreeAddress(t)
 	var shown, ofJobs map[string]*dto.MetricFamily
 	await(t, metrics+"/metrics/jobs", &ofJobs, nothingMissing(t, "/metrics/jobs"))
 	await(t, metrics+"/metrics", &shown, nothingMissing(t, "/metrics"))
@@ -210,7 +209,7 @@ func upSite(t *testing.T) (s *site.Site, listen, metrics string) {
 	file, targets := filepath.Join(dir, "jobs.yaml"), filepath.Join(dir, "notices.yaml")
 	require.NoError(t, os.WriteFile(file, []byte(jobs), 0o600))
 	require.NoError(t, os.WriteFile(targets, []byte("targets: {ops: {kind: webhook, url: 'https://ops.example.org'}}\n"), 0o600))
-	listen, metrics = freeAddress(t), freeAddress(t)
+	listen, metrics = site.FreeAddress(t), site.FreeAddress(t)
 	_, err = s.Up("--listen", listen, "--dir", filepath.Join(dir, "data"), "--jobs", file, "--metrics-addr", metrics,
 		"--http", "127.0.0.1:0", "--notices", targets)
 	require.NoError(t, err)
@@ -242,13 +241,4 @@ func scrape(ctx context.Context, link string) (map[string]*dto.MetricFamily, err
 	defer func() { _ = response.Body.Close() }()
 	parser := expfmt.NewTextParser(model.UTF8Validation)
 	return parser.TextToMetricFamilies(response.Body)
-}
-
-// freeAddress returns an address that is not in use.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer func() { _ = l.Close() }()
-	return l.Addr().String()
 }

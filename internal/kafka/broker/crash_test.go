@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/test/harness/baddisk"
+	"github.com/belfry-cron/belfry/test/harness/site"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -131,7 +132,7 @@ func TestKill9(t *testing.T) {
 	if n, err := strconv.Atoi(os.Getenv("BELFRY_KILLS")); err == nil {
 		rounds = n
 	}
-	dir, listen := t.TempDir(), freeAddress(t)
+	dir, listen := t.TempDir(), site.FreeAddress(t)
 	o := kafka.Options{Brokers: []string{listen}, SASL: kafka.SASL{Mechanism: Mechanism, User: User, PasswordFile: filepath.Join(dir, disk.SecretFile)}}
 	c := spawn(t, dir, listen)
 	setUp(t, o)
@@ -170,14 +171,6 @@ func TestKill9(t *testing.T) {
 		next, committed, repaired, plain.sent.Load(), rewriting)
 	require.Greater(t, committed, rounds, "too little load")
 	c.kill9(t)
-}
-
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	b := start(t, Options{})
-	address := b.Addrs()[0]
-	require.NoError(t, b.Close())
-	return address
 }
 
 func setUp(t *testing.T, o kafka.Options) {
@@ -501,7 +494,7 @@ func add(t *testing.T, data, name, content string) {
 // TestRestartFencesOpenTransactions lets a producer continue after a crash that
 // aborted the first half of its transaction.
 func TestRestartFencesOpenTransactions(t *testing.T) {
-	dir, listen := t.TempDir(), freeAddress(t)
+	dir, listen := t.TempDir(), site.FreeAddress(t)
 	o := kafka.Options{Brokers: []string{listen}, SASL: kafka.SASL{Mechanism: Mechanism, User: User, PasswordFile: filepath.Join(dir, disk.SecretFile)}}
 	c := spawn(t, dir, listen)
 	setUp(t, o)

@@ -20,6 +20,7 @@ import (
 	"github.com/belfry-cron/belfry/test/harness/baddisk"
 	"github.com/belfry-cron/belfry/test/harness/platform"
 	"github.com/belfry-cron/belfry/test/harness/repo"
+	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
 func TestAFullDiskIsNotCalledFailed(t *testing.T) {
@@ -55,7 +56,7 @@ func TestNthCallFails(t *testing.T) {
 			n := 1 + random.IntN(1+random.IntN(kind.most))
 			t.Run(fmt.Sprint(kind.call, "-", n), func(t *testing.T) {
 				t.Parallel()
-				dir, listen := image(t, b.o.Dir), freeAddress(t)
+				dir, listen := image(t, b.o.Dir), site.FreeAddress(t)
 				bad := &baddisk.Disk{Dir: disk.DataIn(dir), Call: kind.call, FailAt: n, Errno: syscall.EIO}
 				ctx, exited := context.WithCancel(limited(t))
 				var log bytes.Buffer

@@ -10,7 +10,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"net"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -20,6 +19,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
+	"github.com/belfry-cron/belfry/test/harness/ports"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -97,12 +97,8 @@ jobs:
 	if err := os.WriteFile(jobs, []byte(text), 0o600); err != nil {
 		return nil, fmt.Errorf("writing the jobs: %w", err)
 	}
-	free, err := net.Listen("tcp", "127.0.0.1:0")
+	address, err := ports.Address()
 	if err != nil {
-		return nil, fmt.Errorf("looking for a free port: %w", err)
-	}
-	address := free.Addr().String()
-	if err := free.Close(); err != nil {
 		return nil, fmt.Errorf("looking for a free port: %w", err)
 	}
 	prefix := fmt.Sprintf("live%d.", time.Now().Unix())

@@ -99,8 +99,6 @@ func program(t *testing.T, words ...string) func(args ...string) string {
 	}
 }
 
-func freeAddress(t *testing.T) string { return fmt.Sprint("127.0.0.1:", site.FreePort(t)) }
-
 // writeTargets returns a folder with notices.yaml, whose target "hook" is at address. Containers can read it.
 func writeTargets(t *testing.T, address string) string {
 	dir := t.TempDir()

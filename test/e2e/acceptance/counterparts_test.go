@@ -37,13 +37,13 @@ func startCounterparts(t *testing.T) *counterparts {
 	c := &counterparts{dir: t.TempDir(), provider: startProvider(t)}
 	c.startShop(t)
 
-	address := freeAddress(t)
+	address := site.FreeAddress(t)
 	_, port, _ := strings.Cut(address, ":")
 	c.write(t, "tinyproxy.conf", fmt.Sprintf("Listen 127.0.0.1\nPort %s\nTimeout 600\nBasicAuth belfry hush\nLogLevel Connect\n", port))
 	c.startProgram(t, address, "tinyproxy", "-d", "-c", c.path("tinyproxy.conf"))
 	c.proxy = "http://belfry:hush@" + address
 
-	address = freeAddress(t)
+	address = site.FreeAddress(t)
 	c.stopCollector = c.startProgram(t, address, filepath.Join(programs, "receiver"), address)
 	c.collector = "http://" + address
 

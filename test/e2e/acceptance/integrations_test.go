@@ -16,13 +16,14 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
+	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
 func TestIntegrationsInUp(t *testing.T) {
-	c, address := startCounterparts(t), freeAddress(t)
+	c, address := startCounterparts(t), site.FreeAddress(t)
 	s := newSite(t, append(c.workerEnv(), "BELFRY_BROKERS="+address)...)
 	data := filepath.Join(s.Dir, "data")
-	up, err := s.Up("--dir", data, "--listen", address, "--http", freeAddress(t), "--notices", c.path("targets.yaml"))
+	up, err := s.Up("--dir", data, "--listen", address, "--http", site.FreeAddress(t), "--notices", c.path("targets.yaml"))
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, up.Leave(patience)) })
 	awaitMember(t, s, "up-cluster-a")
@@ -36,7 +37,7 @@ func TestIntegrationsOnKafka(t *testing.T) {
 	s := newSite(t, append(c.workerEnv(), "BELFRY_BROKERS="+k.Brokers()[0])...)
 	belfry(t, s, "topics", "create", "--clusters", "cluster-a", "--timers")
 	start(t, s, "scheduler", "scheduler")
-	start(t, s, "server", "server", "--http", freeAddress(t), "--data", t.TempDir(), "--notices", c.path("targets.yaml"))
+	start(t, s, "server", "server", "--http", site.FreeAddress(t), "--data", t.TempDir(), "--notices", c.path("targets.yaml"))
 	start(t, s, "worker-1", "worker", "--cluster", "cluster-a")
 	awaitMember(t, s, "worker-1")
 	integrated{installation{user: s}, c, kafka.Options{Brokers: k.Brokers()}, filepath.Join(s.Dir, "worker-1.log")}.accept(t)

@@ -18,10 +18,10 @@ import (
 )
 
 func TestUp(t *testing.T) {
-	broker, web := freeAddress(t), freeAddress(t)
+	broker, web := site.FreeAddress(t), site.FreeAddress(t)
 	s := newSite(t, "BELFRY_BROKERS="+broker)
 	targets, received := serveHook(t)
-	flags := []string{"--dir", filepath.Join(s.Dir, "data"), "--listen", broker, "--http", web, "--hosts-listen", freeAddress(t), "--notices", targets}
+	flags := []string{"--dir", filepath.Join(s.Dir, "data"), "--listen", broker, "--http", web, "--hosts-listen", site.FreeAddress(t), "--notices", targets}
 	up, err := s.Up(flags...)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, up.Leave(patience)) })
@@ -53,7 +53,7 @@ func TestLeastRights(t *testing.T) {
 	scheduler, err := as("scheduler").Start("scheduler", "scheduler")
 	require.NoError(t, err)
 	t.Cleanup(scheduler.Kill)
-	web := freeAddress(t)
+	web := site.FreeAddress(t)
 	start(t, as("server"), "server", "server", "--http", web, "--data", t.TempDir(), "--notices", targets)
 	t.Run("token rotation", func(t *testing.T) { rotation(t, admin, web) })
 	joinHosts(t, admin)

@@ -62,7 +62,7 @@ func TestTwoServersAgree(t *testing.T) {
 		rounds = 3
 	}
 	w := newWorld(t)
-	servers := []*mortal{{w: w, name: "one", url: "http://" + freeAddr(t)}, {w: w, name: "two", url: "http://" + freeAddr(t)}}
+	servers := []*mortal{{w: w, name: "one", url: "http://" + site.FreeAddress(t)}, {w: w, name: "two", url: "http://" + site.FreeAddress(t)}}
 	for _, s := range servers {
 		s.start()
 		t.Cleanup(func() { s.kill() })

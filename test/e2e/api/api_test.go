@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -68,7 +67,7 @@ func newWorld(t *testing.T) *world {
 	w.belfry, err = site.Binary(t.Context(), w.dir)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(w.dir, "jobs.yaml"), []byte(jobs), 0o600))
-	serving := freeAddr(t)
+	serving := site.FreeAddress(t)
 	w.url = "http://" + serving
 	w.runJobs()
 	for _, job := range []string{"backup", "often"} {
@@ -104,17 +103,9 @@ func (w *world) runJobs() {
 		w.start("worker", "--cluster", "cluster-a", "--name", "worker")
 		return
 	}
-	broker := freeAddr(w.t)
+	broker := site.FreeAddress(w.t)
 	w.env = append(w.env, "BELFRY_BROKERS="+broker)
 	w.start("up", "--listen", broker, "--http", "", "--jobs", "jobs.yaml", "--dir", "data", "-q")
-}
-
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	require.NoError(t, l.Close())
-	return l.Addr().String()
 }
 
 func (w *world) command(args ...string) *exec.Cmd {

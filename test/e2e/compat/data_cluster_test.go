@@ -56,7 +56,7 @@ func newFolder(t *testing.T) *cluster {
 	if realBrokers() != "" {
 		t.Skip("data folders are tested without BELFRY_TEST_BROKERS")
 	}
-	c := newCluster(t, freeAddress(t))
+	c := newCluster(t, site.FreeAddress(t))
 	c.folder = true
 	return c
 }
@@ -100,11 +100,6 @@ func newCluster(t *testing.T, brokers string) *cluster {
 		}
 	})
 	return c
-}
-
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	return fmt.Sprintf("127.0.0.1:%d", site.FreePort(t))
 }
 
 func (c *cluster) printLogs() {
@@ -172,7 +167,7 @@ func (c *cluster) upFlags() []string {
 // start starts all roles of a version and waits until its commands work.
 func (c *cluster) start(v version) {
 	c.t.Helper()
-	c.version, c.http = v, freeAddress(c.t)
+	c.version, c.http = v, site.FreeAddress(c.t)
 	var server []string
 	if v.Server {
 		server = append([]string{"--http", c.http}, c.serverFlags...)

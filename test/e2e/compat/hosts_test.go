@@ -44,7 +44,7 @@ func TestUpgradeWithHosts(t *testing.T) {
 		t.Run(r.Commit, func(t *testing.T) {
 			t.Parallel()
 			old, c := released(t, r), newFolder(t)
-			c.hostsListen = freeAddress(t)
+			c.hostsListen = site.FreeAddress(t)
 			// In 0.4, a job that is applied just as up's worker makes way for the hosts expects that worker too.
 			c.workerFlags = []string{"--clusters", "cluster-b"}
 			c.start(old)

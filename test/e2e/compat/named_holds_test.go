@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
 // eachReleaseWithNamedHolds runs a test for each release that has pause --hold.
@@ -67,7 +69,7 @@ func TestUpgradeWithNamedHolds(t *testing.T) {
 func TestUpgradeDuringGrace(t *testing.T) {
 	eachReleaseWithNamedHolds(t, func(t *testing.T, old version) {
 		c := newFolder(t)
-		c.hostsListen = freeAddress(t)
+		c.hostsListen = site.FreeAddress(t)
 		c.start(old)
 		add := []string{"host", "add", "web1", "--cluster", "cluster-a"}
 		c.write("web1.join", c.belfry(add...)+"\n")

@@ -17,6 +17,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
 // origin is a `belfry up` from which jobs move.
@@ -28,7 +29,7 @@ type origin struct {
 // newOrigin also makes w a passive Kafka with another number of shards, whose members are waiting.
 func newOrigin(w *world) *origin {
 	old := &origin{*w, filepath.Join(w.dir, "data")}
-	old.w.brokers, old.w.names.Prefix = []string{freeAddress(w.t)}, "old."
+	old.w.brokers, old.w.names.Prefix = []string{site.FreeAddress(w.t)}, "old."
 	w.names.Prefix += "new."
 	w.belfry("topics", "create", "--shards", "3")
 	w.belfry("passive", "on")

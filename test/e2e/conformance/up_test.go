@@ -25,7 +25,7 @@ const kills = 50
 func TestUpKilledAtRandomPointsLosesAndDoublesNothing(t *testing.T) {
 	t.Parallel()
 	repo.SkipOnRealKafka(t)
-	listen := freeAddress(t)
+	listen := site.FreeAddress(t)
 	dir := t.TempDir()
 	data := filepath.Join(dir, "data")
 	w := &world{
@@ -66,13 +66,4 @@ func TestUpKilledAtRandomPointsLosesAndDoublesNothing(t *testing.T) {
 	w.until(time.Now().Add(3 * time.Second))
 	w.requireTicks(3, w.journal()[0].due, time.Now().Add(-2*time.Second))
 	up.leave()
-}
-
-// freeAddress returns an address that is not in use.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer func() { require.NoError(t, l.Close()) }()
-	return l.Addr().String()
 }

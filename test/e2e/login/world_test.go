@@ -47,7 +47,7 @@ func newWorld(t *testing.T) *world {
 	dir := site.TempDir(t)
 	program, err := site.Binary(t.Context(), dir)
 	require.NoError(t, err)
-	w := &world{brokers: freeAddress(t), direct: freeAddress(t)}
+	w := &world{brokers: site.FreeAddress(t), direct: site.FreeAddress(t)}
 	w.Site = &site.Site{Bin: program, Dir: dir, Env: []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "TMPDIR=" + dir, "BELFRY_BROKERS=" + w.brokers}}
 	t.Cleanup(func() { w.stop(t) })
 	w.startNginx(t)
@@ -75,8 +75,6 @@ func (w *world) stop(t *testing.T) {
 		}
 	}
 }
-
-func freeAddress(t *testing.T) string { return fmt.Sprintf("127.0.0.1:%d", site.FreePort(t)) }
 
 func (w *world) path(name string) string { return filepath.Join(w.Dir, name) }
 
@@ -143,7 +141,7 @@ func (w *world) startNginx(t *testing.T) {
 	location := strings.ReplaceAll(repo.CodeBlock(t, "docs/operating/server.md", "proxy_pass"), "127.0.0.1:8080", w.direct)
 	short := strings.Replace(location, "proxy_read_timeout 16m", "proxy_read_timeout "+shortTimeout, 1)
 	require.NotEqual(t, location, short)
-	usual, impatient := freeAddress(t), freeAddress(t)
+	usual, impatient := site.FreeAddress(t), site.FreeAddress(t)
 	w.url, w.impatient = "https://"+usual+"/cron", "https://"+impatient+"/cron"
 	config := w.write(t, "nginx.conf", fmt.Sprintf(`
 		daemon off; master_process off; pid nginx.pid; error_log stderr;

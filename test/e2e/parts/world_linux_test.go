@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -238,7 +239,13 @@ func serve(t *testing.T, network, address, body string) *service {
 }
 
 func (s *service) listen() {
-	l, err := net.Listen(s.network, s.address)
+	// After a restart, a process that a parallel test is starting may still have a copy of the closed listener.
+	var l net.Listener
+	var err error
+	site.Await(s.t, patience, s.address+" to be free", func() bool {
+		l, err = net.Listen(s.network, s.address)
+		return !errors.Is(err, syscall.EADDRINUSE)
+	})
 	require.NoError(s.t, err)
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s.hangs.Load() {

@@ -19,7 +19,7 @@ func TestARunWaitsForFileDescriptors(t *testing.T) {
 		t.Run(onExit, func(t *testing.T) {
 			t.Parallel()
 			in := newInstallation(t, belfry)
-			_, alive := in.up("up", nil, "--no-workers", "--hosts-listen", freeAddress(t))
+			_, alive := in.up("up", nil, "--no-workers", "--hosts-listen", site.FreeAddress(t))
 			worker := in.join("host").Process.Pid
 			require.NoError(t, in.apply(alive, "job", "on_worker_exit: "+onExit))
 			_, err := in.run(alive, "run", "job", "--follow") // the worker opens its connections

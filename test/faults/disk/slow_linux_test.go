@@ -23,7 +23,7 @@ func BenchmarkHosts(b *testing.B) {
 		b.Run(fmt.Sprint("delay=", delay), func(b *testing.B) {
 			in := newInstallation(b, belfry)
 			slow := &baddisk.Disk{Dir: in.path("data"), Call: baddisk.Sync, Delay: delay}
-			_, alive := in.up("up", slow, "--no-workers", "--hosts-listen", freeAddress(b))
+			_, alive := in.up("up", slow, "--no-workers", "--hosts-listen", site.FreeAddress(b))
 			for i := range hosts {
 				in.join(fmt.Sprint("host-", i))
 			}

@@ -30,12 +30,10 @@ type installation struct {
 }
 
 func newInstallation(t testing.TB, belfry string) *installation {
-	in := &installation{t: t, dir: site.TempDir(t), belfry: belfry, listen: freeAddress(t)}
+	in := &installation{t: t, dir: site.TempDir(t), belfry: belfry, listen: site.FreeAddress(t)}
 	t.Cleanup(func() { site.ShowLogsIfFailed(t, in.dir) })
 	return in
 }
-
-func freeAddress(t testing.TB) string { return fmt.Sprint("127.0.0.1:", site.FreePort(t)) }
 
 func (in *installation) path(name string) string { return filepath.Join(in.dir, name) }
 

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -22,6 +21,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/belfry-cron/belfry/test/harness/platform"
+	"github.com/belfry-cron/belfry/test/harness/ports"
 )
 
 // ErrNotInstalled means that Prometheus or Alertmanager is missing.
@@ -274,16 +274,15 @@ func (s *Stack) Query(ctx context.Context, expr string) ([]Sample, error) {
 	return all, nil
 }
 
-// Free returns n addresses that are not in use.
+// Free reserves n addresses for the programs of a stack and for those that it watches.
 func Free(n int) ([]string, error) {
 	var all []string
 	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		address, err := ports.Address()
 		if err != nil {
 			return nil, err
 		}
-		defer func() { _ = l.Close() }() // hold each port until all are chosen
-		all = append(all, l.Addr().String())
+		all = append(all, address)
 	}
 	return all, nil
 }

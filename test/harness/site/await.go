@@ -1,9 +1,11 @@
 package site
 
 import (
-	"net"
+	"fmt"
 	"testing"
 	"time"
+
+	"github.com/belfry-cron/belfry/test/harness/ports"
 )
 
 // awaitEvery is the interval at which Await polls.
@@ -34,24 +36,18 @@ func Until(t testing.TB, at time.Time) {
 	}
 }
 
-// FreePort returns a port of the loopback interface that is not in use. It leaves the port in
-// TIME_WAIT, so that for a minute only a listener that asks for it by number gets it.
+// FreePort reserves a port of the loopback interface for a server that the test starts. See ports.Reserve.
 func FreePort(t testing.TB) int {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	port, err := ports.Reserve()
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = l.Close() }()
-	client, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = client.Close() }()
-	server, err := l.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = server.Close() // the side that closes first waits
-	return l.Addr().(*net.TCPAddr).Port
+	return port
+}
+
+// FreeAddress is like FreePort, and returns the port with its host.
+func FreeAddress(t testing.TB) string {
+	t.Helper()
+	return fmt.Sprint("127.0.0.1:", FreePort(t))
 }

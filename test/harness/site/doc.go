@@ -3,5 +3,5 @@
 // journal that commands write, and collects the evidence in the topics for
 // test/sim/check.
 //
-// Commands for people use it, too. Only Await and Until need a test.
+// Commands for people use it, too. Only the functions that take a test need one.
 package site
