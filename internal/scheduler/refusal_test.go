@@ -68,3 +68,16 @@ func TestHeartbeatsListAClusterWhoseQueueIsDenied(t *testing.T) {
 	require.ErrorIs(t, err, found)
 	require.Equal(t, []member.Closed{{Cluster: "cluster-a", Reason: run.ReasonNotAuthorized}}, closed)
 }
+
+// TestALoadThatFailsLeavesNoJobsInTheGauge lets each load read the job, and then fail to commit its due times.
+func TestALoadThatFailsLeavesNoJobsInTheGauge(t *testing.T) {
+	t.Parallel()
+	w, deny := newDenyingWorld(t)
+	w.apply("ticking")
+	w.receive("ticking", 1)
+	require.InDelta(t, 1, measured(t, w.metrics, "belfry_scheduler_jobs"), 0)
+
+	deny(w.names.Events())
+	require.Eventually(t, func() bool { return measured(t, w.metrics, "belfry_scheduler_given_up_total") >= 5 }, 2*time.Minute, 50*time.Millisecond)
+	require.LessOrEqual(t, measured(t, w.metrics, "belfry_scheduler_jobs"), 1.0)
+}

@@ -67,7 +67,11 @@ type Options struct {
 // other schedulers take over at once. Package app calls it for `belfry scheduler` and `belfry up`, when
 // the topics exist.
 func Run(ctx context.Context, o Options) error {
-	p := &process.Process{Name: o.Name, Kafka: o.Kafka, Names: o.Names, Shards: o.Shards, Lead: o.Lead, CreateTopics: o.CreateTopics}
+	p := &process.Process{
+		Name: o.Name, Host: o.Host, Version: o.Version, Zones: o.Zones, Kafka: o.Kafka, Names: o.Names,
+		Shards: o.Shards, Lead: o.Lead, CreateTopics: o.CreateTopics, MaxQueuePartitions: o.MaxQueuePartitions,
+		InProcess: o.InProcess, OnEvent: o.OnEvent, Ready: o.Ready, JobFiles: o.JobFiles, AfterFreeze: o.AfterFreeze,
+	}
 	if err := p.Open(o.Log, o.Registry); err != nil {
 		return err
 	}
@@ -82,11 +86,7 @@ func Run(ctx context.Context, o Options) error {
 	// seconds, in which this scheduler can read the heartbeats of the other members.
 	go kadm.NewClient(p.Client).FindTxnCoordinators(ctx, owner.TransactionalID(p.Names, 0))
 
-	owners := owner.NewGroup(p, owner.Options{OnEvent: o.OnEvent, AfterFreeze: o.AfterFreeze})
-	return membership.Run(ctx, p, owners, membership.Options{
-		Host: o.Host, Version: o.Version, Zones: o.Zones, MaxQueuePartitions: o.MaxQueuePartitions,
-		InProcess: o.InProcess, Ready: o.Ready, JobFiles: o.JobFiles,
-	})
+	return membership.Run(ctx, p, owner.NewGroup(p))
 }
 
 // Metrics describes the metrics of a scheduler without starting one. The catalogue of all metrics,

@@ -17,6 +17,7 @@
 //	loop
 //	claiming, control, running, heartbeats    none of them imports another
 //	reporting, output
+//	process                                   hands the packages below it to those above
 //	inbox, status, death
 //	incarnation, topics, metrics
 //

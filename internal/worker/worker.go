@@ -40,6 +40,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/worker/metrics"
 	"github.com/belfry-cron/belfry/internal/worker/output"
 	"github.com/belfry-cron/belfry/internal/worker/outputlog"
+	"github.com/belfry-cron/belfry/internal/worker/process"
 	"github.com/belfry-cron/belfry/internal/worker/reporting"
 	"github.com/belfry-cron/belfry/internal/worker/running"
 	"github.com/belfry-cron/belfry/internal/worker/secret"
@@ -193,19 +194,10 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// slots returns how many slots the options give to a queue, which may also be claim.QueueHeavy or
-// claim.QueueCalls. It is used at startup, for checks and metrics.
-func (o *Options) slots(q run.Queue) int {
-	switch q {
-	case run.QueueRetries:
-		return o.RetrySlots
-	case claim.QueueHeavy:
-		return o.HeavySlots
-	case claim.QueueCalls:
-		return o.CallSlots
-	case run.QueueRuns:
-	}
-	return o.Slots
+// slots returns how many slots the options give to each queue, including claim.QueueHeavy and claim.QueueCalls.
+// It is used at startup, for checks and metrics.
+func (o *Options) slots() map[run.Queue]int {
+	return map[run.Queue]int{run.QueueRuns: o.Slots, run.QueueRetries: o.RetrySlots, claim.QueueHeavy: o.HeavySlots, claim.QueueCalls: o.CallSlots}
 }
 
 // capabilities returns what each executor can do in this worker, for the claim.State that is created at
@@ -231,23 +223,17 @@ func (o *Options) callKinds() []job.Kind {
 // worker holds the parts of one running worker, so that Run can create, start and stop them in order. Only the
 // goroutine that called Run uses it, and no part has a pointer to it.
 type worker struct {
-	o       Options
-	self    *incarnation.Self
-	metrics *metrics.Metrics
-	status  *status.Worker
-	topics  *topics.Topics
-	last    *death.LastHeartbeat
-	// reports, outputs and each lane have clients of their own, so that none waits behind the
-	// records of another. queries does all reading but that of the queues.
+	o Options
+	p *process.Process
+	// reports, outputs and each lane have clients of their own, so that none waits behind the records of another.
 	reports, outputs *kafka.Writer
-	queries          *kgo.Client
 
 	// These are set by wire.
 	heartbeater *heartbeats.Heartbeater
 	runner      *running.Runner
 	follower    *control.Follower
 	loop        *loop.Loop
-	claimers    *claiming.Config
+	reporter    *reporting.Reporter
 }
 
 // Run runs a worker until ctx ends. Then the worker returns the runs that have not
@@ -261,9 +247,9 @@ func Run(ctx context.Context, o Options) error {
 	}
 	defer w.close()
 	if w.o.Observe != nil {
-		w.o.Observe(w.status.Readiness)
+		w.o.Observe(w.p.Status.Readiness)
 	}
-	defer context.AfterFunc(ctx, func() { w.status.Leaving.Set(time.Now()) })()
+	defer context.AfterFunc(ctx, func() { w.p.Status.Leaving.Set(time.Now()) })()
 	own, err := w.openExecutors(ctx)
 	if err != nil {
 		return err
@@ -293,7 +279,7 @@ func (w *worker) openExecutors(ctx context.Context) (executor.Table, error) {
 	for kind, e := range own {
 		w.o.Executors[kind] = e
 		if reporter, ok := e.(executor.DeathReporter); ok {
-			w.last.Register = reporter.SetDeathMessage
+			w.p.LastHeartbeat.Register = reporter.SetDeathMessage
 		}
 	}
 	return own, err
@@ -304,36 +290,34 @@ func (w *worker) openExecutors(ctx context.Context) (executor.Table, error) {
 // connect. After a success, the caller must call close.
 func newWorker(o Options) (*worker, error) {
 	for _, q := range append([]run.Queue{claim.QueueHeavy, claim.QueueCalls}, o.Queues...) {
-		if slots := o.slots(q); slots > claim.MaxSlots {
+		if slots := o.slots()[q]; slots > claim.MaxSlots {
 			return nil, fmt.Errorf("worker %s: %d slots for %s are more than one worker can have: give it at most %d, and run several workers",
 				o.Name, slots, q, claim.MaxSlots)
 		}
 	}
 	self := &incarnation.Self{Name: o.Name, StartedAt: time.Now()}
-	w := &worker{
-		o: o, self: self, metrics: metrics.New(o.Registry), last: &death.LastHeartbeat{Executors: o.Executors},
-		status: &status.Worker{Self: self, Acks: status.Acks{Self: self}, Queues: map[run.Queue]*status.Queue{}},
-		topics: &topics.Topics{
-			Output: topics.Topic{Name: o.Names.Output(o.Cluster)}, Dead: topics.Topic{Name: o.Names.DeadOf(o.Cluster)},
-			Control: topics.Topic{Name: o.Names.Control()}, Members: topics.Topic{Name: o.Names.Members()},
-		},
-	}
+	w := &worker{o: o, p: &process.Process{
+		Kafka: o.Kafka, Names: o.Names, Cluster: o.Cluster, Executors: o.Executors,
+		Successor: o.Successor, SlowWhenIdle: o.SlowWhenIdle, OnEvent: o.OnEvent, Log: o.Log,
+		Self: self, Topics: topics.New(o.Names, o.Cluster), Inbox: inbox.New(), Status: status.New(self),
+		LastHeartbeat: &death.LastHeartbeat{Executors: o.Executors}, Metrics: metrics.New(o.Registry),
+	}}
 	for _, q := range o.Queues {
 		// Without slots, partitions would be owned and never read.
-		if slots := o.slots(q); slots > 0 {
-			w.status.Queues[q] = &status.Queue{}
-			w.metrics.Slots.WithLabelValues(string(q)).Set(float64(slots))
+		if slots := o.slots()[q]; slots > 0 {
+			w.p.Status.Queues[q] = &status.Queue{}
+			w.p.Metrics.Slots.WithLabelValues(string(q)).Set(float64(slots))
 		}
 	}
-	w.status.Expose(w.metrics.Factory)
-	if len(w.status.Queues) == 0 {
+	w.p.Status.Expose(w.p.Metrics.Factory)
+	if len(w.p.Status.Queues) == 0 {
 		return nil, fmt.Errorf("worker %s has no slots for any of its queues %v", o.Name, o.Queues)
 	}
 	var errs [3]error
-	w.queries, errs[0] = o.Kafka.Client()
-	w.o.Kafka.MetadataClient = w.queries
-	w.reports, errs[1] = w.o.Kafka.NewWriter(kgo.MaxBufferedRecords(maxReports), kgo.ProducerLinger(reportLinger))
-	w.outputs, errs[2] = w.o.Kafka.NewWriter(output.ClientOptions()...)
+	w.p.Client, errs[0] = o.Kafka.Client()
+	w.p.Kafka.MetadataClient = w.p.Client
+	w.reports, errs[1] = w.p.Kafka.NewWriter(kgo.MaxBufferedRecords(maxReports), kgo.ProducerLinger(reportLinger))
+	w.outputs, errs[2] = w.p.Kafka.NewWriter(output.ClientOptions()...)
 	if err := errors.Join(errs[:]...); err != nil {
 		w.close()
 		return nil, err
@@ -345,21 +329,21 @@ func newWorker(o Options) (*worker, error) {
 // partition counts, its incarnation, and the stored recalls. Run calls it after openExecutors. It returns the
 // offset from which to follow the control topic.
 func (w *worker) prepare(ctx context.Context) (offsets map[int32]int64, err error) {
-	if err := w.topics.Learn(ctx, w.queries); err != nil {
+	if err := w.p.Topics.Learn(ctx, w.p.Client); err != nil {
 		return nil, err
 	}
 	if len(w.o.callKinds()) == 0 {
 		w.o.CallSlots = 0
 	}
-	members := incarnation.Members{Client: w.queries, Kafka: w.o.Kafka, Topic: w.o.Names.Members(), Lanes: min(int(w.topics.Members.Partitions()), member.LanesMost)}
+	members := incarnation.Members{Client: w.p.Client, Kafka: w.p.Kafka, Topic: w.o.Names.Members(), Lanes: min(int(w.p.Topics.Members.Partitions()), member.LanesMost)}
 	w.wire(members.Lanes)
-	if err := w.heartbeater.Connect(w.o.Kafka, members.Topic, members.Lanes, w.o.SlowWhenIdle); err != nil {
+	if err := w.heartbeater.Connect(); err != nil {
 		return nil, err
 	}
 	for _, q := range []run.Queue{claim.QueueHeavy, claim.QueueCalls} {
-		w.metrics.Slots.WithLabelValues(string(q)).Set(float64(w.o.slots(q)))
+		w.p.Metrics.Slots.WithLabelValues(string(q)).Set(float64(w.o.slots()[q]))
 	}
-	if err := w.self.Load(ctx, members); err != nil {
+	if err := w.p.Self.Load(ctx, members); err != nil {
 		return nil, err
 	}
 	return w.follower.ReadStored(ctx, w.loop.Step)
@@ -368,45 +352,24 @@ func (w *worker) prepare(ctx context.Context) (offsets map[int32]int64, err erro
 // wire creates the parts of the worker, and gives each the others that it calls. It starts nothing. prepare
 // calls it once the executors are open and the partition counts are known.
 func (w *worker) wire(lanes int) {
-	o, commands, acks := &w.o, &w.o.Commands, &w.status.Acks
-	toLoop, drain, progress := inbox.New(), &status.Drain{}, &status.Control{LookUpNow: make(chan struct{}, 1)}
-	reporter := &reporting.Reporter{
-		Self: w.self, Writer: w.reports, Events: o.Names.Events(), Dead: &w.topics.Dead, Inbox: toLoop,
-		LastHeartbeat: w.last, OnEvent: o.OnEvent, Metrics: w.metrics, Log: o.Log,
-	}
+	p, o, commands := w.p, &w.o, &w.o.Commands
+	w.reporter = &reporting.Reporter{P: p, Writer: w.reports}
 	out := &output.Writer{
-		Self: w.self, Kafka: w.outputs, Topic: &w.topics.Output, Max: cmp.Or(commands.MaxOutput, output.DefaultMax),
-		Budgets:      output.NewBudgets(cmp.Or(commands.OutputBudget, max(output.DefaultBudget, commands.MaxOutput))),
-		LossWarnings: rate.Sometimes{Interval: time.Minute}, Metrics: w.metrics, Log: o.Log,
-	}
-	w.claimers = &claiming.Config{
-		Self: w.self, Kafka: o.Kafka, Queries: w.queries, Names: o.Names, Cluster: o.Cluster, Queues: o.Queues, Shards: o.Shards,
-		Successor: o.Successor, Rules: commands.Rules, Executors: o.Executors, Status: w.status.Queues, Acks: acks, Drain: drain,
-		Inbox: toLoop, Reporter: reporter, Joined: func() { w.status.Join(o.Ready) }, Metrics: w.metrics, Log: o.Log,
+		P: p, Kafka: w.outputs, Max: cmp.Or(commands.MaxOutput, output.DefaultMax), LossWarnings: rate.Sometimes{Interval: time.Minute},
+		Budgets: output.NewBudgets(cmp.Or(commands.OutputBudget, max(output.DefaultBudget, commands.MaxOutput))),
 	}
 	w.runner = &running.Runner{
-		Self: w.self, Owner: shim.Owner{Installation: w.topics.Installation, Worker: o.Name}, Executors: o.Executors,
-		Keeper: o.Keeper, Shim: o.Shim, Successor: o.Successor, Exec: commands.execSettings(), Policy: commands.Rules.Policy,
+		P: p, Owner: shim.Owner{Installation: p.Topics.Installation, Worker: o.Name}, Reporter: w.reporter, Output: out,
+		Keeper: o.Keeper, Shim: o.Shim, Exec: commands.execSettings(), Policy: commands.Rules.Policy,
 		Secrets: &commands.Secrets, OnClientCertificate: o.OnClientCertificate, OutputLog: commands.OutputLog, Tracer: commands.Tracer,
-		Acks: acks, Control: progress, Commands: &w.status.Commands, Inbox: toLoop, Reporter: reporter, Output: out,
-		LastHeartbeat: w.last, Metrics: w.metrics, Log: o.Log,
 	}
-	w.heartbeater = &heartbeats.Heartbeater{
-		Self: w.self, Executors: o.Executors, Queues: w.status.Queues, Acks: acks, Summary: &w.status.Summary,
-		Inbox: toLoop, Output: out, LastHeartbeat: w.last, Metrics: w.metrics, Log: o.Log,
-		Fixed: member.Heartbeat{
-			ID: o.Name, Role: member.RoleWorker, Host: o.Host, Version: o.Version, Zones: o.Zones, StartedAt: w.self.StartedAt.UTC().Round(0),
-			Lanes: lanes, Cluster: o.Cluster, Reads: job.NewestVersion, Labels: o.Labels, Temporary: o.Temporary, CallExecutors: o.callKinds(), ChecksStarts: true,
-		},
-	}
-	w.follower = &control.Follower{
-		Self: w.self, Kafka: o.Kafka, Queries: w.queries, Cluster: o.Cluster, SlowWhenIdle: o.SlowWhenIdle,
-		Topic: o.Names.Control(), Partition: topic.ControlPartition(o.Cluster, w.topics.Control.Partitions()), // it never grows
-		Progress: progress, Inbox: toLoop, Reporter: reporter, Metrics: w.metrics, Log: o.Log,
-	}
-	w.loop = loop.New(loop.Config{
-		Self: w.self, Cluster: o.Cluster, Executors: o.Executors, DrainTime: o.Drain, LockedOut: o.LockedOut, Inbox: toLoop,
-		Runner: w.runner, Reporter: reporter, Heartbeater: w.heartbeater, Control: progress, Drain: drain, Summary: &w.status.Summary, Metrics: w.metrics, Log: o.Log,
+	w.heartbeater = &heartbeats.Heartbeater{P: p, Output: out, Fixed: member.Heartbeat{
+		ID: o.Name, Role: member.RoleWorker, Host: o.Host, Version: o.Version, Zones: o.Zones, StartedAt: p.Self.StartedAt.UTC().Round(0),
+		Lanes: lanes, Cluster: o.Cluster, Reads: job.NewestVersion, Labels: o.Labels, Temporary: o.Temporary, CallExecutors: o.callKinds(), ChecksStarts: true,
+	}}
+	w.follower = control.NewFollower(p, w.reporter)
+	w.loop = loop.New(p, loop.Config{
+		DrainTime: o.Drain, LockedOut: o.LockedOut, Runner: w.runner, Reporter: w.reporter, Heartbeater: w.heartbeater,
 	}, claim.New(claim.Config{
 		Name: o.Name, Cluster: o.Cluster, Slots: o.Slots, RetrySlots: o.RetrySlots, HeavySlots: o.HeavySlots, CallSlots: o.CallSlots,
 		Reserve: o.Reserve, Lanes: lanes, Labels: o.Labels, Executors: o.capabilities(), Room: commands.Room,
@@ -422,16 +385,16 @@ func (w *worker) serve(ctx context.Context, offsets map[int32]int64) error {
 	defer stop()
 	ctx, retire := context.WithCancelCause(ctx)
 	defer retire(nil)
-	w.claimers.Heartbeats, w.claimers.Retire = w.heartbeater.Sender, retire
+	claims := &claiming.Config{Shards: w.o.Shards, Rules: w.o.Commands.Rules, Ready: w.o.Ready, Reporter: w.reporter, Heartbeats: w.heartbeater.Sender, Retire: retire}
 	w.succeedPrevious(ctx)
 	var roles, claimers sync.WaitGroup
 	roles.Go(func() { w.heartbeater.Sender.Run(background) })
 	roles.Go(func() { w.follower.Follow(background, offsets, retire) })
 	roles.Go(func() { w.follower.LookUpEnds(background) })
-	roles.Go(func() { claiming.WarnUnassigned(background, w.claimers) })
-	roles.Go(func() { loop.FollowPressure(background, w.o.MemoryPressure, w.runner.Inbox) })
-	roles.Go(func() { w.topics.Follow(background, w.queries) })
-	claimers.Go(func() { claiming.Run(ctx, w.claimers) })
+	roles.Go(func() { claiming.WarnUnassigned(background, w.p, w.o.Queues) })
+	roles.Go(func() { loop.FollowPressure(background, w.o.MemoryPressure, w.p.Inbox) })
+	roles.Go(func() { w.p.Topics.Follow(background, w.p.Client) })
+	claimers.Go(func() { claiming.Run(ctx, w.p, claims) })
 	err := w.loop.Run(ctx)
 	w.runner.Wait()
 	claimers.Wait()
@@ -450,7 +413,7 @@ func (w *worker) serve(ctx context.Context, offsets map[int32]int64) error {
 func (w *worker) succeedPrevious(ctx context.Context) {
 	// No run waits for a temporary worker, and the lock on the data folder of up proves the same as the file.
 	if !w.o.Temporary && !w.o.Successor {
-		w.self.RecordRestart(w.o.StateDir, w.topics.Installation, w.o.Log)
+		w.p.Self.RecordRestart(w.o.StateDir, w.p.Topics.Installation, w.o.Log)
 	}
 	w.loop.Adopt(ctx)
 	if w.o.Successor {
@@ -458,9 +421,9 @@ func (w *worker) succeedPrevious(ctx context.Context) {
 	}
 	var last *heartbeat.LastHeartbeat
 	if w.o.ReportDeath {
-		last = w.heartbeater.PrepareLast(w.o.Kafka, w.o.Names.Members())
+		last = w.heartbeater.PrepareLast()
 	}
-	w.last.Arm(last)
+	w.p.LastHeartbeat.Arm(last)
 }
 
 // close waits up to flushWait for the last output to be written, closes all Kafka clients, and unlocks the
@@ -478,13 +441,13 @@ func (w *worker) close() {
 			writer.Close()
 		}
 	}
-	if w.queries != nil {
-		w.queries.Close()
+	if w.p.Client != nil {
+		w.p.Client.Close()
 	}
 	if w.heartbeater != nil && w.heartbeater.Sender != nil {
 		w.heartbeater.Sender.Close()
 	}
-	w.self.Close()
+	w.p.Self.Close()
 }
 
 // Metrics describes a worker's metrics for the catalogue, without starting a worker.

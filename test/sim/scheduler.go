@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -131,10 +132,6 @@ func (s *scheduler) believed(members []member.Member) []member.Member {
 // crash ends the process immediately.
 func (s *scheduler) crash() {
 	s.alive = false
-	s.close()
-}
-
-func (s *scheduler) close() {
 	for _, r := range s.members {
 		r.close()
 	}
@@ -195,14 +192,7 @@ func (s *scheduler) self() member.Heartbeat {
 	}
 }
 
-func (s *scheduler) owned() []int32 {
-	var all []int32
-	for p := range s.loops {
-		all = append(all, p)
-	}
-	slices.Sort(all)
-	return all
-}
+func (s *scheduler) owned() []int32 { return slices.Sorted(maps.Keys(s.loops)) }
 
 // heartbeat sends a heartbeat to each lane that has acknowledged the last one.
 func (s *scheduler) heartbeat() bool {

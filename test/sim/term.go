@@ -41,11 +41,7 @@ func (l *loop) txn() *transactional {
 // barrier.
 func (l *loop) takeOver() {
 	if inDoubt := l.s.readClock(); inDoubt {
-		l.s.after(time.Second, func() {
-			if !l.stopped {
-				l.takeOver()
-			}
-		})
+		l.takeOverAfter(time.Second)
 		return
 	}
 	t := &term{loop: l, w: l.s.w, state: ownership.State{Intake: shard.NewIntake(l.s.w.cfg.Lead)}}
@@ -79,8 +75,12 @@ func (l *loop) retry(err error) {
 		return
 	}
 	l.s.w.trace(l.s.name, "", "", "gave up shard %d: %v", l.shard, err)
-	wait := l.wait
-	l.wait = min(2*wait, lastRetry)
+	l.takeOverAfter(l.wait)
+	l.wait = min(2*l.wait, lastRetry)
+}
+
+// takeOverAfter calls takeOver after a pause, unless the loop is stopped meanwhile.
+func (l *loop) takeOverAfter(wait time.Duration) {
 	l.s.after(wait, func() {
 		if !l.stopped {
 			l.takeOver()
@@ -178,10 +178,7 @@ func (t *term) load(recs []record, _ int64) {
 	starts := shard.Offsets{Events: t.w.partition("events", t.shard).start}
 	t.w.times.noteLoss(t.shard, t.state.CheckExpired(starts, t.s.wall()))
 	t.read("jobs", 0, func(recs []record, next int64) {
-		var inputs []shard.Input
-		for i := range recs {
-			inputs = append(inputs, t.input(&recs[i]))
-		}
+		inputs := t.inputs(recs)
 		t.state.Intake.Read.Jobs = max(t.state.Intake.Read.Jobs, next)
 		t.term = t
 		t.w.trace(t.s.name, "", "", "owns shard %d: %d jobs, %d unfinished runs", t.shard, len(all), t.state.Core.Unfinished())
@@ -236,15 +233,9 @@ func (t *term) feed() {
 		t.readers = append(t.readers, t.w.partition(name, t.shard).follow(&reader{
 			n: t.s.node, next: from, committed: !t.w.mutant.ReadUncommitted,
 			deliver: func(recs []record, next int64) {
-				var inputs []shard.Input
-				for i := range recs {
-					if in := t.input(&recs[i]); in != nil {
-						inputs = append(inputs, in)
-					}
-				}
 				var read shard.Offsets
 				set(&read, next)
-				t.state.Intake.Take(inputs, read)
+				t.state.Intake.Take(t.inputs(recs), read)
 				t.scheduleStep()
 			},
 		}))
@@ -255,6 +246,16 @@ func (t *term) feed() {
 	if t.w.cfg.Timers {
 		t.read("timer-state", 0, t.loadTimers)
 	}
+}
+
+// inputs returns the inputs for records that a load or a reader has fetched. An owner's own decisions are not inputs.
+func (t *term) inputs(recs []record) (inputs []shard.Input) {
+	for i := range recs {
+		if in := t.input(&recs[i]); in != nil {
+			inputs = append(inputs, in)
+		}
+	}
+	return inputs
 }
 
 func (t *term) input(r *record) shard.Input {
@@ -417,15 +418,7 @@ func (t *term) noteSpin(decided bool, now time.Time) {
 // batches converts effects into records, by partition. It adds the shard's record unless that is nil.
 func (t *term) batches(f shard.Effects, own *topic.ShardRecord) []batchOf {
 	var all []batchOf
-	add := func(p *partition, r record) {
-		for i := range all {
-			if all[i].p == p {
-				all[i].recs = append(all[i].recs, r)
-				return
-			}
-		}
-		all = append(all, batchOf{p, []record{r}})
-	}
+	add := func(p *partition, r record) { all = append(all, batchOf{p, []record{r}}) }
 	for _, q := range f.Enqueue {
 		g := t.w.group(q.Run.Cluster, q.Queue)
 		p := q.Partition
@@ -465,7 +458,7 @@ func (t *term) batches(f shard.Effects, own *topic.ShardRecord) []batchOf {
 	if own != nil {
 		add(state, record{key: topic.ShardKey, value: *own})
 	}
-	return all
+	return merge(all)
 }
 
 // transact commits the batches in one transaction. If there is no answer in

@@ -65,9 +65,10 @@ func (c *BackupCmd) findUp(s *cmdutil.Session, typedBrokers bool) (dir string, a
 	secret, announced := broker.SecretFile(cmdutil.SecretFolders(), other)
 	_, statErr := os.Stat(dir)
 	nothingElseNamed := errors.Is(statErr, fs.ErrNotExist) && c.Listen == cmdutil.DefaultListen
+	meansRunningUp := typedBrokers || nothingElseNamed
 	switch {
 	case dir != defaultDir:
-	case announced && (typedBrokers || nothingElseNamed):
+	case announced && meansRunningUp:
 		dir = filepath.Dir(secret)
 	case typedBrokers:
 		return "", nil, cmdutil.NotFound("no \"belfry up\" of this user is known at %s; name its data folder with --dir", other)

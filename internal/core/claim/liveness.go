@@ -141,5 +141,7 @@ func (s *State) readSinceClaim(h *held) bool {
 // h.
 func (s *State) knowsRecalls(h *held, now Now) bool {
 	age := s.controlAge(now)
-	return age <= ControlFresh && s.control.at >= h.polledAt || age <= ControlLost && s.readSinceClaim(h)
+	freshSincePoll := age <= ControlFresh && s.control.at >= h.polledAt
+	usableSinceClaim := age <= ControlLost && s.readSinceClaim(h)
+	return freshSincePoll || usableSinceClaim
 }

@@ -3,6 +3,8 @@ package topic
 import (
 	"slices"
 	"strings"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // DefaultPrefix is the start of every topic's name.
@@ -56,6 +58,14 @@ func (n Names) Runs(cluster string) string { return n.Prefix + "runs." + cluster
 
 // Retries is a cluster's queue of later attempts, keyed by run ID.
 func (n Names) Retries(cluster string) string { return n.Prefix + "retries." + cluster }
+
+// Queue returns the topic that holds a queue of a cluster, which is Runs or Retries.
+func (n Names) Queue(cluster string, q run.Queue) string {
+	if q == run.QueueRetries {
+		return n.Retries(cluster)
+	}
+	return n.Runs(cluster)
+}
 
 // DeadOf holds the dead runs and unreadable records of a cluster.
 func (n Names) DeadOf(cluster string) string { return n.Prefix + "dead." + cluster }

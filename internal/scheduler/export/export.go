@@ -35,7 +35,7 @@ func States(ctx context.Context, k kafka.Options, names topic.Names) ([]jobstate
 		return nil, err
 	}
 	defer p.Client.Close()
-	return readStates(ctx, owner.NewGroup(p, owner.Options{}), p.Shards)
+	return readStates(ctx, owner.NewGroup(p), p.Shards)
 }
 
 // Drain is like States for topics that workers still use. `belfry move` calls it when the schedulers have stopped, at the time since.
@@ -46,7 +46,8 @@ func Drain(ctx context.Context, k kafka.Options, names topic.Names, since time.T
 		return nil, err
 	}
 	defer p.Client.Close()
-	owners := owner.NewGroup(p, owner.Options{MovingGap: func() run.Gap { return MovingGap(since) }})
+	p.MovingGap = func() run.Gap { return MovingGap(since) }
+	owners := owner.NewGroup(p)
 	err = InParallel(p.Shards, func(number int32) error {
 		return owners.Visit(ctx, number, func(core *shard.Shard) *shard.Effects { return recallUnstarted(core, p.Name) })
 	})

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -21,11 +22,11 @@ import (
 const abortWait = 3 * time.Second
 
 // claimAborter aborts the transactions that dead workers have left open. The watcher starts at most one goroutine for that, and
-// both read and write busy and ended, under the mutex.
+// both read and write ended, under the mutex. The watcher sets busy, and the goroutine clears it.
 type claimAborter struct {
 	p    *process.Process
+	busy atomic.Bool
 	mu   sync.Mutex
-	busy bool
 	// ended has the incarnation of each silent worker whose transactions have been aborted.
 	ended map[string]int64
 }
@@ -48,29 +49,27 @@ func (c *claimAborter) abortOfSilent(ctx context.Context, members []member.Membe
 	maps.DeleteFunc(silent, func(id string, b member.Heartbeat) bool {
 		return c.ended[id] == b.Incarnation || !responsibleFor(c.p.Name, id, assignment)
 	})
-	if len(silent) > 0 && !c.busy {
-		c.busy = true
+	if len(silent) > 0 && !c.busy.Load() {
+		c.busy.Store(true)
 		go c.abortAll(ctx, silent)
 	}
 }
 
 // abortAll is the goroutine that abortOfSilent starts. It tries once for each worker, and notes those for which it has succeeded. The next tick tries the others again.
 func (c *claimAborter) abortAll(ctx context.Context, silent map[string]member.Heartbeat) {
+	defer c.busy.Store(false)
 	for id, b := range silent {
 		err := c.abortOf(ctx, &b)
-		c.mu.Lock()
-		if err == nil {
+		switch {
+		case err == nil:
+			c.mu.Lock()
 			c.ended[id] = b.Incarnation
-		}
-		c.mu.Unlock()
-		if err != nil && ctx.Err() == nil {
+			c.mu.Unlock()
+		case ctx.Err() == nil:
 			c.p.Metrics.CountError(metrics.WhatOpenClaims, err)
 			c.p.Log.Warn("cannot abort the open Kafka transactions of an unresponsive worker, so runs may be delayed until they time out", "worker", id, "error", err)
 		}
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.busy = false
 }
 
 // abortOf aborts whatever is open under the transactional IDs of one worker: those of its claims from both queues, and those of its messages if it

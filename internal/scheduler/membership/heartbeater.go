@@ -2,7 +2,6 @@ package membership
 
 import (
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -15,21 +14,21 @@ import (
 	"github.com/belfry-cron/belfry/internal/scheduler/metrics"
 	"github.com/belfry-cron/belfry/internal/scheduler/process"
 	"github.com/belfry-cron/belfry/internal/scheduler/status"
+	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 )
 
 // heartbeater makes this scheduler's heartbeats from the published status. It belongs to the goroutine of its sender, except for sent.
 // It shares no lock with a commit, so a shard that waits for Kafka does not make the scheduler look dead.
 type heartbeater struct {
 	p      *process.Process
-	o      Options
 	sender *heartbeat.Sender
 	seq    int64
 	sent   sentHeartbeats
 }
 
 // newHeartbeater connects a sender for that many lanes. Run calls it once, and starts the sender when the incarnation is known.
-func newHeartbeater(p *process.Process, o Options, lanes int) (h *heartbeater, err error) {
-	h = &heartbeater{p: p, o: o}
+func newHeartbeater(p *process.Process, lanes int) (h *heartbeater, err error) {
+	h = &heartbeater{p: p}
 	h.sender, err = heartbeat.New(heartbeat.Options{
 		Kafka: p.Kafka, Topic: p.Names.Members(), Lanes: lanes, Every: member.SchedulerEvery, Log: p.Log,
 		Next: h.next, Idle: p.Status.IdleAndAlone,
@@ -57,11 +56,11 @@ func (h *heartbeater) heartbeat(seq int64) member.Heartbeat {
 	p, now := h.p, time.Now()
 	b := member.Heartbeat{
 		ID: p.Name, Role: member.RoleScheduler, Incarnation: p.Incarnation, Seq: seq,
-		At: now.UTC(), Host: h.o.Host, Version: h.o.Version, Zones: h.o.Zones, Reads: job.NewestVersion,
+		At: now.UTC(), Host: p.Host, Version: p.Version, Zones: p.Zones, Reads: job.NewestVersion,
 		StartedAt: p.Clock.Born.UTC().Round(0), Lanes: h.sender.Lanes(), Shards: p.Status.Loaded.Get(), LateStarts: p.Status.LateStarts.Listed(now),
 	}
-	if h.o.JobFiles != nil {
-		b.JobFiles = h.o.JobFiles()
+	if p.JobFiles != nil {
+		b.JobFiles = p.JobFiles()
 	}
 	p.Clock.Describe(&b)
 	describeShards(&b, p.Status.Shards.Get())
@@ -98,25 +97,22 @@ const sentMost = 120
 
 // sentHeartbeats remembers when the heartbeats of the last minute were sent, by the monotonic clock. The heartbeater
 // writes it. The watcher reads it when one of them comes back, and so learns how far it has read that lane.
-type sentHeartbeats struct {
-	mu sync.Mutex
-	at [sentMost]time.Duration
-	of [sentMost]int64
+type sentHeartbeats [sentMost]readiness.Latest[sentHeartbeat]
+
+type sentHeartbeat struct {
+	seq int64
+	at  time.Duration
 }
 
 // note remembers when the heartbeat with this number is sent. The heartbeater calls it just before it sends each one.
 func (s *sentHeartbeats) note(seq int64, at time.Duration) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.of[seq%sentMost], s.at[seq%sentMost] = seq, at
+	s[seq%sentMost].Set(sentHeartbeat{seq, at})
 }
 
 // when returns when the heartbeat with this number was sent, or 0 if that was too long ago. The watcher calls it for each own heartbeat that it reads back.
 func (s *sentHeartbeats) when(seq int64) time.Duration {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.of[seq%sentMost] != seq {
-		return 0
+	if sent := s[seq%sentMost].Get(); sent.seq == seq {
+		return sent.at
 	}
-	return s.at[seq%sentMost]
+	return 0
 }

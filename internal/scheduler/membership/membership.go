@@ -21,19 +21,10 @@ const heartbeatsSince, heartbeatsLeast, heartbeatsMost = 5 * time.Minute, 10_000
 // ErrReplaced means that a newer process uses this scheduler's name.
 var ErrReplaced = errors.New("a newer scheduler of the same name has taken over")
 
-// Options are the settings that only this package needs. scheduler.Options describes them.
-type Options struct {
-	Host, Version, Zones string
-	MaxQueuePartitions   int
-	InProcess            func(worker string) bool
-	Ready                func()
-	JobFiles             func() *member.JobFiles
-}
-
 // Run joins the other members, and then keeps an owner running for each shard that belongs to this scheduler. scheduler.Run calls it
 // once. When ctx ends, it waits until the owners have saved their shards, and only then sends the last heartbeat, on which other
 // schedulers take over. It returns ErrReplaced if a newer process uses the same name.
-func Run(ctx context.Context, p *process.Process, owners *owner.Group, o Options) error {
+func Run(ctx context.Context, p *process.Process, owners *owner.Group) error {
 	failed := func(err error) error {
 		if errors.Is(err, context.Canceled) {
 			return nil
@@ -44,7 +35,7 @@ func Run(ctx context.Context, p *process.Process, owners *owner.Group, o Options
 	if err != nil {
 		return failed(err)
 	}
-	h, err := newHeartbeater(p, o, min(int(partitions), member.LanesMost))
+	h, err := newHeartbeater(p, min(int(partitions), member.LanesMost))
 	if err != nil {
 		return failed(err)
 	}
@@ -52,7 +43,7 @@ func Run(ctx context.Context, p *process.Process, owners *owner.Group, o Options
 	if f, err := p.Queues.Admin.Lanes(ctx); err == nil && f.Problem != "" {
 		p.Log.Warn("a single broker failure can delay runs", "reason", f.Check+": "+f.Problem, "do", f.Remedy)
 	}
-	w := newWatcher(p, o, owners, &h.sent, h.sender.Lanes())
+	w := newWatcher(p, owners, &h.sent, h.sender.Lanes())
 	next, err := w.catchUp(ctx)
 	if err != nil {
 		return failed(fmt.Errorf("reading the members: %w", err))
@@ -61,7 +52,7 @@ func Run(ctx context.Context, p *process.Process, owners *owner.Group, o Options
 		return failed(err)
 	}
 	p.Incarnation = w.view.Incarnation(p.Name, p.Clock.Born)
-	w.clocks = startClockMonitor(p, o.Host, &w.view)
+	w.clocks = startClockMonitor(p, &w.view)
 
 	var heartbeats sync.WaitGroup
 	heartbeating, stopHeartbeats := context.WithCancel(context.WithoutCancel(ctx))

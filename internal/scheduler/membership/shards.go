@@ -15,9 +15,8 @@ import (
 
 // shards keeps one owner running for each shard that belongs to this scheduler. It belongs to the watcher's goroutine.
 type shards struct {
-	p       *process.Process
-	group   *owner.Group
-	onReady func()
+	p     *process.Process
+	group *owner.Group
 	// assignment has the name of the scheduler to which each shard belongs, as of the last rebalance.
 	assignment []string
 	owned      map[int32]*owner.Owner
@@ -47,7 +46,7 @@ func (s *shards) assign(ctx context.Context, assignment []string) {
 }
 
 // publish publishes which shards this scheduler owns and which of them are loaded, for the heartbeats, the gauges and the readiness check. The
-// watcher calls it after assign. The first time that all are loaded, it calls onReady. selfHeard says whether
+// watcher calls it after assign. The first time that all are loaded, it calls Ready. selfHeard says whether
 // this scheduler has read its own heartbeat, without which it cannot know its shards.
 func (s *shards) publish(selfHeard bool) {
 	var all []*status.Shard
@@ -67,8 +66,8 @@ func (s *shards) publish(selfHeard bool) {
 	}
 	if !s.ready && allLoaded && len(all) > 0 {
 		s.ready = true
-		if s.onReady != nil {
-			s.onReady()
+		if s.p.Ready != nil {
+			s.p.Ready()
 		}
 	}
 }
@@ -111,18 +110,12 @@ type snapshot struct {
 }
 
 // lookUpEnds completes each snapshot from requests with the end of each shard's events, and sends it to answers. The watcher starts it as a
-// goroutine, so that it keeps reading heartbeats while Kafka is slow.
+// goroutine, so that it keeps reading heartbeats while Kafka is slow, and closes requests when it stops.
 //
 // It asks the leaders of the latest election. A deposed leader would return an old end, and a shard would judge a worker before it
 // has read all of its reports. If a leader does not answer, only its shards get no snapshot.
 func lookUpEnds(ctx context.Context, p *process.Process, requests <-chan snapshot, answers chan<- snapshot) {
-	for {
-		var next snapshot
-		select {
-		case <-ctx.Done():
-			return
-		case next = <-requests:
-		}
+	for next := range requests {
 		next.heartbeats.Asked = p.Clock.Elapsed()
 		if !next.idle {
 			next.ends = eventEnds(ctx, p)

@@ -27,7 +27,6 @@ const snapshotEvery = time.Second
 // watcher follows the members topic, and acts on what the heartbeats say. It belongs to the goroutine that calls Run.
 type watcher struct {
 	p    *process.Process
-	o    Options
 	view member.View
 	// sent belongs to the heartbeater. lastEcho has, for each lane, when the latest own heartbeat that was
 	// read from it was sent. The view of that lane is at least as new as that.
@@ -50,10 +49,10 @@ type watcher struct {
 }
 
 // newWatcher returns a watcher with an empty view. Run calls it once, and sets its clocks when the recent heartbeats are read.
-func newWatcher(p *process.Process, o Options, owners *owner.Group, sent *sentHeartbeats, lanes int) *watcher {
+func newWatcher(p *process.Process, owners *owner.Group, sent *sentHeartbeats, lanes int) *watcher {
 	return &watcher{
-		p: p, o: o, sent: sent, lastEcho: make([]time.Duration, lanes),
-		shards:  &shards{p: p, group: owners, onReady: o.Ready, owned: map[int32]*owner.Owner{}},
+		p: p, sent: sent, lastEcho: make([]time.Duration, lanes),
+		shards:  &shards{p: p, group: owners, owned: map[int32]*owner.Owner{}},
 		control: &controlWriter{p: p, writer: p.Kafka.Writer(p.Client), notified: map[string]int64{}},
 		claims:  &claimAborter{p: p, ended: map[string]int64{}},
 		search:  &search{p: p},
@@ -85,6 +84,7 @@ func (w *watcher) watch(ctx context.Context, next map[int32]int64) error {
 	watching, stop := context.WithCancel(ctx)
 	defer stop()
 	requests, answers, fetched := make(chan snapshot), make(chan snapshot), make(chan kgo.Fetches)
+	defer close(requests)
 	go lookUpEnds(watching, w.p, requests, answers)
 	go poll(watching, cl, name, lanes, fetched)
 	tick := time.NewTicker(snapshotEvery)
@@ -217,7 +217,7 @@ func (w *watcher) tick(ctx context.Context) snapshot {
 	w.p.Status.Capacity.Set(capacityOf(members))
 	w.claims.abortOfSilent(ctx, members, w.shards.assignment)
 	if w.shards.ownsFirst() && w.p.CreateTopics {
-		w.p.Queues.Grow(ctx, members, w.o.MaxQueuePartitions)
+		w.p.Queues.Grow(ctx, members, w.p.MaxQueuePartitions)
 	}
 	w.p.Queues.RecheckOffline()
 
@@ -279,11 +279,11 @@ func (w *watcher) checkStalled() {
 // warnOtherZones warns about live members with other time zone data, because their jobs may be due at other times. It is called in each
 // tick, and warns again only when the list of those members changes.
 func (w *watcher) warnOtherZones() {
-	others := member.OtherZones(w.view.Members(), w.o.Zones)
+	others := member.OtherZones(w.view.Members(), w.p.Zones)
 	if said := strings.Join(others, ", "); said != w.zones {
 		w.zones = said
 		if len(others) > 0 {
-			w.p.Log.Warn("schedulers or workers use different time zone data, so due times may differ. Run the same Belfry version on all hosts", "ours", w.o.Zones, "theirs", said)
+			w.p.Log.Warn("schedulers or workers use different time zone data, so due times may differ. Run the same Belfry version on all hosts", "ours", w.p.Zones, "theirs", said)
 		}
 	}
 }
@@ -291,10 +291,10 @@ func (w *watcher) warnOtherZones() {
 // isOutside reports whether a member may run in another process than this scheduler. It is asked for each heartbeat and in each tick, to find out
 // whether this is a `belfry up` that nobody else has joined. Any other scheduler takes all members to be outside.
 func (w *watcher) isOutside(id string) bool {
-	if w.o.InProcess == nil {
+	if w.p.InProcess == nil {
 		return true
 	}
-	return id != w.p.Name && !w.o.InProcess(id)
+	return id != w.p.Name && !w.p.InProcess(id)
 }
 
 // publishAlone publishes, in each tick, whether all living members run in this process. The heartbeats may then slow down.

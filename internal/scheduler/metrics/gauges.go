@@ -27,8 +27,8 @@ func (m *Metrics) RegisterGauges(s *status.Scheduler, shards int32) {
 	cluster := metric.AtMost("cluster", maxClusters+1)
 	k.GaugeFunc(metric.Fact, "belfry_scheduler_shards_expected", "Shards of the installation.",
 		func() float64 { return float64(shards) })
-	k.GaugeFunc(metric.Errors, "belfry_scheduler_last_beat_timestamp_seconds",
-		"When the latest acknowledged heartbeat was sent.", func() float64 { return unix(s.LastHeartbeat.Get()) })
+	k.TimeFunc(metric.Errors, "belfry_scheduler_last_beat_timestamp_seconds",
+		"When the latest acknowledged heartbeat was sent.", s.LastHeartbeat.Get)
 	k.GaugeFunc(metric.Latency, "belfry_scheduler_open_transaction_seconds",
 		"Age of the oldest transaction that has not ended; 0 if there is none.",
 		g.oldest(func(of *status.Shard) time.Time { return of.Committing.Get() }))
@@ -49,14 +49,18 @@ func (m *Metrics) RegisterGauges(s *status.Scheduler, shards int32) {
 	k.GaugesFunc(metric.Saturation, "belfry_scheduler_retry_slots_free",
 		"Free slots for retries that runs can reach.", cluster,
 		g.byCluster(func(c clusterTotals) float64 { return float64(c.freeRetries) }))
+	k.GaugeFunc(metric.Traffic, "belfry_scheduler_jobs", "Jobs in the owned shards.",
+		g.sum(func(of *status.Shard) int { return of.Size.Get().Jobs }))
+	k.GaugeFunc(metric.Saturation, "belfry_scheduler_unfinished_runs", "Unfinished runs in the owned shards.",
+		g.sum(func(of *status.Shard) int { return of.Size.Get().Unfinished }))
 	k.GaugeFunc(metric.Saturation, "belfry_scheduler_pending_timers", "Pending timers of the owned shards.",
-		g.sum(func(of *status.Shard) float64 { return float64(of.Timers.Get().Pending) }))
+		g.sum(func(of *status.Shard) int { return of.Timers.Get().Pending }))
 	k.GaugeFunc(metric.Latency, "belfry_scheduler_timer_overdue_seconds",
 		"Age of the oldest timer of the owned shards that is due and has not started, without those of pauses and blackouts.",
 		g.oldest(func(of *status.Shard) time.Time { return of.Timers.Get().Oldest }))
 	k.GaugeFunc(metric.Errors, "belfry_scheduler_late_starts",
 		"Runs of the owned shards that may have run twice: in the last 10 minutes, a worker announced their start after another had received them, and has not given them back.",
-		g.sum(func(of *status.Shard) float64 { return float64(of.LateStarts.Load()) }))
+		g.sum(func(of *status.Shard) int { return int(of.LateStarts.Load()) }))
 
 	busiest := metric.Desc{
 		Name: "belfry_scheduler_busiest_job_slots", Kind: metric.KindGauge, Signal: metric.Saturation,
@@ -68,10 +72,10 @@ func (m *Metrics) RegisterGauges(s *status.Scheduler, shards int32) {
 }
 
 // sum returns the function of a gauge that adds up a value of all owned shards at each scrape.
-func (g *gauges) sum(value func(*status.Shard) float64) func() float64 {
+func (g *gauges) sum(value func(*status.Shard) int) func() float64 {
 	return func() (sum float64) {
 		for _, of := range g.status.Shards.Get() {
-			sum += value(of)
+			sum += float64(value(of))
 		}
 		return sum
 	}
@@ -128,7 +132,7 @@ func (g *gauges) byCluster(value func(clusterTotals) float64) func() map[string]
 func (g *gauges) waiting() map[string]float64 {
 	values := map[string]float64{}
 	for _, reason := range waitingReasons() {
-		values[reason] = g.sum(func(of *status.Shard) float64 { return float64(of.Runs.Get().Waiting[reason]) })()
+		values[reason] = g.sum(func(of *status.Shard) int { return of.Runs.Get().Waiting[reason] })()
 	}
 	return values
 }
@@ -168,12 +172,4 @@ func age(t time.Time) float64 {
 		return 0
 	}
 	return max(0, time.Since(t).Seconds())
-}
-
-// unix returns t as the value of a gauge, in seconds since 1970. It is 0 if t is zero.
-func unix(t time.Time) float64 {
-	if t.IsZero() {
-		return 0
-	}
-	return float64(t.UnixNano()) / 1e9
 }

@@ -22,7 +22,7 @@ type Metrics struct {
 	LaneAge                                                          *prometheus.GaugeVec
 
 	// The owners of shards update these.
-	Jobs, Unfinished, Committed                 prometheus.Gauge
+	Committed                                   prometheus.Gauge
 	Lag                                         *prometheus.GaugeVec
 	Transactions, TransactionRecords, TakeOvers prometheus.Histogram
 	GivenUp, SetAside                           *prometheus.CounterVec
@@ -108,9 +108,7 @@ func New(reg prometheus.Registerer) *Metrics {
 		LaneAge: k.Gauges(metric.Saturation, "belfry_scheduler_lane_seconds",
 			"Age of the scheduler's latest heartbeat as read back from a heartbeat partition (lane). While a lane is stalled, no worker is declared lost.",
 			metric.AtMost("lane", member.LanesMost)),
-		Shards:     k.Gauge(metric.Traffic, "belfry_scheduler_shards", "Shards owned and loaded."),
-		Jobs:       k.Gauge(metric.Traffic, "belfry_scheduler_jobs", "Jobs in the owned shards."),
-		Unfinished: k.Gauge(metric.Saturation, "belfry_scheduler_unfinished_runs", "Unfinished runs in the owned shards."),
+		Shards: k.Gauge(metric.Traffic, "belfry_scheduler_shards", "Shards owned and loaded."),
 		Lag: k.Gauges(metric.Saturation, "belfry_scheduler_events_lag_records",
 			"Records in the events topic that the shard has not processed yet.", metric.AtMost("shard", maxShards)),
 		Committed: k.Gauge(metric.Errors, "belfry_scheduler_last_commit_timestamp_seconds",

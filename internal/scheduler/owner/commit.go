@@ -12,7 +12,6 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ownership"
-	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -31,7 +30,6 @@ type committer struct {
 	state    *ownership.State
 	producer *txn.Producer
 	refused  *refusals
-	onEvent  func(run.Event)
 	headers  headers
 	// producerID is written after each commit, because Kafka 4 changes the ID every 32,767 transactions. The consumer
 	// reads it to recognise this owner's own records.
@@ -47,7 +45,7 @@ func (c *committer) commit(ctx context.Context, effects shard.Effects) error {
 	if err != nil {
 		return err
 	}
-	reportCommitted(c.p, &x, &effects, c.onEvent)
+	reportCommitted(c.p, &x, &effects)
 	return nil
 }
 

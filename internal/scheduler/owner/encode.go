@@ -104,10 +104,7 @@ func (x *transaction) addRuns(p *process.Process, runs []shard.Enqueue) (err err
 	for i := range runs {
 		q := &runs[i]
 		if i == 0 || q.Queue != runs[i-1].Queue || q.Run.Cluster != runs[i-1].Run.Cluster {
-			name = p.Names.Runs(q.Run.Cluster)
-			if q.Queue == run.QueueRetries {
-				name = p.Names.Retries(q.Run.Cluster)
-			}
+			name = p.Names.Queue(q.Run.Cluster, q.Queue)
 			if partitions, err = p.Queues.Partitions(name, q.Run.Cluster); err != nil {
 				return err
 			}

@@ -1,7 +1,6 @@
 package owner
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -172,35 +171,25 @@ func (in *inbox) readChanges(ctx context.Context) error {
 	defer cancel()
 	var ends shard.Offsets
 	_ = lookUpOffsets(ctx, in.p.Client, in.status.Number, fetch.LastStableOffset, map[string]*int64{in.p.Names.Jobs(): &ends.Jobs, in.p.Names.Commands(): &ends.Commands})
-	_, err := in.readUpTo(ctx, ends)
-	return err
+	return in.readUpTo(ctx, ends)
 }
 
-// readEventsUpTo takes batches until the intake has all events before end, and fails if ctx ends first. It is called while a stopping shard saves.
-func (in *inbox) readEventsUpTo(ctx context.Context, end int64) error {
-	reached, err := in.readUpTo(ctx, shard.Offsets{Events: end})
-	if reached {
-		return nil
-	}
-	return cmp.Or(err, ctx.Err())
-}
-
-// readUpTo takes batches, without stepping the core, until the intake has each topic up to its offset in ends. readChanges and
-// readEventsUpTo call it. It stops early when ctx ends, and returns only the error of a batch.
-func (in *inbox) readUpTo(ctx context.Context, ends shard.Offsets) (reached bool, err error) {
+// readUpTo takes batches, without stepping the core, until the intake has each topic up to its offset in ends. readChanges calls
+// it, and so does a stopping shard while it saves. It stops early when ctx ends, and returns only the error of a batch.
+func (in *inbox) readUpTo(ctx context.Context, ends shard.Offsets) (err error) {
 	for err == nil {
 		has := in.taken.Max(in.state.Intake.Read)
 		if has.Max(ends) == has {
-			return true, nil
+			return nil
 		}
 		select {
 		case <-ctx.Done():
-			return false, nil
+			return nil
 		case b := <-in.batches:
 			err = in.takeBatch(b)
 		}
 	}
-	return false, err
+	return err
 }
 
 // drain returns all inputs that the intake has, whether or not a step is due, and how far the timer feed has read. A stopping shard
@@ -246,9 +235,6 @@ func (q *turns) wait(in *inbox, now time.Duration) (time.Duration, <-chan struct
 	defer q.mu.Unlock()
 	if !slices.Contains(q.queue, in) {
 		q.queue, q.asked = append(q.queue, in), append(q.asked, now)
-	}
-	if q.moved == nil {
-		q.moved = make(chan struct{})
 	}
 	return shard.TurnWait(q.asked[:slices.Index(q.queue, in)], now), q.moved
 }

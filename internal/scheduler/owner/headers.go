@@ -103,7 +103,7 @@ const (
 )
 
 // lostJobs has the jobs whose definitions were lost when the jobs topic was deleted and created again. A job without a definition normally
-// counts as deleted. These keep their states, with their timers and pauses, until somebody applies the job files again.
+// counts as deleted. A lost job instead keeps its state, with its timers and pauses, until the job files are applied again.
 type lostJobs struct {
 	since    time.Time // zero if nothing is lost
 	reported bool      // by an earlier owner

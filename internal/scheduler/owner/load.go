@@ -40,11 +40,10 @@ type loader struct {
 	committer   *committer
 	stepper     *stepper
 	fieldTables *sync.Pool
-	movingGap   func() run.Gap
 	// slots limits how many large shards load at once, and holdsSlot is true while this load is one of them.
 	slots     chan struct{}
 	holdsSlot bool
-	result    loadResult
+	result    *loadResult
 }
 
 // loadResult is what the rest of a term needs from its load, besides the core.
@@ -77,8 +76,8 @@ func (l *loader) load(ctx context.Context) error {
 	if err := l.clampOffsets(ctx, states.clamped); err != nil {
 		return err
 	}
-	if l.movingGap != nil {
-		l.state.Written.Gaps = l.state.Written.Gaps.With(l.movingGap())
+	if l.p.MovingGap != nil {
+		l.state.Written.Gaps = l.state.Written.Gaps.With(l.p.MovingGap())
 	}
 	l.state.Resume()
 	l.result.decoder = &decoder{p: l.p, fieldTables: l.fieldTables, replayed: l.state.Replayed, asideUntil: maps.Clone(l.refused.until)}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -34,21 +36,13 @@ func startOf(ctx context.Context, cl *kgo.Client, name string, partition int32) 
 }
 
 // lookUpOffsets asks for an offset of a shard's partition in several topics at once, and stores each answer in into. The loader calls
-// it for the ends and starts of the shard's topics, and the inbox after a freeze. An offset that Kafka does not tell is left as it is.
-func lookUpOffsets(ctx context.Context, cl *kgo.Client, partition int32, ask offsetFunc, into map[string]*int64) (failed error) {
-	var mu sync.Mutex
+// it for the ends and starts of the shard's topics, and the inbox after a freeze. An offset that Kafka does not tell is 0.
+func lookUpOffsets(ctx context.Context, cl *kgo.Client, partition int32, ask offsetFunc, into map[string]*int64) error {
+	errs := make([]error, len(into))
 	var asking sync.WaitGroup
-	for name, result := range into {
-		asking.Go(func() {
-			offset, err := ask(ctx, cl, name, partition)
-			mu.Lock()
-			defer mu.Unlock()
-			failed = errors.Join(failed, err)
-			if err == nil {
-				*result = offset
-			}
-		})
+	for i, name := range slices.Sorted(maps.Keys(into)) {
+		asking.Go(func() { *into[name], errs[i] = ask(ctx, cl, name, partition) })
 	}
 	asking.Wait()
-	return failed
+	return errors.Join(errs...)
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/scheduler/process"
 	"github.com/belfry-cron/belfry/internal/scheduler/status"
@@ -22,21 +21,10 @@ const firstRetry, lastRetry = 100 * time.Millisecond, 2 * time.Second
 // errHandedOver is the cause with which HandOver ends an owner's context.
 var errHandedOver = errors.New("another scheduler takes the shard over")
 
-// Options are the settings that only the owners of shards need.
-type Options struct {
-	// scheduler.Options describes these.
-	OnEvent     func(run.Event)
-	AfterFreeze func(context.Context)
-	// MovingGap is set only while an export drains the shards. Each load then records the gap that
-	// it returns, and the runs that the core dispatches are not put on any queue.
-	MovingGap func() run.Gap
-}
-
 // Group starts the owners of one process, and contains what they share. The owners of all shards
 // read and write these fields, each of which is safe for concurrent use.
 type Group struct {
 	p *process.Process
-	o Options
 	// loadSlots has an element for each large shard that is being loaded.
 	loadSlots  chan struct{}
 	turns      turns
@@ -46,8 +34,8 @@ type Group struct {
 }
 
 // NewGroup returns a group without owners. A scheduler or an export calls it once, after it has opened p.
-func NewGroup(p *process.Process, o Options) *Group {
-	g := &Group{p: p, o: o, loadSlots: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)/2))}
+func NewGroup(p *process.Process) *Group {
+	g := &Group{p: p, turns: turns{moved: make(chan struct{})}, loadSlots: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)/2))}
 	g.fieldTables.New = func() any { return new(job.FieldTable) }
 	return g
 }
@@ -122,8 +110,8 @@ func (g *Group) own(ctx context.Context, st *status.Shard, snapshots <-chan Snap
 			return
 		}
 		frozen := errors.Is(err, errFrozen) || errors.Is(err, errFellBehind)
-		if frozen && g.o.AfterFreeze != nil {
-			g.o.AfterFreeze(ctx)
+		if frozen && g.p.AfterFreeze != nil {
+			g.p.AfterFreeze(ctx)
 		}
 	}
 }

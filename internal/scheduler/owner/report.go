@@ -22,10 +22,10 @@ import (
 // lateStartsFor is how long the gauge of late starts counts one.
 const lateStartsFor = 10 * time.Minute
 
-// reportCommitted counts and logs effects that are safely in the log, and passes their events to onEvent, which may be nil.
+// reportCommitted counts and logs effects that are safely in the log, and passes their events to OnEvent, if that is set.
 // The committer calls it after each step whose commit has not failed. If a run waits for a worker, it also makes
 // sure that the cluster's queue exists, because no worker could start without it.
-func reportCommitted(p *process.Process, x *transaction, effects *shard.Effects, onEvent func(run.Event)) {
+func reportCommitted(p *process.Process, x *transaction, effects *shard.Effects) {
 	if x.committed {
 		p.Metrics.Committed.SetToCurrentTime()
 		p.Metrics.Transactions.Observe(x.took.Seconds())
@@ -43,8 +43,8 @@ func reportCommitted(p *process.Process, x *transaction, effects *shard.Effects,
 		if ev.Type == run.EventLate {
 			p.Status.LateStarts.Note(ev, time.Now())
 		}
-		if onEvent != nil {
-			onEvent(*ev)
+		if p.OnEvent != nil {
+			p.OnEvent(*ev)
 		}
 	}
 }
@@ -109,13 +109,15 @@ func publishUnloaded(st *status.Shard) {
 	st.Loaded.Store(false)
 	st.Idle.Store(false)
 	st.Unloaded.SetIfZero(time.Now())
+	st.Size.Set(status.Size{})
 	st.Unheard.Set(nil)
 	st.ClockWait.Set(member.ClockWait{})
 	st.Loss.Set(member.Loss{})
 }
 
-// publishStep publishes what the watcher and the heartbeats need to know about a shard. The stepper calls it after each commit.
+// publishStep publishes what the watcher, the heartbeats and the gauges need to know about a shard. The stepper calls it after each commit.
 func publishStep(st *status.Shard, state *ownership.State) {
+	st.Size.Set(status.Size{Jobs: state.Core.Jobs(), Unfinished: state.Core.Unfinished()})
 	st.Unheard.Set(state.Core.Unheard())
 	st.Drains.Set(state.Core.Drains())
 	st.ClockWait.Set(state.Core.ClockWait())
@@ -134,22 +136,4 @@ func publishGauges(m *metrics.Metrics, st *status.Shard, state *ownership.State)
 		unclaimed.Runs, unclaimed.Oldest = core.Unclaimed(now.Add(-readiness.GracePeriod))
 		st.Runs.Set(status.Runs{Unclaimed: unclaimed, Overdue: core.Overdue(now), Busiest: core.Busiest(), Waiting: core.Waiting()})
 	}
-}
-
-// shardGauges is what one shard has added to the gauges of jobs and unfinished runs, which are sums over all shards.
-type shardGauges struct{ jobs, unfinished int }
-
-// update replaces the shard's part of the sums with the core's present numbers. The stepper calls it after each commit.
-func (g *shardGauges) update(m *metrics.Metrics, core *shard.Shard) {
-	jobs, unfinished := core.Jobs(), core.Unfinished()
-	m.Jobs.Add(float64(jobs - g.jobs))
-	m.Unfinished.Add(float64(unfinished - g.unfinished))
-	g.jobs, g.unfinished = jobs, unfinished
-}
-
-// reset takes the shard's part out of the sums, and removes its series of lag. It is called when a loaded shard's term ends.
-func (g *shardGauges) reset(m *metrics.Metrics, number int32) {
-	m.Jobs.Sub(float64(g.jobs))
-	m.Unfinished.Sub(float64(g.unfinished))
-	m.Lag.DeleteLabelValues(strconv.Itoa(int(number)))
 }

@@ -33,10 +33,7 @@ type stepper struct {
 	status    *status.Shard
 	state     *ownership.State
 	committer *committer
-	// draining is true in an export, whose runs must not reach a queue.
-	draining bool
-	pace     pace
-	gauges   shardGauges
+	pace      pace
 }
 
 // pace notices that a scheduler was frozen for some seconds. Its next step is then overdue, and would dispatch runs
@@ -72,7 +69,6 @@ func (s *stepper) step(ctx context.Context, inputs []shard.Input) error {
 		if err := s.committer.producer.Spent(); err != nil {
 			return err
 		}
-		s.gauges.update(s.p.Metrics, s.state.Core)
 		publishStep(s.status, s.state)
 
 		inputs = refusedRuns(effects.Enqueue)
@@ -92,7 +88,7 @@ func (s *stepper) decide(inputs []shard.Input, now time.Time) shard.Effects {
 	if s.state.Core.Unfinished() > 0 {
 		s.status.Idle.Store(false)
 	}
-	if s.draining {
+	if s.p.MovingGap != nil { // the runs of an export must not reach a queue
 		effects.Enqueue = nil
 	}
 	return effects

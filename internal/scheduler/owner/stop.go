@@ -1,6 +1,7 @@
 package owner
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -25,7 +26,7 @@ func save(ctx context.Context, in *inbox, s *stepper, rounds *saveRounds, inputs
 	if err != nil {
 		return err
 	}
-	if err := in.readEventsUpTo(ctx, end); err != nil {
+	if err := cmp.Or(in.readUpTo(ctx, shard.Offsets{Events: end}), ctx.Err()); err != nil {
 		return err
 	}
 	if err := saveInRounds(ctx, in, s, rounds, inputs); err != nil {
@@ -68,7 +69,8 @@ func readNewEvents(ctx context.Context, in *inbox) (found bool) {
 	if err != nil || in.state.Intake.Read.Events >= end {
 		return false
 	}
-	return in.readEventsUpTo(ctx, end) == nil
+	err = in.readUpTo(ctx, shard.Offsets{Events: end})
+	return err == nil && ctx.Err() == nil
 }
 
 // saveRounds makes the shards of a stopping scheduler save in rounds, like a barrier. Otherwise a shard could signal another one

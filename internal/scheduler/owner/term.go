@@ -52,9 +52,9 @@ func takeOver(ctx context.Context, g *Group, st *status.Shard, refused *refusals
 	}
 	config := shard.Config{Shard: st.Number, By: p.Name, Lead: leadWithOffset(p.Lead), BatchWindow: shard.BatchWindowFor(p.Lead)}
 	state := &ownership.State{Core: shard.New(config, nil), Intake: shard.NewIntake(p.Lead)}
-	c := &committer{p: p, status: st, state: state, producer: producer, refused: refused, onEvent: g.o.OnEvent}
+	c := &committer{p: p, status: st, state: state, producer: producer, refused: refused}
 	c.producerID.Store(producer.ID())
-	s := &stepper{p: p, status: st, state: state, committer: c, draining: g.o.MovingGap != nil}
+	s := &stepper{p: p, status: st, state: state, committer: c}
 	return &term{group: g, status: st, refused: refused, producer: producer, state: state, committer: c, stepper: s}, nil
 }
 
@@ -72,11 +72,9 @@ func leadWithOffset(lead time.Duration) time.Duration {
 func (t *term) load(ctx context.Context) error {
 	l := &loader{
 		p: t.group.p, number: t.status.Number, client: t.producer.Client(), state: t.state, refused: t.refused,
-		committer: t.committer, stepper: t.stepper, fieldTables: &t.group.fieldTables, slots: t.group.loadSlots, movingGap: t.group.o.MovingGap,
+		committer: t.committer, stepper: t.stepper, fieldTables: &t.group.fieldTables, slots: t.group.loadSlots, result: &t.loaded,
 	}
-	err := l.load(ctx)
-	t.loaded = l.result
-	return err
+	return l.load(ctx)
 }
 
 // run starts the goroutines that read for the shard, and steps it until ctx ends or an error occurs. serve calls it
@@ -102,7 +100,7 @@ func (t *term) run(ctx context.Context, snapshots <-chan Snapshot) error {
 	readers.Go(func() { c.run(consuming, from, batches) })
 	readers.Go(func() { feed.run(feeding) })
 
-	defer t.stepper.gauges.reset(p.Metrics, number)
+	defer p.Metrics.Lag.DeleteLabelValues(strconv.Itoa(int(number)))
 	defer in.turns.leave(in)
 	t.group.saveRounds.join()
 	defer t.group.saveRounds.leave()

@@ -24,6 +24,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/scheduler/metrics"
 	"github.com/belfry-cron/belfry/internal/scheduler/process"
 	"github.com/belfry-cron/belfry/internal/scheduler/status"
+	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 )
 
 const (
@@ -62,7 +63,7 @@ type timerProgress struct {
 	// applied gets a value when the core has applied a batch of the feed. due is when the next timer could fire, or zero.
 	wanted, applied chan struct{}
 	want            sync.Once
-	due             status.Latest[time.Time]
+	due             readiness.Latest[time.Time]
 	jobsRead        atomic.Int64
 	// The feed writes handled after each poll, and the owner reads it when it saves. It says how far all requests of the shard are applied, or is nil.
 	handled atomic.Pointer[map[int32]int64]

@@ -2,6 +2,7 @@ package process
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"log/slog"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -31,12 +33,21 @@ const DefaultLead = 35 * time.Second
 // is safe for concurrent use, and says who writes and who reads its state.
 type Process struct {
 	// The caller sets these before Open. scheduler.Options describes them.
-	Name         string
-	Kafka        kafka.Options
-	Names        topic.Names
-	Shards       int32
-	Lead         time.Duration
-	CreateTopics bool
+	Name, Host, Version, Zones string
+	Kafka                      kafka.Options
+	Names                      topic.Names
+	Shards                     int32
+	Lead                       time.Duration
+	CreateTopics               bool
+	MaxQueuePartitions         int
+	InProcess                  func(worker string) bool
+	OnEvent                    func(run.Event)
+	Ready                      func()
+	JobFiles                   func() *member.JobFiles
+	AfterFreeze                func(context.Context)
+	// MovingGap is set only while an export drains the shards. Each load then records the gap that
+	// it returns, and the runs that the core dispatches are not put on any queue.
+	MovingGap func() run.Gap
 
 	// The caller sets these after Open, because Kafka must be asked for them. Incarnation is higher than that
 	// of each earlier process with this name, and ControlPartitions is the size of the control topic.

@@ -99,12 +99,7 @@ func (q *Queues) Count(ctx context.Context, name string) (int32, error) {
 // block all shards. Partitions fails if Kafka does not say whether the topic exists, because the caller would
 // otherwise end a run or drop a notice.
 func (q *Queues) Partitions(name, cluster string) (int32, error) {
-	n, current := q.known(name)
-	if current {
-		return n, nil
-	}
-	if n > 0 {
-		q.Refresh()
+	if n, usable := q.cached(name); usable {
 		return n, nil
 	}
 	q.fetching <- struct{}{}
@@ -123,12 +118,7 @@ func (q *Queues) Partitions(name, cluster string) (int32, error) {
 // whether its topics exist or have grown. The owner of a shard calls it before it sends signals, so that the
 // cache knows which partitions of events are offline.
 func (q *Queues) Existing(ctx context.Context, name string) int32 {
-	n, current := q.known(name)
-	if current {
-		return n
-	}
-	if n > 0 {
-		q.Refresh()
+	if n, usable := q.cached(name); usable {
 		return n
 	}
 	select {
@@ -140,8 +130,18 @@ func (q *Queues) Existing(ctx context.Context, name string) int32 {
 	if _, current := q.known(name); !current {
 		q.fetchCounts(ctx)
 	}
-	n, _ = q.known(name)
+	n, _ := q.known(name)
 	return n
+}
+
+// cached returns the number of partitions of a topic, and whether Partitions and Existing may use it without waiting for
+// Kafka. They may unless the topic was missing when Kafka was asked a while ago. An old number is refreshed in the background.
+func (q *Queues) cached(name string) (n int32, usable bool) {
+	n, current := q.known(name)
+	if !current && n > 0 {
+		q.Refresh()
+	}
+	return n, current || n > 0
 }
 
 // find asks Kafka for a topic, unless another goroutine has just done so. If the topic is missing and the scheduler may

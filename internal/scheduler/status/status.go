@@ -13,21 +13,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 )
 
-// Latest holds a value that one goroutine replaces and any other may read. Neither of them may change
-// the value after Set, so maps and slices are replaced as a whole.
-type Latest[T any] struct{ value atomic.Pointer[T] }
-
-// Set publishes a value in place of the previous one.
-func (l *Latest[T]) Set(value T) { l.value.Store(&value) }
-
-// Get returns the value of the last Set, or the zero value before the first.
-func (l *Latest[T]) Get() (value T) {
-	if stored := l.value.Load(); stored != nil {
-		return *stored
-	}
-	return value
-}
-
 // Scheduler contains the facts about the whole process. The watcher of package membership writes them,
 // except where a field names another writer.
 type Scheduler struct {
@@ -38,17 +23,17 @@ type Scheduler struct {
 	// Heard is when the watcher last fetched a heartbeat of any member.
 	Heard readiness.AtomicTime
 	// ClockOffset is how far this host's clock is ahead while other hosts outvote it, and otherwise 0.
-	ClockOffset Latest[time.Duration]
+	ClockOffset readiness.Latest[time.Duration]
 	// Working becomes true when this scheduler has read its own heartbeat and has loaded all of its
 	// shards, which may be none.
 	Working atomic.Bool
 	// Alone is true while all living members run in this process.
 	Alone atomic.Bool
 	// Shards has the shards that belong to this scheduler, in order, and Loaded the numbers of those that are loaded.
-	Shards Latest[[]*Shard]
-	Loaded Latest[[]int32]
+	Shards readiness.Latest[[]*Shard]
+	Loaded readiness.Latest[[]int32]
 	// Capacity has an entry for each cluster that has had a worker in the last hour.
-	Capacity Latest[map[string]Capacity]
+	Capacity readiness.Latest[map[string]Capacity]
 	// LateStarts is written by the owners of all shards.
 	LateStarts LateStarts
 }
@@ -68,26 +53,30 @@ type Shard struct {
 	// Idle is true if the shard had no unfinished run at its last membership snapshot, and has had none since.
 	Idle atomic.Bool
 	// Closed has the clusters to whose topics Kafka denies writes.
-	Closed Latest[[]string]
+	Closed readiness.Latest[[]string]
 
 	// These are written after each step. Unheard has the workers that hold runs of the shard and are missing
-	// from the membership snapshots, so that the watcher searches for them. The others go into heartbeats.
-	Unheard   Latest[[]string]
-	Drains    Latest[[]member.Drain]
-	ClockWait Latest[member.ClockWait]
-	Loss      Latest[member.Loss]
+	// from the membership snapshots, so that the watcher searches for them. Size is for the gauges, and the others go into heartbeats.
+	Size      readiness.Latest[Size]
+	Unheard   readiness.Latest[[]string]
+	Drains    readiness.Latest[[]member.Drain]
+	ClockWait readiness.Latest[member.ClockWait]
+	Loss      readiness.Latest[member.Loss]
 	HasTimers atomic.Bool
 
 	// These are written with a membership snapshot, for the gauges and the readiness check.
-	Timers     Latest[shard.TimerCounts]
+	Timers     readiness.Latest[shard.TimerCounts]
 	LateStarts atomic.Int64
-	Runs       Latest[Runs]
+	Runs       readiness.Latest[Runs]
 
 	// The shard's timer feed writes these. NoTimerTopics is true if the topics of timers are missing and may not
 	// be created. TimersFailing is since when they cannot be read, or zero.
 	NoTimerTopics atomic.Bool
 	TimersFailing readiness.AtomicTime
 }
+
+// Size is the number of jobs and of unfinished runs in a shard.
+type Size struct{ Jobs, Unfinished int }
 
 // Runs describes the unfinished runs of a shard.
 type Runs struct {

@@ -66,6 +66,16 @@ func (m *Factory) GaugeFunc(s Signal, name, help string, value func() float64) {
 	m.add(g, Desc{Name: name, Help: help, Kind: KindGauge, Signal: s})
 }
 
+// TimeFunc is like GaugeFunc for a time, which it shows in seconds since 1970. The zero time is 0.
+func (m *Factory) TimeFunc(s Signal, name, help string, value func() time.Time) {
+	m.GaugeFunc(s, name, help, func() float64 {
+		if t := value(); !t.IsZero() {
+			return float64(t.UnixNano()) / 1e9
+		}
+		return 0
+	})
+}
+
 // GaugesFunc creates a gauge with one label that calls values at each scrape.
 // values must not block.
 func (m *Factory) GaugesFunc(s Signal, name, help string, label Label, values func() map[string]float64) {

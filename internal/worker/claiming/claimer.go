@@ -19,6 +19,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/worker/inbox"
 	"github.com/belfry-cron/belfry/internal/worker/incarnation"
 	"github.com/belfry-cron/belfry/internal/worker/metrics"
+	"github.com/belfry-cron/belfry/internal/worker/process"
 	"github.com/belfry-cron/belfry/internal/worker/status"
 )
 
@@ -46,13 +47,14 @@ const (
 // claimer polls the runs of one queue and claims them. Its fields belong to its goroutine. The callbacks of
 // its Kafka client only write to revoked, wake and status.
 type claimer struct {
+	p            *process.Process
 	cfg          *Config
 	queue        run.Queue
 	topic, group string
 	status       *status.Queue
 	taken        *perMinute // shared with the other claimer
 
-	// inGroup says that Joined has been called.
+	// inGroup says that markReady has been called.
 	inGroup bool
 	// pollClass and pollLoggedAt are the class and time of the latest log line about a
 	// failed poll. pollFails says that the latest poll failed.
@@ -82,15 +84,7 @@ type claimer struct {
 // partitions.
 func (c *claimer) runUnlessDrained(ctx context.Context) {
 	for ctx.Err() == nil {
-		drained, changed := c.cfg.Drain.Get()
-		unchanged, cancel := context.WithCancel(ctx)
-		go func() {
-			defer cancel()
-			select {
-			case <-changed:
-			case <-unchanged.Done():
-			}
-		}()
+		unchanged, drained := c.p.Status.Drain.Watch(ctx)
 		if !drained {
 			c.run(unchanged)
 			continue
@@ -113,13 +107,13 @@ func (c *claimer) run(ctx context.Context) {
 			return
 		}
 		c.status.Fail(err)
-		c.cfg.Metrics.CountError(metrics.WhatClaim, err)
-		c.cfg.Log.Warn("this worker cannot take runs from its queue; retrying. If this repeats, run belfry doctor", "queue", c.queue, "class", kafka.Classify(err), "error", err)
+		c.p.Metrics.CountError(metrics.WhatClaim, err)
+		c.p.Log.Warn("this worker cannot take runs from its queue; retrying. If this repeats, run belfry doctor", "queue", c.queue, "class", kafka.Classify(err), "error", err)
 		if !clock.Sleep(ctx, sessionRetry) {
 			return
 		}
 		// A new session would fence the process that has taken our name.
-		if c.cfg.Self.Replaced(ctx, err) {
+		if c.p.Self.Replaced(ctx, err) {
 			c.cfg.Retire(incarnation.ErrReplaced)
 			return
 		}
@@ -136,8 +130,8 @@ func (c *claimer) session(ctx context.Context) error {
 		return err
 	}
 	session, err := txn.Join(
-		c.cfg.Kafka, c.group, c.cfg.Self.Name,
-		c.cfg.Names.Claims(c.cfg.Self.Name, string(c.queue)),
+		c.p.Kafka, c.group, c.p.Self.Name,
+		c.p.Names.Claims(c.p.Self.Name, string(c.queue)),
 		[]string{c.topic}, append(c.watch(), begin.options()...)...)
 	if err != nil {
 		return err
@@ -227,8 +221,8 @@ func (c *claimer) leave(session *txn.Session, forGood bool) {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), leaveWait)
 		defer cancel()
-		if err := txn.LeaveGroup(ctx, c.cfg.Reporter.Writer.Client(), c.group, c.cfg.Self.Name, member); err != nil {
-			c.cfg.Log.Warn("leaving the consumer group failed; other workers take over this queue after its session timeout", "queue", c.queue, "error", err)
+		if err := txn.LeaveGroup(ctx, c.cfg.Reporter.Writer.Client(), c.group, c.p.Self.Name, member); err != nil {
+			c.p.Log.Warn("leaving the consumer group failed; other workers take over this queue after its session timeout", "queue", c.queue, "error", err)
 		}
 	}()
 	select {
@@ -254,7 +248,7 @@ func (c *claimer) checkMembership(cl *kgo.Client) {
 func (c *claimer) markReady() {
 	if !c.inGroup {
 		c.inGroup = true
-		c.cfg.Joined()
+		c.p.Status.Join(c.cfg.Ready)
 	}
 }
 
@@ -286,14 +280,14 @@ func (c *claimer) reset(ctx context.Context, session *txn.Session) error {
 // session asks again.
 func (c *claimer) limit() (int, bool) {
 	asked := inbox.Limit{Queue: c.queue}
-	answered := c.cfg.Inbox.Ask(&asked)
+	answered := c.p.Inbox.Ask(&asked)
 	if !answered || asked.Runs > 0 {
 		return asked.Runs, answered
 	}
 	select {
 	case <-asked.CanPoll:
 	case <-time.After(pollWait):
-	case <-c.cfg.Inbox.Stopped:
+	case <-c.p.Inbox.Stopped:
 	}
 	return 0, true
 }
@@ -326,10 +320,10 @@ func (c *claimer) poll(ctx context.Context, session *txn.Session, limit int) ([]
 		}
 		c.pollFails = true
 		c.status.Fail(e.Err)
-		c.cfg.Metrics.CountError(metrics.WhatPoll, e.Err)
+		c.p.Metrics.CountError(metrics.WhatPoll, e.Err)
 		if class != c.pollClass || time.Since(c.pollLoggedAt) > pollLogEvery {
 			c.pollClass, c.pollLoggedAt = class, time.Now()
-			c.cfg.Log.Warn("this worker cannot read its queue in Kafka; retrying. If this repeats, run belfry doctor", "topic", e.Topic, "partition", e.Partition, "error", e.Err)
+			c.p.Log.Warn("this worker cannot read its queue in Kafka; retrying. If this repeats, run belfry doctor", "topic", e.Topic, "partition", e.Partition, "error", e.Err)
 		}
 	}
 	return fetches.Records(), nil
@@ -370,7 +364,7 @@ func (c *claimer) own(gained, lost []int32) {
 		return
 	}
 	owned := c.status.Reassign(gained, lost)
-	c.cfg.Metrics.Partitions.WithLabelValues(string(c.queue)).Set(float64(len(owned)))
-	c.cfg.Log.Debug("partitions changed", "queue", c.queue, "partitions", owned)
+	c.p.Metrics.Partitions.WithLabelValues(string(c.queue)).Set(float64(len(owned)))
+	c.p.Log.Debug("partitions changed", "queue", c.queue, "partitions", owned)
 	c.cfg.Heartbeats.Soon()
 }

@@ -2,7 +2,6 @@ package heartbeats
 
 import (
 	"context"
-	"log/slog"
 	"maps"
 	"math"
 	"slices"
@@ -16,15 +15,11 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/heartbeat"
-	"github.com/belfry-cron/belfry/internal/worker/death"
-	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/inbox"
-	"github.com/belfry-cron/belfry/internal/worker/incarnation"
 	"github.com/belfry-cron/belfry/internal/worker/metrics"
 	"github.com/belfry-cron/belfry/internal/worker/output"
-	"github.com/belfry-cron/belfry/internal/worker/status"
+	"github.com/belfry-cron/belfry/internal/worker/process"
 )
 
 // maxPartitions bounds the partitions of a queue that a heartbeat lists.
@@ -34,18 +29,10 @@ const maxPartitions = 10_000
 // it for each heartbeat. The worker calls ReportPreviousDeath and PrepareLast before that goroutine starts, and
 // Leave after it has ended.
 type Heartbeater struct {
-	Self *incarnation.Self
+	P *process.Process
 	// Fixed has the fields that are the same in every heartbeat, such as the host and the labels.
-	Fixed         member.Heartbeat
-	Executors     executor.Table
-	Queues        map[run.Queue]*status.Queue
-	Acks          *status.Acks
-	Summary       *status.Summary
-	Inbox         *inbox.Inbox
-	Output        *output.Writer
-	LastHeartbeat *death.LastHeartbeat
-	Metrics       *metrics.Metrics
-	Log           *slog.Logger
+	Fixed  member.Heartbeat
+	Output *output.Writer
 	// Sender is set by Connect.
 	Sender *heartbeat.Sender
 
@@ -54,14 +41,14 @@ type Heartbeater struct {
 }
 
 // Connect creates Sender, with a Kafka client for each lane of the members topic. It is called once at
-// startup, and sends nothing yet. With slowWhenIdle, the worker sends fewer heartbeats while it holds no run.
-func (h *Heartbeater) Connect(o kafka.Options, members string, lanes int, slowWhenIdle bool) (err error) {
-	h.Acks.SetLanes(lanes)
+// startup, and sends nothing yet.
+func (h *Heartbeater) Connect() (err error) {
+	h.P.Status.Acks.SetLanes(h.Fixed.Lanes)
 	h.Sender, err = heartbeat.New(heartbeat.Options{
-		Kafka: o, Topic: members, Lanes: lanes, Every: member.WorkerEvery, Log: h.Log, Next: h.next, Acked: h.acked,
-		Idle:       func() bool { return slowWhenIdle && !h.Summary.Busy.Load() },
-		Heartbeats: h.Metrics.Heartbeats, Late: h.Metrics.HeartbeatsLate,
-		Errors: h.Metrics.Errors.MustCurryWith(prometheus.Labels{"what": metrics.WhatHeartbeat}),
+		Kafka: h.P.Kafka, Topic: h.P.Names.Members(), Lanes: h.Fixed.Lanes, Every: member.WorkerEvery, Log: h.P.Log, Next: h.next, Acked: h.acked,
+		Idle:       func() bool { return h.P.SlowWhenIdle && !h.P.Status.Summary.Busy.Load() },
+		Heartbeats: h.P.Metrics.Heartbeats, Late: h.P.Metrics.HeartbeatsLate,
+		Errors: h.P.Metrics.Errors.MustCurryWith(prometheus.Labels{"what": metrics.WhatHeartbeat}),
 	})
 	return err
 }
@@ -71,40 +58,40 @@ func (h *Heartbeater) Connect(o kafka.Options, members string, lanes int, slowWh
 // silent and loses its runs to others.
 func (h *Heartbeater) next() (member.Heartbeat, bool) {
 	var asked inbox.Heartbeat
-	answered := h.Inbox.Ask(&asked)
+	answered := h.P.Inbox.Ask(&asked)
 	h.updateMetrics(&asked.Answer)
-	h.LastHeartbeat.Announce(asked.Answer.Claims)
+	h.P.LastHeartbeat.Announce(asked.Answer.Claims)
 	return h.describe(asked.Answer), answered
 }
 
 // acked records that one lane has acknowledged a heartbeat, first in Acks and then by an input for the loop.
 // Sender calls it from the produce callback of each lane, so calls can overlap.
 func (h *Heartbeater) acked(ack heartbeat.Ack) {
-	sent := ack.Sent.Sub(h.Self.StartedAt)
-	h.Acks.Acked(ack.Lane, ack.Seq, sent)
-	h.Inbox.Send(claim.HeartbeatAcked{Lane: ack.Lane, Number: ack.Seq, Offset: ack.Offset, Sent: sent})
+	sent := ack.Sent.Sub(h.P.Self.StartedAt)
+	h.P.Status.Acks.Acked(ack.Lane, ack.Seq, sent)
+	h.P.Inbox.Send(claim.HeartbeatAcked{Lane: ack.Lane, Number: ack.Seq, Offset: ack.Offset, Sent: sent})
 }
 
 // describe builds a whole heartbeat. It adds the worker's identity, executors, partitions and problems to what
 // the loop has said about runs and slots. It is used for the regular heartbeats and for the last one.
 func (h *Heartbeater) describe(said claim.Heartbeat) member.Heartbeat {
 	b := h.Fixed
-	b.Incarnation, b.EndedFrom, b.Seq, b.At = h.Self.Number, h.Self.EndedFrom, said.Number, time.Now().UTC()
+	b.Incarnation, b.EndedFrom, b.Seq, b.At = h.P.Self.Number, h.P.Self.EndedFrom, said.Number, time.Now().UTC()
 	b.Claims, b.Unlisted, b.Heavy, b.Calls = said.Claims, said.Runs, said.HeavySlots, said.CallSlots
 	b.MemoryPressure, b.Drained, b.Stopping = said.UnderPressure, said.Drained, said.Stopping
-	b.OutputDenied, b.OverBudget = h.Output.Denied.Load(), h.Output.Budgets.Exceeded(h.Self.Mono())
-	for _, q := range h.Queues {
+	b.OutputDenied, b.OverBudget = h.Output.Denied.Load(), h.Output.Budgets.Exceeded(h.P.Self.Mono())
+	for _, q := range h.P.Status.Queues {
 		b.ClaimsDenied = b.ClaimsDenied || q.Denied()
 	}
-	if h.Self.Mono() < member.RepeatPreviousFor {
-		b.Previous = h.Self.PreviousAnnouncements
+	if h.P.Self.Mono() < member.RepeatPreviousFor {
+		b.Previous = h.P.Self.PreviousAnnouncements
 	}
 	h.listExecutors(&b)
-	if h.Queues[run.QueueRuns] != nil {
+	if h.P.Status.Queues[run.QueueRuns] != nil {
 		b.Runs = said.Slots
 		b.Runs.Partitions = h.claimable(run.QueueRuns, said.ClaimsRuns, &h.runsStuck)
 	}
-	if h.Queues[run.QueueRetries] != nil {
+	if h.P.Status.Queues[run.QueueRetries] != nil {
 		b.Retries = said.RetrySlots
 		b.Retries.Partitions = h.claimable(run.QueueRetries, said.ClaimsRetries, &h.retriesStuck)
 	}
@@ -114,8 +101,8 @@ func (h *Heartbeater) describe(said claim.Heartbeat) member.Heartbeat {
 // listExecutors adds to a heartbeat the kinds of runs that the worker can take now, and what is wrong with the
 // executors of the others. Shards only place a run on a worker that offers its kind.
 func (h *Heartbeater) listExecutors(b *member.Heartbeat) {
-	kinds := slices.Sorted(maps.Keys(h.Executors))
-	if unhealthy := h.Summary.UnhealthyExecutors(); len(unhealthy) > 0 {
+	kinds := slices.Sorted(maps.Keys(h.P.Executors))
+	if unhealthy := h.P.Status.Summary.Unhealthy.Get(); len(unhealthy) > 0 {
 		b.Unhealthy = map[string]string{}
 		for _, e := range unhealthy {
 			b.Unhealthy[e.Kind] = e.Problem
@@ -130,13 +117,13 @@ func (h *Heartbeater) listExecutors(b *member.Heartbeat) {
 // none, because runs would only wait there. wasStuck remembers that between heartbeats, so that only changes
 // are logged.
 func (h *Heartbeater) claimable(q run.Queue, able bool, wasStuck *bool) []int32 {
-	owned := h.Queues[q].Owned()
+	owned := h.P.Status.Queues[q].Owned()
 	stuck := !able && len(owned) > 0
 	switch {
 	case stuck && !*wasStuck:
-		h.Log.Debug("no run can be claimed: heartbeats list no partitions until one can", "queue", q, "partitions", owned)
+		h.P.Log.Debug("no run can be claimed: heartbeats list no partitions until one can", "queue", q, "partitions", owned)
 	case !stuck && *wasStuck:
-		h.Log.Debug("runs can be claimed again", "queue", q, "partitions", owned)
+		h.P.Log.Debug("runs can be claimed again", "queue", q, "partitions", owned)
 	}
 	*wasStuck = stuck
 	if stuck {
@@ -152,21 +139,21 @@ func (h *Heartbeater) updateMetrics(said *claim.Heartbeat) {
 	for q, slots := range map[run.Queue]member.Slots{
 		run.QueueRuns: said.Slots, run.QueueRetries: said.RetrySlots, claim.QueueHeavy: said.HeavySlots, claim.QueueCalls: said.CallSlots,
 	} {
-		h.Metrics.SlotsFree.WithLabelValues(string(q)).Set(float64(slots.Free))
+		h.P.Metrics.SlotsFree.WithLabelValues(string(q)).Set(float64(slots.Free))
 	}
-	h.Metrics.Held.Set(float64(said.Runs))
-	h.Metrics.Ahead.Set(said.Ahead.Seconds())
+	h.P.Metrics.Held.Set(float64(said.Runs))
+	h.P.Metrics.Ahead.Set(said.Ahead.Seconds())
 	usable := 0
-	for lane, age := range h.Acks.LaneAges() {
+	for lane, age := range h.P.Status.Acks.LaneAges() {
 		if age >= 0 && age <= claim.HeartbeatFresh {
 			usable++
 		}
 		if age < 0 {
-			age = h.Self.Mono()
+			age = h.P.Self.Mono()
 		}
-		h.Metrics.LaneAge.WithLabelValues(strconv.Itoa(lane)).Set(age.Seconds())
+		h.P.Metrics.LaneAge.WithLabelValues(strconv.Itoa(lane)).Set(age.Seconds())
 	}
-	h.Metrics.LanesUsable.Set(float64(usable))
+	h.P.Metrics.LanesUsable.Set(float64(usable))
 }
 
 // ReadLane reads a range of one lane from Kafka, and sends the loop LaneRead with what it got, even after an
@@ -180,17 +167,17 @@ func (h *Heartbeater) ReadLane(asked claim.ReadLane) {
 		read.Records = append(read.Records, claim.LaneRecord{Offset: r.Offset, Member: string(r.Key), At: r.Timestamp})
 	})
 	if err != nil {
-		h.Metrics.CountError(metrics.WhatHeartbeat, err)
-		h.Log.Debug("reading recent heartbeats failed", "lane", asked.Lane, "error", err)
+		h.P.Metrics.CountError(metrics.WhatHeartbeat, err)
+		h.P.Log.Debug("reading recent heartbeats failed", "lane", asked.Lane, "error", err)
 	}
-	h.Inbox.Send(read)
+	h.P.Inbox.Send(read)
 }
 
 // ReportPreviousDeath sends a last heartbeat on behalf of the previous incarnation, unless that sent its own.
 // Shards then need not wait for its silence. It is called once at startup, only if that process is known to be
 // dead, and after its commands have been killed or adopted.
 func (h *Heartbeater) ReportPreviousDeath() {
-	last := h.Self.Previous
+	last := h.P.Self.Previous
 	if last.ID == "" || last.Leaving {
 		return
 	}
@@ -202,10 +189,10 @@ func (h *Heartbeater) ReportPreviousDeath() {
 // PrepareLast returns the heartbeat that the keeper is to send if this process dies, with the means to reach
 // Kafka. It is called once at startup. The heartbeat has the highest possible number, so that it supersedes
 // all others.
-func (h *Heartbeater) PrepareLast(o kafka.Options, members string) *heartbeat.LastHeartbeat {
+func (h *Heartbeater) PrepareLast() *heartbeat.LastHeartbeat {
 	last := h.describe(claim.Heartbeat{Number: math.MaxInt64})
 	last.Died = true
-	return &heartbeat.LastHeartbeat{Kafka: o, Topic: members, Heartbeat: last}
+	return &heartbeat.LastHeartbeat{Kafka: h.P.Kafka, Topic: h.P.Names.Members(), Heartbeat: last}
 }
 
 // Leave sends the heartbeat which says that the worker has shut down, and waits briefly for Kafka. It is

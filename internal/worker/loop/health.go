@@ -32,23 +32,23 @@ type unavailability struct {
 // has failed or recovered, it logs that and tells the state, which returns the runs that wait for a failed
 // one.
 func (l *Loop) checkHealth() {
-	before, now, changed := l.cfg.Summary.UnhealthyExecutors(), map[job.Kind]readiness.Executor{}, false
-	for kind, e := range l.cfg.Executors {
+	before, now, changed := l.p.Status.Summary.Unhealthy.Get(), map[job.Kind]readiness.Executor{}, false
+	for kind, e := range l.p.Executors {
 		var err error
 		if reporter, ok := e.(executor.HealthReporter); ok {
 			err = reporter.Health()
 		}
-		if last := l.unavailable[kind]; err == nil && l.cfg.Self.Mono() < last.until {
+		if last := l.unavailable[kind]; err == nil && l.p.Self.Mono() < last.until {
 			err = last.err
 		}
 		healthy := 1.0
 		state, was := before[kind]
 		switch {
 		case err != nil && !was:
-			l.cfg.Log.Error("an executor is unhealthy, so this worker cannot run jobs of that type, such as containers. Their runs go to other workers or wait. Run belfry doctor on this host", "executor", kind, "error", err)
+			l.p.Log.Error("an executor is unhealthy, so this worker cannot run jobs of that type, such as containers. Their runs go to other workers or wait. Run belfry doctor on this host", "executor", kind, "error", err)
 			state, changed = readiness.Executor{Kind: string(kind), Since: time.Now()}, true
 		case err == nil && was:
-			l.cfg.Log.Info("an executor is healthy again, so this worker can run jobs of that type", "executor", kind)
+			l.p.Log.Info("an executor is healthy again, so this worker can run jobs of that type", "executor", kind)
 			changed = true
 		}
 		if err != nil {
@@ -56,9 +56,9 @@ func (l *Loop) checkHealth() {
 			state.Problem = strings.ToValidUTF8(text[:min(len(text), member.MaxHealthText)], "")
 			now[kind], healthy = state, 0
 		}
-		l.cfg.Metrics.Healthy.WithLabelValues(string(kind)).Set(healthy)
+		l.p.Metrics.Healthy.WithLabelValues(string(kind)).Set(healthy)
 	}
-	l.cfg.Summary.Unhealthy.Store(&now)
+	l.p.Status.Summary.Unhealthy.Set(now)
 	if changed {
 		l.Step(claim.Health{Unhealthy: slices.Collect(maps.Keys(now))})
 	}
@@ -89,8 +89,8 @@ func (l *Loop) notePressure(percent float64) {
 	l.Step(claim.Pressure{Memory: percent})
 	switch is := l.state.UnderPressure(); {
 	case is && !was:
-		l.cfg.Log.Warn("the host is short of memory: commands start late or on other workers", "stalled_percent", percent, "at_most", claim.LongestHold)
+		l.p.Log.Warn("the host is short of memory: commands start late or on other workers", "stalled_percent", percent, "at_most", claim.LongestHold)
 	case was && !is:
-		l.cfg.Log.Info("the host has enough memory again")
+		l.p.Log.Info("the host has enough memory again")
 	}
 }

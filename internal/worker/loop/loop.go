@@ -4,19 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/claim"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/shim"
 	"github.com/belfry-cron/belfry/internal/worker/heartbeats"
 	"github.com/belfry-cron/belfry/internal/worker/inbox"
 	"github.com/belfry-cron/belfry/internal/worker/incarnation"
-	"github.com/belfry-cron/belfry/internal/worker/metrics"
+	"github.com/belfry-cron/belfry/internal/worker/process"
 	"github.com/belfry-cron/belfry/internal/worker/reporting"
 	"github.com/belfry-cron/belfry/internal/worker/running"
 	"github.com/belfry-cron/belfry/internal/worker/status"
@@ -26,29 +24,21 @@ import (
 // ended and the last events are in the log.
 const reportWait = 20 * time.Second
 
-// Config names the parts that the loop calls, and the shared state that it writes.
+// Config has the settings that only the loop needs, and the parts that it calls.
 type Config struct {
-	Self *incarnation.Self
 	// These are as in worker.Options, where DrainTime is called Drain.
-	Cluster   string
-	Executors executor.Table
 	DrainTime time.Duration
 	LockedOut func() bool
 
-	Inbox       *inbox.Inbox
 	Runner      *running.Runner
 	Reporter    *reporting.Reporter
 	Heartbeater *heartbeats.Heartbeater
-	Control     *status.Control
-	Drain       *status.Drain
-	Summary     *status.Summary
-	Metrics     *metrics.Metrics
-	Log         *slog.Logger
 }
 
 // Loop owns a worker's claim.State. It passes inputs to the state, hands the effects to the other parts, and
 // answers their questions. All of its fields and methods belong to the goroutine that called worker.Run.
 type Loop struct {
+	p       *process.Process
 	cfg     Config
 	state   *claim.State
 	clock   claim.Clock
@@ -67,9 +57,9 @@ type Loop struct {
 }
 
 // New returns a loop that owns state from now on. Step and Adopt may be called before Run.
-func New(cfg Config, state *claim.State) *Loop {
+func New(p *process.Process, cfg Config, state *claim.State) *Loop {
 	return &Loop{
-		cfg: cfg, state: state, running: map[run.Key]context.CancelCauseFunc{},
+		p: p, cfg: cfg, state: state, running: map[run.Key]context.CancelCauseFunc{},
 		idleClaimers: map[run.Queue]chan struct{}{}, unavailable: map[job.Kind]unavailability{},
 	}
 }
@@ -81,20 +71,20 @@ func New(cfg Config, state *claim.State) *Loop {
 func (l *Loop) Adopt(ctx context.Context) {
 	found, err := shim.Find(l.cfg.Runner.Owner)
 	if err != nil {
-		l.cfg.Log.Warn("cannot reattach to the commands that the previous worker process started. Their runs are marked as lost", "error", err)
+		l.p.Log.Warn("cannot reattach to the commands that the previous worker process started. Their runs are marked as lost", "error", err)
 	}
 	for _, s := range found {
-		r, err := topic.DecodeRun(s.Memo, l.cfg.Cluster)
+		r, err := topic.DecodeRun(s.Memo, l.p.Cluster)
 		if err != nil {
-			l.cfg.Log.Warn("cannot reattach to a command that the previous worker process started. Its run is marked as lost", "error", err)
+			l.p.Log.Warn("cannot reattach to a command that the previous worker process started. Its run is marked as lost", "error", err)
 			continue
 		}
-		ev := l.state.Adopt(r, l.cfg.Self.Author(), l.now())
-		l.cfg.Log.Info("reattached to a running command", "job", r.Job, "run", r.ID, "fence", r.Fence)
+		ev := l.state.Adopt(r, l.p.Self.Author(), l.now())
+		l.p.Log.Info("reattached to a running command", "job", r.Job, "run", r.ID, "fence", r.Fence)
 		if !l.cfg.Reporter.WriteSync(ctx, ev, r.Shard) {
 			return
 		}
-		l.cfg.Reporter.OnEvent(ev, r)
+		l.p.OnEvent(ev, r)
 		l.cfg.Runner.Reattach(l.killable(r.Key()), r, s)
 	}
 }
@@ -106,7 +96,7 @@ func (l *Loop) Adopt(ctx context.Context) {
 // Run returns nil when the last event of every run is in the log. If that takes reportWait longer, or Kafka
 // has locked the worker out, it kills what still runs and returns an error.
 func (l *Loop) Run(ctx context.Context) error {
-	defer close(l.cfg.Inbox.Stopped)
+	defer close(l.p.Inbox.Stopped)
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	l.stepped = l.now()
@@ -118,7 +108,7 @@ func (l *Loop) Run(ctx context.Context) error {
 		}
 		l.sleep(timer)
 		select {
-		case a := <-l.cfg.Inbox.Requests:
+		case a := <-l.p.Inbox.Requests:
 			l.handle(a)
 		case <-timer.C:
 			l.Step(claim.Tick{})
@@ -131,7 +121,7 @@ func (l *Loop) Run(ctx context.Context) error {
 				l.Step(claim.Replaced{})
 				break
 			}
-			l.cfg.Log.Info("draining", "limit", l.cfg.DrainTime)
+			l.p.Log.Info("draining", "limit", l.cfg.DrainTime)
 			expired = time.After(l.cfg.DrainTime)
 			l.Step(claim.Drain{})
 		case <-expired:
@@ -144,13 +134,13 @@ func (l *Loop) Run(ctx context.Context) error {
 				kill(errors.New(run.ReasonDraining))
 			}
 			return fmt.Errorf("worker %s stopped before Kafka accepted its reports about %d runs: they will count as lost",
-				l.cfg.Self.Name, b.Runs)
+				l.p.Self.Name, b.Runs)
 		}
 		l.wakeClaimers()
 		busy := l.state.NeedsControlEnd(l.now())
-		l.cfg.Control.SetNeeded(busy)
+		l.p.Status.Control.SetNeeded(busy)
 		if busy {
-			l.cfg.Summary.Busy.Store(true)
+			l.p.Status.Summary.Busy.Store(true)
 		}
 	}
 	return nil
@@ -161,7 +151,7 @@ func (l *Loop) Run(ctx context.Context) error {
 // one may have passed since that step.
 func (l *Loop) sleep(timer *time.Timer) {
 	if in, ok := l.state.Wake(l.stepped); ok {
-		timer.Reset(in - (l.cfg.Self.Mono() - l.stepped.Mono))
+		timer.Reset(in - (l.p.Self.Mono() - l.stepped.Mono))
 		return
 	}
 	timer.Stop()
@@ -183,11 +173,11 @@ func (l *Loop) handle(a inbox.Request) {
 	var inputs []claim.Input
 	for a.Question == nil {
 		inputs = append(inputs, a.Input)
-		if len(l.cfg.Inbox.Requests) == 0 {
+		if len(l.p.Inbox.Requests) == 0 {
 			l.Step(inputs...)
 			return
 		}
-		a = <-l.cfg.Inbox.Requests // cannot block: only the loop receives
+		a = <-l.p.Inbox.Requests // cannot block: only the loop receives
 	}
 	if len(inputs) > 0 {
 		l.Step(inputs...)
@@ -209,15 +199,15 @@ func (l *Loop) answer(question any) {
 	case *inbox.Decide:
 		q.Claim, q.Heartbeat = l.state.Decide(q.Queue, q.Polled, l.now()), l.heartbeat
 		if q.Claim.Claims() > 0 {
-			l.cfg.Control.Refresh() // a run that is due starts once control was read up to now
+			l.p.Status.Control.Refresh() // a run that is due starts once control was read up to now
 		}
 	case *inbox.Heartbeat:
 		l.checkHealth()
 		q.Answer = l.state.Heartbeat(l.now())
 		l.heartbeat = q.Answer.Number
-		l.cfg.Summary.Busy.Store(q.Answer.Runs > 0)
+		l.p.Status.Summary.Busy.Store(q.Answer.Runs > 0)
 		runs, longest := l.state.Overdue(l.now())
-		l.cfg.Summary.Overdue.Store(&status.Overdue{Runs: runs, Oldest: time.Now().Add(-longest)})
+		l.p.Status.Summary.Overdue.Set(status.Overdue{Runs: runs, Oldest: time.Now().Add(-longest)})
 	case *inbox.MayCommit:
 		q.Answer = l.state.MayCommit(q.Key, l.now())
 		if q.Answer == claim.AskAgain {
@@ -225,7 +215,7 @@ func (l *Loop) answer(question any) {
 			l.awaitingStep = append(l.awaitingStep, q.Stepped)
 		}
 	case *inbox.Unavailable:
-		l.unavailable[q.Kind] = unavailability{q.Err, l.cfg.Self.Mono() + unavailableFor}
+		l.unavailable[q.Kind] = unavailability{q.Err, l.p.Self.Mono() + unavailableFor}
 		l.checkHealth()
 		l.release(q.Key, nil)
 		l.Step(claim.Unavailable{Key: q.Key})
@@ -251,7 +241,7 @@ func (l *Loop) Step(inputs ...claim.Input) {
 			l.cfg.Runner.Settled(in.Key)
 		case claim.Controlled:
 			if in.Control.Type == run.ControlFree {
-				l.clock.Observe(in.Control.At, l.cfg.Self.Mono())
+				l.clock.Observe(in.Control.At, l.p.Self.Mono())
 			}
 		}
 	}
@@ -276,21 +266,21 @@ func (l *Loop) perform(e claim.Effect) {
 	case claim.Exec:
 		ctx, decided := l.killable(e.Run.Key()), l.now()
 		// `starting` was in the log before; it is shown now that the command starts.
-		l.cfg.Reporter.OnEvent(l.cfg.Self.Author().Event(run.EventStarting, &e.Run, time.Now()), e.Run)
+		l.p.OnEvent(l.p.Self.Author().Event(run.EventStarting, &e.Run, time.Now()), e.Run)
 		l.cfg.Runner.Start(ctx, e, decided)
 	case claim.SendHeartbeat:
 		l.cfg.Heartbeater.Sender.Soon()
 	case claim.LookUpControl:
-		l.cfg.Control.Refresh()
+		l.p.Status.Control.Refresh()
 	case claim.ReadLane:
 		go l.cfg.Heartbeater.ReadLane(e)
 	case claim.Kill:
-		l.cfg.Log.Info("killing a command", "run", e.Key.ID, "fence", e.Key.Fence, "reason", e.Reason)
+		l.p.Log.Info("killing a command", "run", e.Key.ID, "fence", e.Key.Fence, "reason", e.Reason)
 		if cancel := l.running[e.Key]; cancel != nil {
 			cancel(errors.New(e.Reason))
 		}
 	case claim.Leave:
-		l.cfg.Log.Info("leaving a command running for the next worker process", "run", e.Key.ID, "fence", e.Key.Fence)
+		l.p.Log.Info("leaving a command running for the next worker process", "run", e.Key.ID, "fence", e.Key.Fence)
 		l.release(e.Key, shim.ErrLeft)
 	case claim.SendStarting, claim.SendFinished, claim.SendReturned, claim.SendDropped:
 		l.cfg.Reporter.Queue(&l.batch, e)
@@ -330,18 +320,18 @@ func (l *Loop) wakeClaimers() {
 // after every step.
 func (l *Loop) publishDrain() {
 	drained := l.state.Drained()
-	changed := l.cfg.Drain.Set(drained)
+	changed := l.p.Status.Drain.Set(drained)
 	switch {
 	case !changed:
 	case drained:
-		l.cfg.Log.Info("this worker is drained and does not start new runs")
+		l.p.Log.Info("this worker is drained and does not start new runs")
 	default:
-		l.cfg.Log.Info("this worker is no longer drained")
+		l.p.Log.Info("this worker is no longer drained")
 	}
 }
 
 // now reads the wall clock and the monotonic clock, for each call of the state. If the wall clock is far ahead
 // of the schedulers' time, it returns their time instead.
 func (l *Loop) now() claim.Now {
-	return l.clock.Correct(claim.Now{Wall: time.Now().Round(0), Mono: l.cfg.Self.Mono()})
+	return l.clock.Correct(claim.Now{Wall: time.Now().Round(0), Mono: l.p.Self.Mono()})
 }

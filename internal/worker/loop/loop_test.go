@@ -11,12 +11,13 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/worker/inbox"
 	"github.com/belfry-cron/belfry/internal/worker/incarnation"
+	"github.com/belfry-cron/belfry/internal/worker/process"
 	"github.com/belfry-cron/belfry/internal/worker/status"
 )
 
 func newLoop() *Loop {
-	cfg := Config{Self: &incarnation.Self{StartedAt: time.Now()}, Inbox: inbox.New(), Control: &status.Control{}, Drain: &status.Drain{}, Summary: &status.Summary{}}
-	return New(cfg, claim.New(claim.Config{Slots: 1}))
+	p := &process.Process{Self: &incarnation.Self{StartedAt: time.Now()}, Inbox: inbox.New(), Status: &status.Worker{}}
+	return New(p, Config{}, claim.New(claim.Config{Slots: 1}))
 }
 
 // TestAnswersReflectEarlierInputs checks that the answer to a question reflects all earlier inputs, even if
@@ -27,16 +28,16 @@ func TestAnswersReflectEarlierInputs(t *testing.T) {
 		l := newLoop()
 		ask := func(question any) {
 			answered := make(chan bool)
-			go func() { answered <- l.cfg.Inbox.Ask(question) }()
+			go func() { answered <- l.p.Inbox.Ask(question) }()
 			synctest.Wait() // the loop is busy until the question is in the inbox
-			l.handle(<-l.cfg.Inbox.Requests)
+			l.handle(<-l.p.Inbox.Requests)
 			require.True(t, <-answered)
 		}
 		for range 2000 {
 			decision := inbox.Decide{Queue: run.QueueRuns, Polled: []claim.Polled{{Run: run.Run{ID: "a", Fence: 1}}}}
 			ask(&decision)
 			require.Equal(t, run.EventClaimed, decision.Claim.Verdicts[0].Event)
-			l.cfg.Inbox.Send(claim.Unclaimed{Queue: decision.Claim.Queue, Number: decision.Claim.Number})
+			l.p.Inbox.Send(claim.Unclaimed{Queue: decision.Claim.Queue, Number: decision.Claim.Number})
 			var heartbeat inbox.Heartbeat
 			ask(&heartbeat)
 			require.Zero(t, heartbeat.Answer.Runs)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -17,9 +16,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
-	"github.com/belfry-cron/belfry/internal/worker/incarnation"
 	"github.com/belfry-cron/belfry/internal/worker/metrics"
-	"github.com/belfry-cron/belfry/internal/worker/topics"
+	"github.com/belfry-cron/belfry/internal/worker/process"
 )
 
 const (
@@ -46,14 +44,11 @@ const DefaultMax = 64 * job.MiB
 // Writer writes the output of all attempts of a worker to the output topic. The goroutines of runs and the
 // produce callbacks write to it, and the heartbeater reads Denied and Budgets.
 type Writer struct {
-	Self *incarnation.Self
+	P *process.Process
 	// Kafka must have been created with ClientOptions.
 	Kafka   *kafka.Writer
-	Topic   *topics.Topic
 	Max     job.Size // the highest output_limit that applies
 	Budgets *Budgets
-	Metrics *metrics.Metrics
-	Log     *slog.Logger
 	// Denied says that Kafka's ACLs denied the latest write.
 	Denied atomic.Bool
 	// LossWarnings limits the warnings about lost output. An outage loses thousands of chunks.
@@ -64,7 +59,7 @@ type Writer struct {
 // warning. The runner calls it before each start.
 func (w *Writer) Limit(r *run.Run) job.Size {
 	if r.OutputLimit > w.Max {
-		w.Log.Warn("output_limit is above --max-output, which applies instead", "job", r.Job, "output_limit", r.OutputLimit.String(), "max_output", w.Max.String())
+		w.P.Log.Warn("output_limit is above --max-output, which applies instead", "job", r.Job, "output_limit", r.OutputLimit.String(), "max_output", w.Max.String())
 	}
 	return min(r.OutputLimit, w.Max)
 }
@@ -105,7 +100,7 @@ func (w *Writer) Attempt(r run.Run) *Attempt { return &Attempt{w: w, r: r} }
 // passes the chunk on to Kafka. After that it keeps only the end of stdout and stderr, and writes those when
 // the last chunk arrives.
 func (o *Attempt) Send(chunk run.Output) {
-	budgets, now := o.w.Budgets, o.w.Self.Mono()
+	budgets, now := o.w.Budgets, o.w.P.Self.Mono()
 	if o.excess == nil && budgets.take(o.r.Job, len(chunk.Data), now) {
 		o.store(chunk)
 		return
@@ -139,10 +134,10 @@ func (o *Attempt) Send(chunk run.Output) {
 func (o *Attempt) noteDropped(n int64, first bool, chunk *run.Output) {
 	budgets := o.w.Budgets
 	o.CutBytes += n
-	o.w.Metrics.OutputCut.Add(float64(n))
-	isNews := budgets.noteLoss(o.r.Job, o.w.Self.Mono())
+	o.w.P.Metrics.OutputCut.Add(float64(n))
+	isNews := budgets.noteLoss(o.r.Job, o.w.P.Self.Mono())
 	if isNews {
-		o.w.Log.Warn("a job prints more than --output-budget allows, so its runs keep only their last lines", "job", o.r.Job, "output_budget", budgets.size.String())
+		o.w.P.Log.Warn("a job prints more than --output-budget allows, so its runs keep only their last lines", "job", o.r.Job, "output_budget", budgets.size.String())
 	}
 	if first {
 		why := fmt.Appendf(nil, "\nbelfry: this job has printed more than %s an hour on this worker (--output-budget). Only the last lines of this run are kept\n", budgets.size)
@@ -163,9 +158,10 @@ func (o *Attempt) store(chunk run.Output) {
 		n := int64(len(chunk.Data))
 		o.missing += n + chunk.CutBytes // the outcome counts the latter already
 		o.CutBytes += n
-		o.w.Metrics.OutputCut.Add(float64(n))
+		o.w.P.Metrics.OutputCut.Add(float64(n))
 	}
-	if room && o.missing > 0 || !room && chunk.Last {
+	gapEnds, endIsDropped := room && o.missing > 0, !room && chunk.Last
+	if gapEnds || endIsDropped {
 		o.produce(run.Output{At: chunk.At, CutBytes: o.missing, Last: !room})
 		o.missing = 0
 	}
@@ -204,18 +200,18 @@ func (o *Attempt) produce(chunk run.Output) {
 	chunk.Run, chunk.Attempt, chunk.Fence, chunk.Seq = o.r.ID, o.r.Attempt, o.r.Fence, o.Seq
 	value, err := topic.EncodeOutput(chunk)
 	if err != nil {
-		o.w.Log.Error("internal error: cannot encode a part of a run's output, so it is missing from the log. Please report this as a bug", "error", err)
+		o.w.P.Log.Error("internal error: cannot encode a part of a run's output, so it is missing from the log. Please report this as a bug", "error", err)
 		return
 	}
 	o.Seq++
 	taken := o.Taken
-	o.w.Kafka.TryProduce(context.Background(), o.w.Topic.Record(string(o.r.ID), value), func(_ *kgo.Record, err error) {
+	o.w.Kafka.TryProduce(context.Background(), o.w.P.Topics.Output.Record(string(o.r.ID), value), func(_ *kgo.Record, err error) {
 		o.w.Denied.Store(kafka.Denied(err))
 		if err != nil {
-			o.w.Metrics.OutputCut.Add(float64(len(chunk.Data)))
-			o.w.Metrics.CountError(metrics.WhatOutput, err)
+			o.w.P.Metrics.OutputCut.Add(float64(len(chunk.Data)))
+			o.w.P.Metrics.CountError(metrics.WhatOutput, err)
 			o.w.LossWarnings.Do(func() {
-				o.w.Log.Warn("output is missing from the logs of runs, because it could not be written to Kafka", "topic", o.w.Topic.Name, "run", o.r.ID, "error", err)
+				o.w.P.Log.Warn("output is missing from the logs of runs, because it could not be written to Kafka", "topic", o.w.P.Topics.Output.Name, "run", o.r.ID, "error", err)
 			})
 		}
 		if taken != nil {

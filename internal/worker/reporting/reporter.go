@@ -2,7 +2,6 @@ package reporting
 
 import (
 	"context"
-	"log/slog"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -13,11 +12,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
-	"github.com/belfry-cron/belfry/internal/worker/death"
-	"github.com/belfry-cron/belfry/internal/worker/inbox"
-	"github.com/belfry-cron/belfry/internal/worker/incarnation"
 	"github.com/belfry-cron/belfry/internal/worker/metrics"
-	"github.com/belfry-cron/belfry/internal/worker/topics"
+	"github.com/belfry-cron/belfry/internal/worker/process"
 )
 
 // reportRetry is the pause before an event that Kafka refused is sent again. While Kafka
@@ -27,46 +23,38 @@ const reportRetry = time.Second
 // Reporter encodes a worker's events and dead letters, and writes those that are not part of a transaction.
 // Its fields do not change, so any goroutine may use it.
 type Reporter struct {
-	Self          *incarnation.Self
-	Writer        *kafka.Writer
-	Events        string // the name of the topic
-	Dead          *topics.Topic
-	Inbox         *inbox.Inbox
-	LastHeartbeat *death.LastHeartbeat
-	// OnEvent is as in worker.Options. It is never nil.
-	OnEvent func(run.Event, run.Run)
-	Metrics *metrics.Metrics
-	Log     *slog.Logger
+	P      *process.Process
+	Writer *kafka.Writer
 }
 
 // Record encodes an event as a record for the partition of its run's shard. It does not write it, so that
 // claimers and transactional executors can put it into their transactions.
-func (p *Reporter) Record(ev run.Event, shard int32) *kgo.Record {
+func (w *Reporter) Record(ev run.Event, shard int32) *kgo.Record {
 	value, err := topic.EncodeEvent(ev)
 	if err != nil {
 		// It cannot happen: our events hold only values that JSON can express.
-		p.Log.Error("internal error: cannot encode a report about a run. Please report this as a bug", "type", ev.Type, "run", ev.Run, "error", err)
+		w.P.Log.Error("internal error: cannot encode a report about a run. Please report this as a bug", "type", ev.Type, "run", ev.Run, "error", err)
 	}
-	return &kgo.Record{Topic: p.Events, Partition: shard, Key: []byte(ev.Job), Value: value}
+	return &kgo.Record{Topic: w.P.Names.Events(), Partition: shard, Key: []byte(ev.Job), Value: value}
 }
 
 // Queue adds the event that e asks for to b, and counts it. The loop calls it for each SendStarting,
 // SendFinished, SendReturned and SendDropped. Nothing is sent before Flush.
-func (p *Reporter) Queue(b *Batch, e claim.Effect) {
-	ev, r, _ := p.Self.Author().Report(e, time.Now())
-	p.Metrics.CountEvent(ev)
-	b.add(report{ev, r, p.Record(ev, r.Shard)}, p.Self.Mono())
+func (w *Reporter) Queue(b *Batch, e claim.Effect) {
+	ev, r, _ := w.P.Self.Author().Report(e, time.Now())
+	w.P.Metrics.CountEvent(ev)
+	b.add(report{ev, r, w.Record(ev, r.Shard)}, w.P.Self.Mono())
 }
 
 // Flush hands all events in b to the Kafka client and empties b, without waiting for acknowledgements. The
 // loop calls it at the end of a step if b is urgent, and otherwise when b is due. The results reach the loop
 // later, as inputs.
-func (p *Reporter) Flush(b *Batch) {
+func (w *Reporter) Flush(b *Batch) {
 	for _, r := range b.reports {
 		if r.event.Type == run.EventStarting {
-			p.sendStarting(r)
+			w.sendStarting(r)
 		} else {
-			p.sendLast(r)
+			w.sendLast(r)
 		}
 	}
 	clear(b.reports)
@@ -75,37 +63,37 @@ func (p *Reporter) Flush(b *Batch) {
 
 // sendStarting produces a `starting` event for Flush, and later sends the loop StartingAcked or
 // StartingFailed. It does not retry, because only claim.State knows whether the run is still to start.
-func (p *Reporter) sendStarting(r report) {
+func (w *Reporter) sendStarting(r report) {
 	key := r.run.Key()
-	p.Writer.Produce(context.Background(), r.record, func(_ *kgo.Record, err error) {
+	w.Writer.Produce(context.Background(), r.record, func(_ *kgo.Record, err error) {
 		if err != nil {
-			p.reportFailed(run.EventStarting, key.ID, err)
-			p.Inbox.Send(claim.StartingFailed{Key: key})
+			w.reportFailed(run.EventStarting, key.ID, err)
+			w.P.Inbox.Send(claim.StartingFailed{Key: key})
 			return
 		}
-		p.Inbox.Send(claim.StartingAcked{Key: key})
+		w.P.Inbox.Send(claim.StartingAcked{Key: key})
 	})
 }
 
 // sendLast produces the last event of a run (`finished`, `returned` or `dropped`) for Flush. It retries until
 // Kafka acknowledges the event or the loop has ended. After the acknowledgement it sends the loop Settled,
 // upon which the worker forgets the run.
-func (p *Reporter) sendLast(r report) {
-	p.Writer.Produce(context.Background(), r.record, func(_ *kgo.Record, err error) {
+func (w *Reporter) sendLast(r report) {
+	w.Writer.Produce(context.Background(), r.record, func(_ *kgo.Record, err error) {
 		if err == nil {
-			p.OnEvent(r.event, r.run)
-			if p.LastHeartbeat.MayOutliveKeeper(&r.run) {
-				go p.LastHeartbeat.Settle(r.run.Key()) // it may wait for the keeper
+			w.P.OnEvent(r.event, r.run)
+			if w.P.LastHeartbeat.MayOutliveKeeper(&r.run) {
+				go w.P.LastHeartbeat.Settle(r.run.Key()) // it may wait for the keeper
 			}
-			p.Inbox.Send(claim.Settled{Key: r.run.Key()})
+			w.P.Inbox.Send(claim.Settled{Key: r.run.Key()})
 			return
 		}
-		p.reportFailed(r.event.Type, r.run.ID, err)
+		w.reportFailed(r.event.Type, r.run.ID, err)
 		time.AfterFunc(reportRetry, func() {
 			select {
-			case <-p.Inbox.Stopped:
+			case <-w.P.Inbox.Stopped:
 			default:
-				p.sendLast(report{r.event, r.run, p.Record(r.event, r.run.Shard)})
+				w.sendLast(report{r.event, r.run, w.Record(r.event, r.run.Shard)})
 			}
 		})
 	})
@@ -114,13 +102,13 @@ func (p *Reporter) sendLast(r report) {
 // WriteSync produces one event and waits for its acknowledgement, retrying as often as it takes. It returns
 // false if ctx ends first. It is used at startup for the `claimed` event of an adopted command, which must be
 // in the log before the first heartbeat.
-func (p *Reporter) WriteSync(ctx context.Context, ev run.Event, shard int32) bool {
+func (w *Reporter) WriteSync(ctx context.Context, ev run.Event, shard int32) bool {
 	for {
-		err := p.Writer.ProduceSync(ctx, p.Record(ev, shard))
+		err := w.Writer.ProduceSync(ctx, w.Record(ev, shard))
 		if err == nil {
 			return true
 		}
-		p.reportFailed(ev.Type, ev.Run, err)
+		w.reportFailed(ev.Type, ev.Run, err)
 		if !clock.Sleep(ctx, reportRetry) {
 			return false
 		}
@@ -128,26 +116,26 @@ func (p *Reporter) WriteSync(ctx context.Context, ev run.Event, shard int32) boo
 }
 
 // reportFailed counts and logs an event that Kafka has not acknowledged. Sending it again is up to the caller.
-func (p *Reporter) reportFailed(what run.EventType, id run.ID, err error) {
-	p.Metrics.CountError(metrics.WhatReport, err)
-	p.Log.Warn("Kafka did not acknowledge a report about a run; retrying", "type", what, "run", id, "error", err)
+func (w *Reporter) reportFailed(what run.EventType, id run.ID, err error) {
+	w.P.Metrics.CountError(metrics.WhatReport, err)
+	w.P.Log.Warn("Kafka did not acknowledge a report about a run; retrying", "type", what, "run", id, "error", err)
 }
 
 // Unreadable returns the dead letter for a record of a queue or of the control topic that cannot be decoded.
 // The caller writes it.
-func (p *Reporter) Unreadable(r *kgo.Record, why error) *kgo.Record {
-	letter := topic.Unreadable(time.Now().UTC(), p.Self.Name, why, fetch.PlaceOf(r), r.Key, r.Value)
-	return p.DeadLetter(topic.DeadKey(&letter), letter)
+func (w *Reporter) Unreadable(r *kgo.Record, why error) *kgo.Record {
+	letter := topic.Unreadable(time.Now().UTC(), w.P.Self.Name, why, fetch.PlaceOf(r), r.Key, r.Value)
+	return w.DeadLetter(topic.DeadKey(&letter), letter)
 }
 
 // DeadLetter encodes a dead letter as a record with that key, for an unreadable record or a refused run. The
 // caller writes it.
-func (p *Reporter) DeadLetter(key string, letter run.DeadLetter) *kgo.Record {
+func (w *Reporter) DeadLetter(key string, letter run.DeadLetter) *kgo.Record {
 	value, err := topic.EncodeDeadLetter(letter)
 	if err != nil {
-		p.Log.Error("internal error: cannot encode a failure, so it is missing from belfry dead list. Please report this as a bug", "error", err)
+		w.P.Log.Error("internal error: cannot encode a failure, so it is missing from belfry dead list. Please report this as a bug", "error", err)
 	}
-	return p.Dead.Record(key, value)
+	return w.P.Topics.Dead.Record(key, value)
 }
 
 const (

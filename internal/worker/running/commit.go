@@ -16,17 +16,17 @@ import (
 // the action takes effect once.
 func (u *Runner) commit(ctx context.Context, r run.Run, a executor.Attempt) {
 	finished := func(o run.Outcome) run.Event {
-		ev, _, _ := u.Self.Author().Report(claim.SendFinished{Run: r, Outcome: o}, time.Now())
+		ev, _, _ := u.P.Self.Author().Report(claim.SendFinished{Run: r, Outcome: o}, time.Now())
 		return ev
 	}
 	stream := executor.NewStream(executor.Limits{}, u.Output.Attempt(r).Send)
 	logged := u.outputLog(&r)
-	outcome, submitted := u.Executors[r.Kind()].(executor.Committer).Commit(ctx, a, executor.Transaction{
+	outcome, submitted := u.P.Executors[r.Kind()].(executor.Committer).Commit(ctx, a, executor.Transaction{
 		Finished: func(o run.Outcome) executor.Record {
 			record := u.Reporter.Record(finished(o), r.Shard)
 			return executor.Record{Topic: record.Topic, Partition: record.Partition, Key: record.Key, Value: record.Value}
 		},
-		Written:   func() { u.Inbox.Send(claim.Written{Key: r.Key()}) },
+		Written:   func() { u.P.Inbox.Send(claim.Written{Key: r.Key()}) },
 		MayCommit: func() bool { return u.mayCommit(r.Key()) },
 	}, alsoTo(logged, stream.Output))
 	logged.Flush()
@@ -37,12 +37,12 @@ func (u *Runner) commit(ctx context.Context, r run.Run, a executor.Attempt) {
 	}
 	if outcome.State == run.StateSucceeded { // otherwise only the shard learns how it ended
 		ev := finished(outcome)
-		u.Metrics.CountEvent(ev)
-		u.Metrics.RunSeconds.Observe(outcome.EndedAt.Sub(outcome.StartedAt).Seconds())
-		u.Reporter.OnEvent(ev, r)
+		u.P.Metrics.CountEvent(ev)
+		u.P.Metrics.RunSeconds.Observe(outcome.EndedAt.Sub(outcome.StartedAt).Seconds())
+		u.P.OnEvent(ev, r)
 	}
 	u.exportSpan(&r, &outcome)
-	u.Inbox.Send(claim.Committed{Key: r.Key()})
+	u.P.Inbox.Send(claim.Committed{Key: r.Key()})
 }
 
 // mayCommit reports whether the transaction of a run may be committed. The executor calls it when its records
@@ -51,13 +51,13 @@ func (u *Runner) commit(ctx context.Context, r run.Run, a executor.Attempt) {
 func (u *Runner) mayCommit(k run.Key) bool {
 	for {
 		asked := inbox.MayCommit{Key: k, Answer: claim.Abort}
-		u.Inbox.Ask(&asked)
+		u.P.Inbox.Ask(&asked)
 		if asked.Answer != claim.AskAgain {
 			return asked.Answer == claim.Commit
 		}
 		select {
 		case <-asked.Stepped:
-		case <-u.Inbox.Stopped:
+		case <-u.P.Inbox.Stopped:
 			return false
 		}
 	}

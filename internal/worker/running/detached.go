@@ -16,9 +16,9 @@ import (
 // Reattach follows a command that an earlier process has left in a shim, on a new goroutine. The loop calls it
 // at startup, once the event that adopts the run is in the log. ctx works as for Start.
 func (u *Runner) Reattach(ctx context.Context, r run.Run, s *shim.Session) {
-	u.LastHeartbeat.Withhold(r.Key())
+	u.P.LastHeartbeat.Withhold(r.Key())
 	u.goroutines.Go(func() {
-		defer u.Commands.Begin(r.Key(), time.Now())()
+		defer u.P.Status.Commands.Begin(r.Key(), time.Now())()
 		u.followDetached(ctx, r, s)
 	})
 }
@@ -29,7 +29,8 @@ func (u *Runner) Reattach(ctx context.Context, r run.Run, s *shim.Session) {
 // No other worker starts a pinned run. And while the worker of `belfry up` is away, so is the shard. These
 // runs get a day, which only cleans up after a worker that never returns.
 func (u *Runner) aloneFor(r *run.Run) time.Duration {
-	if r.Pinned || u.Successor && !r.EndsOutOfTouch() {
+	shardIsAwayToo := u.P.Successor && !r.EndsOutOfTouch()
+	if r.Pinned || shardIsAwayToo {
 		return 24 * time.Hour
 	}
 	return claim.HeartbeatLost
@@ -62,7 +63,7 @@ func (u *Runner) followDetached(ctx context.Context, r run.Run, s *shim.Session)
 	u.shims.Store(r.Key(), s)
 	out := u.Output.Attempt(r)
 	logged := u.outputLog(&r)
-	end, err := s.Attend(ctx, u.Acks.Age, func(chunk run.Output, taken func()) {
+	end, err := s.Attend(ctx, u.P.Status.Acks.Age, func(chunk run.Output, taken func()) {
 		out.Seq = max(out.Seq, chunk.Seq)
 		out.Taken = taken
 		out.Send(chunk)
@@ -77,7 +78,7 @@ func (u *Runner) followDetached(ctx context.Context, r run.Run, s *shim.Session)
 	case errors.Is(err, shim.ErrLeft):
 		return
 	case err != nil:
-		u.Log.Error("lost contact with a running command, which may still be running. Run belfry explain to check the run", "run", r.ID, "error", err)
+		u.P.Log.Error("lost contact with a running command, which may still be running. Run belfry explain to check the run", "run", r.ID, "error", err)
 		end = run.Outcome{State: run.StateLost, ExitCode: -1, Reason: run.ReasonKeeperLost, EndedAt: time.Now().UTC()}
 	}
 	end.OutputCutBytes += out.CutBytes
@@ -93,7 +94,7 @@ const takeoverSeq = 10_000_000
 // If the attempt is handed over, its output is not marked as ended. Otherwise its resources are released once
 // its outcome is in the log, unless it was lost or had been taken over.
 func (u *Runner) executeAdoptable(ctx context.Context, r run.Run, a executor.Attempt, since time.Duration) {
-	a.Lease = executor.Lease{Takeover: r.Takeovers > 0, NotBefore: r.NotBefore, Expired: func() bool { return u.Acks.SilentSince(since) }}
+	a.Lease = executor.Lease{Takeover: r.Takeovers > 0, NotBefore: r.NotBefore, Expired: func() bool { return u.P.Status.Acks.SilentSince(since) }}
 	if r.Stop != "" {
 		var cancel context.CancelCauseFunc
 		ctx, cancel = context.WithCancelCause(ctx)
@@ -114,13 +115,13 @@ func (u *Runner) executeAdoptable(ctx context.Context, r run.Run, a executor.Att
 	outcome.OutputCutBytes += out.CutBytes
 
 	// After a takeover, what is left keeps an earlier worker that stood still from starting it again.
-	if e, ok := u.Executors[a.Kind()].(executor.Releaser); ok && outcome.State != run.StateLost && r.Takeovers == 0 {
+	if e, ok := u.P.Executors[a.Kind()].(executor.Releaser); ok && outcome.State != run.StateLost && r.Takeovers == 0 {
 		u.releases.Store(r.Key(), func() {
 			if a.Lease.Expired() { // the shard may have ignored the outcome
 				return
 			}
 			if err := e.Release(context.Background(), a); err != nil {
-				u.Log.Warn("cannot clean up after an attempt. Its resources remain until they expire", "run", r.ID, "error", err)
+				u.P.Log.Warn("cannot clean up after an attempt. Its resources remain until they expire", "run", r.ID, "error", err)
 			}
 		})
 	}

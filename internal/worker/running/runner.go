@@ -3,7 +3,6 @@ package running
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"sync"
 	"time"
 
@@ -11,28 +10,23 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/policy"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/worker/death"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/shim"
 	"github.com/belfry-cron/belfry/internal/worker/inbox"
-	"github.com/belfry-cron/belfry/internal/worker/incarnation"
-	"github.com/belfry-cron/belfry/internal/worker/metrics"
 	"github.com/belfry-cron/belfry/internal/worker/output"
 	"github.com/belfry-cron/belfry/internal/worker/outputlog"
+	"github.com/belfry-cron/belfry/internal/worker/process"
 	"github.com/belfry-cron/belfry/internal/worker/reporting"
 	"github.com/belfry-cron/belfry/internal/worker/secret"
-	"github.com/belfry-cron/belfry/internal/worker/status"
 )
 
 // Runner carries out the attempts that the loop starts, each on a goroutine of its own. Those goroutines tell
 // the loop through the inbox how their attempts ended. The exported fields do not change after startup.
 type Runner struct {
-	Self  *incarnation.Self
+	P     *process.Process
 	Owner shim.Owner // identifies the worker to shims
 	// These are as in worker.Options and worker.Commands.
-	Executors           executor.Table
 	Keeper, Shim        []string
-	Successor           bool
 	Exec                executor.ExecSettings
 	Policy              *policy.Policy
 	Secrets             *secret.Source
@@ -40,15 +34,8 @@ type Runner struct {
 	OutputLog           *outputlog.Log
 	Tracer              *Tracer
 
-	Acks          *status.Acks
-	Control       *status.Control
-	Commands      *status.Commands
-	Inbox         *inbox.Inbox
-	Reporter      *reporting.Reporter
-	Output        *output.Writer
-	LastHeartbeat *death.LastHeartbeat
-	Metrics       *metrics.Metrics
-	Log           *slog.Logger
+	Reporter *reporting.Reporter
+	Output   *output.Writer
 
 	goroutines sync.WaitGroup
 	// These are keyed by run.Key. A run's goroutine stores an entry, and Settled removes it on the loop.
@@ -88,36 +75,38 @@ func (u *Runner) Wait() { u.goroutines.Wait() }
 func (u *Runner) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 	r := e.Run
 	secrets, missing := u.lookUp(ctx, &r)
-	a := NewAttempt(&r, u.Self.Name, secrets, u.Policy)
+	a := NewAttempt(&r, u.P.Self.Name, secrets, u.Policy)
 	a.TraceParent = u.traceParent(&r)
 	a.OutputLimit = u.Output.Limit(&r)
-	if u.LastHeartbeat.MayOutliveKeeper(&r) {
-		u.LastHeartbeat.Withhold(r.Key())
+	if u.P.LastHeartbeat.MayOutliveKeeper(&r) {
+		u.P.LastHeartbeat.Withhold(r.Key())
 	}
-	if !claim.MayStart(u.Self.Mono(), decided.Mono, u.Acks.LastSent(), u.Control.ReadAsOf(), e.Cleared) {
-		u.Metrics.Refused.Inc()
+	if !claim.MayStart(u.P.Self.Mono(), decided.Mono, u.P.Status.Acks.LastSent(), u.P.Status.Control.ReadAsOf(), e.Cleared) {
+		u.P.Metrics.Refused.Inc()
 		if len(r.SecretNames()) > 0 {
 			u.lookedUp.Store(r.Key(), lookup{secrets, missing})
 		}
-		u.Inbox.Send(claim.Refused{Key: r.Key()})
+		u.P.Inbox.Send(claim.Refused{Key: r.Key()})
 		return
 	}
 	if r.Takeovers == 0 {
-		u.Metrics.Starts.WithLabelValues(r.Trigger.Label()).Inc()
-		u.Metrics.ObserveLateness(decided.Wall.Add(u.Self.Mono()-decided.Mono).Sub(r.NotBefore).Seconds(), &r)
+		u.P.Metrics.Starts.WithLabelValues(r.Trigger.Label()).Inc()
+		u.P.Metrics.ObserveLateness(decided.Wall.Add(u.P.Self.Mono()-decided.Mono).Sub(r.NotBefore).Seconds(), &r)
 	}
-	defer u.Commands.Begin(r.Key(), time.Now())()
+	defer u.P.Status.Commands.Begin(r.Key(), time.Now())()
+	cause := context.Cause(ctx)
+	killed := cause != nil && !errors.Is(cause, shim.ErrLeft)
 	switch {
-	case ctx.Err() == nil && e.TooLarge:
-		u.Metrics.NeverFit.Inc()
+	case cause == nil && e.TooLarge:
+		u.P.Metrics.NeverFit.Inc()
 		outcome := executor.NotStarted(errors.New(run.Words(run.ReasonNeverFits)))
 		outcome.Reason = run.ReasonNeverFits
 		u.ended(r, outcome)
 	case missing != nil:
 		u.cannotStart(ctx, r, missing)
-	case e.Keep && (ctx.Err() == nil || errors.Is(context.Cause(ctx), shim.ErrLeft)):
+	case e.Keep && !killed:
 		u.startDetached(ctx, r, a)
-	case u.Executors[a.Kind()].Capabilities().Adoptable:
+	case u.P.Executors[a.Kind()].Capabilities().Adoptable:
 		u.executeAdoptable(ctx, r, a, decided.Mono)
 	case r.Kind().Transactional():
 		u.commit(ctx, r, a)
@@ -152,7 +141,7 @@ func (u *Runner) returnUnavailable(r *run.Run, o *run.Outcome) (returned bool) {
 	if o.Reason != run.ReasonUnhealthy {
 		return false
 	}
-	u.Inbox.Ask(&inbox.Unavailable{Key: r.Key(), Kind: r.Kind(), Err: errors.New(o.StartFailure)})
+	u.P.Inbox.Ask(&inbox.Unavailable{Key: r.Key(), Kind: r.Kind(), Err: errors.New(o.StartFailure)})
 	return true
 }
 
@@ -172,11 +161,11 @@ func NewAttempt(r *run.Run, worker string, secrets map[string]string, p *policy.
 // that ends when its worker is out of touch has until claim.HeartbeatLost after the latest acknowledged
 // heartbeat. Another run with a lock has until its timeout, after which it loses the lock.
 func (u *Runner) timeLeft(r *run.Run) func() time.Duration {
-	switch end := u.Self.Mono() + r.Timeout; {
+	switch end := u.P.Self.Mono() + r.Timeout; {
 	case r.EndsOutOfTouch():
-		return func() time.Duration { return claim.HeartbeatLost - u.Acks.Age() }
+		return func() time.Duration { return claim.HeartbeatLost - u.P.Status.Acks.Age() }
 	case r.LockFence > 0 && r.Timeout > 0:
-		return func() time.Duration { return end - u.Self.Mono() }
+		return func() time.Duration { return end - u.P.Self.Mono() }
 	}
 	return nil
 }
@@ -223,10 +212,10 @@ func (u *Runner) ended(r run.Run, outcome run.Outcome) {
 		if outcome.EndedAt.Before(outcome.StartedAt) { // the clock was set back
 			outcome.EndedAt = outcome.StartedAt
 		}
-		u.Metrics.RunSeconds.Observe(outcome.EndedAt.Sub(outcome.StartedAt).Seconds())
+		u.P.Metrics.RunSeconds.Observe(outcome.EndedAt.Sub(outcome.StartedAt).Seconds())
 	}
 	u.exportSpan(&r, &outcome)
-	u.Inbox.Send(claim.Exited{Key: r.Key(), Outcome: outcome})
+	u.P.Inbox.Send(claim.Exited{Key: r.Key(), Outcome: outcome})
 }
 
 // run gives a to the executor of its kind, and blocks until the attempt has ended. The output goes to out with
@@ -235,7 +224,7 @@ func (u *Runner) ended(r run.Run, outcome run.Outcome) {
 func (u *Runner) run(ctx context.Context, r *run.Run, a executor.Attempt, out executor.Output) run.Outcome {
 	logged := u.outputLog(r)
 	defer logged.Flush()
-	return RunMasked(ctx, u.Executors[a.Kind()], a, alsoTo(logged, out))
+	return RunMasked(ctx, u.P.Executors[a.Kind()], a, alsoTo(logged, out))
 }
 
 // RunMasked runs a on e until it ends, and masks the values of its secrets in the output and in the outcome's

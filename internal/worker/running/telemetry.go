@@ -43,7 +43,7 @@ func (u *Runner) exportSpan(r *run.Run, o *run.Outcome) {
 	adoptable := r.Kind().Properties().Location != nil
 	goesOn := adoptable && o.State == run.StateLost && run.HandsOver(o.Reason)
 	if !goesOn {
-		u.Tracer.Export(r, u.Self.Name, o)
+		u.Tracer.Export(r, u.P.Self.Name, o)
 	}
 }
 
@@ -57,7 +57,7 @@ func (u *Runner) outputLog(r *run.Run) *outputlog.Attempt {
 	if u.Tracer != nil {
 		attrs = append(attrs, slog.String("trace_id", u.Tracer.TraceID(r.ID)))
 	}
-	return u.OutputLog.Attempt(attrs, func(lines int) { u.Metrics.LinesDropped.Add(float64(lines)) })
+	return u.OutputLog.Attempt(attrs, func(lines int) { u.P.Metrics.LinesDropped.Add(float64(lines)) })
 }
 
 // alsoTo returns an output that writes to logged and then to out, for an attempt that is about to start. If

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"context"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -52,20 +53,22 @@ func (q *Queue) Reassign(gained, lost []int32) []int32 {
 // Drain says whether an operator has drained the worker. The loop writes it, and the claimers read it.
 type Drain struct {
 	mu      sync.Mutex
-	drained bool
-	// changed is closed at the next change. It is nil while nobody waits for one.
-	changed chan struct{}
+	drained atomic.Bool // written with mu held
+	// watchers cancels the contexts that Watch has returned since the last change.
+	watchers []context.CancelFunc
 }
 
-// Get returns whether the worker is drained, and a channel that is closed when that next changes. A claimer
-// uses the channel to leave or rejoin its consumer group.
-func (d *Drain) Get() (drained bool, changed <-chan struct{}) {
+// Drained reports whether the worker is drained at this moment. The check for missing partitions asks.
+func (d *Drain) Drained() bool { return d.drained.Load() }
+
+// Watch returns whether the worker is drained, and a context that ends when that changes or ctx ends. A claimer
+// stays in its consumer group, or out of it, for as long as that context lasts.
+func (d *Drain) Watch(ctx context.Context) (unchanged context.Context, drained bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.changed == nil {
-		d.changed = make(chan struct{})
-	}
-	return d.drained, d.changed
+	unchanged, cancel := context.WithCancel(ctx)
+	d.watchers = append(d.watchers, cancel)
+	return unchanged, d.drained.Load()
 }
 
 // Set stores whether the worker is drained, and wakes the claimers if that is a change. The loop calls it
@@ -73,13 +76,12 @@ func (d *Drain) Get() (drained bool, changed <-chan struct{}) {
 func (d *Drain) Set(drained bool) (changed bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if drained == d.drained {
-		return false
+	changed = d.drained.Swap(drained) != drained
+	if changed {
+		for _, cancel := range d.watchers {
+			cancel()
+		}
+		d.watchers = nil
 	}
-	d.drained = drained
-	if d.changed != nil {
-		close(d.changed)
-		d.changed = nil
-	}
-	return true
+	return changed
 }

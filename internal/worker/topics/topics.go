@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 )
@@ -31,6 +32,14 @@ type Topics struct {
 type Topic struct {
 	Name       string
 	partitions atomic.Int32
+}
+
+// New returns the topics of a cluster, whose partitions are not counted yet.
+func New(names topic.Names, cluster string) *Topics {
+	return &Topics{
+		Output: Topic{Name: names.Output(cluster)}, Dead: Topic{Name: names.DeadOf(cluster)},
+		Control: Topic{Name: names.Control()}, Members: Topic{Name: names.Members()},
+	}
 }
 
 // Partitions returns the topic's number of partitions, or 0 before the first Learn.
@@ -76,16 +85,9 @@ func (t *Topic) update(details kadm.TopicDetails) error {
 // Follow calls Learn every minute until ctx ends, so that the worker uses partitions that were added. It runs
 // on a goroutine of its own. While Kafka does not answer, the last known counts stay.
 func (t *Topics) Follow(ctx context.Context, cl *kgo.Client) {
-	tick := time.NewTicker(partitionsEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			bounded, cancel := context.WithTimeout(ctx, partitionsEvery)
-			_ = t.Learn(bounded, cl)
-			cancel()
-		}
+	for clock.Sleep(ctx, partitionsEvery) {
+		bounded, cancel := context.WithTimeout(ctx, partitionsEvery)
+		_ = t.Learn(bounded, cl)
+		cancel()
 	}
 }
