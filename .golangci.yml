@@ -73,7 +73,7 @@ linters:
           files:
             - "**/internal/core/**"
             - "**/internal/telemetry/readiness/*.go"
-            - "!**/internal/telemetry/readiness/atomic_time.go" # used by the goroutines of shells
+            - "!**/internal/telemetry/readiness/atomic.go" # used by the goroutines of shells
             - "!**/internal/core/access/*.go" # draws random tokens, and puts the principal in a context
             - "!$test"
           deny:
