@@ -59,7 +59,7 @@ func unanswered(err error) bool {
 // ping returns an error unless the engine answers on a new connection. One that shuts down still
 // answers on those that are open.
 func (e engine) ping(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), removeLimit)
+	ctx, cancel := context.WithTimeout(ctx, removeLimit)
 	defer cancel()
 	fresh, err := newEngine(e.socket)
 	if err != nil {

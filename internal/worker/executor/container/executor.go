@@ -183,8 +183,9 @@ func (e *Executor) setHealth(err error) {
 }
 
 // probe makes the executor unhealthy if the engine is away. Only a sweep makes it healthy again.
+// A run calls it after a failed request, and needs the answer even if it was cancelled meanwhile.
 func (e *Executor) probe(ctx context.Context) error {
-	err := e.engine.ping(ctx)
+	err := e.engine.ping(context.WithoutCancel(ctx))
 	if err != nil {
 		e.setHealth(err)
 	}
@@ -205,8 +206,10 @@ func (e *Executor) spares(c *container.Summary) bool {
 }
 
 // sweep removes the containers with a label that are not spared, and sets the executor's health.
+// It returns as soon as ctx ends. Close waits for it, and an engine that hangs must not use up the time in which the process stops.
 func (e *Executor) sweep(ctx context.Context, label, value string) error {
-	if err := e.probe(ctx); err != nil {
+	if err := e.engine.ping(ctx); err != nil {
+		e.setHealth(err)
 		return err
 	}
 	found, err := e.engine.sweep(ctx, label, value, e.spares)

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/google/go-containerregistry/pkg/authn"
@@ -114,6 +115,22 @@ func TestOpenNeedsTheEngine(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "s")
 	_, err := Open(t.Context(), executor.Host{Settings: executor.Settings{Container: at(socket)}})
 	require.ErrorContains(t, err, "the container engine at "+socket+" does not answer")
+}
+
+func TestASweepOfAHangingEngineEndsWithItsContext(t *testing.T) {
+	ctx, stop := context.WithCancel(t.Context())
+	var hangs atomic.Bool
+	ping := func(_ http.ResponseWriter, r *http.Request) {
+		if hangs.Load() {
+			stop()
+			<-r.Context().Done()
+		}
+	}
+	f := newFakeEngine(t, Options{}, map[string]http.HandlerFunc{"HEAD _ping": ping, "GET _ping": ping})
+	hangs.Store(true)
+	defer hangs.Store(false)
+
+	require.ErrorIs(t, f.sweep(ctx, labelInstance, f.instance), context.Canceled)
 }
 
 func TestUnansweredStart(t *testing.T) {
