@@ -75,7 +75,7 @@ func TestALoadThatFailsLeavesNoJobsInTheGauge(t *testing.T) {
 	w, deny := newDenyingWorld(t)
 	w.apply("ticking")
 	w.receive("ticking", 1)
-	require.InDelta(t, 1, measured(t, w.metrics, "belfry_scheduler_jobs"), 0)
+	require.Eventually(t, func() bool { return measured(t, w.metrics, "belfry_scheduler_jobs") == 1 }, 2*time.Minute, 50*time.Millisecond)
 
 	deny(w.names.Events())
 	require.Eventually(t, func() bool { return measured(t, w.metrics, "belfry_scheduler_given_up_total") >= 5 }, 2*time.Minute, 50*time.Millisecond)

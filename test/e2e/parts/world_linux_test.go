@@ -62,7 +62,7 @@ func newWorld(t *testing.T, inUp bool) *world {
 	w.site = &site.Site{Bin: binary(t), Dir: w.dir, Env: []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + w.dir, "TMPDIR=" + w.dir, "BELFRY_BROKERS=" + brokers,
 	}}
-	site.ShowLogsIfFailed(t, w.dir)
+	t.Cleanup(func() { site.ShowLogsIfFailed(t, w.dir) })
 	t.Cleanup(w.site.Stop)
 
 	certificate, key, err := host.NewCertificate("belfry", "test")
