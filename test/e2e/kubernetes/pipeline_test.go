@@ -43,7 +43,7 @@ func TestPipeline(t *testing.T) {
 	runs = disturbed.load(disturbed.disturb)
 	require.GreaterOrEqual(t, len(runs[0].Attempts), 3)
 	require.Equal(t, 128+int(syscall.SIGKILL), runs[0].Attempts[0].Outcome.ExitCode)
-	require.Contains(t, disturbed.belfry("logs", string(runs[0].ID), "--attempt", "1"), "adopted Job")
+	require.Contains(t, disturbed.logs(runs[0].ID, "--attempt", "1"), "adopted Job")
 	require.Equal(t, run.ReasonEvicted, runs[0].Attempts[1].Outcome.Reason)
 	require.Equal(t, want, disturbed.sales())
 }
@@ -107,8 +107,8 @@ func (p *pipeline) load(meanwhile func()) []ledger.Run {
 	p.t.Log("\n" + p.belfry("runs"))
 	require.Equal(p.t, "[]\n", p.belfry("dead", "list", "-o", "json"))
 	runs, checks := p.backfilled("pipeline/hourly"), p.backfilled("pipeline/check")
-	require.Contains(p.t, p.belfry("logs", string(runs[0].ID)), "216 orders in 4 regions; written: 216", "an output has reached the pod")
-	require.Contains(p.t, p.belfry("logs", string(checks[0].ID)), "in both; stored: 216", "an output has come from the pod")
+	require.Contains(p.t, p.logs(runs[0].ID), "216 orders in 4 regions; written: 216", "an output has reached the pod")
+	require.Contains(p.t, p.logs(checks[0].ID), "in both; stored: 216", "an output has come from the pod")
 
 	// The failed pods of an adopted Job stay for a day.
 	p.await("the end of Spark's pods", func() bool {
@@ -212,7 +212,19 @@ func (p *pipeline) names(labels, fields string) []string {
 // belfry runs a command in the pod of the server, which no fault touches.
 func (p *pipeline) belfry(args ...string) string {
 	p.t.Helper()
-	return p.kubectl(append([]string{"exec", "deployment/belfry-server", "--", "/usr/bin/belfry"}, args...)...)
+	return p.w.kubectl(p.inServer(args...)...)
+}
+
+// logs returns both streams of a run's output.
+func (p *pipeline) logs(id run.ID, flags ...string) string {
+	p.t.Helper()
+	stdout, stderr := p.w.outputs("kubectl", append(p.inServer("logs", string(id)), flags...)...)
+	return stdout + stderr
+}
+
+// inServer returns the arguments with which kubectl runs belfry in the pod of the server.
+func (p *pipeline) inServer(args ...string) []string {
+	return append([]string{"--namespace", p.namespace, "exec", "deployment/belfry-server", "--", "/usr/bin/belfry"}, args...)
 }
 
 func (p *pipeline) kubectl(args ...string) string {

@@ -86,12 +86,23 @@ func (w *world) remove() {
 	}
 }
 
-// command runs a program to its end and returns its output.
+// command runs a program to its end and returns its standard output. Callers parse that,
+// and kubectl may log to standard error even if it succeeds.
 func (w *world) command(name string, args ...string) string {
 	w.t.Helper()
-	out, err := exec.CommandContext(w.t.Context(), name, args...).CombinedOutput()
-	require.NoError(w.t, err, "%s %s: %s", name, strings.Join(args, " "), out)
-	return string(out)
+	stdout, _ := w.outputs(name, args...)
+	return stdout
+}
+
+// outputs runs a program, which must succeed, and returns both of its outputs.
+func (w *world) outputs(name string, args ...string) (stdout, stderr string) {
+	w.t.Helper()
+	var out, errs strings.Builder
+	cmd := exec.CommandContext(w.t.Context(), name, args...)
+	cmd.Stdout, cmd.Stderr = &out, &errs
+	err := cmd.Run()
+	require.NoError(w.t, err, "%s\n%s%s", cmd, &out, &errs)
+	return out.String(), errs.String()
 }
 
 func (w *world) kubectl(args ...string) string {
