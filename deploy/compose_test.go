@@ -42,6 +42,9 @@ func TestComposeLimitsLogsAndKeepsCrashRecords(t *testing.T) {
 			require.GreaterOrEqual(t, i, 0, "%s has no volume for crash records", name)
 			require.False(t, volumes[s.Volumes[i]], "%s shares %s", name, s.Volumes[i])
 			volumes[s.Volumes[i]] = true
+			if name != "server" { // it has a data folder instead
+				require.Equal(t, "/tmp/belfry-65532/state", s.Environment["XDG_STATE_HOME"], "the state folder of %s must be on that volume", name)
+			}
 		}
 	}
 	require.NotEmpty(t, volumes)

@@ -87,6 +87,20 @@ func TestEveryPodTakesTheSettings(t *testing.T) {
 	}
 }
 
+// TestRolesCanWriteTheirState checks that the state folder is on a volume, because the home folder is read-only.
+// Without it, a scheduler would refuse to restart while its job files are away.
+func TestRolesCanWriteTheirState(t *testing.T) {
+	const container = ".spec.template.spec.containers.0"
+	defaults := manifests(t, "belfry", "{}")
+	changed := manifests(t, "belfry", "scheduler: &own {extraEnv: [{name: XDG_STATE_HOME, value: /mine}]}\npools: {a: *own}")
+	for _, name := range []string{"Deployment/belfry-scheduler", "Deployment/belfry-worker-a"} {
+		requireFields(t, at(defaults, name+container), map[string]any{
+			"env.XDG_STATE_HOME.value": "/tmp/state", "volumeMounts.tmp.mountPath": "/tmp",
+		})
+		require.Equal(t, "/mine", at(changed, name+container+".env.XDG_STATE_HOME.value"), name)
+	}
+}
+
 func TestSettingsOfOneRole(t *testing.T) {
 	digest := "sha256:" + strings.Repeat("a", 64)
 	all := manifests(t, "belfry", placement+`

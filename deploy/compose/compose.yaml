@@ -129,6 +129,7 @@ services:
       <<: *brokers
       BELFRY_NAME: scheduler-1
       BELFRY_JOBS: /etc/belfry/jobs.yaml
+      XDG_STATE_HOME: /tmp/belfry-65532/state # on the volume, so that it restarts while its job files are away
     volumes:
       - &jobs "${JOBS:-../../examples/jobs.yaml}:/etc/belfry/jobs.yaml:ro,z"
       - scheduler-1-crashes:/tmp/belfry-65532
