@@ -27,10 +27,10 @@ func (s *State) Limit(name run.Queue, now Now) int {
 // The loop uses it to decide when to wake a claimer that waits.
 func (s *State) CanPoll(name run.Queue, now Now) bool { return s.limit(s.queue(name), now) > 0 }
 
-// limit computes the answer of Limit and CanPoll. It is 0 while the worker is draining or out of touch, or
-// holds too many bytes or unconfirmed runs. Otherwise it is as many runs as the worker may still hold, whether
-// or not slots are free. A queue is in the order of dispatch, so the run that deserves the next slot may be
-// its last.
+// limit computes the answer of Limit and CanPoll. It is 0 for a queue without slots, and while the worker is
+// draining or out of touch, or holds too many bytes or unconfirmed runs. Otherwise it is as many runs as the
+// worker may still hold, up to pollMost, whether or not slots are free. A queue is in the order of dispatch, so
+// the run that deserves the next slot may be its last.
 func (s *State) limit(q *queue, now Now) int {
 	if !s.takesRuns() || q.slots == 0 || !s.mayClaim(now) {
 		return 0

@@ -125,8 +125,8 @@ type shortJobs struct {
 	since           time.Duration // when recent was begun
 }
 
-// add remembers when the last short run of s ended. The fair queue calls it as it deletes a share that has no
-// runs left. Old entries are dropped by swapping the two maps, at most once in shortFor.
+// add remembers when the last short run of a parallel job ended. The fair queue calls it as it deletes a share
+// that has no runs left. Old entries are dropped by swapping the two maps, at most once in shortFor.
 func (j *shortJobs) add(s *share) {
 	if !s.shortEnded.set || !s.parallel {
 		return

@@ -155,8 +155,9 @@ func (l *loader) restore(saved *savedStates, r *decoded[stateValue]) error {
 	return nil
 }
 
-// setUnreadableAside returns the inputs that make a dead letter of each unreadable record of the state topic, and set its job aside.
-// loadStates calls it last. Without its state, a job would look new, and its due times could be decided a second time.
+// setUnreadableAside returns the inputs that make a dead letter of each unreadable record of the state topic. If the record
+// belongs to a job of this shard, they also set that job aside. loadStates calls it last.
+// Without its state, a job would look new, and its due times could be decided a second time.
 func (l *loader) setUnreadableAside(unreadable map[string]shard.Unreadable) (inputs []shard.Input) {
 	for _, key := range slices.Sorted(maps.Keys(unreadable)) {
 		inputs = append(inputs, unreadable[key])

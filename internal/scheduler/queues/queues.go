@@ -114,9 +114,9 @@ func (q *Queues) Partitions(name, cluster string) (int32, error) {
 	return n, nil
 }
 
-// Existing is like Partitions, but creates nothing, and also returns 0 if Kafka does not answer. A timer feed calls it to see
-// whether its topics exist or have grown. The owner of a shard calls it before it sends signals, so that the
-// cache knows which partitions of events are offline.
+// Existing is like Partitions, but creates nothing. If Kafka does not answer, it returns the last known number,
+// or 0. A timer feed calls it to see whether its topics exist or have grown. The owner of a shard calls it before
+// it sends signals, so that the cache knows which partitions of events are offline.
 func (q *Queues) Existing(ctx context.Context, name string) int32 {
 	if n, usable := q.cached(name); usable {
 		return n

@@ -18,7 +18,7 @@ import (
 )
 
 // claim takes the records of one poll off the queue. It asks the loop what to do with each run, and commits
-// the offsets in one transaction with a `claimed`, `returned` or `dropped` event for each. Records that are
+// the offsets in one transaction with the `claimed`, `returned` and `dropped` events. Records that are
 // unreadable or refused get a dead letter in the same transaction. It then tells the loop whether the
 // transaction was committed; only if it was may the runs start. An error ends the session.
 func (c *claimer) claim(ctx context.Context, session *txn.Session, polled []*kgo.Record) error {

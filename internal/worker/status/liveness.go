@@ -65,8 +65,8 @@ func (a *Acks) InTouchSince() time.Time {
 	return time.Now().Add(time.Duration(a.silenceEnded.Load()) - a.Self.Mono())
 }
 
-// SilentSince reports whether shards may have taken this worker for lost at any time after since. It is asked
-// for an attempt that another worker can adopt, which may then no longer be ours.
+// SilentSince reports whether shards may have taken this worker for lost at any time after since. An executor asks
+// it through the Lease of an attempt that another worker can adopt, which may then no longer be ours.
 func (a *Acks) SilentSince(since time.Duration) bool {
 	return a.Age() > claim.HeartbeatStale || time.Duration(a.silenceEnded.Load()) > since
 }
