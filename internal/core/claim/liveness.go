@@ -84,8 +84,11 @@ func MayStart(now, decided, lastHeartbeat, controlled time.Duration, cleared boo
 
 // noticeSilence returns the runs that have not started if heartbeats have gone unacknowledged, or the control
 // topic unread, for too long. After HeartbeatLost, it also kills the commands that must not go on while the
-// worker is out of touch. It is called before every input, so that a late acknowledgement cannot hide the
+// worker is out of touch. Steps calls it before the inputs, so that a late acknowledgement cannot hide the
 // silence before it.
+//
+// It may go through all held runs, so it must not be called for each input. A worker that is behind on
+// 100,000 recalls would then fall further behind with each of them, until it missed its heartbeats.
 func (s *State) noticeSilence(now Now, out *effects) {
 	d, ok := s.silence(now)
 	if !ok {

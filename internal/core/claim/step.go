@@ -129,8 +129,8 @@ func (s *State) Step(in Input, now Now) []Effect { return s.Steps([]Input{in}, n
 func (s *State) Steps(inputs []Input, now Now) []Effect {
 	var out effects
 	s.noticeJump(now)
+	s.noticeSilence(now, &out)
 	for _, in := range inputs {
-		s.noticeSilence(now, &out)
 		s.apply(in, now, &out)
 	}
 	s.leave(true, &out)
@@ -194,6 +194,7 @@ func (s *State) apply(in Input, now Now, out *effects) {
 		s.checks.contiguous = s.checks.contiguous && in.Contiguous
 		s.controlled(in.Control, in.Incarnation, now, out)
 	case HeartbeatAcked:
+		s.noticeSilence(now, out) // an earlier input of this step may have been the first to show one
 		s.heartbeatAcked(in, now)
 	case ControlRead:
 		s.control.note(in.Asked)
