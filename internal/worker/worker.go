@@ -177,9 +177,7 @@ func (c *Commands) execSettings() executor.ExecSettings {
 // withDefaults returns the options with a usable value for each optional one, as the first step of Run. It
 // also copies the table of executors, because the worker adds its own to it.
 func (o Options) withDefaults() Options {
-	if o.Registry == nil {
-		o.Registry = prometheus.NewRegistry()
-	}
+	o.Registry = cmp.Or[prometheus.Registerer](o.Registry, prometheus.NewRegistry())
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler)).With("worker", o.Name)
 	own := executor.Table{} // several workers may have been given the same table
 	maps.Copy(own, o.Executors)

@@ -21,8 +21,7 @@ func (k *worker) leave(p *process) {
 		k.left = map[run.Key]*process{}
 	}
 	k.left[p.r.Key()] = p
-	lastHeartbeat, _ := k.contact.Since()
-	contact := k.born + lastHeartbeat
+	contact := k.born + k.lastHeartbeat
 	k.w.at(max(k.w.now, contact+claim.HeartbeatLost), func() {
 		if k.left[p.r.Key()] == p && p.end == nil {
 			k.w.trace(k.name, p.r.Job, p.r.ID, "fence %d is abandoned", p.r.Fence)

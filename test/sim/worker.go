@@ -37,7 +37,7 @@ type worker struct {
 	acksLost       time.Duration // until then, its events are written but not acknowledged
 	inTouch        time.Duration // when it started, or its last silence ended
 	seq            int64
-	contact        claim.HeartbeatAcks
+	lastHeartbeat  time.Duration // when the latest acknowledged heartbeat was sent
 	inFlight       []bool
 	control        *reader
 	hearing        claim.ControlProgress
@@ -80,7 +80,7 @@ func (k *worker) start() {
 	k.incarnation = k.w.real(k.w.now).UnixNano()
 	k.incarnations = append(k.incarnations, member.Announcement{Incarnation: k.incarnation})
 	k.born, k.inTouch, k.seq, k.draining, k.wakeAt = k.w.now, k.w.now, 0, false, 0
-	k.contact, k.inFlight = claim.NewHeartbeatAcks(k.w.cfg.Lanes), make([]bool, k.w.cfg.Lanes)
+	k.lastHeartbeat, k.inFlight = 0, make([]bool, k.w.cfg.Lanes)
 	k.hearing, k.heard, k.deaf, k.missed, k.mute = claim.ControlProgress{}, 0, 0, nil, 0
 	k.st = claim.New(claim.Config{
 		Name: k.name, Cluster: k.cluster, Slots: k.slots, RetrySlots: k.retrySlots, HeavySlots: k.heavySlots, Lanes: k.w.cfg.Lanes,
@@ -309,10 +309,10 @@ func (k *worker) heartbeat() {
 }
 
 func (k *worker) acked(lane int, number, offset int64, sent time.Duration) {
-	if last, _ := k.contact.Since(); k.mono()-last > claim.HeartbeatStale {
+	if k.mono()-k.lastHeartbeat > claim.HeartbeatStale {
 		k.inTouch = k.w.now
 	}
-	k.contact.Acked(lane, number, sent)
+	k.lastHeartbeat = max(k.lastHeartbeat, sent)
 	k.step(claim.HeartbeatAcked{Lane: lane, Number: number, Offset: offset, Sent: sent})
 }
 
@@ -467,8 +467,7 @@ func (k *worker) execute(p *process, decided time.Duration, cleared bool) {
 		return
 	}
 	now := k.mono()
-	lastHeartbeat, _ := k.contact.Since()
-	if refused := !claim.MayStart(now, decided, lastHeartbeat, k.heard, cleared); refused && !k.w.mutant.NoLastLook {
+	if refused := !claim.MayStart(now, decided, k.lastHeartbeat, k.heard, cleared); refused && !k.w.mutant.NoLastLook {
 		k.w.trace(k.name, p.r.Job, p.r.ID, "refuses to start fence %d", p.r.Fence)
 		delete(k.running, p.r.Key())
 		k.step(claim.Refused{Key: p.r.Key()})

@@ -36,11 +36,9 @@ func (s *State) Adopt(r run.Run, by Author, now Now) run.Event {
 // process ends now.
 func (s *State) leave(last bool, out *effects) {
 	var kept []*held
-	for _, q := range s.queues() {
-		for _, h := range q.taken {
-			if h.inLog && s.outlives(h) {
-				kept = append(kept, h)
-			}
+	for _, h := range s.taken {
+		if h.inLog && s.outlives(h) {
+			kept = append(kept, h)
 		}
 	}
 	if last && len(kept) < s.n {

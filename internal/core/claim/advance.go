@@ -32,7 +32,7 @@ func (s *State) advance(q *queue, now Now, out *effects) {
 	}
 	t := q.slotUse()
 	s.execute(q, q.slots-t.executing, now, out)
-	free := min(q.lookahead(now).toAnnounce(q.slots-t.taken), t.mayAnnounce())
+	free := min(q.toAnnounce(q.slots-t.taken, now), t.mayAnnounce())
 	if looks || free > 0 {
 		q.promote(s.lead(q), now)
 	}
@@ -138,11 +138,11 @@ func (s *State) returnWaiting(q *queue, now Now, out *effects) {
 	}
 }
 
-// returnAll returns every claimed run of q whose command has not started. It is called when the worker drains
-// or is out of touch. In the second case it also marks all runs as stale, so that one whose claim is still
-// open, or whose start the shell refuses, is returned later.
-func (s *State) returnAll(q *queue, reason string, out *effects) {
-	for _, h := range q.all() {
+// returnAll returns every claimed run whose command has not started. It is called when the worker drains, is
+// out of touch, or may have missed a recall. In the last two cases it also marks all runs as stale, so that
+// one whose claim is still open, or whose start the shell refuses, is returned later.
+func (s *State) returnAll(reason string, out *effects) {
+	for _, h := range s.all() {
 		if h.unexecuted() {
 			s.returnRun(h, reason, out)
 		}
@@ -203,13 +203,6 @@ func (s *State) find(k run.Key) *held {
 		h = h.next
 	}
 	return h
-}
-
-// hold adds a run that Decide has chosen to claim, to the heartbeats and to its queue. That happens before the
-// claim is committed, so that no heartbeat after the commit can lack the run.
-func (s *State) hold(h *held, now Now) {
-	s.list(h)
-	s.queue(h.queue).insert(h, now)
 }
 
 // list gives h the next claim number, and adds it to the index by ID and to what heartbeats list. It is called
@@ -291,7 +284,7 @@ func (s *State) wakeFor(q *queue, h *held, now Now, w *wake) {
 		w.after(h.retryAt - now.Mono)
 	}
 	if h.awaitsCheck() {
-		s.wakeToFallBack(q, h, now, w)
+		s.wakeForHeartbeat(q, h.writtenAt, now, w)
 	}
 	if !h.unexecuted() {
 		return
@@ -307,7 +300,9 @@ func (s *State) wakeFor(q *queue, h *held, now Now, w *wake) {
 			w.after(h.claimedAt + ConfirmWait - now.Mono)
 		}
 	case starting:
-		s.wakeForHeartbeat(q, h, now, w)
+		if h.listed == 0 && !h.overflowed {
+			s.wakeForHeartbeat(q, h.sentAt, now, w)
+		}
 	case ready:
 		w.after(h.due(now))
 		w.after(h.sentAt + lookaheadWait - now.Mono)

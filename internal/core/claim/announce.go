@@ -48,12 +48,7 @@ func (a *acks) add(sentAt, took time.Duration) {
 
 // lead returns how long before its due time a run should be announced, judging by recent acknowledgements.
 // Until there are enough samples, that is StartAhead.
-func (a *acks) lead() time.Duration {
-	if a.ahead == 0 {
-		return StartAhead
-	}
-	return a.ahead
-}
+func (a *acks) lead() time.Duration { return cmp.Or(a.ahead, StartAhead) }
 
 // lead returns how long before its due time a run of q is announced. Usually that follows the measured latency
 // of events. While events are stalled it is StartAhead, because announcing by heartbeat takes longer.
@@ -76,12 +71,10 @@ func (q *queue) ackTimeout() time.Duration { return q.acks.lead() * 3 / 4 }
 // would start late.
 func (s *State) noticeStall(now Now) {
 	s.stalled = false
-	for _, q := range s.queues() {
-		for _, h := range q.taken {
-			if h.announced && h.mayResend() && now.Mono-h.sentAt >= q.ackTimeout() {
-				s.stalled = true
-				return
-			}
+	for q, h := range s.taken {
+		if h.announced && h.mayResend() && now.Mono-h.sentAt >= q.ackTimeout() {
+			s.stalled = true
+			return
 		}
 	}
 }
@@ -96,12 +89,10 @@ func (s *State) requestHeartbeat(now Now, out *effects) {
 	if !s.stalled {
 		return
 	}
-	for _, q := range s.queues() {
-		for _, h := range q.taken {
-			if h.stage == starting && h.listed == 0 && !h.overflowed {
-				s.sendHeartbeatSoon(now, out)
-				return
-			}
+	for _, h := range s.taken {
+		if h.stage == starting && h.listed == 0 && !h.overflowed {
+			s.sendHeartbeatSoon(now, out)
+			return
 		}
 	}
 }
@@ -116,13 +107,11 @@ func (s *State) sendHeartbeatSoon(now Now, out *effects) {
 	out.add(SendHeartbeat{})
 }
 
-// wakeForHeartbeat adds to w the instants at which the unacknowledged `starting` of h counts as stalled, and
-// at which another heartbeat may be requested for it. Wake uses it for runs in the stage starting.
-func (s *State) wakeForHeartbeat(q *queue, h *held, now Now, w *wake) {
-	if h.listed > 0 || h.overflowed {
-		return
-	}
-	w.after(h.sentAt + q.ackTimeout() - now.Mono)
+// wakeForHeartbeat adds to w the instant at which an answer that q has awaited since that time is overdue, and
+// the one at which another heartbeat may be requested in its place. Wake uses it for a `starting` that is not
+// acknowledged, and for a check that waits for the control topic.
+func (s *State) wakeForHeartbeat(q *queue, since time.Duration, now Now, w *wake) {
+	w.after(since + q.ackTimeout() - now.Mono)
 	if s.heartbeatRequested.set {
 		w.after(s.heartbeatRequested.at + heartbeatApart - now.Mono)
 	}
@@ -152,17 +141,12 @@ func (s *State) startingAcked(h *held, now Now, out *effects) {
 // enough, because a scheduler reads every lane before it judges a worker.
 func (s *State) heartbeatAcked(in HeartbeatAcked, now Now) {
 	s.gaps.acked(in, now)
-	s.acks.Acked(in.Lane, in.Number, in.Sent)
-	if since, ok := s.acks.Since(); ok {
-		s.heartbeat.note(since)
-	}
-	number := s.acks.Number()
-	for _, q := range s.queues() {
-		for _, h := range q.taken {
-			if h.stage == starting && h.listed > 0 && h.listed <= number {
-				h.stage = ready
-				s.beginCheck(h, h.listed, now)
-			}
+	s.heartbeat.note(in.Sent)
+	s.acked = max(s.acked, in.Number)
+	for _, h := range s.taken {
+		if h.stage == starting && h.listed > 0 && h.listed <= s.acked {
+			h.stage = ready
+			s.beginCheck(h, h.listed, now)
 		}
 	}
 }

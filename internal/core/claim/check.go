@@ -98,11 +98,9 @@ func (s *State) requestChecks(now Now, out *effects) {
 		out.add(LookUpControl{})
 	}
 	var needed int64
-	for _, q := range s.queues() {
-		for _, h := range q.taken {
-			if s.fallsBack(q, h, now) {
-				needed = max(needed, h.provedBy)
-			}
+	for q, h := range s.taken {
+		if s.fallsBack(q, h, now) {
+			needed = max(needed, h.provedBy)
 		}
 	}
 	if needed == 0 {
@@ -112,15 +110,6 @@ func (s *State) requestChecks(now Now, out *effects) {
 		s.sendHeartbeatSoon(now, out)
 	}
 	s.gaps.requestReads(out)
-}
-
-// wakeToFallBack adds to w the instants at which the check of h stops waiting for the control topic, and at
-// which it may request another heartbeat. Wake uses it for runs whose check is open.
-func (s *State) wakeToFallBack(q *queue, h *held, now Now, w *wake) {
-	w.after(h.writtenAt + q.ackTimeout() - now.Mono)
-	if s.heartbeatRequested.set {
-		w.after(s.heartbeatRequested.at + heartbeatApart - now.Mono)
-	}
 }
 
 // noticeJump begins the check of every ready run again if the wall clock has jumped ahead since the last step.
@@ -133,11 +122,9 @@ func (s *State) noticeJump(now Now) {
 		return
 	}
 	s.checks.jumped.note(now.Mono)
-	for _, q := range s.queues() {
-		for _, h := range q.taken {
-			if h.stage == ready {
-				s.beginCheck(h, s.heartbeats+1, now)
-			}
+	for _, h := range s.taken {
+		if h.stage == ready {
+			s.beginCheck(h, s.heartbeats+1, now)
 		}
 	}
 }
@@ -152,17 +139,9 @@ func (s *State) noticeJump(now Now) {
 func (s *State) noticeCompacted(written time.Time, now Now, out *effects) {
 	free := Now{Wall: written, Mono: now.Mono}
 	if !s.checks.contiguous && gained(s.checks.lastFree, free) > HeartbeatStale {
-		s.missedControl(out)
+		s.returnAll(run.ReasonOutOfTouch, out)
 	}
 	s.checks.lastFree, s.checks.contiguous = free, true
-}
-
-// missedControl returns all runs that have not started, because they may have been recalled. It is called when
-// records of the control topic were deleted or compacted before the worker read them.
-func (s *State) missedControl(out *effects) {
-	for _, q := range s.queues() {
-		s.returnAll(q, run.ReasonOutOfTouch, out)
-	}
 }
 
 // gained returns how much further Wall has moved than Mono between two readings, or zero if one is missing. A

@@ -105,9 +105,7 @@ func (s *State) controlled(c run.Control, incarnation int64, now Now, out *effec
 		s.each(c, func(h *held) { s.cancel(h, reason, out) })
 	case run.ControlDrain:
 		s.drained = true
-		for _, q := range s.queues() {
-			s.returnAll(q, run.ReasonDraining, out)
-		}
+		s.returnAll(run.ReasonDraining, out)
 	case run.ControlUndrain:
 		s.drained = false
 	case run.ControlReplaced: // the shell handles it

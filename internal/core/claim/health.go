@@ -23,7 +23,11 @@ func (Unavailable) input() {}
 // once.
 func (s *State) noteHealth(in Health, out *effects) {
 	s.unhealthy = in.Unhealthy
-	s.returnUnhealthy(out)
+	for _, h := range s.all() {
+		if h.unexecuted() && s.isUnhealthy(&h.run) {
+			s.returnRun(h, run.ReasonUnhealthy, out)
+		}
+	}
 	out.add(SendHeartbeat{})
 }
 
@@ -31,18 +35,6 @@ func (s *State) noteHealth(in Health, out *effects) {
 // of being claimed or started.
 func (s *State) isUnhealthy(r *run.Run) bool {
 	return len(s.unhealthy) > 0 && slices.Contains(s.unhealthy, r.Kind())
-}
-
-// returnUnhealthy returns every claimed run that has not started and whose executor is unhealthy, so that
-// another worker can run it. noteHealth calls it.
-func (s *State) returnUnhealthy(out *effects) {
-	for _, q := range s.queues() {
-		for _, h := range q.all() {
-			if h.unexecuted() && s.isUnhealthy(&h.run) {
-				s.returnRun(h, run.ReasonUnhealthy, out)
-			}
-		}
-	}
 }
 
 // unavailable handles the input Unavailable: the executor could not begin the attempt. The run is returned to

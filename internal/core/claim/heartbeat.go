@@ -92,7 +92,7 @@ func (s *State) claims() run.Claims {
 // each run which heartbeat did so first. Every heartbeat repeats earlier announcements until the `starting`
 // event is in the log. New ones beyond maxAnnounced are marked as overflowed, and wait.
 func (s *State) announce(runs []*held) []run.Row {
-	slices.SortFunc(runs, func(a, b *held) int { return cmp.Or(earlier(a, b), cmp.Compare(a.number, b.number)) })
+	slices.SortFunc(runs, func(a, b *held) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.number, b.number)) })
 	numbers := make([]int64, 0, len(runs))
 	for _, h := range runs {
 		h.overflowed = h.listed == 0 && len(numbers) >= maxAnnounced
@@ -107,17 +107,9 @@ func (s *State) announce(runs []*held) []run.Row {
 	return run.Rows(numbers)
 }
 
-// earlier is the order in which announce sorts runs: those that an earlier heartbeat has announced come first,
-// because they must be repeated.
-func earlier(a, b *held) int {
-	switch {
-	case a.listed > 0 && b.listed == 0:
-		return -1
-	case a.listed == 0 && b.listed > 0:
-		return 1
-	}
-	return 0
-}
+// rank is 0 for a run that an earlier heartbeat has announced, and otherwise 1. announce puts the former
+// first, because they must be repeated.
+func rank(h *held) int64 { return 1 - min(h.listed, 1) }
 
 // list returns a copy of the first ranges of claim numbers, as many as still fit into a heartbeat (most). It
 // also returns unlisted, increased by the number of claims that it left out.

@@ -66,7 +66,8 @@ type (
 	// the monotonic clock, was passed on as Controlled.
 	ControlRead struct{ Asked time.Duration }
 
-	// ControlMissed says that Kafka has deleted records of the control topic before they were read.
+	// ControlMissed says that Kafka has deleted records of the control topic before they were read. A recall
+	// may be among them, so the runs that have not started are returned.
 	ControlMissed struct{}
 
 	// LaneRead answers a ReadLane with the records that could be read.

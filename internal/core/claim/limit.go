@@ -19,7 +19,11 @@ const (
 // Without such signs, heartbeats stop listing its partitions.
 func (s *State) Limit(name run.Queue, now Now) int {
 	q := s.queue(name)
-	s.noteClaimerAlive(q, now)
+	// A claimer whose transactions all fail keeps asking too.
+	failedLately := q.failed.set && now.Mono-q.failed.at <= ClaimStuck/2
+	if s.mayClaim(now) && !failedLately {
+		q.claimerAlive.note(now.Mono)
+	}
 	return s.limit(q, now)
 }
 
@@ -54,7 +58,9 @@ func (s *State) limit(q *queue, now Now) int {
 // report the end of the transaction with Claimed or Unclaimed, before the next Decide for this queue.
 func (s *State) Decide(name run.Queue, polled []Polled, now Now) Claim {
 	q := s.queue(name)
-	s.supersede(q, now)
+	// If the outcome of the previous claim was never reported, it counts as failed, and a later report is ignored.
+	s.forgetOpen(q, now)
+	q.open = open{number: q.open.number + 1}
 	s.failed.expire(now)
 	q.prune(now)
 	c := Claim{Queue: name, Number: q.open.number, Verdicts: make([]Verdict, 0, len(polled))}
@@ -70,8 +76,10 @@ func (s *State) Decide(name run.Queue, polled []Polled, now Now) Claim {
 		c.Verdicts = append(c.Verdicts, verdict)
 		if verdict.Event == run.EventClaimed {
 			h.unconfirmed = verdict.Confirm
-			s.hold(h, now)
+			s.list(h) // before the commit, so that no heartbeat after it can lack the run
+			target.insert(h, now)
 			c.Verdicts[i].Number = h.number
+			c.Claims++
 			q.open.keys = append(q.open.keys, h.run.Key())
 		}
 		if verdict.Event == run.EventReturned {

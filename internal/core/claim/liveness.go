@@ -98,20 +98,16 @@ func (s *State) noticeSilence(now Now, out *effects) {
 		s.failed.silentAt.note(now.Mono)
 	}
 	if d > HeartbeatStale || s.controlAge(now) > ControlLost {
-		for _, q := range s.queues() {
-			s.returnAll(q, run.ReasonOutOfTouch, out)
-		}
+		s.returnAll(run.ReasonOutOfTouch, out)
 	} else if s.controlAge(now) > HeartbeatStale {
 		s.returnNewClaims(out)
 	}
 	if d <= HeartbeatLost {
 		return
 	}
-	for _, q := range s.queues() {
-		for _, h := range q.taken {
-			if h.run.EndsOutOfTouch() {
-				s.kill(h, run.StateLost, run.ReasonOutOfTouch, out)
-			}
+	for _, h := range s.taken {
+		if h.run.EndsOutOfTouch() {
+			s.kill(h, run.StateLost, run.ReasonOutOfTouch, out)
 		}
 	}
 }
@@ -123,11 +119,9 @@ func (s *State) returnNewClaims(out *effects) {
 	if s.control.at >= s.lastClaim.at {
 		return
 	}
-	for _, q := range s.queues() {
-		for _, h := range q.all() {
-			if h.unexecuted() && !s.readSinceClaim(h) {
-				s.returnRun(h, run.ReasonOutOfTouch, out)
-			}
+	for _, h := range s.all() {
+		if h.unexecuted() && !s.readSinceClaim(h) {
+			s.returnRun(h, run.ReasonOutOfTouch, out)
 		}
 	}
 }

@@ -15,33 +15,26 @@ const (
 	lookaheadWait = 2 * time.Second
 )
 
-// lookahead is the one exception to the rule that a run is announced only when it has a slot.
-// If the worker dies, every announced run counts as started, so the rule is worth keeping. But
-// with very short commands the slots then mostly wait for Kafka, and each few runs cost a request:
-// 1,000 commands due at one instant start about 45 % later, for 15 % more processor time.
+// toAnnounce returns how many more runs of q a step may announce. advance calls it with the number of free
+// slots, which is negative while announced runs wait for one. Usually the answer is that number.
 //
-// It is the number of runs that may be announced beyond the slots.
-type lookahead int
-
-// lookahead returns how many runs of q a step may announce beyond its slots. That is lookaheadPerSlot for each
-// slot if at least that many commands, and at least lookaheadFrom, have ended in the last second. Otherwise it
-// is 0.
-func (q *queue) lookahead(now Now) lookahead {
-	most := lookaheadPerSlot * q.slots
-	if q.turnover.lastSecond(now) < max(most, lookaheadFrom) {
+// The lookahead is the one exception to the rule that a run is announced only when it has a slot. If the
+// worker dies, every announced run counts as started, so the rule is worth keeping. But with very short
+// commands the slots then mostly wait for Kafka, and each few runs cost a request: 1,000 commands due at one
+// instant start about 45 % later, for 15 % more processor time.
+//
+// So the lookahead allows lookaheadPerSlot more runs for each slot if at least that many commands, and at
+// least lookaheadFrom, have ended in the last second. It is only filled up once half of it is used, so that
+// the next announcements share a request.
+func (q *queue) toAnnounce(free int, now Now) int {
+	lookahead := lookaheadPerSlot * q.slots
+	if q.turnover.lastSecond(now) < max(lookahead, lookaheadFrom) {
+		lookahead = 0
+	}
+	if -free > lookahead/2 {
 		return 0
 	}
-	return lookahead(most)
-}
-
-// toAnnounce returns how many more runs a step may announce. free is the number of free slots, which is
-// negative while announced runs wait for one. It returns 0 until half of the lookahead is used up, so that the
-// next announcements share a request.
-func (l lookahead) toAnnounce(free int) int {
-	if -free > int(l)/2 {
-		return 0
-	}
-	return free + int(l)
+	return free + lookahead
 }
 
 // returnSlotless returns the runs that the lookahead has announced, and for which no slot has come free within

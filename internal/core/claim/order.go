@@ -60,8 +60,7 @@ func (f *far) Push(x any) {
 func (f *far) Pop() any {
 	last := len(f.runs) - 1
 	h := f.runs[last]
-	f.runs[last] = nil
-	f.runs = f.runs[:last]
+	f.runs = slices.Delete(f.runs, last, last+1)
 	h.heapIndex = -1
 	return h
 }
@@ -198,10 +197,15 @@ func (q *queue) pending() []*held {
 	return append(runs, q.near...)
 }
 
-// all returns a new slice of all runs in q, with or without a slot, so the caller may settle them while it
-// iterates. It is for the rare events that concern every run, such as a drain. It may include runs that were
-// settled since the last arrange.
-func (q *queue) all() []*held { return slices.Concat(q.taken, q.pending(), q.far.runs) }
+// all returns a new slice of all runs in the queues, with or without a slot, so the caller may settle them
+// while it iterates. It is for the rare events that concern every run, such as a drain. It may include runs
+// that were settled since the last arrange.
+func (s *State) all() (runs []*held) {
+	for _, q := range s.queues() {
+		runs = append(runs, slices.Concat(q.taken, q.pending(), q.far.runs)...)
+	}
+	return runs
+}
 
 // removeLazily takes h out of q when its last event is sent, and frees its slot. h stays in taken or near
 // until the next arrange, because the caller may be iterating over those.

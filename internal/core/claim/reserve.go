@@ -37,7 +37,6 @@ type reserve struct {
 
 	// The other fields are set by count. long counts the runs of each share that are no longer short, and
 	// shortRuns the other runs in progress of the short jobs.
-	counted   bool
 	long      map[*share]int
 	shortRuns int
 }
@@ -91,15 +90,12 @@ func (s *share) endedShortLately(now Now) bool {
 // count fills in r.long and r.shortRuns from the runs that have slots. It is called when they are first
 // needed, and does nothing after that, so most steps never pay for it.
 func (r *reserve) count() {
-	if r.counted {
+	if r.long != nil {
 		return
 	}
-	r.counted = true
+	r.long = map[*share]int{}
 	for _, h := range r.q.taken {
 		if h.share != nil && r.now.Mono-h.grantedAt > shortRun && h.share.endedShortLately(r.now) {
-			if r.long == nil {
-				r.long = map[*share]int{}
-			}
 			r.long[h.share]++
 		}
 	}

@@ -84,7 +84,7 @@ func TestOldBacklogKeepsItsOrder(t *testing.T) {
 		polled[i].Run = run.Run{ID: run.ID(fmt.Sprint(i)), Fence: 1, StagedAt: d.now().Wall.Add(-time.Hour)}
 	}
 	c := d.Decide(run.QueueRuns, polled, d.now())
-	require.Equal(t, len(polled), c.Claims())
+	require.Equal(t, len(polled), c.Claims)
 	require.Zero(t, d.Limit(run.QueueRuns, d.now()), "polling pauses until they are confirmed")
 	for i := range polled {
 		d.after(0, claim.Controlled{Control: run.Control{Type: run.ControlConfirm, Run: polled[i].Run.ID, Fence: 1}})

@@ -65,7 +65,6 @@ type State struct {
 
 	// heartbeat is when the latest heartbeat was sent that some lane has acknowledged.
 	// control is the instant as of which the control topic has been read to its end.
-	acks               HeartbeatAcks
 	heartbeat, control mark
 	checks             checks
 	gaps               gaps
@@ -82,9 +81,10 @@ type State struct {
 	// unhealthy are the kinds whose runs go back to their shards.
 	unhealthy []job.Kind
 
-	// heartbeats is the number of the latest heartbeat. heartbeatRequested is when the state last asked for an
-	// early one. stalled says that Kafka is slow to acknowledge events (noticeStall).
-	heartbeats         int64
+	// heartbeats is the number of the latest heartbeat, and acked the highest that a lane has acknowledged.
+	// heartbeatRequested is when the state last asked for an early one. stalled says that Kafka is slow to
+	// acknowledge events (noticeStall).
+	heartbeats, acked  int64
 	heartbeatRequested mark
 	stalled            bool
 }
@@ -113,7 +113,6 @@ func New(cfg Config) *State {
 		recalls: recallLog{byRun: map[run.ID]recall{}},
 		started: startedLog{keys: map[run.Key]bool{}},
 		failed:  failedClaims{polledAt: map[run.Key]time.Duration{}},
-		acks:    NewHeartbeatAcks(cfg.Lanes),
 		gaps:    make(gaps, max(cfg.Lanes, 1)),
 	}
 }
@@ -200,7 +199,7 @@ func (s *State) apply(in Input, now Now, out *effects) {
 		s.control.note(in.Asked)
 		s.gaps.controlRead(s.control.at)
 	case ControlMissed:
-		s.missedControl(out)
+		s.returnAll(run.ReasonOutOfTouch, out)
 	case LaneRead:
 		s.gaps.read(in)
 	case ControlFetched:
@@ -231,12 +230,10 @@ func (s *State) apply(in Input, now Now, out *effects) {
 // which their executor lets go of them. Other commands keep running.
 func (s *State) drain(reason string, out *effects) {
 	s.draining = true
-	for _, q := range s.queues() {
-		s.returnAll(q, reason, out)
-		for _, h := range q.taken {
-			if s.cfg.Executors[h.run.Kind()].Adoptable {
-				s.kill(h, run.StateLost, reason, out)
-			}
+	s.returnAll(reason, out)
+	for _, h := range s.taken {
+		if s.cfg.Executors[h.run.Kind()].Adoptable {
+			s.kill(h, run.StateLost, reason, out)
 		}
 	}
 }
@@ -244,11 +241,9 @@ func (s *State) drain(reason string, out *effects) {
 // killAll kills every running command that is not to outlive this process, and has its run reported as lost.
 // It is called when the drain time is over, or another process has taken the worker's name.
 func (s *State) killAll(reason string, out *effects) {
-	for _, q := range s.queues() {
-		for _, h := range q.taken {
-			if !s.outlives(h) {
-				s.kill(h, run.StateLost, reason, out)
-			}
+	for _, h := range s.taken {
+		if !s.outlives(h) {
+			s.kill(h, run.StateLost, reason, out)
 		}
 	}
 }
@@ -301,17 +296,25 @@ func (s *State) finish(h *held, out *effects) {
 // runs and calls.
 func (s *State) queues() [4]*queue { return [4]*queue{&s.runs, &s.retries, &s.heavy, &s.calls} }
 
+// taken iterates over the announced runs of all queues, each with its queue. Steps use it to look at the few
+// runs that are about to start or are running, without touching the many that wait.
+func (s *State) taken(yield func(*queue, *held) bool) {
+	for _, q := range s.queues() {
+		for _, h := range q.taken {
+			if !yield(q, h) {
+				return
+			}
+		}
+	}
+}
+
 // queue returns the pool of slots with that name, as it is found in an input or a held run. Any unknown name
 // means the queue of first attempts.
 func (s *State) queue(name run.Queue) *queue {
-	switch name {
-	case run.QueueRetries:
-		return &s.retries
-	case QueueHeavy:
-		return &s.heavy
-	case QueueCalls:
-		return &s.calls
-	case run.QueueRuns:
+	for _, q := range s.queues() {
+		if q.name == name {
+			return q
+		}
 	}
 	return &s.runs
 }

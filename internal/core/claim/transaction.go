@@ -9,6 +9,9 @@ type Claim struct {
 	Number int64
 	// Verdicts has one for each polled run, in their order.
 	Verdicts []Verdict
+	// Claims counts the runs that are claimed, as opposed to returned, dropped or ignored. The shell looks up
+	// the end of the control topic if there are any.
+	Claims int
 }
 
 // Verdict is the event that the transaction writes about a polled run: claimed,
@@ -20,31 +23,11 @@ type Verdict struct {
 	Number  int64 // with claimed: the number of the claim in the worker's incarnation
 }
 
-// Claims returns how many of the polled runs are claimed, as opposed to returned, dropped or ignored. The
-// shell counts them, and looks up the end of the control topic if there are any.
-func (c *Claim) Claims() int {
-	n := 0
-	for _, v := range c.Verdicts {
-		if v.Event == run.EventClaimed {
-			n++
-		}
-	}
-	return n
-}
-
 // open is the claim transaction of a queue whose outcome is not known yet. A queue has one at a time.
 type open struct {
 	number int64
 	// keys are the runs that it claims, and returned those that it returns.
 	keys, returned []run.Key
-}
-
-// supersede opens the next claim of q, at the start of Decide. If the outcome of the previous one was never
-// reported, it counts as failed, and its runs are forgotten: they will be polled again, or are not ours. A
-// later report about it is ignored.
-func (s *State) supersede(q *queue, now Now) {
-	s.forgetOpen(q, now)
-	q.open = open{number: q.open.number + 1}
 }
 
 // forgetOpen forgets the runs of the open claim of q, when that has failed or is superseded. It keeps their
@@ -80,7 +63,7 @@ func (s *State) committed(in Claimed, now Now, out *effects) {
 }
 
 // uncommitted handles the input Unclaimed: it forgets the runs of that claim, and notes the failure for
-// noteClaimerAlive. It ignores a claim that has been superseded.
+// Limit. It ignores a claim that has been superseded.
 func (s *State) uncommitted(in Unclaimed, now Now) {
 	q := s.queue(in.Queue)
 	if q.open.number != in.Number {
@@ -116,13 +99,4 @@ func (s *State) claimed(k run.Key, now Now, out *effects) {
 // placing runs there.
 func (q *queue) claims(now Now) bool {
 	return !q.claimerAlive.set || now.Mono-q.claimerAlive.at <= ClaimStuck
-}
-
-// noteClaimerAlive records that the claimer of q is able to claim, when it calls Limit. The call only counts
-// while the worker is in touch and no claim has failed lately, because a claimer whose transactions all fail
-// keeps asking too.
-func (s *State) noteClaimerAlive(q *queue, now Now) {
-	if s.mayClaim(now) && (!q.failed.set || now.Mono-q.failed.at > ClaimStuck/2) {
-		q.claimerAlive.note(now.Mono)
-	}
 }

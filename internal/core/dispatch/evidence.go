@@ -58,9 +58,6 @@ func (t *Tracker) evidence(r *Run, w *watch, now time.Time) finding {
 	found, searched := t.snapshot.Search.find(r.Worker, w.recalledAt)
 	switch {
 	case !searched:
-		if t.unheard == nil {
-			t.unheard = map[string]bool{}
-		}
 		t.unheard[r.Worker] = true
 		return searching
 	case found == nil || found.Announces(r.Incarnation, r.Claim):

@@ -139,9 +139,6 @@ func (t *Tracker) keysOf(w *member.Member) map[string]bool {
 	for _, key := range slices.Concat(w.Held, w.Started) {
 		keys[key] = true
 	}
-	if t.listed == nil {
-		t.listed = map[string]map[string]bool{}
-	}
 	t.listed[w.ID] = keys
 	return keys
 }

@@ -69,7 +69,7 @@ func NewTracker() *Tracker {
 // must then call Judge once for each run that is started, is recalled from a queue, or is claimed and passes
 // Concerns. What the Tracker has counted for any other run is forgotten.
 func (t *Tracker) Observe(s Snapshot) {
-	t.snapshot, t.listed, t.unheard = s, nil, nil
+	t.snapshot, t.listed, t.unheard = s, map[string]map[string]bool{}, map[string]bool{}
 	t.watchesBefore, t.watches = t.watches, map[run.Key]watch{}
 }
 
@@ -97,7 +97,10 @@ func (t *Tracker) Judge(r Run, now time.Time) Verdict {
 	var v Verdict
 	switch {
 	case r.Phase == phase.Dispatched:
-		v = t.judgeQueued(&w)
+		// No worker holds a queued run, so none will answer its recall.
+		if t.recallExpired(&w) {
+			v.Do = Withdraw
+		}
 	case r.Phase == phase.Claimed:
 		v = t.judgeClaimed(&r, &w, now)
 	case r.Unknown:
@@ -108,15 +111,6 @@ func (t *Tracker) Judge(r Run, now time.Time) Verdict {
 	v.Started = v.Started || started
 	t.watches[r.Key] = w
 	return v
-}
-
-// judgeQueued is Judge for a recalled run that is still on its queue. No worker holds it, so none will answer
-// the recall. The run is withdrawn once recallTakes has passed since the recall was committed.
-func (t *Tracker) judgeQueued(w *watch) Verdict {
-	if t.recallExpired(w) {
-		return Verdict{Do: Withdraw}
-	}
-	return Verdict{}
 }
 
 // judgeClaimed is Judge for a run that a worker has claimed and not announced. It keeps the run while the

@@ -69,8 +69,7 @@ func Drain(ctx context.Context, k kafka.Options, names topic.Names, since time.T
 // open sets up the process in whose name States and Drain take the shards over. It asks Kafka for the number of shards, because no
 // flag gives it. Unless open fails, the caller must close the client.
 func open(ctx context.Context, k kafka.Options, names topic.Names) (*process.Process, error) {
-	p := &process.Process{Name: "move", Kafka: k, Names: names, Lead: process.DefaultLead}
-	err := p.Open(nil, nil)
+	p, err := process.Open(process.Options{Name: "move", Kafka: k, Names: names, Lead: process.DefaultLead})
 	if err != nil {
 		return nil, err
 	}

@@ -23,7 +23,7 @@ type clockMonitor struct {
 // startClockMonitor judges this host's clock by the recent heartbeats in the view. Run calls it once, before any shard is loaded. If this
 // scheduler's own last heartbeat is in the future, the clock was set back while it was down.
 func startClockMonitor(p *process.Process, view *member.View) *clockMonitor {
-	c := &clockMonitor{p: p, votes: member.NewClocks(p.Name, p.Host, view.Members(), time.Now(), p.Clock.Elapsed())}
+	c := &clockMonitor{p: p, votes: member.NewClocks(p.Name, p.Options.Host, view.Members(), time.Now(), p.Clock.Elapsed())}
 	var lastAlive time.Time
 	for _, m := range view.Schedulers() {
 		lastAlive = instant.Latest(lastAlive, m.At)

@@ -56,11 +56,11 @@ func (h *heartbeater) heartbeat(seq int64) member.Heartbeat {
 	p, now := h.p, time.Now()
 	b := member.Heartbeat{
 		ID: p.Name, Role: member.RoleScheduler, Incarnation: p.Incarnation, Seq: seq,
-		At: now.UTC(), Host: p.Host, Version: p.Version, Zones: p.Zones, Reads: job.NewestVersion,
+		At: now.UTC(), Host: p.Options.Host, Version: p.Options.Version, Zones: p.Options.Zones, Reads: job.NewestVersion,
 		StartedAt: p.Clock.Born.UTC().Round(0), Lanes: h.sender.Lanes(), Shards: p.Status.Loaded.Get(), LateStarts: p.Status.LateStarts.Listed(now),
 	}
-	if p.JobFiles != nil {
-		b.JobFiles = p.JobFiles()
+	if p.Options.JobFiles != nil {
+		b.JobFiles = p.Options.JobFiles()
 	}
 	p.Clock.Describe(&b)
 	describeShards(&b, p.Status.Shards.Get())

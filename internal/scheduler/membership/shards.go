@@ -66,8 +66,8 @@ func (s *shards) publish(selfHeard bool) {
 	}
 	if !s.ready && allLoaded && len(all) > 0 {
 		s.ready = true
-		if s.p.Ready != nil {
-			s.p.Ready()
+		if s.p.Options.Ready != nil {
+			s.p.Options.Ready()
 		}
 	}
 }
@@ -121,10 +121,7 @@ func lookUpEnds(ctx context.Context, p *process.Process, requests <-chan snapsho
 			next.ends = eventEnds(ctx, p)
 		}
 		if next.idle || len(next.ends) > 0 {
-			select {
-			case <-ctx.Done():
-			case answers <- next:
-			}
+			process.Send(ctx, answers, next)
 		}
 	}
 }

@@ -136,10 +136,7 @@ func poll(ctx context.Context, cl *kgo.Client, name string, lanes int, into chan
 			cl.PurgeTopicsFromConsuming(name)
 			cl.AddConsumePartitions(laneOffsets(name, lanes, nil))
 		}
-		select {
-		case into <- fetches:
-		case <-ctx.Done():
-		}
+		process.Send(ctx, into, fetches)
 	}
 }
 
@@ -216,8 +213,8 @@ func (w *watcher) tick(ctx context.Context) snapshot {
 	w.publishAlone(members)
 	w.p.Status.Capacity.Set(capacityOf(members))
 	w.claims.abortOfSilent(ctx, members, w.shards.assignment)
-	if w.shards.ownsFirst() && w.p.CreateTopics {
-		w.p.Queues.Grow(ctx, members, w.p.MaxQueuePartitions)
+	if w.shards.ownsFirst() && w.p.Options.CreateTopics {
+		w.p.Queues.Grow(ctx, members, w.p.Options.MaxQueuePartitions)
 	}
 	w.p.Queues.RecheckOffline()
 
@@ -279,11 +276,11 @@ func (w *watcher) checkStalled() {
 // warnOtherZones warns about live members with other time zone data, because their jobs may be due at other times. It is called in each
 // tick, and warns again only when the list of those members changes.
 func (w *watcher) warnOtherZones() {
-	others := member.OtherZones(w.view.Members(), w.p.Zones)
+	others := member.OtherZones(w.view.Members(), w.p.Options.Zones)
 	if said := strings.Join(others, ", "); said != w.zones {
 		w.zones = said
 		if len(others) > 0 {
-			w.p.Log.Warn("schedulers or workers use different time zone data, so due times may differ. Run the same Belfry version on all hosts", "ours", w.p.Zones, "theirs", said)
+			w.p.Log.Warn("schedulers or workers use different time zone data, so due times may differ. Run the same Belfry version on all hosts", "ours", w.p.Options.Zones, "theirs", said)
 		}
 	}
 }
@@ -291,10 +288,10 @@ func (w *watcher) warnOtherZones() {
 // isOutside reports whether a member may run in another process than this scheduler. It is asked for each heartbeat and in each tick, to find out
 // whether this is a `belfry up` that nobody else has joined. Any other scheduler takes all members to be outside.
 func (w *watcher) isOutside(id string) bool {
-	if w.p.InProcess == nil {
+	if w.p.Options.InProcess == nil {
 		return true
 	}
-	return id != w.p.Name && !w.p.InProcess(id)
+	return id != w.p.Name && !w.p.Options.InProcess(id)
 }
 
 // publishAlone publishes, in each tick, whether all living members run in this process. The heartbeats may then slow down.

@@ -16,7 +16,7 @@ import (
 // after a change.
 func TestOtherZonesAreWarnedOf(t *testing.T) {
 	var log bytes.Buffer
-	w := &watcher{p: &process.Process{Name: "s1", Zones: "2025c", Log: slog.New(slog.NewTextHandler(&log, nil))}}
+	w := &watcher{p: &process.Process{Name: "s1", Options: process.Options{Zones: "2025c"}, Log: slog.New(slog.NewTextHandler(&log, nil))}}
 	hear := func(id, zones string, seq int64) {
 		w.view.Observe(0, member.Heartbeat{ID: id, Role: member.RoleWorker, Incarnation: 1, Seq: seq, Zones: zones})
 	}

@@ -56,9 +56,9 @@ func (c *consumer) run(ctx context.Context, from shard.Offsets, into chan<- batc
 		if slices.ContainsFunc(b.inputs, isSignal) {
 			signalled = time.Now()
 		}
-		sent := sendOrCancel(ctx, into, b)
+		sent := process.Send(ctx, into, b)
 		if sent && requests.read.Commands > 0 {
-			sent = sendOrCancel(ctx, commands, requests)
+			sent = process.Send(ctx, commands, requests)
 		}
 		if !sent {
 			return
@@ -70,7 +70,7 @@ func (c *consumer) run(ctx context.Context, from shard.Offsets, into chan<- batc
 			}
 			jobs <- b.read.Jobs
 		}
-		if c.p.Lead > 0 && len(b.inputs) < loadChunk {
+		if c.p.Options.Lead > 0 && len(b.inputs) < loadChunk {
 			pause := pollPause
 			if time.Since(signalled) < signalsFresh {
 				pause = signalPause
@@ -84,17 +84,6 @@ func (c *consumer) run(ctx context.Context, from shard.Offsets, into chan<- batc
 func isSignal(in shard.Input) bool {
 	r, ok := in.(shard.Reported)
 	return ok && r.Event.Signal != nil
-}
-
-// sendOrCancel sends a value to another goroutine of the shard, and waits until that takes it. It gives up when
-// ctx ends, so that no goroutine is left blocked after its term.
-func sendOrCancel[T any](ctx context.Context, into chan<- T, what T) (sent bool) {
-	select {
-	case into <- what:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // positions contains, for each topic, the lowest offset that the consumer has not read.

@@ -122,7 +122,7 @@ func decodeAhead[T any](ctx context.Context, read readFunc, decode func(*kgo.Rec
 		chunk, all := make(chan []decoded[T], 1), records
 		group.Go(func() { chunk <- decodeAll(all, decode) })
 		records = make([]*kgo.Record, 0, loadChunk)
-		if !sendOrCancel(ctx, chunks, chunk) {
+		if !process.Send(ctx, chunks, chunk) {
 			return ctx.Err()
 		}
 		return nil

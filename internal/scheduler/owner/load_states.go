@@ -59,7 +59,7 @@ func (l *loader) loadStates(ctx context.Context) (_ *savedStates, err error) {
 	saved := &savedStates{producers: map[int64]bool{}, clamped: map[string]jobstate.JobState{}, unreadable: map[string]shard.Unreadable{}}
 	err = decodeAhead(ctx, l.reader(l.p.Names.State(), fetch.FromStart, fetch.ReadCommitted, nil), l.decodeState, func(chunk []decoded[stateValue]) error {
 		if saved.count >= manyStates && !l.holdsSlot {
-			l.holdsSlot = sendOrCancel(ctx, l.slots, struct{}{})
+			l.holdsSlot = process.Send(ctx, l.slots, struct{}{})
 			if !l.holdsSlot {
 				return ctx.Err()
 			}

@@ -110,8 +110,8 @@ func (g *Group) own(ctx context.Context, st *status.Shard, snapshots <-chan Snap
 			return
 		}
 		frozen := errors.Is(err, errFrozen) || errors.Is(err, errFellBehind)
-		if frozen && g.p.AfterFreeze != nil {
-			g.p.AfterFreeze(ctx)
+		if frozen && g.p.Options.AfterFreeze != nil {
+			g.p.Options.AfterFreeze(ctx)
 		}
 	}
 }

@@ -43,8 +43,8 @@ func reportCommitted(p *process.Process, x *transaction, effects *shard.Effects)
 		if ev.Type == run.EventLate {
 			p.Status.LateStarts.Note(ev, time.Now())
 		}
-		if p.OnEvent != nil {
-			p.OnEvent(*ev)
+		if p.Options.OnEvent != nil {
+			p.Options.OnEvent(*ev)
 		}
 	}
 }

@@ -99,7 +99,7 @@ func (s *stepper) decide(inputs []shard.Input, now time.Time) shard.Effects {
 // A process that is frozen or cut off during a commit can still finish it, and would then catch up before it has read the
 // edits of that time. A wait that is shorter than the lead is no reason to load the shard again, because its runs are staged.
 func (s *stepper) fellBehind() bool {
-	return s.status.Loaded.Load() && s.p.Clock.Elapsed()-s.pace.lastStep > max(admission.Grace, s.p.Lead)
+	return s.status.Loaded.Load() && s.p.Clock.Elapsed()-s.pace.lastStep > max(admission.Grace, s.p.Options.Lead)
 }
 
 // refusedRuns returns an input for each run that the committer could not put on its queue, because that is missing

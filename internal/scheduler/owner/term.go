@@ -50,8 +50,8 @@ func takeOver(ctx context.Context, g *Group, st *status.Shard, refused *refusals
 	if err != nil {
 		return nil, fmt.Errorf("fencing the shard's last owner: %w", err)
 	}
-	config := shard.Config{Shard: st.Number, By: p.Name, Lead: leadWithOffset(p.Lead), BatchWindow: shard.BatchWindowFor(p.Lead)}
-	state := &ownership.State{Core: shard.New(config, nil), Intake: shard.NewIntake(p.Lead)}
+	config := shard.Config{Shard: st.Number, By: p.Name, Lead: leadWithOffset(p.Options.Lead), BatchWindow: shard.BatchWindowFor(p.Options.Lead)}
+	state := &ownership.State{Core: shard.New(config, nil), Intake: shard.NewIntake(p.Options.Lead)}
 	c := &committer{p: p, status: st, state: state, producer: producer, refused: refused}
 	c.producerID.Store(producer.ID())
 	s := &stepper{p: p, status: st, state: state, committer: c}

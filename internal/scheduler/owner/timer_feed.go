@@ -95,7 +95,7 @@ func (f *timerFeed) run(ctx context.Context) {
 // send gives the owner a batch of inputs, and waits until it has committed all that follows from them. The feed calls it with
 // the loaded timers, and then for its polls. The wait keeps a flood of requests in Kafka instead of in memory.
 func (f *timerFeed) send(ctx context.Context, inputs ...shard.Input) error {
-	if sendOrCancel(ctx, f.into, batch{inputs: inputs, timers: new(f.source)}) {
+	if process.Send(ctx, f.into, batch{inputs: inputs, timers: new(f.source)}) {
 		select {
 		case <-f.progress.applied:
 		case <-ctx.Done():
@@ -292,14 +292,14 @@ func (f *timerFeed) awaitTopics(ctx context.Context) error {
 			f.status.NoTimerTopics.Store(false)
 			return nil
 		case first:
-			f.status.NoTimerTopics.Store(!f.p.CreateTopics || f.p.Queues.Admin.CreationDenied(ctx, names.Timers()))
+			f.status.NoTimerTopics.Store(!f.p.Options.CreateTopics || f.p.Queues.Admin.CreationDenied(ctx, names.Timers()))
 		}
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(time.Until(time.Now().Truncate(timerTopicsEvery).Add(timerTopicsEvery))): // all shards share one request
 		case <-f.progress.wanted:
-			if !f.p.CreateTopics {
+			if !f.p.Options.CreateTopics {
 				return fmt.Errorf("%s and %s do not exist or may not be read; create them with `belfry topics create --timers`, and grant the rights with `belfry acls`", names.Timers(), names.TimerState())
 			}
 			_, err := f.p.Queues.Admin.EnsureTopics(ctx, nil, f.p.Shards, topicadmin.EnsureOptions{Timers: true, SkipHidden: true})

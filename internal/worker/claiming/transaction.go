@@ -50,25 +50,31 @@ func (c *claimer) claim(ctx context.Context, session *txn.Session, polled []*kgo
 		c.claimed.Claimed(r.Partition, r.Offset+1)
 	}
 	c.p.Inbox.Send(claim.Claimed{Queue: c.queue, Number: decision.Claim.Number})
-	c.afterCommit(events, &decision, unfit, len(dead))
+	c.afterCommit(events, decision.Claim.Claims, len(dead))
 	return nil
+}
+
+// runEvent is an event of a claim, with the run that it is about.
+type runEvent struct {
+	event run.Event
+	run   *run.Run
 }
 
 // encode returns the events of a claim once the loop has decided, and appends their records to records. A
 // refused run gets a `dropped` event and a dead letter. A run that the worker already holds or has started
 // gets nothing.
-func (c *claimer) encode(decision *inbox.Decide, unfit []refused, records []*kgo.Record) ([]run.Event, []*kgo.Record) {
-	events := make([]run.Event, 0, len(decision.Polled)+len(unfit))
+func (c *claimer) encode(decision *inbox.Decide, unfit []refused, records []*kgo.Record) ([]runEvent, []*kgo.Record) {
+	events := make([]runEvent, 0, len(decision.Polled)+len(unfit))
 	for i := range unfit {
 		ev, letter := c.refusal(&unfit[i])
 		records = append(records, c.cfg.Reporter.Record(ev, unfit[i].run.Shard), letter)
-		events = append(events, ev)
+		events = append(events, runEvent{ev, &unfit[i].run})
 	}
 	for i, verdict := range decision.Claim.Verdicts {
 		r := &decision.Polled[i].Run
 		if ev, say := c.p.Self.Author().Decided(verdict, r, decision.Heartbeat, time.Now()); say {
 			records = append(records, c.cfg.Reporter.Record(ev, r.Shard))
-			events = append(events, ev)
+			events = append(events, runEvent{ev, r})
 		}
 	}
 	return events, records
@@ -155,20 +161,12 @@ func (c *claimer) readRun(r *kgo.Record) (run.Run, error) {
 // afterCommit updates the metrics for a committed claim, and passes each of its events to OnEvent. It also
 // lets the executor of each claimed run work ahead, for example to pull an image. It is called after the loop
 // has been told, so none of this delays a start.
-func (c *claimer) afterCommit(events []run.Event, decision *inbox.Decide, unfit []refused, unreadable int) {
+func (c *claimer) afterCommit(events []runEvent, claims, unreadable int) {
 	c.p.Metrics.Claimed.SetToCurrentTime()
-	c.p.Metrics.Claims.WithLabelValues(string(c.queue)).Add(float64(decision.Claim.Claims()))
+	c.p.Metrics.Claims.WithLabelValues(string(c.queue)).Add(float64(claims))
 	c.p.Metrics.DeadLetters.Add(float64(unreadable))
-	runs := decision.Polled
-	byKey := make(map[run.Key]*run.Run, len(runs)+len(unfit))
-	for i := range unfit {
-		byKey[unfit[i].run.Key()] = &unfit[i].run
-	}
-	for i := range runs {
-		byKey[runs[i].Run.Key()] = &runs[i].Run
-	}
-	for _, ev := range events {
-		r := byKey[ev.Key()]
+	for _, e := range events {
+		ev, r := e.event, e.run
 		c.p.Metrics.CountEvent(ev)
 		if ev.Type == run.EventClaimed {
 			c.p.Metrics.ClaimedAhead.Observe(max(0, time.Until(r.NotBefore)).Seconds())

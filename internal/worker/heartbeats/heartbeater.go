@@ -43,7 +43,6 @@ type Heartbeater struct {
 // Connect creates Sender, with a Kafka client for each lane of the members topic. It is called once at
 // startup, and sends nothing yet.
 func (h *Heartbeater) Connect() (err error) {
-	h.P.Status.Acks.SetLanes(h.Fixed.Lanes)
 	h.Sender, err = heartbeat.New(heartbeat.Options{
 		Kafka: h.P.Kafka, Topic: h.P.Names.Members(), Lanes: h.Fixed.Lanes, Every: member.WorkerEvery, Log: h.P.Log, Next: h.next, Acked: h.acked,
 		Idle:       func() bool { return h.P.SlowWhenIdle && !h.P.Status.Summary.Busy.Load() },
@@ -68,7 +67,7 @@ func (h *Heartbeater) next() (member.Heartbeat, bool) {
 // Sender calls it from the produce callback of each lane, so calls can overlap.
 func (h *Heartbeater) acked(ack heartbeat.Ack) {
 	sent := ack.Sent.Sub(h.P.Self.StartedAt)
-	h.P.Status.Acks.Acked(ack.Lane, ack.Seq, sent)
+	h.P.Status.Acks.Acked(ack.Lane, sent)
 	h.P.Inbox.Send(claim.HeartbeatAcked{Lane: ack.Lane, Number: ack.Seq, Offset: ack.Offset, Sent: sent})
 }
 
@@ -144,12 +143,10 @@ func (h *Heartbeater) updateMetrics(said *claim.Heartbeat) {
 	h.P.Metrics.Held.Set(float64(said.Runs))
 	h.P.Metrics.Ahead.Set(said.Ahead.Seconds())
 	usable := 0
-	for lane, age := range h.P.Status.Acks.LaneAges() {
-		if age >= 0 && age <= claim.HeartbeatFresh {
+	for lane := range h.Fixed.Lanes {
+		age, acknowledged := h.P.Status.Acks.LaneAge(lane)
+		if acknowledged && age <= claim.HeartbeatFresh {
 			usable++
-		}
-		if age < 0 {
-			age = h.P.Self.Mono()
 		}
 		h.P.Metrics.LaneAge.WithLabelValues(strconv.Itoa(lane)).Set(age.Seconds())
 	}

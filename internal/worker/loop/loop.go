@@ -198,7 +198,7 @@ func (l *Loop) answer(question any) {
 		}
 	case *inbox.Decide:
 		q.Claim, q.Heartbeat = l.state.Decide(q.Queue, q.Polled, l.now()), l.heartbeat
-		if q.Claim.Claims() > 0 {
+		if q.Claim.Claims > 0 {
 			l.p.Status.Control.Refresh() // a run that is due starts once control was read up to now
 		}
 	case *inbox.Heartbeat:

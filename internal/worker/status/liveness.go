@@ -16,47 +16,39 @@ type Acks struct {
 	Self *incarnation.Self
 
 	mu sync.Mutex
-	of claim.HeartbeatAcks
+	// byLane has when the latest heartbeat was sent that each lane has acknowledged, and latest the latest of those.
+	byLane map[int]time.Duration
+	latest atomic.Int64
 	// silenceEnded is when an acknowledgement last ended a silence of more than claim.HeartbeatStale.
 	silenceEnded atomic.Int64
 }
 
-// SetLanes is called once at startup, when the number of lanes is known and before the first heartbeat.
-func (a *Acks) SetLanes(lanes int) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.of = claim.NewHeartbeatAcks(lanes)
-}
-
-// Acked records that a lane has acknowledged the heartbeat with that number, which was sent at sent. It first
+// Acked records that a lane has acknowledged the heartbeat that was sent at sent. It first
 // notes whether this ends a silence, because the new heartbeat would hide that.
-func (a *Acks) Acked(lane int, number int64, sent time.Duration) {
+func (a *Acks) Acked(lane int, sent time.Duration) {
 	if a.Age() > claim.HeartbeatStale {
 		a.silenceEnded.Store(int64(a.Self.Mono()))
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.of.Acked(lane, number, sent)
+	a.byLane[lane] = max(a.byLane[lane], sent)
+	a.latest.Store(max(a.latest.Load(), int64(sent)))
 }
 
 // LastSent returns when the latest heartbeat was sent that some lane has acknowledged, or 0 if none has.
-func (a *Acks) LastSent() time.Duration {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	since, _ := a.of.Since()
-	return since
-}
+func (a *Acks) LastSent() time.Duration { return time.Duration(a.latest.Load()) }
 
 // Age returns how long ago the latest acknowledged heartbeat was sent. Shards may have heard nothing newer, so
 // running commands use it to tell how long they may go on.
 func (a *Acks) Age() time.Duration { return a.Self.Mono() - a.LastSent() }
 
-// LaneAges returns the same as Age for each lane, or -1 for a lane that has acknowledged nothing. The
-// heartbeater reads it for the metrics before each heartbeat.
-func (a *Acks) LaneAges() []time.Duration {
+// LaneAge returns the same as Age for one lane. If that has acknowledged nothing, it is the age of the
+// process. The heartbeater reads it for the metrics before each heartbeat.
+func (a *Acks) LaneAge(lane int) (age time.Duration, acknowledged bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.of.Ages(a.Self.Mono())
+	sent, acknowledged := a.byLane[lane]
+	return a.Self.Mono() - sent, acknowledged
 }
 
 // InTouchSince returns when the worker's last silence ended, or when it started if there was none. A claimer
@@ -117,9 +109,7 @@ func (c *Control) Update(change func(*claim.ControlProgress) (time.Duration, boo
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	asked, reached = change(&c.of)
-	if reached {
-		c.at.Store(max(c.at.Load(), int64(asked)))
-	}
+	c.at.Store(max(c.at.Load(), int64(asked))) // asked is 0 unless an end was reached
 	return asked, reached
 }
 

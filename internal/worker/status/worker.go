@@ -33,7 +33,7 @@ type Worker struct {
 
 // New returns the status of a worker that has no queues yet.
 func New(self *incarnation.Self) *Worker {
-	return &Worker{Self: self, Acks: Acks{Self: self}, Control: Control{LookUpNow: make(chan struct{}, 1)}, Queues: map[run.Queue]*Queue{}}
+	return &Worker{Self: self, Acks: Acks{Self: self, byLane: map[int]time.Duration{}}, Control: Control{LookUpNow: make(chan struct{}, 1)}, Queues: map[run.Queue]*Queue{}}
 }
 
 // Join counts a claimer that has joined its consumer group, or stays out of it because the worker is drained.

@@ -69,13 +69,12 @@ func (t *Topics) Learn(ctx context.Context, cl *kgo.Client) error {
 // or unusable, it keeps the old count and returns why.
 func (t *Topic) update(details kadm.TopicDetails) error {
 	d := details[t.Name]
-	if metadata.Missing(d.Err) {
+	switch {
+	case metadata.Missing(d.Err):
 		return fmt.Errorf("topic %s does not exist; check --cluster, or create the topics of the cluster first: %w", t.Name, d.Err)
-	}
-	if d.Err != nil {
+	case d.Err != nil:
 		return fmt.Errorf("topic %s: %w", t.Name, d.Err)
-	}
-	if len(d.Partitions) == 0 {
+	case len(d.Partitions) == 0:
 		return fmt.Errorf("topic %s has no partitions", t.Name)
 	}
 	t.partitions.Store(int32(len(d.Partitions)))
