@@ -146,6 +146,8 @@ func (w *world) expireAll() {
 	}
 	ends, err := admin.ListEndOffsets(w.t.Context(), names...)
 	require.NoError(w.t, err)
+	// A broker answers when all followers have deleted the records, for which a busy machine may need longer than the default.
+	admin.SetTimeoutMillis(int32((2 * time.Minute).Milliseconds()))
 	deleted, err := admin.DeleteRecords(w.t.Context(), ends.Offsets())
 	require.NoError(w.t, err)
 	require.NoError(w.t, deleted.Error())
