@@ -3,8 +3,10 @@
 package virtual
 
 import (
+	"bytes"
 	"flag"
 	"fmt"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"os"
@@ -23,7 +25,7 @@ var (
 	seedCount = flag.Uint64("seeds", 1, "the number of its seeds")
 	onlyRows  = flag.String("rows", "", "only the rows that match this expression, such as EndTxn-after or deposed")
 	alone     = flag.Bool("alone", false, "give each row a world of its own")
-	printLogs = flag.Bool("logs", false, "print the logs of the processes, the users' requests and the wrong answers")
+	printLogs = flag.Bool("logs", false, "print the logs of the processes, the users' requests and the wrong answers, also if a world passes")
 )
 
 // version is a version of Kafka.
@@ -54,12 +56,14 @@ func TestEveryAnswer(t *testing.T) {
 		for _, h := range hands {
 			name := fmt.Sprintf("seed=%d/kafka=%s/%s", seed, h.version, h.name)
 			t.Run(name, func(t *testing.T) {
+				var logs bytes.Buffer
 				t.Cleanup(func() {
 					if t.Failed() {
+						t.Logf("logs:\n%s", &logs) // a rare order of goroutines may not come again
 						t.Logf("rows: %v\nto repeat: %s", h.rows, repeatCommand(seed, name))
 					}
 				})
-				synctest.Test(t, func(t *testing.T) { runTrial(t, h, newLog()) })
+				synctest.Test(t, func(t *testing.T) { runTrial(t, h, newLog(&logs)) })
 			})
 		}
 	}
@@ -68,15 +72,16 @@ func TestEveryAnswer(t *testing.T) {
 // repeatCommand returns the command that runs a world again. The seed fixes its rows, leaders and
 // restarts, but not the order of goroutines, so a failure may need several tries.
 func repeatCommand(seed uint64, name string) string {
-	return fmt.Sprintf("go test -tags synctests ./test/sim/virtual -count=3 -run 'TestEveryAnswer/%s$' -first=%d -rows='%s' -alone=%t -logs=false",
+	return fmt.Sprintf("go test -tags synctests ./test/sim/virtual -count=3 -run 'TestEveryAnswer/%s$' -first=%d -rows='%s' -alone=%t",
 		name, seed, *onlyRows, *alone)
 }
 
-func newLog() *slog.Logger {
-	if !*printLogs {
-		return slog.New(slog.DiscardHandler)
+// newLog returns the logger of a world. It writes to kept, or with -logs to standard output.
+func newLog(kept io.Writer) *slog.Logger {
+	if *printLogs {
+		return slog.New(slog.NewTextHandler(os.Stdout, nil))
 	}
-	return slog.New(slog.NewTextHandler(os.Stdout, nil))
+	return slog.New(slog.NewTextHandler(kept, nil))
 }
 
 // hand contains the faults of one world.
