@@ -51,6 +51,10 @@ type WorkerOptions struct {
 	// It must not block.
 	OnEvent func(run.Event, run.Run)
 
+	// MemoryPressure replaces worker.HostMemoryPressure, unless it is nil. Tests in virtual time set it, because
+	// a few seconds of real pressure would hold their commands back for minutes.
+	MemoryPressure func() float64
+
 	// leftToHosts, if set, reports whether Up has left the cluster to hosts.
 	leftToHosts func() bool
 	// slowWhenIdle is set by Up.
@@ -100,13 +104,16 @@ func (n *process) runsWorker(name string) bool {
 func (n *process) runWorker(ctx context.Context, o WorkerOptions) (stop func(context.Context) error) {
 	reg := &removable{Registerer: prometheus.WrapRegistererWith(prometheus.Labels{"cluster": o.Cluster}, n.Registry)}
 	health := n.health.begin(o.Name)
+	if o.MemoryPressure == nil {
+		o.MemoryPressure = worker.HostMemoryPressure
+	}
 	wo := worker.Options{
 		Name: o.Name, Host: n.Host, Version: n.Version, Zones: n.Zones, Cluster: o.Cluster, Labels: o.Labels,
 		Reserve: o.Reserve, Temporary: o.Temporary, StateDir: o.StateDir, SlowWhenIdle: o.slowWhenIdle,
 		Queues: o.Queues, Slots: o.Slots, RetrySlots: o.RetrySlots, HeavySlots: o.HeavySlots, CallSlots: o.CallSlots, Drain: o.Drain,
 		Kafka: n.Kafka, Names: n.Names, Shards: n.topics.Shards, Keeper: n.Keeper, Shim: n.Shim,
 		ReportDeath: n.ReportDeath, Successor: n.successor, LockedOut: n.lockedOut.Load, Executors: n.executors, Drivers: n.Drivers, Commands: o.Commands,
-		Registry: reg, Log: n.Log, OnEvent: o.OnEvent, MemoryPressure: worker.HostMemoryPressure,
+		Registry: reg, Log: n.Log, OnEvent: o.OnEvent, MemoryPressure: o.MemoryPressure,
 		Ready: func() { n.Log.Info("worker connected", "worker", o.Name, "cluster", o.Cluster) },
 		Observe: func(state func() readiness.Worker) {
 			health.observe(func(now time.Time) []readiness.Reason { return withoutOptionalExecutors(state()).Reasons(now) })

@@ -73,7 +73,8 @@ func (t *trial) runProcess(ctx context.Context, m *member, k kafka.Options) erro
 		}
 		return app.Worker(ctx, app.WorkerOptions{
 			Node: node, Cluster: cluster, Queues: []run.Queue{run.QueueRuns, run.QueueRetries}, Slots: t.slots, RetrySlots: t.retrySlots, Drain: 3 * time.Second,
-			Commands: app.Commands{Rules: app.Rules{Policy: &policy.Policy{Topics: []string{messageTopic}}}},
+			Commands:       app.Commands{Rules: app.Rules{Policy: &policy.Policy{Topics: []string{messageTopic}}}},
+			MemoryPressure: func() float64 { return float64(t.memoryPressure.Load()) },
 		})
 	}
 	target := notify.Target{Name: noticeTarget, Kind: notify.KindWebhook, URL: &url.URL{Scheme: "http", Host: targetAddress}}

@@ -38,6 +38,9 @@ type trial struct {
 	log     *slog.Logger
 	data    string // the server's folder
 
+	// memoryPressure is what the workers read in place of the real host's, in percent.
+	memoryPressure atomic.Int64
+
 	exits     atomic.Int64 // of processes that nobody has stopped
 	recreated map[string]time.Time
 	playing   string // the name of the current scene
@@ -93,6 +96,9 @@ func runTrial(test *testing.T, h hand, log *slog.Logger) {
 	t.stopAll()
 	t.pass(time.Second) // for the readers of the topics
 	t.judge(from, until)
+	if t.failures > maxFailures {
+		t.t.Logf("%d more failures are not shown", t.failures-maxFailures)
+	}
 }
 
 // playRows lets the rows take their turns. Processes restart and leaders move meanwhile, which is also
