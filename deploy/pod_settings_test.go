@@ -93,10 +93,15 @@ func TestRolesCanWriteTheirState(t *testing.T) {
 	const container = ".spec.template.spec.containers.0"
 	defaults := manifests(t, "belfry", "{}")
 	changed := manifests(t, "belfry", "scheduler: &own {extraEnv: [{name: XDG_STATE_HOME, value: /mine}]}\npools: {a: *own}")
+	require.Equal(t, "/tmp/state", at(defaults, "Deployment/belfry-worker-a"+container+".env.XDG_STATE_HOME.value"))
+
+	// The scheduler has the variable from its image. A new one in the chart would replace the pods of unchanged values.
+	dockerfile, err := os.ReadFile("docker/Dockerfile")
+	require.NoError(t, err)
+	require.Regexp(t, `AS scheduler\n(.+\n)*ENV XDG_STATE_HOME=/tmp/state\n`, string(dockerfile))
+
 	for _, name := range []string{"Deployment/belfry-scheduler", "Deployment/belfry-worker-a"} {
-		requireFields(t, at(defaults, name+container), map[string]any{
-			"env.XDG_STATE_HOME.value": "/tmp/state", "volumeMounts.tmp.mountPath": "/tmp",
-		})
+		require.Equal(t, "/tmp", at(defaults, name+container+".volumeMounts.tmp.mountPath"), name)
 		require.Equal(t, "/mine", at(changed, name+container+".env.XDG_STATE_HOME.value"), name)
 	}
 }

@@ -71,6 +71,8 @@ HEALTHCHECK --interval=5s --timeout=4s --start-period=30s --retries=3 CMD ["/usr
 FROM role AS scheduler
 LABEL org.opencontainers.image.title="Belfry scheduler"
 COPY --from=binaries /out/belfry-scheduler /usr/bin/belfry
+# The image has no home folder. In the chart, /tmp is a volume that outlasts a restart of the container.
+ENV XDG_STATE_HOME=/tmp/state
 ENTRYPOINT ["/usr/bin/belfry", "scheduler"]
 
 FROM role AS server

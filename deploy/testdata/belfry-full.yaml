@@ -400,8 +400,6 @@ spec:
             - {name: BELFRY_SASL_PASSWORD_FILE, value: /etc/belfry/sasl/password}
             - name: BELFRY_LEAD
               value: 35s
-            - name: XDG_STATE_HOME
-              value: /tmp/state
             - name: BELFRY_JOBS
               value: /etc/belfry/jobs
           ports:

@@ -271,8 +271,6 @@ spec:
             - {name: BELFRY_PREFIX, value: "belfry."}
             - name: BELFRY_LEAD
               value: 35s
-            - name: XDG_STATE_HOME
-              value: /tmp/state
           ports:
             - {name: metrics, containerPort: 9393}
           startupProbe:

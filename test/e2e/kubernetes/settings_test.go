@@ -37,6 +37,7 @@ func TestChartSettings(t *testing.T) {
 		w.install(current, "belfry", "--reuse-values")
 		require.Equal(t, before, w.restarts(), "the same values must give the same pods")
 		w.runJob("old")
+		require.NotContains(t, w.kubectl("logs", "-n", "belfry", "deployment/belfry-scheduler"), "cannot save", "the scheduler needs a state folder")
 		w.uninstall()
 	})
 

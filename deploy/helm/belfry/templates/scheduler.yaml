@@ -1,7 +1,5 @@
 {{- include "belfry.check" . }}
 {{- $env := list (dict "name" "BELFRY_LEAD" "value" .Values.scheduler.lead) }}
-{{- /* The home folder is read-only, and /tmp outlasts a restart of the container. */}}
-{{- $env = append $env (dict "name" "XDG_STATE_HOME" "value" "/tmp/state") }}
 {{- $mounts := list }}
 {{- $volumes := list }}
 {{- $from := .Values.jobsFrom | default dict }}
