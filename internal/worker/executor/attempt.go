@@ -21,6 +21,10 @@ type Attempt struct {
 	// masks them in the output.
 	SecretValues map[string]string
 
+	// FilePasswords has the passwords among the variables of env_file, by the variable's name. The executor
+	// that reads the files sets it, and masks them in the output.
+	FilePasswords map[string][]string
+
 	run.Values
 
 	// OutputFile is the value of $BELFRY_OUTPUT. The executor sets it if the job declares outputs.

@@ -91,6 +91,9 @@ func (a *Attempt) parseOutputs(file []byte, killed bool) (outputs map[string]str
 			delete(outputs, name)
 			first = cmp.Or(first, fmt.Errorf("output %s contains the secret %s ($%s): leave it out, and give the secret to the jobs that use it",
 				name, a.Secrets[key], key))
+		} else if key := a.filePasswordIn(value); key != "" {
+			delete(outputs, name)
+			first = cmp.Or(first, fmt.Errorf("output %s contains the password in $%s of env_file: leave it out, and give the file to the jobs that use it", name, key))
 		}
 	}
 	if len(outputs) == 0 {
@@ -110,7 +113,7 @@ func (a *Attempt) checkOutputLine(line string) error {
 		return errors.New("is not name=value: write each output on one line, without a space before the =")
 	case !slices.Contains(a.Outputs, name):
 		what := "a name"
-		if len(a.SecretValues) == 0 && len(name) <= maxQuotedName { // it could be a part of a secret, which no mask finds
+		if len(a.SecretValues)+len(a.FilePasswords) == 0 && len(name) <= maxQuotedName { // it could be a part of a secret, which no mask finds
 			what = fmt.Sprintf("%q", name)
 		}
 		return fmt.Errorf("sets %s, but the job's outputs are %s: correct the name, or add it to them", what, strings.Join(a.Outputs, ", "))
@@ -123,6 +126,22 @@ func (a *Attempt) secretIn(text string) string {
 	for _, key := range slices.Sorted(maps.Keys(a.SecretValues)) {
 		if redact.New(a.SecretValues[key]).In(text) {
 			return key
+		}
+	}
+	return ""
+}
+
+// filePasswordIn returns the first key of FilePasswords with a password that is in text, or "". A password that
+// is an ordinary word counts only in an address. Otherwise DB_PASSWORD=postgres would fail a job whose
+// output is postgres.dump.
+func (a *Attempt) filePasswordIn(text string) string {
+	for _, key := range slices.Sorted(maps.Keys(a.FilePasswords)) {
+		for _, password := range a.FilePasswords[key] {
+			isInAddress := slices.Contains(redact.PasswordsInAddresses(text), password)
+			isInText := !redact.IsOrdinary(password) && redact.New(password).In(text)
+			if isInAddress || isInText {
+				return key
+			}
 		}
 	}
 	return ""

@@ -18,9 +18,9 @@ type Mask struct {
 	held [2][]byte
 }
 
-// NewMask returns a mask in front of out.
-func NewMask(values map[string]string, out executor.Output) *Mask {
-	return &Mask{out: out, secrets: redact.New(slices.Collect(maps.Values(values))...)}
+// NewMask returns a mask in front of out, for the values of secrets and any further passwords.
+func NewMask(values map[string]string, out executor.Output, passwords ...string) *Mask {
+	return &Mask{out: out, secrets: redact.New(append(slices.Collect(maps.Values(values)), passwords...)...)}
 }
 
 // Output is an executor.Output. It masks what the command writes to a stream.

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -14,13 +16,16 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/policy"
 	"github.com/belfry-cron/belfry/internal/core/text/dotenv"
+	"github.com/belfry-cron/belfry/internal/core/text/redact"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
+	"github.com/belfry-cron/belfry/internal/worker/secret"
 )
 
 // envFileWait bounds the reading of a file, which may be a pipe or on a mount that hangs.
 const envFileWait = 10 * time.Second
 
-// withEnvFiles returns the entries of base with the variables of the files of c. Errors quote no content.
+// withEnvFiles returns the entries of base with the variables of the files of c, and sets c.FilePasswords.
+// Errors quote no content.
 func withEnvFiles(ctx context.Context, base []string, c *executor.Attempt, who account, out executor.Output) ([]string, error) {
 	paths := c.EnvFilePaths()
 	if len(paths) == 0 {
@@ -41,6 +46,7 @@ func withEnvFiles(ctx context.Context, base []string, c *executor.Attempt, who a
 		}
 	}
 	var entries []string
+	c.FilePasswords = map[string][]string{}
 	for _, name := range job.SortedKeys(variables) {
 		// A command takes BELFRY_PARAM_X for a value that Belfry has checked. The attempt does not
 		// fail, because other programs may share the file and need such a name.
@@ -49,8 +55,24 @@ func withEnvFiles(ctx context.Context, base []string, c *executor.Attempt, who a
 			continue
 		}
 		entries = append(entries, name+"="+variables[name])
+		if passwords := redact.Passwords(name, variables[name]); len(passwords) > 0 {
+			c.FilePasswords[name] = passwords
+		}
 	}
 	return entries, nil
+}
+
+// maskFilePasswords returns out behind a mask for the passwords of c's env files. Run calls it once the files are
+// read, and calls flush when the command has ended.
+//
+// The mask knows the secrets too. If a password is a part of a secret, the worker's own mask would no longer
+// recognise the rest.
+func maskFilePasswords(c *executor.Attempt, out executor.Output) (masked executor.Output, flush func()) {
+	if len(c.FilePasswords) == 0 {
+		return out, func() {}
+	}
+	mask := secret.NewMask(c.SecretValues, out, slices.Concat(slices.Collect(maps.Values(c.FilePasswords))...)...)
+	return mask.Output, mask.Close
 }
 
 // nameAndRead prints the real path of the file $1, a newline and a NUL, and then its first $2 bytes. It asks

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
@@ -67,4 +68,32 @@ func TestEnvFileDoesNotSetReservedNames(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []string{"A=2"}, env)
 	require.Contains(t, said, "BELFRY_PARAM_X in env_file is ignored")
+}
+
+func TestPasswordsOfAnEnvFileAreMasked(t *testing.T) {
+	file := filepath.Join(t.TempDir(), ".env")
+	content := "DB_PASSWORD=hunter2\nPGPASSWORD=postgres\nURL=amqp://app:p%40ssword@mq\nPASSWORD_MIN_LENGTH=8\nTOKEN_ENABLED=true\n"
+	require.NoError(t, os.WriteFile(file, []byte(content), 0o600))
+	e := New(Options{})
+	t.Cleanup(func() { require.NoError(t, e.Close()) })
+	try := func(script string, outputs ...string) (o run.Outcome, printed string) {
+		a := withFile(file)
+		a.Command, a.Outputs, a.SecretValues = []string{"/bin/sh", "-c", script}, outputs, map[string]string{"LONGER": "hunter2-and-more"}
+		o = e.Run(t.Context(), *a, func(_ string, p []byte) { printed += string(p) })
+		return o, printed
+	}
+
+	_, printed := try(`printf '%s ' $DB_PASSWORD $URL p@ssword $LONGER $PASSWORD_MIN_LENGTH $TOKEN_ENABLED; printf hunt`)
+	require.Equal(t, "*** amqp://app:***@mq *** *** 8 true hunt", printed)
+
+	o, _ := try(`echo result=postgres-8-true.dump >$BELFRY_OUTPUT`, "result")
+	require.Equal(t, run.StateSucceeded, o.State)
+	require.Equal(t, map[string]string{"result": "postgres-8-true.dump"}, o.Outputs)
+
+	for value, variable := range map[string]string{"x-$DB_PASSWORD": "$DB_PASSWORD", "$URL": "$URL", "pg://app:$PGPASSWORD@db": "$PGPASSWORD"} {
+		o, _ = try("echo result="+value+" >$BELFRY_OUTPUT", "result")
+		require.Equal(t, run.StateFailed, o.State, value)
+		require.Contains(t, o.Reason, "contains the password in "+variable)
+		require.Empty(t, o.Outputs)
+	}
 }

@@ -233,6 +233,8 @@ func (e *Executor) Run(ctx context.Context, c executor.Attempt, out executor.Out
 	if err != nil {
 		return executor.NotPrepared(ctx, err)
 	}
+	out, flush := maskFilePasswords(&c, out)
+	defer flush()
 	folder := prepared.folder
 	defer e.removeFolder(folder)
 	p, err := e.start(ctx, &c, prepared, out)
