@@ -117,6 +117,13 @@ linters:
           files: ["!**/internal/core/shard/**"]
           deny:
             - {pkg: github.com/belfry-cron/belfry/internal/core/shard/, desc: "only package shard uses its layers"}
+        claim-parts:
+          list-mode: lax
+          files: ["**/internal/core/claim/*/*.go"]
+          allow:
+            - github.com/belfry-cron/belfry/internal/core/claim/held
+          deny:
+            - {pkg: github.com/belfry-cron/belfry/internal/core/claim, desc: "who gets a slot and whether a start is safe are decided apart; only package claim knows both"}
         telemetry:
           list-mode: lax
           files: ["**/internal/telemetry/**", "!$test"]

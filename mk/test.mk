@@ -64,7 +64,7 @@ long-virtual:
 test-long-sample: build ## Run test-long with fewer inputs, worlds and old releases, and without planted faults and floods.
 	@BELFRY_TEST_SAMPLE=1 $(MAKE) --no-print-directory -k -j3 long-waiting sample-computing sample-virtual
 sample-computing:
-	@nice $(GOTEST) -timeout 1h -p 2 -skip 'MutantsAreFound|BugsAreFound|OverloadWithoutKeptSlots' ./test/sim ./test/sim/model ./test/sim/health ./internal/core/shard ./internal/core/claim
+	@nice $(GOTEST) -timeout 1h -p 2 -skip 'MutantsAreFound|BugsAreFound|OverloadWithoutKeptSlots' ./test/sim ./test/sim/model ./test/sim/health ./internal/core/shard ./internal/core/claim/...
 # Of the worlds of TestEveryAnswer, this runs rows-1 and scenes-1 for each version of Kafka.
 sample-virtual:
 	@nice $(GOTEST) -timeout 1h -tags synctests -skip 'TestEveryAnswer///-[2-9]$$' $(LONG_VIRTUAL)
@@ -116,7 +116,7 @@ fuzz: ## Give each fuzz target INPUTS (20000) inputs.
 
 GREMLINS := v0.6.0
 # The files for `mutation`.
-FILES ?= $(addprefix internal/core/,claim/fair.go needs/evaluate.go admission/rules.go admission/deadline.go admission/arrival.go admission/place.go)
+FILES ?= $(addprefix internal/core/,claim/slots/fair.go needs/evaluate.go admission/rules.go admission/deadline.go admission/arrival.go admission/place.go)
 
 .PHONY: mutation
 mutation: ## List the changes to deciding code that no test notices (about ten minutes a file); FILES=internal/core/shard/due.go.

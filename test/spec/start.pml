@@ -1,4 +1,4 @@
-/* An attempt starts at most once: the protocol of internal/core/dispatch and internal/core/claim/check.go.
+/* An attempt starts at most once: the protocol of internal/core/dispatch and internal/core/claim/contact/check.go.
  *
  * There is one attempt with up to LAST dispatches, two workers, two lanes, and two owners of the shard. Any process
  * may stop for ever or stand still between two steps, so crashes, paused machines and slow commits are always

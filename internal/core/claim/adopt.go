@@ -1,7 +1,7 @@
 package claim
 
 import (
-	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/claim/held"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -14,17 +14,12 @@ func (s *State) Adopt(r run.Run, by Author, now Now) run.Event {
 	if r.Attempt > 1 && s.cfg.RetrySlots > 0 {
 		polled = run.QueueRetries
 	}
-	q := s.queueFor(&r, polled)
-	h := &held{
-		run: r, queue: q.name, stage: running, heapIndex: -1,
-		polledAt: now.Mono, claimedAt: now.Mono, wallAt: now.Wall, inLog: true,
-	}
-	s.list(h)
-	s.listing.announce(h)
-	q.taken = append(q.taken, h)
-	q.fair.addRunning(h)
+	q := s.pools.For(&r, polled)
+	h := held.Adopted(&r, q.Name(), now)
+	s.runs.add(h)
+	q.Adopt(h)
 	ev := by.Event(run.EventClaimed, &r, now.Wall)
-	ev.Adopts, ev.Claim = true, h.number
+	ev.Adopts, ev.Claim = true, h.Number
 	return ev
 }
 
@@ -35,32 +30,26 @@ func (s *State) Adopt(r run.Run, by Author, now Now) run.Event {
 // these runs until the process ends, or they count as lost. Unreported calls it without last, since the
 // process ends now.
 func (s *State) leave(last bool, out *effects) {
-	var kept []*held
-	for _, h := range s.taken {
-		if h.inLog && s.outlives(h) {
+	var kept []*held.Run
+	for h := range s.pools.Announced {
+		if h.Start.InLog && s.outlives(h) {
 			kept = append(kept, h)
 		}
 	}
-	if last && len(kept) < s.n {
+	if last && len(kept) < s.runs.count {
 		return
 	}
 	for _, h := range kept {
-		s.forget(h)
+		s.runs.forget(h)
 		s.left = true
-		out.add(Leave{Key: h.run.Key()})
+		out.add(Leave{Key: h.Record.Key()})
 	}
 }
 
 // outlives reports whether the worker is shutting down and will leave the command of h running. Such a command
 // is not killed when the drain time ends.
-func (s *State) outlives(h *held) bool {
-	return s.leaving && h.stage == running && h.killState == "" && s.keeps(&h.run)
-}
-
-// keeps reports whether r has `on_worker_exit: keep`, and its executor can run it detached from the worker. It
-// is asked when the command starts, and when the worker shuts down.
-func (s *State) keeps(r *run.Run) bool {
-	return r.OnWorkerExit == job.ExitKeep && s.cfg.Executors[r.Kind()].Detaches
+func (s *State) outlives(h *held.Run) bool {
+	return s.leaving && h.Stage == held.Running && h.KillState == "" && s.cfg.keeps(&h.Record)
 }
 
 // Left reports whether commands were left running for the next process. The worker asks at the end of its

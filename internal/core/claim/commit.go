@@ -1,6 +1,9 @@
 package claim
 
-import "github.com/belfry-cron/belfry/internal/core/run"
+import (
+	"github.com/belfry-cron/belfry/internal/core/claim/held"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
 
 // Committed replaces Exited for an attempt whose action and `finished` event are in one transaction. It says
 // that the commit was sent. The worker forgets the run even if the outcome of the commit is unknown, because
@@ -31,34 +34,16 @@ const (
 // Written. A shard that recalls the run later waits for the transaction. A check that takes longer than
 // HeartbeatStale means Abort.
 func (s *State) MayCommit(k run.Key, now Now) Permission {
-	h := s.find(k)
-	if h == nil || h.stage != running || h.killState != "" {
+	h := s.runs.find(k)
+	if h == nil || h.Stage != held.Running || h.KillState != "" {
 		return Abort
 	}
-	_, recalled := s.recalls.reasonFor(k)
-	outOfTouch := h.stale || s.heartbeatAge(now) > HeartbeatStale
+	_, recalled := s.recalls.ReasonFor(k)
 	switch {
-	case recalled, outOfTouch:
+	case recalled, s.starts.MustAbort(h, now):
 		return Abort
-	case !h.unchecked:
+	case !h.Start.Unchecked:
 		return Commit
-	case now.Mono-h.writtenAt > HeartbeatStale:
-		return Abort
 	}
 	return AskAgain
-}
-
-// awaitsStarting reports whether h must not start before its `starting` event is in the log, even if a
-// heartbeat has announced it. That is so for a run that writes `finished` in its own transaction, which could
-// otherwise come first.
-func (h *held) awaitsStarting() bool { return !h.inLog && h.run.Kind().Transactional() }
-
-// forgetCommitted handles the input Committed. It frees the run's slot and forgets the run without any event,
-// because its transaction holds the `finished`.
-func (s *State) forgetCommitted(k run.Key, now Now) {
-	if h := s.find(k); h != nil && h.stage == running {
-		s.queue(h.queue).turnover.add(now)
-		h.noteEnd(now)
-		s.forget(h)
-	}
 }

@@ -40,35 +40,3 @@ func (p *Polled) aged(now Now) bool {
 	}
 	return false
 }
-
-// mostUnconfirmed returns how many runs of q may wait for their shards' confirmation. At that number polling
-// pauses, and Decide returns further runs that may have been claimed before. Otherwise a consumer group that
-// has lost its offsets would flood the shards with claims.
-func (q *queue) mostUnconfirmed() int { return max(2*q.slots, leastUnconfirmed) }
-
-// confirmed handles a ControlConfirm, with which a shard answers a claim that asked whether its run still
-// counts. If the worker holds that run, it may now be announced.
-func (s *State) confirmed(c run.Control) {
-	if h := s.find(run.Key{ID: c.Run, Fence: c.Fence}); h != nil {
-		s.queue(h.queue).confirm(h)
-	}
-}
-
-// confirm ends the wait of h for a confirmation, if it waits for one. It is called when the confirmation
-// arrives, and also when the run leaves the queue, to keep the count right.
-func (q *queue) confirm(h *held) {
-	if h.unconfirmed {
-		h.unconfirmed = false
-		q.unconfirmed--
-	}
-}
-
-// giveUpUnconfirmed returns those of the runs that have waited ConfirmWait for a confirmation in vain. advance
-// calls it when it scans the waiting runs.
-func (s *State) giveUpUnconfirmed(runs []*held, now Now, out *effects) {
-	for _, h := range runs {
-		if h.stage == waiting && h.unconfirmed && now.Mono-h.claimedAt >= ConfirmWait {
-			s.returnRun(h, run.ReasonUnconfirmed, out)
-		}
-	}
-}

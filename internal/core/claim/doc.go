@@ -6,6 +6,9 @@
 //	Step(StartingAcked) → LookUpControl → Step(ControlRead) → Exec on the due time →
 //	Step(Exited) → SendFinished → Step(Settled)
 //
+// Two packages below this one decide: slots who gets a slot, and contact whether a start is safe. Neither knows
+// the other. State passes them the inputs, and moves the runs that they name to the next stage.
+//
 // # The stages of a run that a worker holds
 //
 //	polled ──▶ claiming ──▶ waiting ──▶ starting ──▶ ready ──▶ running ──▶ ended
@@ -61,9 +64,9 @@
 //   - A dispatch is known by its run.Key. Each that was claimed ends in exactly one of
 //     SendFinished, SendReturned and SendDropped, or in Committed, or is left to the next process.
 //   - A dispatch that is polled again does not start again. If its first claim seemed to fail, and the
-//     shard may have dispatched the run again without a recall, it needs a confirmation (repeat.go).
+//     shard may have dispatched the run again without a recall, it needs a confirmation (contact/repeats.go).
 //   - A command starts only after its start was announced, and the worker has then checked that the run
-//     is still its own (check.go). Package dispatch says why that is enough.
+//     is still its own (contact/check.go). Package dispatch says why that is enough.
 //   - It starts only while the worker has a fresh heartbeat: some lane has acknowledged a heartbeat that
 //     is younger than HeartbeatFresh. Package member proves that one lane is enough.
 //   - It is announced only if no recall can have been missed. One of two things must hold.
@@ -76,12 +79,12 @@
 //   - Heartbeats list a run from Decide until its last event is in the log. They list it by
 //     the number of its claim, which no other claim ever has.
 //   - A run far ahead of its time costs nothing but memory: no step looks at it before it
-//     is near, whatever the wall clock does (order.go).
+//     is near, whatever the wall clock does (slots/order.go).
 //   - Runs take slots from stage starting through running. No run is announced without one:
 //     if the worker dies, every announced run counts as started. The one exception is the
-//     lookahead of a worker that ends hundreds of commands a second (lookahead.go).
-//   - The worker claims all runs of its partitions, and shares its slots between their jobs (fair.go).
-//     It reserves the last slots for jobs that have none (reserve.go).
+//     lookahead of a worker that ends hundreds of commands a second (slots/lookahead.go).
+//   - The worker claims all runs of its partitions, and shares its slots between their jobs (slots/fair.go).
+//     It reserves the last slots for jobs that have none (slots/reserve.go).
 //   - Heavy runs and calls take slots of their own, whichever queue they were polled from.
 //     However many of them wait, others start, and the other way round.
 //

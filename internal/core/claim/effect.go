@@ -1,6 +1,9 @@
 package claim
 
-import "github.com/belfry-cron/belfry/internal/core/run"
+import (
+	"github.com/belfry-cron/belfry/internal/core/claim/contact"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
 
 // Effect is something that a step asks the shell to do. It is one of the types below. The shell carries
 // effects out in order, and reports their results as inputs.
@@ -79,3 +82,19 @@ type effects []Effect
 
 // add appends an effect to those that the current step will return.
 func (e *effects) add(one Effect) { *e = append(*e, one) }
+
+// request adds the effects that announcements and checks have asked for.
+func (e *effects) request(r contact.Requests) {
+	if r.HeartbeatToAnnounce {
+		e.add(SendHeartbeat{})
+	}
+	if r.LookUp {
+		e.add(LookUpControl{})
+	}
+	if r.HeartbeatToCheck {
+		e.add(SendHeartbeat{})
+	}
+	for _, lane := range r.Reads {
+		e.add(ReadLane(lane))
+	}
+}

@@ -1,6 +1,9 @@
 package claim
 
-import "github.com/belfry-cron/belfry/internal/core/run"
+import (
+	"github.com/belfry-cron/belfry/internal/core/claim/held"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
 
 // Claim is the answer of Decide: what one transaction writes about the runs of one poll. Claimed and Unclaimed
 // refer to it by its queue and number.
@@ -23,6 +26,24 @@ type Verdict struct {
 	Number  int64 // with claimed: the number of the claim in the worker's incarnation
 }
 
+// claimer is what the state knows of the shell's claimer of one Kafka queue.
+type claimer struct {
+	// open is the claim in progress. claimerAlive is when the worker was last able to
+	// claim; failed is when a claim failed, if none has succeeded since.
+	open                 open
+	claimerAlive, failed held.Mark
+}
+
+// claimers has the claimer of each Kafka queue.
+type claimers struct{ runs, retries claimer }
+
+func (c *claimers) of(name run.Queue) *claimer {
+	if name == run.QueueRetries {
+		return &c.retries
+	}
+	return &c.runs
+}
+
 // open is the claim transaction of a queue whose outcome is not known yet. A queue has one at a time.
 type open struct {
 	number int64
@@ -31,16 +52,16 @@ type open struct {
 }
 
 // forgetOpen forgets the runs of the open claim of q, when that has failed or is superseded. It keeps their
-// keys in s.failed, because Kafka may have committed the transaction all the same.
-func (s *State) forgetOpen(q *queue, now Now) {
+// keys in s.repeats, because Kafka may have committed the transaction all the same.
+func (s *State) forgetOpen(q *claimer, now Now) {
 	for _, k := range q.open.keys {
-		if h := s.find(k); h != nil && h.stage == claiming {
-			s.failed.add(k, h.polledAt, now)
-			s.forget(h)
+		if h := s.runs.find(k); h != nil && h.Stage == held.Claiming {
+			s.repeats.ClaimFailed(k, h.PolledAt, now)
+			s.runs.forget(h)
 		}
 	}
 	for _, k := range q.open.returned {
-		s.failed.add(k, returnedInClaim, now)
+		s.repeats.ReturnFailed(k, now)
 	}
 	q.open.keys, q.open.returned = nil, nil
 }
@@ -48,28 +69,28 @@ func (s *State) forgetOpen(q *queue, now Now) {
 // committed handles the input Claimed: the runs of that claim are now this worker's, and wait for their time
 // and a slot. It ignores a claim that has been superseded.
 func (s *State) committed(in Claimed, now Now, out *effects) {
-	q := s.queue(in.Queue)
+	q := s.claimers.of(in.Queue)
 	if q.open.number != in.Number {
 		return
 	}
-	q.failed = mark{}
-	q.claimerAlive.note(now.Mono)
+	q.failed = held.Mark{}
+	q.claimerAlive.Note(now.Mono)
 	for _, k := range q.open.keys {
-		delete(s.failed.polledAt, k)
+		s.repeats.Claimed(k)
 		s.claimed(k, now, out)
 	}
 	q.open.keys, q.open.returned = nil, nil
-	q.scanAt = now.Mono
+	s.pools.Named(in.Queue).ScanSoon(now)
 }
 
 // uncommitted handles the input Unclaimed: it forgets the runs of that claim, and notes the failure for
 // Limit. It ignores a claim that has been superseded.
 func (s *State) uncommitted(in Unclaimed, now Now) {
-	q := s.queue(in.Queue)
+	q := s.claimers.of(in.Queue)
 	if q.open.number != in.Number {
 		return
 	}
-	q.failed.note(now.Mono)
+	q.failed.Note(now.Mono)
 	s.forgetOpen(q, now)
 }
 
@@ -77,26 +98,26 @@ func (s *State) uncommitted(in Unclaimed, now Now) {
 // transaction, so it drops the run at once if that was recalled, and returns it if the worker was out of touch
 // or is draining.
 func (s *State) claimed(k run.Key, now Now, out *effects) {
-	h := s.find(k)
-	if h == nil || h.stage != claiming {
+	h := s.runs.find(k)
+	if h == nil || h.Stage != held.Claiming {
 		return
 	}
-	h.stage, h.claimedAt = waiting, now.Mono
-	s.lastClaim.note(now.Mono)
-	reason, asked := s.recalls.reasonFor(k)
+	h.Stage, h.ClaimedAt = held.Waiting, now.Mono
+	s.link.Claimed(now)
+	reason, asked := s.recalls.ReasonFor(k)
 	switch {
 	case asked:
-		s.drop(h, reason, out)
-	case h.stale, s.controlAge(now) > HeartbeatStale:
-		s.returnRun(h, run.ReasonOutOfTouch, out)
+		s.runs.drop(h, reason, out)
+	case h.Stale, s.link.ControlStale(now):
+		s.runs.returnRun(h, run.ReasonOutOfTouch, out)
 	case !s.takesRuns():
-		s.returnRun(h, run.ReasonDraining, out)
+		s.runs.returnRun(h, run.ReasonDraining, out)
 	}
 }
 
-// claims reports whether the claimer of q has shown within ClaimStuck that it can claim, or has yet to show it
+// works reports whether the claimer of q has shown within ClaimStuck that it can claim, or has yet to show it
 // for the first time. Heartbeats list the queue's partitions only while that is so, or schedulers would keep
 // placing runs there.
-func (q *queue) claims(now Now) bool {
-	return !q.claimerAlive.set || now.Mono-q.claimerAlive.at <= ClaimStuck
+func (q *claimer) works(now Now) bool {
+	return !q.claimerAlive.Set || now.Mono-q.claimerAlive.At <= ClaimStuck
 }

@@ -1,10 +1,11 @@
-package claim
+package slots
 
 import (
 	"cmp"
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/claim/held"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -40,8 +41,8 @@ type use struct {
 // need returns how much CPU and memory r counts for against the worker's capacity. That is its job's
 // resources, or else the worker's default, unless its executor computes its own figure. A call counts for
 // nothing.
-func (s *State) need(r *run.Run) use {
-	can := s.cfg.Executors[r.Kind()]
+func (p *Pools) need(r *run.Run) use {
+	can := p.cfg.Executors[r.Kind()]
 	if can.Call {
 		return use{}
 	}
@@ -49,7 +50,7 @@ func (s *State) need(r *run.Run) use {
 		reserved := can.Reserves(r.Resources)
 		return use{reserved.CPU, reserved.Memory}
 	}
-	return use{cmp.Or(r.Resources.CPU, s.cfg.Room.Run.CPU), cmp.Or(r.Resources.Memory, s.cfg.Room.Run.Memory)}
+	return use{cmp.Or(r.Resources.CPU, p.cfg.Room.Run.CPU), cmp.Or(r.Resources.Memory, p.cfg.Room.Run.Memory)}
 }
 
 // has reports whether u is within the capacity, in both CPU and memory. A limit of zero allows any amount.
@@ -57,10 +58,10 @@ func (r *Capacity) has(u use) bool {
 	return (r.CPU == 0 || u.cpu <= r.CPU) && (r.Memory == 0 || u.memory <= r.Memory)
 }
 
-// fits reports whether the worker's capacity would be enough for r if no other command ran. A run that does
+// Fits reports whether the worker's capacity would be enough for r if no other command ran. A run that does
 // not fit is returned when it is polled. After run.MaxHops it is claimed all the same, and fails instead of
 // starting.
-func (s *State) fits(r *run.Run) bool { return s.cfg.Room.has(s.need(r)) }
+func (p *Pools) Fits(r *run.Run) bool { return p.cfg.Room.has(p.need(r)) }
 
 // admit reports whether a run may get a slot, given what it needs and what the runs with slots have taken.
 // late is how long it has been due. Memory pressure (pressed) holds it back for at most LongestHold. A run
@@ -72,29 +73,29 @@ func (r *Capacity) admit(taken, need use, pressed bool, late time.Duration) bool
 	return r.has(use{taken.cpu + need.cpu, taken.memory + need.memory}) || !r.has(need)
 }
 
-// admission hands out CPU and memory to the runs that get slots in one call of announceNext, in the order of
+// admission hands out CPU and memory to the runs that get slots in one call of Grant, in the order of
 // their turns.
 type admission struct {
-	s     *State
+	pools *Pools
 	taken use
 	known bool // taken was counted
 	full  bool // a run has waited so long that no other may overtake it
 }
 
-// admits reports whether there is CPU and memory for h, and if so counts them as taken. announceNext asks it
+// admits reports whether there is CPU and memory for h, and if so counts them as taken. Grant asks it
 // last, before it gives h a slot. A refused run is marked with noRoom. Once such a run is more than roomWait
 // late, the runs behind it are refused too, so that small runs cannot starve a large one.
-func (a *admission) admits(h *held, now Now) bool {
-	need := a.s.need(&h.run)
-	if need == (use{}) && (!a.s.underPressure || a.s.isCall(&h.run)) {
+func (a *admission) admits(h *held.Run, now held.Now) bool {
+	need := a.pools.need(&h.Record)
+	if need == (use{}) && (!a.pools.underPressure || a.pools.isCall(&h.Record)) {
 		return true
 	}
 	if !a.known {
-		a.taken, a.known = a.s.reserved(), true
+		a.taken, a.known = a.pools.reserved(), true
 	}
-	h.noRoom = a.full || !a.s.cfg.Room.admit(a.taken, need, a.s.underPressure, -h.due(now))
-	if h.noRoom {
-		a.full = a.full || -h.due(now) > roomWait
+	h.Slot.NoRoom = a.full || !a.pools.cfg.Room.admit(a.taken, need, a.pools.underPressure, -h.Due(now))
+	if h.Slot.NoRoom {
+		a.full = a.full || -h.Due(now) > roomWait
 		return false
 	}
 	a.taken.cpu += need.cpu
@@ -104,15 +105,15 @@ func (a *admission) admits(h *held, now Now) bool {
 
 // reserved returns the CPU and memory that all runs with a slot count for together. An admission calls it
 // once, when it first meets a run that needs any.
-func (s *State) reserved() use {
+func (p *Pools) reserved() use {
 	var sum use
-	for _, q := range s.queues() {
-		if q == &s.calls {
+	for _, q := range p.All() {
+		if q == &p.calls {
 			continue // they count for nothing, and may be thousands
 		}
 		for _, h := range q.taken {
-			if h.takesSlot() {
-				need := s.need(&h.run)
+			if h.TakesSlot() {
+				need := p.need(&h.Record)
 				sum.cpu += need.cpu
 				sum.memory += need.memory
 			}
@@ -121,22 +122,22 @@ func (s *State) reserved() use {
 	return sum
 }
 
-// notePressure handles the input Pressure, and decides whether the host is so short of memory that starts are
+// NotePressure handles the input Pressure, and decides whether the host is so short of memory that starts are
 // held back. That begins above memoryPressed and ends at half of it, so that it does not flap.
-func (s *State) notePressure(p Pressure) {
+func (p *Pools) NotePressure(memory float64) {
 	part := 1.0
-	if s.underPressure {
+	if p.underPressure {
 		part = 0.5
 	}
-	s.underPressure = p.Memory > memoryPressed*part
+	p.underPressure = memory > memoryPressed*part
 }
 
 // UnderPressure reports whether the host is so short of memory that commands are held back. The shell asks
 // before and after a Pressure input, to log a change.
-func (s *State) UnderPressure() bool { return s.underPressure }
+func (p *Pools) UnderPressure() bool { return p.underPressure }
 
 // lacksRoom reports whether the next run of some job in q is held back for lack of CPU or memory. Heartbeats
 // then report no free slots, because further runs could not use them.
-func (q *queue) lacksRoom() bool {
-	return slices.ContainsFunc(q.fair.turns, func(s *share) bool { return s.waiting[0].noRoom })
+func (q *Pool) lacksRoom() bool {
+	return slices.ContainsFunc(q.fair.turns, func(s *share) bool { return s.waiting[0].Slot.NoRoom })
 }

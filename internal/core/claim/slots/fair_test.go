@@ -1,4 +1,4 @@
-package claim
+package slots
 
 import (
 	"cmp"
@@ -10,31 +10,32 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/belfry-cron/belfry/internal/core/claim/held"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // naiveShares applies the rules of fairQueue by looking at all runs.
 type naiveShares struct {
-	waiting, running []*held
+	waiting, running []*held.Run
 	served           map[string]time.Time
 }
 
-func ownerOf(h *held) string { return h.run.Job + string(h.run.Trigger) }
+func ownerOf(h *held.Run) string { return h.Record.Job + string(h.Record.Trigger) }
 
-func countAlike(all []*held, h *held) int {
-	return len(slices.DeleteFunc(slices.Clone(all), func(o *held) bool { return ownerOf(o) != ownerOf(h) }))
+func countAlike(all []*held.Run, h *held.Run) int {
+	return len(slices.DeleteFunc(slices.Clone(all), func(o *held.Run) bool { return ownerOf(o) != ownerOf(h) }))
 }
 
-func (n *naiveShares) next() *held {
-	since := func(h *held) int64 { return max(h.run.NotBefore.Unix(), n.served[ownerOf(h)].Unix()) }
-	return slices.MinFunc(n.waiting, func(a, b *held) int { // only backfills have a trigger here
-		return cmp.Or(cmp.Compare(a.run.Trigger, b.run.Trigger), countAlike(n.running, a)-countAlike(n.running, b), cmp.Compare(since(a), since(b)), compareDue(a, b))
+func (n *naiveShares) next() *held.Run {
+	since := func(h *held.Run) int64 { return max(h.Record.NotBefore.Unix(), n.served[ownerOf(h)].Unix()) }
+	return slices.MinFunc(n.waiting, func(a, b *held.Run) int { // only backfills have a trigger here
+		return cmp.Or(cmp.Compare(a.Record.Trigger, b.Record.Trigger), countAlike(n.running, a)-countAlike(n.running, b), cmp.Compare(since(a), since(b)), compareDue(a, b))
 	})
 }
 
-func (n *naiveShares) remove(h *held) {
-	is := func(o *held) bool { return o == h }
+func (n *naiveShares) remove(h *held.Run) {
+	is := func(o *held.Run) bool { return o == h }
 	n.waiting, n.running = slices.DeleteFunc(n.waiting, is), slices.DeleteFunc(n.running, is)
 	if countAlike(n.waiting, h)+countAlike(n.running, h) == 0 {
 		delete(n.served, ownerOf(h))
@@ -46,8 +47,8 @@ func TestFairQueueFollowsItsRules(t *testing.T) {
 		var f fairQueue
 		n := naiveShares{served: map[string]time.Time{}}
 		for step := range int64(60) {
-			now, all := Now{Wall: time.Unix(100+step, 0)}, slices.Concat(n.waiting, n.running)
-			h := &held{number: step, run: run.Run{
+			now, all := held.Now{Wall: time.Unix(100+step, 0)}, slices.Concat(n.waiting, n.running)
+			h := &held.Run{Number: step, Record: run.Run{
 				ID: run.ID(fmt.Sprint(step)), Job: rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "job"),
 				Trigger:   rapid.SampledFrom([]run.Trigger{"", "", run.TriggerBackfill}).Draw(t, "trigger"),
 				NotBefore: time.Unix(100+step-rapid.Int64Range(0, 20).Draw(t, "age"), 0),
@@ -61,7 +62,7 @@ func TestFairQueueFollowsItsRules(t *testing.T) {
 				n.running = append(n.running, h)
 			case action == "grant" && len(n.waiting) > 0:
 				h = n.next()
-				require.True(t, slices.Equal([]*held{h}, f.grant(1, now, func(*held) bool { return true })), "the slot is for run %s", h.run.ID)
+				require.True(t, slices.Equal([]*held.Run{h}, f.grant(1, now, func(*held.Run) bool { return true })), "the slot is for run %s", h.Record.ID)
 				n.remove(h)
 				n.running, n.served[ownerOf(h)] = append(n.running, h), now.Wall
 			case action == "remove" && len(all) > 0:
@@ -79,30 +80,32 @@ func TestFairQueueFollowsItsRules(t *testing.T) {
 }
 
 func TestTimersLeaveSlotsForScheduledRuns(t *testing.T) {
-	q := &queue{slots: 8}
+	q := &Pool{slots: 8}
 	for i := range 20 {
-		q.fair.add(&held{number: int64(i), run: run.Run{ID: run.ID(fmt.Sprint(i)), Job: "a", Action: job.Action{Timers: &job.Timers{}}, Values: run.Values{TimerKey: "k"}}})
+		q.fair.add(&held.Run{Number: int64(i), Record: run.Run{ID: run.ID(fmt.Sprint(i)), Job: "a", Action: job.Action{Timers: &job.Timers{}}, Values: run.Values{TimerKey: "k"}}})
 	}
-	grant := func(free int) []*held { return q.fair.grant(free, Now{}, func(h *held) bool { return !q.capped(h) }) }
+	grant := func(free int) []*held.Run {
+		return q.fair.grant(free, held.Now{}, func(h *held.Run) bool { return !q.capped(h) })
+	}
 	running := grant(8)
 	require.Len(t, running, 6)
 	q.fair.remove(running[0])
-	scheduled := &held{run: run.Run{ID: "later", Job: "a", NotBefore: time.Unix(100, 0)}}
+	scheduled := &held.Run{Record: run.Run{ID: "later", Job: "a", NotBefore: time.Unix(100, 0)}}
 	q.fair.add(scheduled)
 	require.Same(t, scheduled, grant(1)[0])
 	require.Len(t, grant(2), 1)
 }
 
 func TestAKeptSlotGoesToNoBusierJob(t *testing.T) {
-	q := &queue{slots: 4, reserved: 1}
-	runOf := func(id run.ID, name, host string) *held {
-		h := &held{run: run.Run{ID: id, Job: name}}
-		h.run.Host = host
+	q := &Pool{slots: 4, reserved: 1}
+	runOf := func(id run.ID, name, host string) *held.Run {
+		h := &held.Run{Record: run.Run{ID: id, Job: name}}
+		h.Record.Host = host
 		return h
 	}
-	grant := func() []*held {
+	grant := func() []*held.Run {
 		kept := reserve{q: q}
-		return q.fair.grant(1, Now{}, func(h *held) bool { return !kept.withholds(h.share) })
+		return q.fair.grant(1, held.Now{}, func(h *held.Run) bool { return !kept.withholds(q.fair.find(h)) })
 	}
 	q.fair.addRunning(runOf("a1", "anywhere", ""))
 	q.fair.addRunning(runOf("a2", "anywhere", ""))
@@ -113,5 +116,5 @@ func TestAKeptSlotGoesToNoBusierJob(t *testing.T) {
 
 	idle := runOf("i1", "idle", "")
 	q.fair.add(idle)
-	require.Equal(t, []*held{idle}, grant())
+	require.Equal(t, []*held.Run{idle}, grant())
 }

@@ -1,6 +1,10 @@
-package claim
+package slots
 
-import "time"
+import (
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/claim/held"
+)
 
 // turnover measures how fast the slots of a queue come free and are taken again. The lookahead and the
 // heartbeats use it.
@@ -18,7 +22,7 @@ type turnover struct {
 const turnoverSlice = time.Second / 10
 
 // add counts a command that has just ended, in the current tenth of a second.
-func (t *turnover) add(now Now) {
+func (t *turnover) add(now held.Now) {
 	s := &t.slices[int(now.Mono/turnoverSlice)%len(t.slices)]
 	if from := now.Mono.Truncate(turnoverSlice); s.from != from {
 		s.from, s.ended = from, 0
@@ -28,7 +32,7 @@ func (t *turnover) add(now Now) {
 
 // lastSecond returns how many commands have ended in the last second. It serves as the estimate of how many
 // slots will come free in the next one.
-func (t *turnover) lastSecond(now Now) (n int) {
+func (t *turnover) lastSecond(now held.Now) (n int) {
 	for _, s := range t.slices {
 		if now.Mono-s.from < time.Second {
 			n += s.ended
@@ -39,7 +43,7 @@ func (t *turnover) lastSecond(now Now) (n int) {
 
 // granted records that a run has just got a slot. It keeps the times of the latest grants for ages, one more
 // than the queue has slots.
-func (t *turnover) granted(slots int, now Now) {
+func (t *turnover) granted(slots int, now held.Now) {
 	t.grants = append(t.grants[max(0, len(t.grants)-slots):], now.Mono)
 }
 
@@ -47,7 +51,7 @@ func (t *turnover) granted(slots int, now Now) {
 // wait. The first is how many milliseconds ago a run last got a slot. The second is the age of the oldest
 // grant that is kept, and so shows how long it took to give out all slots once. It is 0 until there have been
 // that many grants.
-func (t *turnover) ages(slots int, now Now) (lastStart, turnover int64) {
+func (t *turnover) ages(slots int, now held.Now) (lastStart, turnover int64) {
 	age := func(at time.Duration) int64 { return max(1, (now.Mono - at).Milliseconds()) }
 	switch n := len(t.grants); {
 	case n == 0:

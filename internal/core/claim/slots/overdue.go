@@ -1,8 +1,10 @@
-package claim
+package slots
 
 import (
 	"slices"
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/claim/held"
 )
 
 // overdueAfter is how late a run may start and still be on time. With a slow Kafka, some run is
@@ -15,14 +17,14 @@ const stuckAfter = 5 * time.Second
 // Overdue returns how many runs are at least overdueAfter late although slots are idle, and the longest that
 // one of them has waited here. The shell asks with each heartbeat, for /readyz and a metric. Runs that wait
 // because the slots are in use or reserved do not count, so any other result than 0 points to a fault.
-func (s *State) Overdue(now Now) (n int, longest time.Duration) {
-	for _, q := range s.queues() {
+func (p *Pools) Overdue(now held.Now) (n int, longest time.Duration) {
+	for _, q := range p.All() {
 		if q.allSlotsInUse(now) {
 			continue
 		}
 		kept := reserve{q: q, now: now}
-		for _, h := range slices.Concat(q.taken, q.pending()) {
-			if waited := h.waited(now); h.unexecuted() && waited >= overdueAfter && !q.capped(h) && !kept.keptFrom(h) {
+		for _, h := range slices.Concat(q.taken, q.Pending()) {
+			if waited := h.Waited(now); h.Unexecuted() && waited >= overdueAfter && !q.capped(h) && !kept.keptFrom(h) {
 				n++
 				longest = max(longest, waited)
 			}
@@ -34,9 +36,9 @@ func (s *State) Overdue(now Now) (n int, longest time.Duration) {
 // allSlotsInUse reports whether q is simply full, so that Overdue does not count its late runs. With a backlog
 // of short commands, some slots always belong to runs that wait for Kafka to acknowledge their start. Those
 // count as in use for as long as commands keep starting.
-func (q *queue) allSlotsInUse(now Now) bool {
+func (q *Pool) allSlotsInUse(now held.Now) bool {
 	slots := q.slotUse()
-	startsCommands := q.executed.set && now.Mono-q.executed.at < stuckAfter
+	startsCommands := q.executed.Set && now.Mono-q.executed.At < stuckAfter
 	if startsCommands {
 		return slots.taken >= q.slots || slots.mayAnnounce() == 0
 	}

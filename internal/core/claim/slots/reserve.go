@@ -1,12 +1,12 @@
-package claim
+package slots
 
 import (
 	"cmp"
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/claim/held"
 	"github.com/belfry-cron/belfry/internal/core/member"
-	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // A worker reserves the last of its slots, so that a job whose runs hang cannot stop the others. A job that
@@ -29,8 +29,8 @@ const (
 // reserve decides who gets the reserved slots of a queue. It is valid for one instant, during which runs
 // may be granted but do not end.
 type reserve struct {
-	q   *queue
-	now Now
+	q   *Pool
+	now held.Now
 
 	// withheld says that withholds has refused a run.
 	withheld bool
@@ -45,7 +45,7 @@ type reserve struct {
 // and its job may not use them. It is asked before a slot is granted, and remembers a refusal in r.withheld. s
 // must have a waiting run.
 func (r *reserve) withholds(s *share) bool {
-	limited := r.limits(s) && !s.waiting[0].run.UsesReserve
+	limited := r.limits(s) && !s.waiting[0].Record.UsesReserve
 	r.withheld = r.withheld || limited
 	return limited
 }
@@ -62,7 +62,7 @@ func (r *reserve) limits(s *share) bool {
 	return !r.isShort(s) && free+r.shortRuns <= r.q.reserved
 }
 
-// granted updates the count of short runs when s gets a slot. announceNext calls it, because the new run is
+// granted updates the count of short runs when s gets a slot. Grant calls it, because the new run is
 // not in the queue's taken yet, and the next decision of the same step must include it.
 func (r *reserve) granted(s *share) {
 	if r.q.reserved > 0 && s.endedShortLately(r.now) {
@@ -83,8 +83,8 @@ func (r *reserve) isShort(s *share) bool {
 
 // endedShortLately reports whether the job's latest run to end was short, and ended within shortFor. That is
 // the first condition for using reserved slots.
-func (s *share) endedShortLately(now Now) bool {
-	return s.shortEnded.set && now.Mono-s.shortEnded.at <= shortFor
+func (s *share) endedShortLately(now held.Now) bool {
+	return s.shortEnded.Set && now.Mono-s.shortEnded.At <= shortFor
 }
 
 // count fills in r.long and r.shortRuns from the runs that have slots. It is called when they are first
@@ -95,12 +95,12 @@ func (r *reserve) count() {
 	}
 	r.long = map[*share]int{}
 	for _, h := range r.q.taken {
-		if h.share != nil && r.now.Mono-h.grantedAt > shortRun && h.share.endedShortLately(r.now) {
-			r.long[h.share]++
+		if s := r.q.fair.find(h); s != nil && r.now.Mono-h.Slot.GrantedAt > shortRun && s.endedShortLately(r.now) {
+			r.long[s]++
 		}
 	}
 	for _, h := range r.q.taken {
-		if h.share != nil && r.now.Mono-h.grantedAt <= shortRun && r.isShort(h.share) {
+		if s := r.q.fair.find(h); s != nil && r.now.Mono-h.Slot.GrantedAt <= shortRun && r.isShort(s) {
 			r.shortRuns++
 		}
 	}
@@ -108,39 +108,39 @@ func (r *reserve) count() {
 
 // noteEnd records in the job's share whether the run that has just ended was short, which decides whether the
 // job may use reserved slots. It must be called while h still has its slot.
-func (h *held) noteEnd(now Now) {
-	if h.share != nil {
-		h.share.shortEnded = mark{at: now.Mono, set: now.Mono-h.grantedAt <= shortRun}
+func (f *fairQueue) noteEnd(h *held.Run, now held.Now) {
+	if s := f.find(h); s != nil {
+		s.shortEnded = held.Mark{At: now.Mono, Set: now.Mono-h.Slot.GrantedAt <= shortRun}
 	}
 }
 
 // shortJobs remembers for at least shortFor which jobs had short runs. All runs of a job may end just before
 // its next ones are due. Jobs that have one run at a time are left out, because they need no reserved slot.
 type shortJobs struct {
-	recent, earlier map[shareKey]mark
+	recent, earlier map[shareKey]held.Mark
 	since           time.Duration // when recent was begun
 }
 
 // add remembers when the last short run of a parallel job ended. The fair queue calls it as it deletes a share
 // that has no runs left. Old entries are dropped by swapping the two maps, at most once in shortFor.
 func (j *shortJobs) add(s *share) {
-	if !s.shortEnded.set || !s.parallel {
+	if !s.shortEnded.Set || !s.parallel {
 		return
 	}
-	if j.recent == nil || s.shortEnded.at-j.since > shortFor {
-		j.recent, j.earlier, j.since = map[shareKey]mark{}, j.recent, s.shortEnded.at
+	if j.recent == nil || s.shortEnded.At-j.since > shortFor {
+		j.recent, j.earlier, j.since = map[shareKey]held.Mark{}, j.recent, s.shortEnded.At
 	}
 	j.recent[s.shareKey] = s.shortEnded
 }
 
 // find returns when the last short run of a job ended, or an unset mark if none is remembered. The fair queue
 // calls it when it creates the job's share again.
-func (j *shortJobs) find(key shareKey) mark { return cmp.Or(j.recent[key], j.earlier[key]) }
+func (j *shortJobs) find(key shareKey) held.Mark { return cmp.Or(j.recent[key], j.earlier[key]) }
 
 // keptFrom reports whether h waits because its job has reached its share, and the free slots are reserved.
 // Overdue does not count such a run.
-func (r *reserve) keptFrom(h *held) bool {
-	return h.stage == waiting && h.share != nil && r.withholds(h.share)
+func (r *reserve) keptFrom(h *held.Run) bool {
+	return h.Stage == held.Waiting && h.Slot.Counted && r.withholds(r.q.fair.find(h))
 }
 
 // limitedJobs returns the jobs that have reached their share of the slots, for a heartbeat, and the number of
@@ -149,13 +149,13 @@ func (r *reserve) keptFrom(h *held) bool {
 //
 // Waiting timers and backfills are not counted, because shards keep dispatching those to a worker with free
 // slots.
-func (q *queue) limitedJobs(now Now) (jobs []member.LimitedJob, waiting int) {
+func (q *Pool) limitedJobs(now held.Now) (jobs []member.LimitedJob, waiting int) {
 	r := reserve{q: q, now: now}
 	seen := map[*share]bool{}
 	var limited []*share
 	for _, h := range q.taken {
-		s := h.share
-		if s != nil && !seen[s] && !h.run.UsesReserve && r.limits(s) {
+		s := q.fair.find(h)
+		if s != nil && !seen[s] && !h.Record.UsesReserve && r.limits(s) {
 			seen[s], limited = true, append(limited, s)
 		}
 	}
@@ -171,17 +171,11 @@ func (q *queue) limitedJobs(now Now) (jobs []member.LimitedJob, waiting int) {
 		job := member.LimitedJob{Job: s.job, Running: s.running}
 		if len(s.waiting) > 0 && !s.timer && !s.backfill {
 			waiting += len(s.waiting)
-			if s.waiting[0].waited(now) >= limitedAfter {
+			if s.waiting[0].Waited(now) >= limitedAfter {
 				job.Overdue = len(s.waiting)
 			}
 		}
 		jobs = append(jobs, job)
 	}
 	return jobs, waiting
-}
-
-// newQueue returns an empty queue with that many slots, of which percent are reserved for jobs without a run
-// in progress. New calls it for each of the four queues.
-func newQueue(name run.Queue, slots, percent int) queue {
-	return queue{name: name, slots: slots, reserved: member.ReservedSlots(slots, percent)}
 }

@@ -1,9 +1,9 @@
-package claim
+package slots
 
 import (
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/claim/held"
 )
 
 const (
@@ -15,7 +15,7 @@ const (
 	lookaheadWait = 2 * time.Second
 )
 
-// toAnnounce returns how many more runs of q a step may announce. advance calls it with the number of free
+// toAnnounce returns how many more runs of q a step may announce. Grant calls it with the number of free
 // slots, which is negative while announced runs wait for one. Usually the answer is that number.
 //
 // The lookahead is the one exception to the rule that a run is announced only when it has a slot. If the
@@ -26,7 +26,7 @@ const (
 // So the lookahead allows lookaheadPerSlot more runs for each slot if at least that many commands, and at
 // least lookaheadFrom, have ended in the last second. It is only filled up once half of it is used, so that
 // the next announcements share a request.
-func (q *queue) toAnnounce(free int, now Now) int {
+func (q *Pool) toAnnounce(free int, now held.Now) int {
 	lookahead := lookaheadPerSlot * q.slots
 	if q.turnover.lastSecond(now) < max(lookahead, lookaheadFrom) {
 		lookahead = 0
@@ -37,13 +37,14 @@ func (q *queue) toAnnounce(free int, now Now) int {
 	return free + lookahead
 }
 
-// returnSlotless returns the runs that the lookahead has announced, and for which no slot has come free within
-// lookaheadWait. advance calls it when it scans the waiting runs. That happens when a stream of short commands
-// is followed by long ones.
-func (s *State) returnSlotless(q *queue, now Now, out *effects) {
+// WithoutSlot returns the runs that the lookahead has announced, and for which no slot has come free within
+// lookaheadWait. They must go back to their shards. That happens when a stream of short commands is followed
+// by long ones.
+func (q *Pool) WithoutSlot(now held.Now) (runs []*held.Run) {
 	for _, h := range q.taken[min(q.slots, len(q.taken)):] {
-		if h.stage == ready && now.Mono-h.sentAt >= lookaheadWait {
-			s.returnRun(h, run.ReasonNoSlot, out)
+		if h.Stage == held.Ready && now.Mono-h.Start.SentAt >= lookaheadWait {
+			runs = append(runs, h)
 		}
 	}
+	return runs
 }

@@ -1,4 +1,4 @@
-package claim
+package slots
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/claim/held"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
@@ -38,20 +39,32 @@ type shareKey struct {
 // share is one job's entry in a fairQueue, with its waiting runs and the number of its runs that have a slot.
 type share struct {
 	shareKey
-	waiting  []*held // ordered by compareDue
+	waiting  []*held.Run // ordered by compareDue
 	running  int
 	servedAt time.Time
 	// shortEnded is when its last run ended, and is not set unless that was short.
-	shortEnded mark
+	shortEnded held.Mark
 	// parallel says that it has had several runs at once.
 	parallel bool
 	index    int // in turns, -1 if it is not there
 }
 
+func keyOf(h *held.Run) shareKey {
+	return shareKey{h.Record.Job, h.Record.Trigger == run.TriggerBackfill, h.Record.FromTimer()}
+}
+
+// find returns the entry that counts h, or nil if h neither waits in the fair queue nor has a slot.
+func (f *fairQueue) find(h *held.Run) *share {
+	if !h.Slot.Counted {
+		return nil
+	}
+	return f.shares[keyOf(h)]
+}
+
 // shareOf returns the entry for the job of h, and creates it if there is none. It is called when h joins the
 // fair queue. A job's backfills and timers have entries of their own.
-func (f *fairQueue) shareOf(h *held) *share {
-	key := shareKey{h.run.Job, h.run.Trigger == run.TriggerBackfill, h.run.FromTimer()}
+func (f *fairQueue) shareOf(h *held.Run) *share {
+	key := keyOf(h)
 	if f.shares == nil {
 		f.shares = map[shareKey]*share{}
 	}
@@ -63,20 +76,21 @@ func (f *fairQueue) shareOf(h *held) *share {
 
 // add puts h among the runs of its job that wait for a slot, in the order of their times. promote calls it
 // when a claimed run is due within the lead.
-func (f *fairQueue) add(h *held) {
+func (f *fairQueue) add(h *held.Run) {
 	s := f.shareOf(h)
 	i, _ := slices.BinarySearchFunc(s.waiting, h, compareDue)
-	h.share, s.waiting = s, slices.Insert(s.waiting, i, h)
+	h.Slot.Counted, s.waiting = true, slices.Insert(s.waiting, i, h)
 	f.waiting++
 	f.update(s)
 }
 
 // addRunning counts h as having a slot, without its having waited for one. Adopt calls it for a command that
 // is already running.
-func (f *fairQueue) addRunning(h *held) {
-	h.share = f.shareOf(h)
-	f.count(h.share, 1)
-	f.update(h.share)
+func (f *fairQueue) addRunning(h *held.Run) {
+	s := f.shareOf(h)
+	h.Slot.Counted = true
+	f.count(s, 1)
+	f.update(s)
 }
 
 // count adds by, which is 1 or -1, to the number of runs of s that have a slot, and to the queue's totals. The
@@ -92,14 +106,14 @@ func (f *fairQueue) count(s *share, by int) {
 // capped reports whether h must wait because it is the run of a timer, and timers already have three quarters
 // of the slots. The rest stays free for scheduled runs, unless there is only one slot. It is asked before a
 // run is announced.
-func (q *queue) capped(h *held) bool {
-	return h.run.FromTimer() && q.fair.timers >= max(q.slots*3/4, 1)
+func (q *Pool) capped(h *held.Run) bool {
+	return h.Record.FromTimer() && q.fair.timers >= max(q.slots*3/4, 1)
 }
 
 // remove takes h out of the waiting runs, or frees its slot if it has one. It is called when a command ends,
 // and when a run is settled or forgotten. It ignores a run that is not in the fair queue.
-func (f *fairQueue) remove(h *held) {
-	s := h.share
+func (f *fairQueue) remove(h *held.Run) {
+	s := f.find(h)
 	if s == nil {
 		return
 	}
@@ -109,14 +123,14 @@ func (f *fairQueue) remove(h *held) {
 	} else {
 		f.count(s, -1)
 	}
-	h.share = nil
+	h.Slot.Counted = false
 	f.update(s)
 }
 
 // grant gives out at most free slots, each to the oldest run of the job whose turn it is, and returns the runs
-// that got one. announceNext calls it. If mayStart refuses a job's oldest run, that job is skipped for the
+// that got one. Grant calls it. If mayStart refuses a job's oldest run, that job is skipped for the
 // rest of the call.
-func (f *fairQueue) grant(free int, now Now, mayStart func(*held) bool) (granted []*held) {
+func (f *fairQueue) grant(free int, now held.Now, mayStart func(*held.Run) bool) (granted []*held.Run) {
 	var passed []*share
 	for len(granted) < free && len(f.turns) > 0 {
 		s := f.turns[0]
@@ -125,7 +139,7 @@ func (f *fairQueue) grant(free int, now Now, mayStart func(*held) bool) (granted
 			continue
 		}
 		granted = append(granted, s.waiting[0])
-		s.waiting[0].servedBefore = s.servedAt
+		s.waiting[0].Slot.ServedBefore = s.servedAt
 		s.waiting, s.servedAt = slices.Delete(s.waiting, 0, 1), now.Wall
 		f.count(s, 1)
 		f.waiting--
@@ -137,11 +151,10 @@ func (f *fairQueue) grant(free int, now Now, mayStart func(*held) bool) (granted
 	return granted
 }
 
-// restoreTurn gives the job of h back the place in line that it had before h got a slot. It is called when h
-// is recalled after its announcement. The run never starts, so its job must not go to the back for it.
-func (f *fairQueue) restoreTurn(h *held) {
-	if s := h.share; s != nil {
-		s.servedAt = instant.Earliest(s.servedAt, h.servedBefore)
+// restoreTurn undoes what the grant of a slot to h has done to the place of its job.
+func (f *fairQueue) restoreTurn(h *held.Run) {
+	if s := f.find(h); s != nil {
+		s.servedAt = instant.Earliest(s.servedAt, h.Slot.ServedBefore)
 		f.update(s)
 	}
 }
@@ -166,7 +179,7 @@ func (f *fairQueue) update(s *share) {
 // waitingSince returns when the job's oldest waiting run was due, or when the job last got a slot if that is
 // later. The heap uses it to order jobs with equally many running runs. s must have a waiting run.
 func (s *share) waitingSince() time.Time {
-	if due := s.waiting[0].run.NotBefore; due.After(s.servedAt) {
+	if due := s.waiting[0].Record.NotBefore; due.After(s.servedAt) {
 		return due
 	}
 	return s.servedAt

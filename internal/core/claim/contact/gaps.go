@@ -1,10 +1,11 @@
-package claim
+package contact
 
 import (
 	"cmp"
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/claim/held"
 	"github.com/belfry-cron/belfry/internal/core/member"
 )
 
@@ -13,7 +14,7 @@ import (
 // A shard only takes runs from a worker after such a gap (member.IsGap).
 
 const (
-	// maxLaneRead bounds the records of one ReadLane. If there are more, the lane proves nothing.
+	// maxLaneRead bounds the records of one LaneRange. If there are more, the lane proves nothing.
 	maxLaneRead = 100_000
 	// maxOwnHeartbeats bounds the heartbeats that are remembered for each lane. That is enough for ControlLost.
 	maxOwnHeartbeats = 400
@@ -25,6 +26,12 @@ type LaneRecord struct {
 	// Member is the record's key. At is its timestamp, by that member's clock.
 	Member string
 	At     time.Time
+}
+
+// LaneRange is the records of a lane from one offset to another, both included.
+type LaneRange struct {
+	Lane     int
+	From, To int64
 }
 
 // gaps has an entry for each lane, and looks there for gaps between the worker's own heartbeats. A check uses
@@ -40,7 +47,7 @@ type laneGaps struct {
 	anchored bool
 	// proved is the index in own up to which there is no gap.
 	proved int
-	// asked is the end of the latest ReadLane, and reading says that it has no answer yet.
+	// asked is the end of the latest LaneRange, and reading says that it has no answer yet.
 	asked   int64
 	reading bool
 }
@@ -54,7 +61,7 @@ type ownHeartbeat struct {
 // acked records the offset of a heartbeat that a lane has acknowledged, for each HeartbeatAcked. If few
 // records lie between it and the one before, that proves at once that there is no gap. The lane starts over if
 // its offsets went back, or if it has maxOwnHeartbeats.
-func (g gaps) acked(in HeartbeatAcked, now Now) {
+func (g gaps) acked(in Ack, now held.Now) {
 	// A broker that takes a heartbeat for a duplicate may not know its offset.
 	if in.Lane < 0 || in.Lane >= len(g) || in.Offset < 0 {
 		return
@@ -94,10 +101,10 @@ func (g gaps) provedUpTo() (number int64) {
 	return number
 }
 
-// requestReads adds a ReadLane for each lane in which the offsets alone do not rule out a gap. It is called at
+// startReads returns a range to read for each lane in which the offsets alone do not rule out a gap. It is called at
 // the end of a step while a check falls back on the lanes. A lane has one read at a time, and at most one for
 // each new heartbeat.
-func (g gaps) requestReads(out *effects) {
+func (g gaps) startReads() (reads []LaneRange) {
 	for i := range g {
 		l := &g[i]
 		if l.reading || !l.anchored {
@@ -106,16 +113,10 @@ func (g gaps) requestReads(out *effects) {
 		from, to := l.own[l.proved].offset, l.own[len(l.own)-1].offset
 		if to > max(from, l.asked) && to-from <= maxLaneRead {
 			l.asked, l.reading = to, true
-			out.add(ReadLane{Lane: i, From: from + 1, To: to})
+			reads = append(reads, LaneRange{Lane: i, From: from + 1, To: to})
 		}
 	}
-}
-
-// read handles the input LaneRead. It uses the records to prove what it can about that lane, and allows the
-// next read.
-func (g gaps) read(in LaneRead) {
-	g[in.Lane].reading = false
-	g[in.Lane].prove(in.Records)
+	return reads
 }
 
 // prove finds out how far this worker's heartbeats in one partition of members follow each other without a pause
