@@ -16,13 +16,30 @@ const (
 )
 
 // Cause returns the line of output that most likely says why the attempt did not
-// succeed: the last line of stderr, or else the last line of Tail. It returns "" if o
+// succeed: StderrLine, or else a line of Tail. It returns "" if o
 // is nil, succeeded or has no output. Lists, pages and notices all show this line.
 func (o *Outcome) Cause() string {
 	if o == nil || o.State == StateSucceeded {
 		return ""
 	}
-	return cmp.Or(LastLine(o.StderrLine), LastLine(o.Tail))
+	line := LastLine(o.StderrLine)
+	if !isTrailer(line) {
+		return line
+	}
+	// stderr is empty or has only a summary, as from make, or a worker of release 0.11 has reported its last line.
+	if inTail := o.CauseIn(o.Tail); saysError(inTail) || line == "" {
+		return inTail
+	}
+	return line
+}
+
+// CauseIn returns the line of output to quote for o. A command that was stopped, as by its timeout, has survived
+// any error that it printed, so its last line says more.
+func (o *Outcome) CauseIn(output string) string {
+	if o.State != StateFailed {
+		return LastLine(output)
+	}
+	return CauseLine(output)
 }
 
 // ShortWhy explains a failure in one line. That is the Cause if the command ended by itself. If

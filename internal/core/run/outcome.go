@@ -63,7 +63,7 @@ type Outcome struct {
 	// Outputs are the values that the attempt wrote for the jobs that need it. A failure may lack some.
 	Outputs map[string]string `json:"outputs,omitempty" bound:"outputs"`
 
-	// StderrLine is the last line of stderr that is not blank, if the attempt did not
+	// StderrLine is the line of stderr that CauseIn has chosen, if the attempt did not
 	// succeed. Tail may end otherwise, because the order of two pipes is a race.
 	// Readers call Cause.
 	StderrLine string `json:"stderr_line,omitempty" bound:"maxText"`

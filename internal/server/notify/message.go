@@ -130,7 +130,7 @@ func Sign(secret []byte, at time.Time, body []byte) string {
 func plainWords(n *run.Notice) string { return terminal.Plain(run.NoticeWords(n)) }
 
 // outputOf returns the end of the output as plain text. The cause is its last line: the
-// two streams were not read in the order in which they were written.
+// two streams were not read in the order in which they were written, and a chat shows only the end.
 func outputOf(o *run.Outcome) string {
 	if o == nil {
 		return ""
@@ -138,10 +138,15 @@ func outputOf(o *run.Outcome) string {
 	lines := strings.Split(strings.TrimRight(o.PlainTail(), " \t\n"), "\n")
 	last := o.Cause()
 	for i, line := range slices.Backward(lines) {
-		if run.LastLine(line) == last {
-			last, lines = line, slices.Delete(lines, i, i+1)
-			break
+		if run.LastLine(line) != last {
+			continue
 		}
+		last = line
+		headsStackTrace := i+1 < len(lines) && strings.TrimLeft(lines[i+1], " \t") != lines[i+1]
+		if !headsStackTrace {
+			lines = slices.Delete(lines, i, i+1)
+		}
+		break
 	}
 	text := strings.Trim(strings.Join(lines, "\n")+"\n"+last, "\n")
 	if text != "" && o.OutputBytes > run.TailBytes {

@@ -10,7 +10,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// stderrBytes is how much of the end of stderr is searched for its last line.
+// stderrBytes is how much of the end of stderr is searched for the cause of a failure.
 const stderrBytes = 16 << 10
 
 // Limits say how much of a run's output is kept, and how it is cut into chunks. The
@@ -149,7 +149,7 @@ func (b *Bounded) Finish(o *run.Outcome, now time.Time) {
 	o.OutputCutBytes = cut
 	o.Tail = tailText(b.last.bytes(), b.last.lost > 0)
 	if o.State != run.StateSucceeded {
-		o.StderrLine = run.LastLine(string(b.stderr.bytes()))
+		o.StderrLine = o.CauseIn(string(b.stderr.bytes()))
 	}
 }
 
