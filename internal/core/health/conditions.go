@@ -98,7 +98,7 @@ func (j Job) setOverdue(d jobstate.Deadline) {
 
 // AboutRun describes a, which is in that state.
 func AboutRun(when job.When, a *jobstate.Active, state run.State) Condition {
-	n := run.Notice{When: when, Run: a.ID, Due: a.Due.UTC(), Trigger: a.Trigger, Attempt: a.Attempt, TimerKey: a.Override.Timer(), State: state}
+	n := run.Notice{When: when, Run: a.ID, Due: a.Due.UTC(), Trigger: a.Trigger, Attempt: a.Attempt, Worker: a.Holder, TimerKey: a.Override.Timer(), State: state}
 	return Condition{Notice: n, Key: string(a.ID)}
 }
 

@@ -60,14 +60,19 @@ func ShortWhy(reason string, o *Outcome) string {
 func LastLine(output string) string {
 	for _, line := range slices.Backward(strings.Split(output, "\n")) {
 		line = strings.TrimSpace(terminal.Plain(line))
-		if len(line) > maxCause {
-			return strings.ToValidUTF8(line[:maxCause-len("…")], "") + "…"
-		}
 		if line != "" {
-			return line
+			return cut(line, maxCause)
 		}
 	}
 	return ""
+}
+
+// cut returns at most so many bytes of text, and marks a cut with an ellipsis.
+func cut(text string, most int) string {
+	if len(text) <= most {
+		return text
+	}
+	return strings.ToValidUTF8(text[:most-len("…")], "") + "…"
 }
 
 // PlainTail returns Tail as plain text. If the output was longer than Tail, it leaves

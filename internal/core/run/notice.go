@@ -31,6 +31,10 @@ type Notice struct {
 	At      time.Time `json:"at"`
 	By      string    `json:"by,omitempty" bound:"maxWho"`
 
+	// Description is that of the job, cut to MaxNoticeDescription. Worker holds the run, or held it when it ended.
+	Description string `json:"description,omitempty" bound:"maxText"`
+	Worker      string `json:"worker,omitempty" bound:"maxWho"`
+
 	// When is the occasion. Incident identifies what lasts until the job next
 	// succeeds; all failures in a row have the same one. Closes lists the
 	// incidents that a recovered notice ends.
@@ -93,6 +97,13 @@ type Notice struct {
 
 	Unknown map[string]any `json:",embed"`
 }
+
+// MaxNoticeDescription is how much of a job's description a notice carries, in bytes. It leaves room for
+// the output in a chat's message.
+const MaxNoticeDescription = 1000
+
+// NoticeDescription returns a job's description as its notices carry it.
+func NoticeDescription(description string) string { return cut(description, MaxNoticeDescription) }
 
 // HostSubject returns the Job of notices about a host itself. No job has such a name.
 func HostSubject(host string) string { return "host " + host }

@@ -568,6 +568,8 @@ func (b *bounds) checkRunNotice(v *run.Notice) {
 	b.text("cluster", string(v.Cluster), job.MaxCluster)
 	b.instant("at", v.At)
 	b.text("by", string(v.By), maxWho)
+	b.text("description", string(v.Description), maxText)
+	b.text("worker", string(v.Worker), maxWho)
 	b.word("when", string(v.When))
 	b.id("incident", v.Incident)
 	b.length("closes", len(v.Closes), maxNotify)

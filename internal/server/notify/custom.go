@@ -180,7 +180,8 @@ func placeholdersOf(notices []run.Notice, from origin) *placeholders {
 		}
 		n.Outcome = n.Outcome.WithoutOutput()
 		href, _ := from.link(&n)
-		texts = append(texts, strings.TrimSpace(inert(n.Job+": "+chatWords(&n))+"\n"+href))
+		headline := strings.TrimSpace(inert(n.Job+": "+chatWords(&n)) + "\n" + href)
+		texts = append(texts, strings.TrimSpace(headline+"\n"+inert(chatAbout(&n)))) // a cut takes the description before the link
 	}
 	p.text, p.output = strings.Join(texts, "\n"), inert(strings.Join(outputs, "\n"))
 	return p
@@ -194,7 +195,7 @@ func chatWords(n *run.Notice) string {
 	if key != "" && !job.OnlyAlphanumeric(key, "-/: ") { // chats show code as it is
 		words = strings.Replace(words, "timer is "+strconv.Quote(key), "timer is `"+strings.ReplaceAll(terminal.Plain(key), "`", "'")+"`", 1)
 	}
-	return strings.ReplaceAll(words, "](", "]\u200b(")
+	return withoutLinkTexts(words)
 }
 
 // inert returns a text that mentions nobody and ends no code block. Some chats find mentions even in

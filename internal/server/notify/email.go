@@ -142,6 +142,7 @@ func emailText(notices []run.Notice, outputs mailOutputs, from origin) string {
 		output := outputs.of(&n)
 		n.Outcome = n.Outcome.WithoutOutput()
 		fmt.Fprintf(&b, "%s: %s\n", oneLine(terminal.Plain(n.Job)), plainWords(&n))
+		b.WriteString(about(&n))
 		if href, _ := from.link(&n); href != "" {
 			b.WriteString(href + "\n")
 		}

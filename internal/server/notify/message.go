@@ -105,6 +105,7 @@ func standardBody(notices []run.Notice, from origin) any {
 	all := make([]webhookNotice, len(notices))
 	for i, n := range notices {
 		n.To, n.Resolve, n.V = nil, nil, topic.Version
+		n.Description = terminal.Plain(n.Description)
 		if n.Outcome != nil {
 			plain := *n.Outcome
 			plain.Tail, plain.StderrLine = n.Outcome.PlainTail(), run.LastLine(n.Outcome.StderrLine)
@@ -186,6 +187,7 @@ func (t *Target) slack(notices []run.Notice, from origin) ([]request, error) {
 		n.Outcome = n.Outcome.WithoutOutput()
 		words := inert(escape.Replace(chatWords(&n))) // Mattermost finds a bare @channel
 		fmt.Fprintf(&b, "%s *%s*: %s\n", emoji(n.When), escape.Replace(n.Job), words)
+		b.WriteString(inert(escape.Replace(chatAbout(&n))))
 		if href, text := from.link(&n); href != "" {
 			fmt.Fprintf(&b, "<%s|%s>\n", escape.Replace(href), text)
 		}
@@ -263,6 +265,12 @@ func details(n *run.Notice) map[string]any {
 	d := map[string]any{"notice": n.ID, "job": n.Job}
 	if n.Run != "" {
 		d["run"], d["due"] = string(n.Run), n.Due.UTC().Format(time.RFC3339)
+	}
+	if n.Worker != "" {
+		d["worker"] = n.Worker
+	}
+	if n.Description != "" {
+		d["description"] = terminal.Plain(n.Description)
 	}
 	if output := outputOf(n.Outcome); output != "" {
 		d["output"] = output

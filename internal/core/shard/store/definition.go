@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
 	"github.com/belfry-cron/belfry/internal/core/signature"
 )
@@ -23,6 +24,8 @@ type Definition struct {
 	Schedule *schedule.Schedule
 	// Exclusions says which due times are not run, nil if all are.
 	Exclusions *job.Exclusions
+	// Description is for notices. It is nil unless the job has both, and a pointer to keep the others small.
+	Description *string
 }
 
 const separator = "\x00" // no argument can hold it
@@ -48,7 +51,11 @@ func (s Owner) Compile(def *job.Job) (Definition, []job.Problem) {
 
 // DefinitionOf returns the form in which a shard keeps a compiled definition.
 func (s Owner) DefinitionOf(def *job.Job, sched *schedule.Schedule, except *job.Exclusions) Definition {
-	return Definition{Def: s.rulesOf(def), Command: strings.Join(def.Command, separator), Schedule: sched, Exclusions: except}
+	d := Definition{Def: s.rulesOf(def), Command: strings.Join(def.Command, separator), Schedule: sched, Exclusions: except}
+	if def.Description != "" && len(def.Notify) > 0 {
+		d.Description = new(run.NoticeDescription(def.Description))
+	}
+	return d
 }
 
 // Define sets the definition of j.

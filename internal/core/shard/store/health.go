@@ -51,6 +51,9 @@ func (s *Store) Notify(j *Job, r notice.Result) {
 	for i := range r.Notices {
 		n := &r.Notices[i]
 		n.By = s.Config.By
+		if j.Description != nil {
+			n.Description = *j.Description
+		}
 		s.Out.Notices = append(s.Out.Notices, *n)
 		if notice.ReportsOutage(n) {
 			s.Outage.noteReported(j.Name, n.At)
