@@ -92,6 +92,7 @@ type source struct {
 	applied map[string]mutate.Origin // their jobs, by name
 	legacy  map[string]string        // the digests of those that keep a legacy window
 	skipped map[string]bool          // the entries of the folder that were logged as skipped
+	zones   []string                 // the notes about time zones that were logged for the last files
 }
 
 type sourceMetrics struct {
@@ -282,6 +283,7 @@ func (s *source) apply(ctx context.Context, set jobfile.Set, skipped []Skipped, 
 	if err := s.prepare(ctx, set.Clusters); err != nil {
 		return nil, err
 	}
+	s.logZones(&set)
 	own, err := s.absolute()
 	if err := errors.Join(err, Locate(set.Jobs)); err != nil {
 		return nil, err
@@ -462,4 +464,16 @@ func fingerprint(files *Files, err error) uint64 {
 		_, _ = h.Write(f.Data)
 	}
 	return h.Sum64()
+}
+
+// logZones warns of each crontab that cron would run in another time zone. It is called before the files are
+// applied, and does not repeat itself.
+func (s *source) logZones(set *jobfile.Set) {
+	notes := set.ZoneNotes(time.Now())
+	for _, note := range notes {
+		if !slices.Contains(s.zones, note) {
+			s.log.Warn("a crontab names no time zone", "what", note)
+		}
+	}
+	s.zones = notes
 }

@@ -383,9 +383,17 @@ func (w *worker) serve(ctx context.Context, offsets map[int32]int64) error {
 	defer stop()
 	ctx, retire := context.WithCancelCause(ctx)
 	defer retire(nil)
-	claims := &claiming.Config{Shards: w.o.Shards, Rules: w.o.Commands.Rules, Ready: w.o.Ready, Reporter: w.reporter, Heartbeats: w.heartbeater.Sender, Retire: retire}
+	claims := &claiming.Config{
+		Shards: w.o.Shards, Rules: w.o.Commands.Rules, Ready: w.o.Ready, Limits: w.o.Commands.Room.Run,
+		Reporter: w.reporter, Heartbeats: w.heartbeater.Sender, Retire: retire,
+	}
 	w.succeedPrevious(ctx)
+	if w.finishing() { // it has only come for the commands of its predecessor
+		w.loop.Step(drainInput())
+	}
 	var roles, claimers sync.WaitGroup
+	go w.nameAwaited(ctx)
+	go w.finishCommands(ctx)
 	roles.Go(func() { w.heartbeater.Sender.Run(background) })
 	roles.Go(func() { w.follower.Follow(background, offsets, retire) })
 	roles.Go(func() { w.follower.LookUpEnds(background) })

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/mutate"
@@ -49,6 +50,7 @@ func (f *jobSetFlags) read(ctx context.Context, s *cmdutil.Session) (admin.JobSe
 	parsed, err := parseSet(found.Read)
 	f.parsed = parsed
 	f.noteEmptyLimits(s, &parsed)
+	s.NoteAll(parsed.ZoneNotes(time.Now())) // not among the warnings, so that --strict does not depend on the machine
 	set := admin.JobSet{Jobs: parsed.Jobs, Clusters: parsed.Clusters}
 	// A set includes its subfolders, however it is read. But checkPrune can only protect the skipped ones that are listed.
 	wholeSet := f.Set != nil && found.MoreSkipped == 0

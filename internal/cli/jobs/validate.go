@@ -52,6 +52,7 @@ func (c *ValidateCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err := c.show(s, answers); err != nil {
 		return err
 	}
+	s.NoteAll(set.ZoneNotes(time.Now()))
 	errs, lints, fails := 0, 0, false
 	for _, a := range answers {
 		if a.Severity == lint.Error {

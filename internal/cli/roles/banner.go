@@ -11,6 +11,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/core/jobfile"
 )
 
 // calm reports whether up prints a banner and warnings instead of its log. It does so on a
@@ -58,11 +59,9 @@ func logZone(log *slog.Logger) {
 
 // otherZone returns the name of the local time zone, or "" if it agrees with UTC in summer and in winter.
 func otherZone() string {
-	for months := range 12 {
-		name, offset := time.Now().AddDate(0, months, 0).Zone()
-		if offset != 0 {
-			return cmp.Or(os.Getenv("TZ"), name)
-		}
+	name := jobfile.OtherZone(time.Now())
+	if name == "" {
+		return ""
 	}
-	return ""
+	return cmp.Or(os.Getenv("TZ"), name)
 }

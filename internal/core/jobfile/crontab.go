@@ -38,6 +38,8 @@ type crontabReader struct {
 	source *source
 	base   *draft // the settings for the next job
 	shell  string
+	// zoneSettled says that the file has named a zone, or is listed for lacking one.
+	zoneSettled bool
 
 	// remarks contains the comments above the current line that mean something.
 	// The keys of those that silence lints include the code.
@@ -198,7 +200,7 @@ func (r *crontabReader) setting(at span, name, value string) {
 			r.fail(at, "timezone", z.Message, z.Hint)
 			return
 		}
-		j.Timezone = value
+		j.Timezone, r.zoneSettled = value, true
 		if value == "" {
 			j.Timezone = job.DefaultZone
 		}
@@ -269,6 +271,9 @@ func (r *crontabReader) job(at span, text string) {
 			d.ignored[code] = remark.text
 			d.places.set("lint_ignore."+code, remark.at)
 		}
+	}
+	if !r.zoneSettled && !strings.HasPrefix(when, "@every") {
+		r.p.set.withoutZone, r.zoneSettled = append(r.p.set.withoutZone, r.source.name), true
 	}
 	r.p.add(d)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/text/textfile"
 )
 
@@ -19,7 +20,7 @@ func FileEndings() []string { return []string{".yaml", ".yml", ".json", ".cron",
 func IsFileName(name string) bool { return slices.Contains(FileEndings(), ending(name)) }
 
 // IsCrontab reports whether a name is that of a job file in the format of crontab(5).
-func IsCrontab(name string) bool { return ending(name) == ".cron" || ending(name) == ".crontab" }
+func IsCrontab(name string) bool { return job.IsCrontab(name) }
 
 func ending(name string) string { return strings.ToLower(path.Ext(name)) }
 

@@ -36,6 +36,8 @@ type Set struct {
 	invalid map[string]bool
 	// impliedWindows has the jobs for which ImpliesWindow is true.
 	impliedWindows map[string]bool
+	// withoutZone has the crontabs with a job above any CRON_TZ.
+	withoutZone []string
 }
 
 // Parse reads job files. If there is any problem, it returns an empty set and

@@ -136,6 +136,10 @@ type Run struct {
 	// It must not have that name: signatures cover the fields that jobs and runs have in common.
 	UsesReserve bool `json:"uses_reserve,omitzero" required:"false"`
 
+	// FromCrontab says that the job runs as under cron. Linger and OnWorkerExit cannot say so, because the
+	// job's signature covers them. See TreatAsCronDoes.
+	FromCrontab bool `json:"from_crontab,omitzero" required:"false"`
+
 	// Shard is the partition of events for events about this run.
 	Shard int32 `json:"shard" bound:"partition"`
 
@@ -163,6 +167,20 @@ type Run struct {
 // RecordVersion returns the lowest version of a record that can hold r.
 func (r *Run) RecordVersion() int {
 	return r.RunVersion(job.RunFeatures{Inputs: len(r.Inputs) > 0, Host: r.Host != "", Lock: r.LockFence > 0})
+}
+
+// TreatAsCronDoes gives the run of a crontab's job what `belfry import` would have written. A worker calls it
+// after it has checked the signature. limits are the worker's defaults. They win over linger, which would switch
+// them off, and which a crontab could not take back.
+func (r *Run) TreatAsCronDoes(limits job.Resources) {
+	if !r.FromCrontab || r.Kind() != job.KindExec || r.LockFence > 0 {
+		return
+	}
+	r.OnWorkerExit = job.ExitKeep
+	limits.Disk = 0 // which applies with linger too
+	if limits == (job.Resources{}) && r.Resources == limits {
+		r.Linger = true
+	}
 }
 
 // FromTimer reports whether the run is one of the many that the timers of applications can make.

@@ -7,7 +7,6 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/dispatch"
 	"github.com/belfry-cron/belfry/internal/core/health"
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -66,7 +65,7 @@ func tracked(j *store.Job, a *jobstate.Active, pending map[run.Key]bool, now tim
 	r := dispatch.Run{
 		Key: a.Key(), Phase: a.Phase, NotBefore: a.NotBefore, Holder: holderOf(a),
 		Pin:      pinOf(j, a, now),
-		Outlives: j.Defines(a) && j.RulesFor(a).OnWorkerExit == job.ExitKeep,
+		Outlives: j.Outlives(a),
 		Unknown:  !a.Silent.IsZero(),
 	}
 	switch {

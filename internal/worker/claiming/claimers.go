@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/belfry-cron/belfry/internal/clock"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka/heartbeat"
@@ -26,6 +27,9 @@ type Config struct {
 	Shards int32
 	Rules  Rules
 	Ready  func()
+
+	// Limits are those of jobs that set none.
+	Limits job.Resources
 
 	Reporter   *reporting.Reporter
 	Heartbeats *heartbeat.Sender

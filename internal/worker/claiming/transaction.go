@@ -137,6 +137,7 @@ func (c *claimer) decode(polled []*kgo.Record) (runs []claim.Polled, unfit []ref
 			unfit = append(unfit, refused{run: decoded, record: r, why: why})
 			continue
 		}
+		decoded.TreatAsCronDoes(c.cfg.Limits)
 		runs = append(runs, claim.Polled{
 			Run: decoded, At: r.Timestamp, Size: len(r.Value), Doubted: c.claimed.Doubts(r.Partition, r.Offset),
 			Stale: c.p.Successor && r.Timestamp.Before(c.p.Self.StartedAt), InTouchSince: c.p.Status.Acks.InTouchSince(),

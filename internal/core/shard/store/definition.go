@@ -30,6 +30,9 @@ type Definition struct {
 
 const separator = "\x00" // no argument can hold it
 
+// anyCrontab is the Source in the rules of a job that runs as under cron, so that the jobs of all crontabs can share them.
+const anyCrontab = ".crontab"
+
 const (
 	// maxRules bounds how many definitions are kept to be shared.
 	maxRules = 10_000
@@ -102,6 +105,20 @@ func (j *Job) RulesFor(a *jobstate.Active) *job.Job {
 	return j.Def
 }
 
+// RunsAsUnderCron reports whether the rules of a are those of a crontab's job. It is false once the job has a lock,
+// which the processes of a replayed run would outlive. The job must define a.
+func (j *Job) RunsAsUnderCron(a *jobstate.Active) bool {
+	return j.RulesFor(a).Source == anyCrontab && j.Def.Lock == ""
+}
+
+// Outlives reports whether the command of a is to continue when its worker's process ends.
+func (j *Job) Outlives(a *jobstate.Active) bool {
+	if !j.Defines(a) {
+		return false
+	}
+	return j.RulesFor(a).OnWorkerExit == job.ExitKeep || j.RunsAsUnderCron(a)
+}
+
 // Defines reports whether the job of a still exists. A new job of the same name is another one.
 func (j *Job) Defines(a *jobstate.Active) bool { return j.Def != nil && !a.Orphaned }
 
@@ -130,6 +147,9 @@ func (d Definition) Arguments() []string {
 func Rules(j *job.Job) job.Job {
 	kept := *j
 	kept.Name, kept.Description, kept.Source, kept.Command, kept.Labels, kept.Unknown = "", "", "", nil, nil, nil
+	if j.RunsAsUnderCron() {
+		kept.Source = anyCrontab
+	}
 	if len(j.Needs) == 0 {
 		kept.Schedule, kept.Seconds, kept.Timezone, kept.OnlyOn, kept.ExceptOn, kept.Blackouts = "", false, "", nil, nil, nil
 	}
