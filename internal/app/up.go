@@ -194,7 +194,7 @@ func (o *UpOptions) runActive(ctx context.Context, n *process, b *broker.Broker,
 	}
 	clusters = slices.Compact(slices.Sorted(slices.Values(slices.Concat(clusters, used))))
 	o.fitDescriptors(clusters)
-	w := &upWorkers{n: n, o: *o, running: map[string]func(context.Context) error{}, warned: map[string]bool{}, ofHosts: map[string]bool{}}
+	w := &upWorkers{n: n, o: *o, running: map[string]func(context.Context) error{}, warned: map[string]bool{}, ofHosts: map[string]bool{}, finish: map[string]chan struct{}{}}
 	if err := o.serveHosts(ctx, n, b, w, used); err != nil {
 		return unlessEnded(ctx, err)
 	}
@@ -408,6 +408,8 @@ type upWorkers struct {
 	running map[string]func(context.Context) error // functions that stop the workers
 	stopped bool
 	ofHosts map[string]bool // the clusters that are left to hosts
+	// finish has a channel for each worker that has not stopped. It is closed when the cluster is left to hosts.
+	finish map[string]chan struct{}
 
 	warned map[string]bool // by cluster; only follow uses it after the start
 }
@@ -443,7 +445,9 @@ func (w *upWorkers) ensure(ctx context.Context, clusters []string) error {
 		return err
 	}
 	for _, c := range fresh {
-		if w.excluded(c) || w.ofHosts[c] {
+		name := w.n.Name + "-" + c
+		onlyOnHosts := w.ofHosts[c] && !w.hasKeptCommands(ctx, name)
+		if w.excluded(c) || onlyOnHosts {
 			w.running[c] = func(context.Context) error { return nil }
 			continue
 		}
@@ -459,7 +463,12 @@ func (w *upWorkers) ensure(ctx context.Context, clusters []string) error {
 			},
 		}
 		wo.leftToHosts = func() bool { return w.leftToHosts(c) }
-		wo.Name = w.n.Name + "-" + c
+		wo.Name = name
+		w.finish[c] = make(chan struct{})
+		wo.finish, wo.finished = w.finish[c], func() { go w.stopFinished(c) }
+		if w.ofHosts[c] {
+			close(w.finish[c])
+		}
 		w.running[c] = w.n.runWorker(ctx, wo)
 	}
 	return nil

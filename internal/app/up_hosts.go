@@ -24,6 +24,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
 	"github.com/belfry-cron/belfry/internal/kafka/broker/front"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
+	"github.com/belfry-cron/belfry/internal/worker"
 )
 
 // HostsOptions say how hosts reach an Up.
@@ -267,10 +269,14 @@ func (u *upHosts) store(ctx context.Context, r *host.Registry, key string, value
 }
 
 // removeOwnWorkers tells the jobs with each not to wait for up's workers of the clusters that are left to hosts.
-// It does so again after the drain, because a job that is applied meanwhile still sees the worker.
+// It does so again when the worker has gone, because a job that is applied meanwhile still sees the worker.
 func (u *upHosts) removeOwnWorkers(ctx context.Context, clusters []string) error {
 	for _, c := range clusters {
 		drained, again := u.drained[c]
+		if again && u.workers.isUp(c) { // it is still finishing its commands
+			u.drained[c] = time.Now().Add(u.workers.o.Drain + stopMargin)
+			continue
+		}
 		if u.removed[c] || !u.workers.leftToHosts(c) || time.Now().Before(drained) {
 			continue
 		}
@@ -302,7 +308,7 @@ func (u *upHosts) createUser(ctx context.Context, h *host.Host) error {
 	return nil
 }
 
-// leaveToHosts stops the workers of clusters that have hosts, unless the options name the clusters.
+// leaveToHosts lets the workers of clusters that have hosts finish their commands and stop, unless the options name the clusters.
 func (w *upWorkers) leaveToHosts(clusters []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -315,16 +321,48 @@ func (w *upWorkers) leaveToHosts(clusters []string) {
 			continue
 		}
 		w.n.Log.Info("jobs in this cluster run only on its hosts. To run them here too, list the cluster in --clusters", "cluster", c)
-		if stop := w.running[c]; stop != nil {
-			stopped := make(chan error, 1)
-			w.running[c] = func(context.Context) error { return <-stopped }
-			go func() {
-				limit, cancel := context.WithTimeout(context.Background(), w.o.Drain+stopMargin)
-				defer cancel()
-				stopped <- stop(limit)
-			}()
+		if finish := w.finish[c]; finish != nil {
+			close(finish)
 		}
 	}
+}
+
+// stopFinished stops the worker of a cluster that is left to hosts. It is called when that worker's last command has ended.
+func (w *upWorkers) stopFinished(cluster string) {
+	w.mu.Lock()
+	if w.stopped { // all workers are being stopped already
+		w.mu.Unlock()
+		return
+	}
+	stop, stopped := w.running[cluster], make(chan error, 1)
+	w.running[cluster] = func(context.Context) error { return <-stopped }
+	delete(w.finish, cluster)
+	w.mu.Unlock()
+
+	limit, cancel := context.WithTimeout(context.Background(), w.o.Drain+stopMargin)
+	defer cancel()
+	stopped <- stop(limit)
+}
+
+// hasKeptCommands reports whether the last process has left a command of the named worker running. It is asked
+// for a cluster that is left to hosts, whose worker must then start once more to report the result.
+func (w *upWorkers) hasKeptCommands(ctx context.Context, name string) bool {
+	members, err := metadata.DescribeTopic(ctx, w.n.client, w.n.Names.Members())
+	kept := false
+	if err == nil {
+		kept, err = worker.HasKeptCommands(members.ID.String(), name)
+	}
+	if err != nil {
+		w.n.Log.Warn("cannot look for commands that the previous process started. Their runs are marked as lost", "worker", name, "error", err)
+	}
+	return kept
+}
+
+// isUp reports whether the worker of a cluster is running, and has not been told to stop.
+func (w *upWorkers) isUp(cluster string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.finish[cluster] != nil
 }
 
 func (w *upWorkers) leftToHosts(cluster string) bool {

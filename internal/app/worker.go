@@ -57,6 +57,9 @@ type WorkerOptions struct {
 
 	// leftToHosts, if set, reports whether Up has left the cluster to hosts.
 	leftToHosts func() bool
+	// finish and finished are as in worker.Options. Up sets them.
+	finish   <-chan struct{}
+	finished func()
 	// slowWhenIdle is set by Up.
 	slowWhenIdle bool
 }
@@ -113,6 +116,7 @@ func (n *process) runWorker(ctx context.Context, o WorkerOptions) (stop func(con
 		Queues: o.Queues, Slots: o.Slots, RetrySlots: o.RetrySlots, HeavySlots: o.HeavySlots, CallSlots: o.CallSlots, Drain: o.Drain,
 		Kafka: n.Kafka, Names: n.Names, Shards: n.topics.Shards, Keeper: n.Keeper, Shim: n.Shim,
 		ReportDeath: n.ReportDeath, Successor: n.successor, LockedOut: n.lockedOut.Load, Executors: n.executors, Drivers: n.Drivers, Commands: o.Commands,
+		Finish: o.finish, Finished: o.finished,
 		Registry: reg, Log: n.Log, OnEvent: o.OnEvent, MemoryPressure: o.MemoryPressure,
 		Ready: func() { n.Log.Info("worker connected", "worker", o.Name, "cluster", o.Cluster) },
 		Observe: func(state func() readiness.Worker) {

@@ -94,6 +94,10 @@ type Options struct {
 
 	// Drain is how long commands may go on running once ctx has ended.
 	Drain time.Duration
+	// Once Finish is closed, the worker starts no more runs. It calls Finished when all its commands have ended,
+	// however long that takes, and the caller must then end ctx. Finish may be nil, and Finished must not block.
+	Finish   <-chan struct{}
+	Finished func()
 
 	Kafka  kafka.Options
 	Names  topic.Names
@@ -388,12 +392,9 @@ func (w *worker) serve(ctx context.Context, offsets map[int32]int64) error {
 		Reporter: w.reporter, Heartbeats: w.heartbeater.Sender, Retire: retire,
 	}
 	w.succeedPrevious(ctx)
-	if w.finishing() { // it has only come for the commands of its predecessor
-		w.loop.Step(drainInput())
-	}
-	var roles, claimers sync.WaitGroup
+	w.watchFinish(ctx)
 	go w.nameAwaited(ctx)
-	go w.finishCommands(ctx)
+	var roles, claimers sync.WaitGroup
 	roles.Go(func() { w.heartbeater.Sender.Run(background) })
 	roles.Go(func() { w.follower.Follow(background, offsets, retire) })
 	roles.Go(func() { w.follower.LookUpEnds(background) })
@@ -402,6 +403,10 @@ func (w *worker) serve(ctx context.Context, offsets map[int32]int64) error {
 	roles.Go(func() { w.p.Topics.Follow(background, w.p.Client) })
 	claimers.Go(func() { claiming.Run(ctx, w.p, claims) })
 	err := w.loop.Run(ctx)
+	if ctx.Err() == nil { // only Options.Finish ends the loop before ctx
+		w.o.Finished()
+		<-ctx.Done()
+	}
 	w.runner.Wait()
 	claimers.Wait()
 	stop()

@@ -22,8 +22,11 @@ func (s *Session) CanAsk() bool { return s.ErrTTY && term.IsTerminal(int(os.Stdi
 // that ssh -t or docker run -t starts leads its session too.
 func (s *Session) TypedAtPrompt() bool {
 	sid, err := unix.Getsid(0)
-	return s.CanAsk() && err == nil && unix.Getpgrp() == os.Getpid() && sid != os.Getpid()
+	return s.StartedOnTerminal() && err == nil && sid != os.Getpid()
 }
+
+// StartedOnTerminal is like TypedAtPrompt, but also true of the only command of a terminal.
+func (s *Session) StartedOnTerminal() bool { return s.CanAsk() && unix.Getpgrp() == os.Getpid() }
 
 // Confirm asks a question on the terminal. usual is the meaning of an empty line; the end of the
 // input means no.

@@ -28,6 +28,7 @@ type hostAddCmd struct {
 	Replace bool     `help:"Make a new file for a host that has joined. The old one stops working at once, unless you add --grace."`
 	Grace   string   `placeholder:"TIME" help:"With --replace: how long the old file keeps working, such as 1h or 7d (default: 0)."`
 	Expires string   `placeholder:"TIME" help:"With \"belfry up\": how long the file is valid, such as 90d, or never (default 365d)."`
+	Yes     bool     `short:"y" help:"Do not ask before jobs move from \"belfry up\" to the host. A script is not asked anyway."`
 
 	Mechanism    string `enum:",SCRAM-SHA-256,SCRAM-SHA-512" default:"" placeholder:"NAME" help:"With an external Kafka: SCRAM-SHA-256 or SCRAM-SHA-512 (default: the one that you log in with, or else SCRAM-SHA-512)."`
 	User         string `and:"user" placeholder:"NAME" help:"With an external Kafka: use this SCRAM user instead of making one."`
@@ -36,7 +37,7 @@ type hostAddCmd struct {
 
 func (hostAddCmd) Help() string {
 	return "The file contains the address, the trusted certificates, and a credential with the rights of a worker of the cluster. It cannot be printed again. " +
-		"Start \"belfry up\" with --hosts-listen, so that hosts can connect. Once a cluster has a host, its jobs run there, and no longer in \"belfry up\". With an external Kafka, the command creates a SCRAM user with ACLs, or prints what to ask the administrator for.\n\n" +
+		"Start \"belfry up\" with --hosts-listen, so that hosts can connect. Once a cluster has a host, its jobs run there, and no longer in \"belfry up\", which lets its running commands finish. With an external Kafka, the command creates a SCRAM user with ACLs, or prints what to ask the administrator for.\n\n" +
 		"Examples:\n\n    belfry host add web1 --cluster cluster-a > web1.join\n    belfry worker --join web1.join --label role=web    # on web1\n" +
 		"    belfry host add web1 --cluster cluster-a --replace --grace 24h > web1.join    # rotate its file"
 }
@@ -76,6 +77,12 @@ func (c *hostAddCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		}
 		if err != nil {
 			return cmdutil.UsageError(err)
+		}
+		if embedded {
+			err = c.confirmMove(ctx, s, k, &hosts.Registry)
+		}
+		if err != nil {
+			return err
 		}
 		lostRuns := lostRunsWarning(ctx, k, &hosts.Registry, &o)
 		f, err := hosts.Add(ctx, o)

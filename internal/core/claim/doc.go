@@ -36,6 +36,7 @@
 //	cancel          drop ¹     drop        end       end        kill     -
 //	out of touch    back ¹     back        back      back       kill ²   -
 //	Drain           back ¹     back        back      back       leave ⁵  -
+//	Finish          back ¹     back        back      back       -        -
 //	DrainExpired    -          -           -         -          kill     -
 //	no slot         -          back        -         back       -        -
 //	start deadline  -          drop        drop      drop       -        -

@@ -87,6 +87,10 @@ type (
 	// started.
 	Drain struct{}
 
+	// Finish says that the worker is to shut down once its commands have ended. It is like Drain, but the worker
+	// follows all its attempts to their end, because no process will come after it. Drain may still follow.
+	Finish struct{}
+
 	// DrainExpired says that the drain time is over. The worker kills every command that still runs and is not
 	// to outlive it.
 	DrainExpired struct{}
@@ -118,6 +122,7 @@ func (ControlMissed) input()  {}
 func (LaneRead) input()       {}
 func (Pressure) input()       {}
 func (Drain) input()          {}
+func (Finish) input()         {}
 func (DrainExpired) input()   {}
 func (Unreported) input()     {}
 func (Replaced) input()       {}

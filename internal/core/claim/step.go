@@ -30,6 +30,8 @@ type State struct {
 	draining bool
 	// drained says that an operator has drained the worker. Unlike draining, it ends no command and can be undone.
 	drained bool
+	// finishing says that the input Finish has come.
+	finishing bool
 	// leaving says that commands may go on without this process, left that some do.
 	leaving, left bool
 	unhealthy     unhealthyKinds
@@ -87,9 +89,9 @@ func (s *State) Steps(inputs []Input, now Now) []Effect {
 // event of each is in the log. The loop ends when it is true.
 func (s *State) Done() bool { return s.draining && s.runs.count == 0 }
 
-// Drained reports whether an operator has drained the worker through the control topic. The shell asks after
+// Drained reports whether an operator has drained the worker, or it only finishes its commands. The shell asks after
 // each step, and keeps its claimers out of their consumer groups while it is true.
-func (s *State) Drained() bool { return s.drained }
+func (s *State) Drained() bool { return s.drained || s.finishing }
 
 // takesRuns reports whether the worker accepts new runs, which it does unless it is shutting down or an
 // operator has drained it.
@@ -158,6 +160,9 @@ func (s *State) apply(in Input, now Now, out *effects) {
 	case Drain:
 		s.drain(run.ReasonDraining, out)
 		s.leaving = true
+	case Finish:
+		s.draining, s.finishing = true, true
+		s.runs.returnAll(run.ReasonDraining, out)
 	case DrainExpired:
 		s.killAll(run.ReasonDraining, out)
 	case Unreported:

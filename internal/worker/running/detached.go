@@ -17,7 +17,7 @@ import (
 // at startup, once the event that adopts the run is in the log. ctx works as for Start.
 func (u *Runner) Reattach(ctx context.Context, r run.Run, s *shim.Session) {
 	u.P.LastHeartbeat.Withhold(r.Key())
-	u.goroutines.Go(func() {
+	u.follow(&r, true, func() {
 		defer u.P.Status.Commands.Begin(r.Key(), time.Now())()
 		u.followDetached(ctx, r, s)
 	})

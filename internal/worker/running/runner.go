@@ -38,6 +38,7 @@ type Runner struct {
 	Output   *output.Writer
 
 	goroutines sync.WaitGroup
+	commands   sync.Map // of run.Key to *command
 	// These are keyed by run.Key. A run's goroutine stores an entry, and Settled removes it on the loop.
 	// shims holds a *shim.Session, releases a func(), and lookedUp the lookup of a start that was refused.
 	shims, releases, lookedUp sync.Map
@@ -46,7 +47,8 @@ type Runner struct {
 // Start carries out an attempt on a new goroutine, and returns at once. The loop calls it for each claim.Exec,
 // with the time of that decision. Cancelling ctx kills the command, and the cause says why.
 func (u *Runner) Start(ctx context.Context, e claim.Exec, decided claim.Now) {
-	u.goroutines.Go(func() { u.execute(ctx, e, decided) })
+	goesOn := e.Keep || u.P.Executors[e.Run.Kind()].Capabilities().Adoptable
+	u.follow(&e.Run, goesOn, func() { u.execute(ctx, e, decided) })
 }
 
 // Settled frees what was kept for a run: its shim, what its executor has left, and its secrets. The loop calls

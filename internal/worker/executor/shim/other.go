@@ -20,6 +20,9 @@ func Start([]string, Spec) (*Session, error) {
 	return nil, fmt.Errorf("commands outlive their worker only on Linux: %w", errors.ErrUnsupported)
 }
 
+// Exists reports false.
+func Exists(Owner) (bool, error) { return false, nil }
+
 // Find finds nothing.
 func Find(Owner) ([]*Session, error) { return nil, nil }
 

@@ -69,6 +69,12 @@ func launch(argv []string, socket *os.File) (*os.Process, error) {
 	})
 }
 
+// Exists reports whether a worker has a shim, without connecting to it.
+func Exists(o Owner) (bool, error) {
+	names, err := listening(o)
+	return len(names) > 0, err
+}
+
 // Find connects to the shims that earlier processes of a worker have left.
 func Find(o Owner) ([]*Session, error) {
 	names, err := listening(o)
