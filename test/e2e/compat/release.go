@@ -47,6 +47,8 @@ type Release struct {
 	Stalls bool
 	// NamedHolds says that it has pause --hold, and with it the authors of pauses in the history and the old join files of hosts.
 	NamedHolds bool
+	// OptionalParts says that it has the file worked-settings, and with it orphaned runs and the stored incidents of hosts.
+	OptionalParts bool
 }
 
 // Releases returns all releases, oldest first. Add each new one here.
@@ -62,6 +64,7 @@ func Releases() []Release {
 		{Commit: "9735c4ed", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true},
 		{Commit: "144f89ca", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true, Stalls: true},
 		{Commit: "6b867fc8", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true, Stalls: true, NamedHolds: true},
+		{Commit: "4e0ceb03", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true, Stalls: true, NamedHolds: true, OptionalParts: true},
 	}
 }
 
