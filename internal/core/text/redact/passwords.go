@@ -64,8 +64,11 @@ func isPassword(name, value string) bool {
 		case word == "PASS" && strings.Contains(value, "://"): // PROXY_PASS
 			return false
 		case namesPassword(words[:i+1]):
-			isLast := i == len(words)-1
-			return isLast || !IsOrdinary(value) // DB_PASSWORD_PROD, but not PASSWORD_STORE=vault
+			if i == len(words)-1 || saysWhichPassword(words[len(words)-1]) {
+				return true
+			}
+			// The words that follow are unknown, so the value decides: TOKEN_GITHUB=ghp_x1, but not TOKEN_CACHE=redis-main.
+			return isMixed(value) && !IsOrdinary(value) && !strings.Contains(value, "://")
 		case strings.HasSuffix(word, "KEY") && isGenerated(value): // STRIPE_KEY, but not SORT_KEY=created_at
 			return !slices.Contains(words, "PUBLIC")
 		}
@@ -92,6 +95,11 @@ func describesPassword(word string) bool {
 		"PROVIDER BACKEND DRIVER STORE MANAGER SOURCE ISSUER AUDIENCE SCOPE SUBJECT TEMPLATE")
 }
 
+// saysWhichPassword reports whether a word only tells passwords apart, as in DB_PASSWORD_PROD.
+func saysWhichPassword(word string) bool {
+	return among(word, "PROD PRODUCTION STAGING DEV TEST OLD NEW PRIMARY SECONDARY REPLICA ADMIN ROOT READONLY RO RW BASE VALUE")
+}
+
 // isKeyword reports whether a value is a switch, or stands for no value, as in Laravel's REDIS_PASSWORD=null.
 func isKeyword(value string) bool {
 	return among(strings.ToLower(value), "true false null (null) none empty unset undefined auto always never enabled disabled required optional")
@@ -106,12 +114,15 @@ func isPath(value string) bool {
 }
 
 func isGenerated(value string) bool {
-	isMixed := strings.ContainsFunc(value, unicode.IsLetter) && strings.ContainsFunc(value, unicode.IsDigit)
 	longest := 0
 	for part := range strings.FieldsFuncSeq(value, func(r rune) bool { return strings.ContainsRune(" ./:_-", r) }) {
 		longest = max(longest, len(part))
 	}
-	return isMixed && longest >= minGenerated
+	return isMixed(value) && longest >= minGenerated
+}
+
+func isMixed(value string) bool {
+	return strings.ContainsFunc(value, unicode.IsLetter) && strings.ContainsFunc(value, unicode.IsDigit)
 }
 
 func isNumber(value string) bool { return strings.Trim(value, "0123456789.") == "" }

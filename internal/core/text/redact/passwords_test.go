@@ -14,7 +14,7 @@ func TestAValueIsAPasswordIfItsNameSuggestsOne(t *testing.T) {
 		"DB_PASSWORD=hunter2", "PGPASSWORD=postgres", "MYSQL_PWD=hunter2", "SMTP_PASS=hunter2", "db_password=123456",
 		"BORG_PASSPHRASE=correct horse battery", "GITHUB_TOKEN=ghp_abc", "CLIENT_SECRET=hunter2", "API_KEY=abcd", "ID_TOKEN=hunter2",
 		"APP_KEY=base64:2fl+Ktvkfl+Fuz4Qp/A75G2RTiWVA", "AWS_SECRET_ACCESS_KEY=/JalrXUtnFEMI/K7MDENG/bPxRfiCY", "SECRET_KEY_BASE=9f86d081884c",
-		"DB_PASSWORD_2=hunter", "DB_PASSWORD_PROD=hunter2", "STRIPE_KEY=sk_test_madeUp0123456789abcd", "FILE_STORE_PASSWORD=hunter2",
+		"DB_PASSWORD_2=hunter", "DB_PASSWORD_PROD=hunter", "TOKEN_GITHUB=ghp_x1", "STRIPE_KEY=sk_test_madeUp0123456789abcd", "FILE_STORE_PASSWORD=hunter2",
 	} {
 		name, value, _ := strings.Cut(entry, "=")
 		require.Equal(t, []string{value}, redact.Passwords(name, value), entry)
@@ -29,6 +29,7 @@ func TestSettingsAreNoPasswords(t *testing.T) {
 		"SECRET_NAME=prod-db-2", "AWS_ACCESS_KEY_ID=MADEUP0123456789ABCD", "TOKEN_URL=https://example.org:8443/token?user=a@example.org",
 		"SORT_KEY=created_at", "S3_KEY=backups/2027/shop.sql.gz", "PUBLIC_KEY=madeUp0123456789abcd", "BYPASS=cache", "PWD=/srv/shop",
 		"PROXY_PASS=http://backend", "KEYBOARD=de-latin1", "DB_PASSWORD=", "REPO=ssh://git@example.org/shop", "URL=https://example.org/@shop",
+		"PASSWORD_CHANGED_AT=2027-01-05", "TOKEN_CACHE=redis-main", "PASSWORD_RESET_LINK=https://example.org/v2/reset",
 		"DSN=host=db user=app sslmode=require", "IMAGE=shop:1.2@sha256:9f86d081884c7d65", "=value",
 	} {
 		name, value, _ := strings.Cut(entry, "=")
