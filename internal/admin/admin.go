@@ -114,7 +114,7 @@ type Requester interface {
 	Undrain(ctx context.Context, worker string) error
 	// AcceptClock tells the schedulers whose jobs wait for their clocks that their time is right.
 	AcceptClock(ctx context.Context) (AcceptedClock, error)
-	// Trigger runs a job now.
+	// Trigger runs a job now. It returns a *SkippedError if the job's overlap policy or its limits leave no room for the run.
 	Trigger(ctx context.Context, name string, o RunOptions) (Receipt, error)
 	// Cancel ends a run, whether it has started or not. Its job may have been deleted.
 	// recalls is as in SendOptions.

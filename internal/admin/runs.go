@@ -86,6 +86,14 @@ func (e *RerunError) Error() string {
 	return fmt.Sprintf("run %s cannot be repeated: %s", e.Run, e.Reason)
 }
 
+// SkippedError says that a scheduler has skipped a run that was just requested. Reason is in words.
+type SkippedError struct{ Job, Reason string }
+
+// Error implements error.
+func (e *SkippedError) Error() string {
+	return fmt.Sprintf("the run of %s was skipped: %s", e.Job, e.Reason)
+}
+
 // FindRun is like from.Run for a run whose job and due time are known. Kafka finds that much faster.
 func FindRun(ctx context.Context, from Reader, ref RunRef) (ledger.Run, error) {
 	if kafka, ok := from.(interface {

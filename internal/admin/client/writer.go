@@ -89,7 +89,8 @@ func (c *Client) Trigger(ctx context.Context, name string, o admin.RunOptions) (
 			admin.NeedsOptions
 		}{o.Env, o.Params, o.Hosts, o.At, o.NeedsOptions}
 	}
-	return c.postJob(ctx, name, post{path: "/run", key: o.Key, body: body, SendOptions: o.SendOptions})
+	sent, err := c.postJob(ctx, name, post{path: "/run", key: o.Key, body: body, SendOptions: o.SendOptions})
+	return sent, ifSkipped(err, name)
 }
 
 // Cancel implements admin.Writer. The server waits for the recall, so its warning is in the receipt.
@@ -187,6 +188,14 @@ func ifNotRepeated(err error, id run.ID) error {
 		if reason, found := strings.CutPrefix(p.Detail, (&admin.RerunError{Run: id}).Error()); found {
 			return &admin.RerunError{Run: id, Reason: reason, Denied: p.Status == http.StatusForbidden}
 		}
+	}
+	return err
+}
+
+// ifSkipped returns an *admin.SkippedError if the server answered a request for a run with one, and otherwise err.
+func ifSkipped(err error, name string) error {
+	if p, ok := errors.AsType[*ProblemError](err); ok && p.Status == http.StatusConflict {
+		return &admin.SkippedError{Job: name, Reason: strings.TrimPrefix(p.Detail, (&admin.SkippedError{Job: name}).Error())}
 	}
 	return err
 }

@@ -90,7 +90,9 @@ func (s *writer) StartChain(ctx context.Context, o admin.ChainOptions) (admin.Ch
 	}
 	for i := range drafts {
 		if r := &drafts[i].request; err == nil && o.Kind == chain.Run && slices.Contains(o.Jobs, r.Job) {
-			result.Warnings = append(result.Warnings, s.stranded(ctx, r)...)
+			var undecided []string
+			undecided, err = s.awaitDecision(ctx, &drafts[i], f.Graph.Job(r.Job))
+			result.Warnings = slices.Concat(result.Warnings, undecided, s.stranded(ctx, r))
 		}
 	}
 	return result, err

@@ -101,7 +101,11 @@ type draft struct {
 // send sends a request to the job's shard, with an audit record.
 func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 	j, sent, err := s.complete(ctx, &q)
-	if err != nil || q.again {
+	if err != nil {
+		return sent, err
+	}
+	if q.again {
+		_, err := s.awaitDecision(ctx, &q, &j)
 		return sent, err
 	}
 	needed, err := s.keepOwnAdjustment(ctx, &q, &j, &sent)
@@ -138,6 +142,11 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 	} else if err != nil {
 		return admin.Receipt{}, err
 	}
+	undecided, err := s.awaitDecision(ctx, &q, &j)
+	if err != nil {
+		return admin.Receipt{}, err
+	}
+	sent.Warnings = append(sent.Warnings, undecided...)
 	if pauses && j.Timers != nil {
 		sent.Warnings = append(sent.Warnings, s.firedTimers(ctx, r.Job)...)
 	}

@@ -40,7 +40,7 @@ func (t *Topics) Follow(ctx context.Context, f admin.RunRef, attempt int, each f
 	reader.Go(func() { shown <- t.followOutput(following, f, o) })
 	defer reader.Wait()
 	defer stop()
-	end, err := t.followEvents(ctx, f.ID, from)
+	end, err := t.followEvents(ctx, f.ID, from, (*ledger.Run).Ended)
 	if err != nil {
 		return ledger.Run{}, err
 	}
@@ -69,13 +69,22 @@ func patienceFor(r *ledger.Run, now time.Time) time.Duration {
 	return min(max(left, closingWait), outputLag)
 }
 
-// followEvents folds the events of a run until it has ended.
-func (t *Topics) followEvents(ctx context.Context, id run.ID, from map[int32]int64) (ledger.Run, error) {
+// Decision waits for the first event of a requested run, which says what its shard has done with it.
+func (t *Topics) Decision(ctx context.Context, r admin.RunRef) (ledger.Run, error) {
+	from, err := t.offsetsAt(ctx, t.Names.Events(), t.shardOf(r.Job), r.Due.Add(-beforeDue))
+	if err != nil {
+		return ledger.Run{}, err
+	}
+	return t.followEvents(ctx, r.ID, from, func(*ledger.Run) bool { return true })
+}
+
+// followEvents folds the events of a run until it is done.
+func (t *Topics) followEvents(ctx context.Context, id run.ID, from map[int32]int64, done func(*ledger.Run) bool) (ledger.Run, error) {
 	l := ledger.New(ledger.Options{})
 	ofRun := func(e topic.EventHead) bool { return string(e.Run) == string(id) }
 	err := fetch.Follow(ctx, t.Kafka, t.Names.Events(), from, fetch.ReadCommitted, decodeWanted(ofRun, func(e run.Event) error {
 		l.Fold(e)
-		if r, ok := l.Run(id); ok && r.Ended() {
+		if r, ok := l.Run(id); ok && done(&r) {
 			return errEnded
 		}
 		return nil

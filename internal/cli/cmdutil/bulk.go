@@ -250,7 +250,7 @@ func (c *JobTargets) Each(ctx context.Context, s *Session, verb string, jobs []a
 
 func concernsOneJob(err error) bool {
 	code := ExitCode(Explain(err))
-	return code == ExitUsage || code == ExitNotFound
+	return code == ExitUsage || code == ExitNotFound || errors.As(err, new(*admin.SkippedError))
 }
 
 func noteStopped(s *Session, r *JobResult, will string) {

@@ -34,7 +34,7 @@ type paramFlag struct {
 }
 
 func (RunCmd) Help() string {
-	return "The job's overlap policy, retries and cluster apply as for every run. " +
+	return "The job's overlap policy, retries and cluster apply as for every run. If that policy or a full queue skips the run, the command fails. " +
 		"With --follow, the exit code is 0 if the run succeeds and 5 if it does not. " +
 		"If the job depends on others, it waits for the latest scheduled run of each.\n\n" +
 		"With --downstream, the jobs that depend on it run afterwards (docs/jobs/chains.md). --follow then waits for all of them, " +
@@ -100,6 +100,9 @@ func (c *RunCmd) runChain(ctx context.Context, s *cmdutil.Session, k admin.Backe
 		c.noteSigned(ctx, s, k, &jobs[i].Job.Job)
 	}
 	plan, err := k.StartChain(ctx, o)
+	if c.Follow && errors.As(err, new(*admin.SkippedError)) {
+		return cmdutil.WithExitCode(cmdutil.ExitRunFailed, err)
+	}
 	if err != nil {
 		return err
 	}
@@ -178,6 +181,9 @@ func (c *RunCmd) trigger(ctx context.Context, s *cmdutil.Session, k admin.Backen
 // follow requests a run and prints its output.
 func (c *RunCmd) follow(ctx context.Context, s *cmdutil.Session, k admin.Backend, j *job.Job) error {
 	began, err := c.trigger(ctx, s, k, j)
+	if errors.As(err, new(*admin.SkippedError)) {
+		return cmdutil.WithExitCode(cmdutil.ExitRunFailed, err)
+	}
 	if err != nil {
 		return err
 	}

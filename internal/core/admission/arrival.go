@@ -122,6 +122,8 @@ func (p *pass) queueFull(r *Run, rivals int) bool {
 	case r.Child:
 		takesRoomOfOthers := rivals > 0 && r.rights.Competes && p.Active >= sharedRoom
 		return rivals >= MaxQueued || takesRoomOfOthers
+	case r.Origin == Requested && p.Def.Overlap == job.OverlapAllow: // max_parallel only slows such runs down
+		return len(r.host.runs) > job.MaxUnfinished
 	case r.NeedsMet: // the next due time must be able to ask its needs
 		return waiting >= MaxQueued-1
 	}

@@ -12,7 +12,8 @@ import (
 const (
 	// Grace is how late a due time may be without counting as missed. It is longer than a take-over.
 	Grace = 10 * time.Second
-	// MaxQueued bounds the runs that wait for a place, and with each the unfinished runs on a host.
+	// MaxQueued bounds the runs that wait for a place, and with each the unfinished runs on a host. Requested
+	// runs of a job with overlap: allow are only bounded by job.MaxUnfinished.
 	MaxQueued = 100
 	// sharedRoom is the number of unfinished runs from which a host gets a child only if it has none. The
 	// rest is kept for a child and a parent for each host, so that hosts that hang take no room from the others.

@@ -36,6 +36,8 @@ func (s *server) problem(err error) error {
 		return huma.Error403Forbidden(rerun.Error())
 	case rerun != nil:
 		return huma.Error409Conflict(rerun.Error())
+	case errors.As(err, new(*admin.SkippedError)):
+		return huma.Error409Conflict(err.Error())
 	case errors.As(err, &denied):
 		return huma.Error403Forbidden(denied.Error())
 	case errors.As(err, &stale):

@@ -68,8 +68,8 @@ func (s *server) requests() {
 	})
 	route(s, operation{
 		id: "run-job", method: http.MethodPost, path: "/jobs/{job}/run", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
-		summary: "Run a job now", errors: missing,
-		about: "The job's overlap policy, retries and cluster apply as for any other run.",
+		summary: "Run a job now", errors: []int{http.StatusNotFound, http.StatusConflict},
+		about: "The job's overlap policy, retries and cluster apply as for any other run. If the run is skipped because of that policy or a full queue, the status is 409.",
 	}, func(ctx context.Context, who access.Principal, in *runInput) (*receiptOutput, error) {
 		o := admin.RunOptions{Key: in.Key, SendOptions: s.sendOptions(in.Checked)}
 		if in.Body != nil {

@@ -39,7 +39,7 @@ func StatusOf(err error) int {
 		return http.StatusUnprocessableEntity
 	case errors.As(err, new(*access.DeniedError)):
 		return http.StatusForbidden
-	case errors.As(err, new(*admin.VersionError)), errors.As(err, new(*admin.RerunError)):
+	case errors.As(err, new(*admin.VersionError)), errors.As(err, new(*admin.RerunError)), errors.As(err, new(*admin.SkippedError)):
 		return http.StatusConflict
 	case errors.As(err, new(*auth.TooManyStreamsError)):
 		return http.StatusTooManyRequests
