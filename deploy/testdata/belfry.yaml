@@ -504,8 +504,6 @@ spec:
             - {name: BELFRY_CREATE_TOPICS, value: "false"}
             - {name: BELFRY_BROKERS, value: "kafka-service.kafka.svc:9092"}
             - {name: BELFRY_PREFIX, value: "belfry."}
-            - name: BELFRY_SLOTS
-              value: "8"
             - name: BELFRY_CLUSTER
               value: cluster-a
             - name: BELFRY_QUEUE
@@ -624,6 +622,8 @@ spec:
             - {name: BELFRY_PREFIX, value: "belfry."}
             - name: BELFRY_RETRY_SLOTS
               value: "4"
+            - name: BELFRY_SOFT_SLOTS
+              value: "true"
             - name: BELFRY_CLUSTER
               value: cluster-a
             - name: BELFRY_QUEUE
@@ -734,7 +734,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   # kubectl apply cannot change a Job, so other values give it another name.
-  name: belfry-topics-a5c9ad18
+  name: belfry-topics-75966e74
   namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry

@@ -70,7 +70,7 @@ type Counts struct {
 	Hosts       int `json:"hosts_to_renew,omitzero" required:"false" doc:"Hosts whose join files do not work, or expire within 30 days."`
 	Partial     int `json:"partial,omitzero" required:"false" doc:"Jobs whose last run failed on a host, or was skipped while it waited for other hosts or a lock."`
 	Undelivered int `json:"notice_problems,omitzero" required:"false" doc:"Problems that keep notices from arriving."`
-	AtShare     int `json:"at_share,omitzero" required:"false" doc:"Jobs that have reached their share of the slots or of the output. One that has reached both counts twice."`
+	AtShare     int `json:"at_share,omitzero" required:"false" doc:"Jobs that have stuck runs, or have used up their budget of output. One with both counts twice."`
 	PartsDown   int `json:"parts_down,omitzero" required:"false" doc:"Optional parts that do not work, such as the history or single sign-on."`
 
 	Unserved  []string `json:"clusters_without_worker,omitempty"`
@@ -161,7 +161,7 @@ func (c *Counts) sentences() (worse, warn []string) {
 	if c.Dead >= MaxTotal {
 		failures = "At least " + failures
 	}
-	warn = appendCount(warn, c.AtShare, "1 job has reached its share of slots or output.", "%d jobs have reached their share of slots or output.")
+	warn = appendCount(warn, c.AtShare, "1 job has stuck runs or too much output.", "%d jobs have stuck runs or too much output.")
 	warn = appendCount(warn, c.Stalled, "1 job is stalled.", "%d jobs are stalled.")
 	warn = appendCount(warn, c.Forgotten, "1 job is held, and its hold may be forgotten.", "%d jobs are held, and their holds may be forgotten.")
 	warn = appendCount(warn, c.Partial,

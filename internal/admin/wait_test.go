@@ -252,26 +252,20 @@ func TestWaitOnAHost(t *testing.T) {
 	child := func(name string, attempt int) ledger.Run {
 		return ledger.Run{Job: name, Parent: "p", Host: "w1", State: run.StateClaimed, Attempts: []ledger.Attempt{{Number: attempt, Worker: "w1"}}}
 	}
-	var def *job.Job
 	wait := func(r ledger.Run, hanging int) string {
 		s := explain.Situation{
-			Now: waitNoon(), Job: func(string) *job.Job { return def },
+			Now: waitNoon(), Job: func(string) *job.Job { return nil },
 			Members: func() []member.Listed { return []member.Listed{w} },
 			Running: func() []ledger.Run { return slices.Repeat([]ledger.Run{child("hang", 1)}, hanging) },
 		}
 		return s.WaitOf(&r).String()
 	}
-	require.Contains(t, wait(child("hang", 1), 6), "w1 reserves its last free slots")
-	require.NotContains(t, wait(child("hang", 1), 5), "keeps")
-	require.NotContains(t, wait(child("other", 1), 6), "keeps")
+	w.Runs.Limited = []member.LimitedJob{{Job: "hang", Running: 8}}
 	require.Equal(t, "waiting for a slot: all 8 on w1 are busy with hang", wait(child("hang", 2), 8))
 
-	plain := child("hang", 1)
-	plain.Parent, plain.Host = "", ""
-	require.NotContains(t, wait(plain, 6), "keeps")
-	w.Labels = map[string]string{"host": "w1"}
-	def = &job.Job{Action: job.Action{RunsOn: w.Labels}}
-	require.Contains(t, wait(plain, 6), "w1 reserves its last free slots")
+	w.Runs.Free, w.Runs.Limited[0].Running = 2, 6
+	require.Contains(t, wait(child("hang", 1), 6), "w1 reserves its last free slots")
+	require.NotContains(t, wait(child("other", 1), 6), "reserves")
 }
 
 func TestPhaseOfAJobIsThatOfItsHosts(t *testing.T) {

@@ -20,6 +20,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/blocking"
 	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/claim"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -59,7 +60,7 @@ type UpOptions struct {
 	NoWorkers bool
 
 	Slots, RetrySlots, HeavySlots, CallSlots int
-	Reserve                                  *int // as in WorkerOptions
+	Limits                                   claim.Limits // as in WorkerOptions
 	Labels                                   map[string]string
 	MaxQueuePartitions                       int
 	Lead, Drain                              time.Duration
@@ -454,7 +455,7 @@ func (w *upWorkers) ensure(ctx context.Context, clusters []string) error {
 		wo := WorkerOptions{
 			Cluster: c, Queues: []run.Queue{run.QueueRuns, run.QueueRetries},
 			Slots: w.o.Slots, RetrySlots: w.o.RetrySlots, HeavySlots: w.o.HeavySlots, CallSlots: w.o.CallSlots,
-			Reserve: w.o.Reserve, Labels: w.o.Labels, Drain: w.o.Drain, Commands: w.o.Commands, slowWhenIdle: true,
+			Limits: w.o.Limits, Labels: w.o.Labels, Drain: w.o.Drain, Commands: w.o.Commands, slowWhenIdle: true,
 			OnEvent: func(ev run.Event, r run.Run) {
 				w.n.bursts.observe(&ev, r.NotBefore)
 				if w.o.OnRun != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/belfry-cron/belfry/internal/core/claim"
 	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -34,8 +35,8 @@ type WorkerOptions struct {
 	Queues                                   []run.Queue
 	Slots, RetrySlots, HeavySlots, CallSlots int
 
-	// Reserve is the percentage of them that is kept for jobs without a run in progress, or nil for the default.
-	Reserve *int
+	// Limits says how strict these numbers are.
+	Limits claim.Limits
 
 	// Labels are matched by the runs_on of jobs.
 	Labels map[string]string
@@ -112,7 +113,7 @@ func (n *process) runWorker(ctx context.Context, o WorkerOptions) (stop func(con
 	}
 	wo := worker.Options{
 		Name: o.Name, Host: n.Host, Version: n.Version, Zones: n.Zones, Cluster: o.Cluster, Labels: o.Labels,
-		Reserve: o.Reserve, Temporary: o.Temporary, StateDir: o.StateDir, SlowWhenIdle: o.slowWhenIdle,
+		Limits: o.Limits, Temporary: o.Temporary, StateDir: o.StateDir, SlowWhenIdle: o.slowWhenIdle,
 		Queues: o.Queues, Slots: o.Slots, RetrySlots: o.RetrySlots, HeavySlots: o.HeavySlots, CallSlots: o.CallSlots, Drain: o.Drain,
 		Kafka: n.Kafka, Names: n.Names, Shards: n.topics.Shards, Keeper: n.Keeper, Shim: n.Shim,
 		ReportDeath: n.ReportDeath, Successor: n.successor, LockedOut: n.lockedOut.Load, Executors: n.executors, Drivers: n.Drivers, Commands: o.Commands,

@@ -11,12 +11,13 @@
 //	running     one goroutine for each attempt gives it to its executor
 //	output      writes what the command prints
 //	heartbeats  lists the run for the schedulers all the while
+//	cpuuse      tells whether the commands compute, if they hold all slots for long
 //
 // Calls go down this list of layers and never up, which the linter checks:
 //
 //	loop
 //	claiming, control, running, heartbeats    none of them imports another
-//	reporting, output
+//	reporting, output, cpuuse
 //	process                                   hands the packages below it to those above
 //	inbox, status, death
 //	incarnation, topics, metrics

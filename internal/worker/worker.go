@@ -29,6 +29,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 	"github.com/belfry-cron/belfry/internal/worker/claiming"
 	"github.com/belfry-cron/belfry/internal/worker/control"
+	"github.com/belfry-cron/belfry/internal/worker/cpuuse"
 	"github.com/belfry-cron/belfry/internal/worker/death"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/shim"
@@ -85,8 +86,8 @@ type Options struct {
 	Cluster                                  string
 	Queues                                   []run.Queue
 	Slots, RetrySlots, HeavySlots, CallSlots int
-	// Reserve is as in claim.Config.
-	Reserve *int
+	// Limits says how strict these numbers are.
+	Limits claim.Limits
 	// Temporary says that no job waits for the worker once it is gone.
 	Temporary bool
 	// Labels are matched by the runs_on of jobs.
@@ -372,9 +373,10 @@ func (w *worker) wire(lanes int) {
 	w.follower = control.NewFollower(p, w.reporter)
 	w.loop = loop.New(p, loop.Config{
 		DrainTime: o.Drain, LockedOut: o.LockedOut, Runner: w.runner, Reporter: w.reporter, Heartbeater: w.heartbeater,
+		Meter: &cpuuse.Meter{CPUs: commands.Room.CPU, Executors: o.Executors},
 	}, claim.New(claim.Config{
 		Name: o.Name, Cluster: o.Cluster, Slots: o.Slots, RetrySlots: o.RetrySlots, HeavySlots: o.HeavySlots, CallSlots: o.CallSlots,
-		Reserve: o.Reserve, Lanes: lanes, Labels: o.Labels, Executors: o.capabilities(), Room: commands.Room,
+		Limits: o.Limits, Lanes: lanes, Labels: o.Labels, Executors: o.capabilities(), Room: commands.Room,
 	}))
 }
 
@@ -400,6 +402,7 @@ func (w *worker) serve(ctx context.Context, offsets map[int32]int64) error {
 	roles.Go(func() { w.follower.LookUpEnds(background) })
 	roles.Go(func() { claiming.WarnUnassigned(background, w.p, w.o.Queues) })
 	roles.Go(func() { loop.FollowPressure(background, w.o.MemoryPressure, w.p.Inbox) })
+	roles.Go(func() { w.loop.FollowCPUUse(background) })
 	roles.Go(func() { w.p.Topics.Follow(background, w.p.Client) })
 	claimers.Go(func() { claiming.Run(ctx, w.p, claims) })
 	err := w.loop.Run(ctx)

@@ -24,6 +24,19 @@ type Overload struct {
 	// Reserve is the workers' claim.Config.Reserve. The judge expects the default, unless NoReserve is set.
 	Reserve   *int
 	NoReserve bool
+	// Defaults lets the workers' numbers of slots be soft limits. Computes has every command use a CPU, and
+	// otherwise none does.
+	Defaults, Computes bool
+	// Hung is the number of jobs that hang, in place of the greedy ones (hangs.go).
+	Hung int
+}
+
+func (o *Overload) limits() claim.Limits {
+	l := claim.Limits{Reserve: o.Reserve}
+	if o.Defaults {
+		l.Soft = []run.Queue{run.QueueRuns, run.QueueRetries, claim.QueueHeavy, claim.QueueCalls}
+	}
+	return l
 }
 
 // The times of such a world. settleAfterOutage lets groups and shards find their owners.
@@ -56,6 +69,13 @@ func WithoutKeptSlots(seed uint64) Config {
 	return c
 }
 
+// WithDefaultSlots returns a world like WithOverload whose workers have default settings. Its commands compute.
+func WithDefaultSlots(seed uint64) Config {
+	c := WithOverload(seed)
+	c.Overload.Defaults, c.Overload.NoReserve, c.Overload.Computes = true, true, true
+	return c
+}
+
 // beginOverload sizes the workers, and plans the jobs, the requests and the outage.
 func (w *world) beginOverload(o *Overload) {
 	slots := 0
@@ -74,6 +94,10 @@ func (w *world) beginOverload(o *Overload) {
 		define(job.Job{Name: fmt.Sprint("steady-", i), Schedule: "*/2 * * * * *"}, 1500*time.Millisecond)
 	}
 	greedy := (slots + 3) / 4 * pick(w, 1, 2)
+	if o.Hung > 0 {
+		greedy = 0
+		w.defineHung(o.Hung, define)
+	}
 	for i := range greedy {
 		define(job.Job{Name: fmt.Sprint("greedy-", i), Schedule: "* 1-2 12 * * *"}, time.Duration(slots)*1200*time.Millisecond/time.Duration(greedy))
 	}
@@ -118,6 +142,9 @@ func (w *world) load(o *Overload) *check.Load {
 		Arrival:  4 * o.Commit,
 		Overtake: 30*time.Second + 6*o.Commit,
 		Ended:    w.real(overloadEnds),
+	}
+	if o.Hung > 0 {
+		l.Hang = w.hang(o)
 	}
 	for _, k := range w.workers {
 		l.Workers = append(l.Workers, check.Worker{

@@ -84,7 +84,7 @@ func (k *worker) start() {
 	k.hearing, k.heard, k.deaf, k.missed, k.mute = claim.ControlProgress{}, 0, 0, nil, 0
 	k.st = claim.New(claim.Config{
 		Name: k.name, Cluster: k.cluster, Slots: k.slots, RetrySlots: k.retrySlots, HeavySlots: k.heavySlots, Lanes: k.w.cfg.Lanes,
-		Executors: k.executors(), CallSlots: k.callSlots(), Labels: k.labels, Reserve: cmp.Or(k.w.cfg.Overload, &Overload{}).Reserve,
+		Executors: k.executors(), CallSlots: k.callSlots(), Labels: k.labels, Limits: cmp.Or(k.w.cfg.Overload, &Overload{}).limits(),
 	})
 	k.sending = make([]bool, k.callSlots())
 	k.began, k.drained, k.awaitingStep = false, false, nil
@@ -322,6 +322,9 @@ func (k *worker) describe() member.Heartbeat {
 	}
 	said := k.w.mutant.Load.heartbeat(k, k.st.Heartbeat(k.now()))
 	k.seq, k.said = said.Number, said.Claims
+	if said.NeedsCPUUse {
+		k.measureCPUs()
+	}
 	b := member.Heartbeat{
 		Lanes: k.w.cfg.Lanes, ID: k.name, Role: member.RoleWorker, Incarnation: k.incarnation, Seq: k.seq, Cluster: k.cluster,
 		Claims: k.w.mutant.claims(said.Claims), Unlisted: said.Runs, Reads: job.NewestVersion,

@@ -415,6 +415,9 @@ func (w *world) evidence() check.Evidence {
 	}
 	if o := w.cfg.Overload; o != nil {
 		e.Load, e.Limits.Late = w.load(o), 0
+		if o.Hung > 0 {
+			e.Limits.Heavy++ // the job heavy gets a spare slot
+		}
 	}
 	for _, d := range w.written {
 		if d.Acted.IsZero() {
@@ -472,6 +475,9 @@ func (w *world) behaviour(r *run.Run) (time.Duration, int) {
 	exit := 0
 	if dice.Float64() < 0.2 {
 		exit = 1 + dice.IntN(3)
+	}
+	if isHung(r.Job) {
+		return w.hungBehaviour(r)
 	}
 	return length, exit
 }

@@ -151,7 +151,8 @@ pools:
     cluster: cluster-a
     queue: runs # runs, retries or both
     replicas: 2
-    slots: 8
+    # slots: 8 sets a hard limit. Without it, a worker has 8 slots, or 4 in a pool for retries,
+    # and spare ones while those are stuck (docs/operating/overload.md).
     # restricted: all commands run as one user without rights and share the pod's
     # limits. privileged: the worker is root with all rights, so that commands can have
     # their own limits, users and virtual machines.
@@ -171,7 +172,6 @@ pools:
     cluster: cluster-a
     queue: retries
     replicas: 1
-    slots: 4
     isolation: restricted
     scratch: 1Gi
     resources:

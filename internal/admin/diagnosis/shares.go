@@ -4,33 +4,21 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/member"
 )
 
-// SharesCheck is the name of the check for jobs that want more slots or output than a worker gives to one job.
+// SharesCheck is the name of the check for jobs whose runs are stuck in their slots, or print more than a worker stores.
 const SharesCheck = "shares of jobs"
 
-// shares finds the jobs that have reached their share. The other jobs still run. Members has only the jobs that the caller may see.
-func (f *Facts) shares() (all []problem) {
-	slots, talkers := map[string]member.LimitedJob{}, map[string][]string{}
+// shares finds the jobs whose runs are stuck, or print too much. Members has only the jobs that the caller may see.
+func (f *Facts) shares() []problem {
+	all, talkers := f.stuckRuns(), map[string][]string{}
 	for _, w := range f.live(member.RoleWorker) {
-		for _, limited := range slices.Concat(w.Runs.Limited, w.Retries.Limited, w.Heavy.Limited, w.Calls.Limited) {
-			sum := slots[limited.Job]
-			slots[limited.Job] = member.LimitedJob{Running: sum.Running + limited.Running, Overdue: sum.Overdue + limited.Overdue}
-		}
 		for _, name := range w.OverBudget {
 			talkers[name] = append(talkers[name], w.ID)
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(slots)) {
-		if sum := slots[name]; sum.Overdue > 0 {
-			all = append(all, problem{
-				fmt.Sprintf("job %q has reached its share of the slots, with %d running and %d waiting. The other slots are reserved for other jobs", name, sum.Running, sum.Overdue),
-				f.advise(`if its runs hang, run "%s" and "%s", cancel them, and give the job a timeout. If it needs more slots, give it max_parallel`,
-					advice.Pause{Job: name}, advice.CancelWaiting{Job: name}),
-			})
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(talkers)) {
@@ -38,6 +26,34 @@ func (f *Facts) shares() (all []problem) {
 			fmt.Sprintf("job %q prints more than its hourly budget on %s, so its runs keep only their last lines", name, firstNames(talkers[name])),
 			"make the job print less, or raise --output-budget of those workers",
 		})
+	}
+	return all
+}
+
+// stuckRuns returns a problem for each job of which workers report stuck runs.
+func (f *Facts) stuckRuns() (all []problem) {
+	jobs, workers := map[string]member.StuckJob{}, map[string][]string{}
+	for _, w := range f.live(member.RoleWorker) {
+		for _, stuck := range slices.Concat(w.Runs.Stuck, w.Retries.Stuck, w.Heavy.Stuck, w.Calls.Stuck) {
+			sum := jobs[stuck.Job]
+			sum.Runs += stuck.Runs
+			if stuck.Age >= sum.Age {
+				sum.Oldest, sum.Age = stuck.Oldest, stuck.Age
+			}
+			jobs[stuck.Job] = sum
+			workers[stuck.Job] = slices.Compact(append(workers[stuck.Job], w.ID))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(jobs)) {
+		sum, where := jobs[name], firstNames(workers[name])
+		age := (time.Duration(sum.Age) * time.Millisecond).Truncate(time.Second)
+		what := fmt.Sprintf("job %q has %d runs that seem stuck on %s. The oldest is %s, which started %s ago", name, sum.Runs, where, sum.Oldest, age)
+		if sum.Runs == 1 {
+			what = fmt.Sprintf("job %q has a run that seems stuck on %s. That is %s, which started %s ago", name, where, sum.Oldest, age)
+		}
+		all = append(all, problem{what, f.advise(
+			`check what the job waits for. To end its runs, run "%s" and "%s", and cancel those in progress. A timeout would end them by itself`,
+			advice.Pause{Job: name}, advice.CancelWaiting{Job: name})})
 	}
 	return all
 }

@@ -3,11 +3,9 @@ package diagnosis
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/advice"
-	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/phase"
@@ -72,7 +70,7 @@ func (f *Facts) busy() []problem {
 			return otherHost || w.ClaimsDenied || !w.TakesRuns() || !j.Need.MetBy(w)
 		})
 		belowShare := func(w *member.Heartbeat) bool { return !poolOf(w, j, j.Next).Limits(j.Name) }
-		if !slices.ContainsFunc(able, belowShare) { // another check has the cause
+		if !slices.ContainsFunc(able, belowShare) { // the job only waits for its own runs, which are named if they are stuck
 			return problem{}
 		}
 		return f.whyOverdue(j, able, running)
@@ -84,7 +82,7 @@ func (f *Facts) busy() []problem {
 func (f *Facts) whyOverdue(j *Job, workers []*member.Heartbeat, running []Job) problem {
 	var free, unused int
 	for _, w := range workers {
-		free += freeFor(w, j)
+		free += max(poolOf(w, j, j.Next).FreeFor(j.Name), 0)
 		unused += poolOf(w, j, j.Next).Unused
 	}
 	subject := "the workers of cluster " + j.Cluster
@@ -104,19 +102,6 @@ func (f *Facts) whyOverdue(j *Job, workers []*member.Heartbeat, running []Job) p
 		}
 	}
 	return f.outOfSlots(j, workers, running)
-}
-
-// freeFor returns how many free slots of w the next attempt of j may use. A host reserves its last
-// slots for jobs that are not running there yet, and reports them as free. Up to release 0.10, it does not name those jobs.
-func freeFor(w *member.Heartbeat, j *Job) int {
-	slots := poolOf(w, j, j.Next)
-	namesHost := !w.Temporary && slices.Contains(strings.Split(string(j.Need.RunsOn), ","), host.Label+"="+w.ID)
-	pinned := j.Next.Worker == w.ID || namesHost
-	runsThere := slices.ContainsFunc(j.Running, func(a Attempt) bool { return a.Worker == w.ID && poolOf(w, j, a).name == slots.name })
-	if pinned && runsThere && slots.Free <= member.ReservedSlots(slots.Total, member.DefaultReserve) {
-		return 0
-	}
-	return max(slots.FreeFor(j.Name), 0)
 }
 
 func (f *Facts) outOfSlots(j *Job, workers []*member.Heartbeat, running []Job) problem {

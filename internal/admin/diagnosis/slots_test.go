@@ -76,22 +76,16 @@ func TestSetAttempts(t *testing.T) {
 	require.Equal(t, Job{Next: Attempt{Retry: true}, Running: []Attempt{{Worker: "w", Retry: true}}}, j)
 }
 
-func TestReservedSlotsAreNotFreeForTheJobThatFillsItsHost(t *testing.T) {
+func TestAJobThatOnlyWaitsForItsOwnRunsIsNoProblem(t *testing.T) {
 	f := healthy()
 	w, j := &f.Members.Members[2], &f.Jobs[0]
-	w.Labels, w.Runs.Free = map[string]string{"host": w.ID}, 2
-	j.Late, j.Running = true, slices.Repeat([]Attempt{{Worker: w.ID}}, 6)
-	require.Contains(t, problems(t, f)[0], "report free slots", "the run could move")
-
-	j.Need.RunsOn = "host=w-1"
+	w.Runs.Free, j.Late, j.Running = 0, true, slices.Repeat([]Attempt{{Worker: w.ID}}, 6)
 	require.Contains(t, problems(t, f)[0], `out of slots (job "a" uses the most: 6)`)
-	j.Need.RunsOn, j.Next.Worker = "", w.ID
+	j.Next.Worker = w.ID
 	require.Contains(t, problems(t, f)[0], "host w-1 has run out of slots")
 
-	w.Runs.Free = 3
-	require.Contains(t, problems(t, f)[0], "report free slots", "one is not reserved")
-	w.Runs.Free, j.Running = 2, nil
-	require.Contains(t, problems(t, f)[0], "report free slots", "they are reserved for jobs like this")
+	w.Runs.Limited = []member.LimitedJob{{Job: "a", Running: 6, Overdue: 3}}
+	require.Empty(t, problems(t, f))
 }
 
 func TestCommandsOfADeletedJobAreNotBlamedOnAnother(t *testing.T) {

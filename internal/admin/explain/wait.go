@@ -333,32 +333,8 @@ func (s *Situation) onWorker(r *ledger.Run, id string) *admin.Wait {
 
 // keepsSlotsFrom reports whether the only free slots of w are kept for other jobs than that of r.
 func (s *Situation) keepsSlotsFrom(r *ledger.Run, w *member.Heartbeat) bool {
-	slots, pool := s.poolOf(r, w)
-	if slots.Limits(r.Job) {
-		return true
-	}
-	// Up to release 0.10, only hosts reserve slots, and they do not name the jobs.
-	isHost := w.Joined() || s.pinnedTo(r, w)
-	if !isHost || slots.Unused > 0 {
-		return false
-	}
-	hasSlot := false
-	free := slots.Total // the heartbeat also counts the runs that wait
-	for _, other := range s.Running() {
-		last, _ := other.Last()
-		if _, name := s.poolOf(&other, w); last.Worker == w.ID && name == pool {
-			free--
-			hasSlot = hasSlot || other.Job == r.Job
-		}
-	}
-	return hasSlot && free > 0 && free <= member.ReservedSlots(slots.Total, member.DefaultReserve)
-}
-
-// pinnedTo reports whether r, which w holds, cannot move to another worker.
-func (s *Situation) pinnedTo(r *ledger.Run, w *member.Heartbeat) bool {
-	j := s.Job(r.Job)
-	named := j != nil && j.RunsOn[host.Label] == w.ID && !w.Temporary
-	return r.IsChild() || named
+	slots, _ := s.poolOf(r, w)
+	return slots.Free > 0 && slots.Limits(r.Job)
 }
 
 // onQueue returns the wait of a due run that no worker holds. back may be nil.

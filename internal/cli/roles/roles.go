@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/alecthomas/kong"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"golang.org/x/sys/unix"
@@ -17,6 +18,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/blocking"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/claim"
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/time/tzdata"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -119,15 +121,40 @@ func (f *leadFlag) Validate() error {
 
 // slotFlags contains the flags that say how many runs a worker takes, and which.
 type slotFlags struct {
-	Slots       int           `default:"${slots=8}" env:"BELFRY_SLOTS" help:"How many commands may run at a time, not counting retries."`
-	RetrySlots  int           `default:"${retry_slots=2}" env:"BELFRY_RETRY_SLOTS" help:"How many retries may run at a time, in addition to --slots."`
-	HeavySlots  int           `default:"${heavy_slots=2}" env:"BELFRY_HEAVY_SLOTS" help:"How many runs of jobs with \"class: heavy\" may run at a time, in addition to --slots. With 0, they share the other slots."`
-	CallSlots   int           `default:"${call_slots=2000}" env:"BELFRY_CALL_SLOTS" help:"How many HTTP calls, Kafka messages and Kubernetes Jobs may run at a time, in addition to --slots. With 0, they share the other slots."`
-	SlotReserve int           `default:"25" placeholder:"PERCENT" env:"BELFRY_SLOT_RESERVE" help:"Percentage of each kind of slots that is kept for jobs without a run in progress, so that one job cannot take them all; 0 turns that off (default: ${default})."`
+	Slots       int           `default:"8" env:"BELFRY_SLOTS" help:"How many commands may run at a time, not counting retries. The default is exceeded while the slots are stuck. A number that you set is a hard limit."`
+	RetrySlots  int           `default:"2" env:"BELFRY_RETRY_SLOTS" help:"How many retries may run at a time, in addition to --slots."`
+	HeavySlots  int           `default:"2" env:"BELFRY_HEAVY_SLOTS" help:"How many runs of jobs with \"class: heavy\" may run at a time, in addition to --slots. With 0, they share the other slots."`
+	CallSlots   int           `default:"2000" env:"BELFRY_CALL_SLOTS" help:"How many HTTP calls, Kafka messages and Kubernetes Jobs may run at a time, in addition to --slots. With 0, they share the other slots."`
+	SlotReserve int           `default:"25" placeholder:"PERCENT" env:"BELFRY_SLOT_RESERVE" help:"Percentage of the slots that is kept for jobs without a run in progress, so that one job cannot take them all; 0 turns that off (default: ${default} for numbers of slots that you set, otherwise 0)."`
+	SoftSlots   bool          `env:"BELFRY_SOFT_SLOTS" help:"Treat the numbers of slots that you set like the defaults: reserve none, and exceed them while they are stuck."`
 	Label       []string      `placeholder:"NAME=VALUE" env:"BELFRY_LABEL" help:"Worker label that jobs can select with runs_on. Repeat the flag or use commas for several."`
 	Drain       time.Duration `default:"30s" env:"BELFRY_DRAIN" help:"How long running commands may continue when the worker is stopped."`
 
 	labels map[string]string // set by Validate
+	limits claim.Limits      // set by AfterApply
+}
+
+// AfterApply is called by kong. It finds out which numbers the user has set, because those are hard limits.
+func (f *slotFlags) AfterApply(parsed *kong.Context) error {
+	pools := map[string]run.Queue{"slots": run.QueueRuns, "retry-slots": run.QueueRetries, "heavy-slots": claim.QueueHeavy, "call-slots": claim.QueueCalls}
+	f.limits = claim.Limits{}
+	for _, flag := range parsed.Flags() {
+		pool, isNumber := pools[flag.Name]
+		soft := f.SoftSlots || !isSet(parsed, flag)
+		if isNumber && soft {
+			f.limits.Soft = append(f.limits.Soft, pool)
+		}
+		if flag.Name == "slot-reserve" && isSet(parsed, flag) {
+			f.limits.Reserve = &f.SlotReserve
+		}
+	}
+	return nil
+}
+
+// isSet reports whether a flag has its value from the command line, the settings file or its variable.
+func isSet(parsed *kong.Context, flag *kong.Flag) bool {
+	given := slices.ContainsFunc(parsed.Path, func(p *kong.Path) bool { return p.Flag == flag })
+	return given || slices.ContainsFunc(flag.Envs, func(name string) bool { return os.Getenv(name) != "" })
 }
 
 // Validate is called by kong.

@@ -114,7 +114,7 @@ func (c *UpCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	err = app.Up(ctx, app.UpOptions{
 		Node: node, Hosts: c.hosts(),
 		Dir: c.Dir, MaxSize: int64(c.MaxSize), Listen: c.Listen, Jobs: c.Jobs, Depth: c.Depth(), Clusters: c.Clusters, NoWorkers: c.NoWorkers, SecretFolders: cmdutil.SecretFolders(),
-		Slots: c.Slots, RetrySlots: c.RetrySlots, HeavySlots: c.HeavySlots, CallSlots: c.CallSlots, Reserve: &c.SlotReserve,
+		Slots: c.Slots, RetrySlots: c.RetrySlots, HeavySlots: c.HeavySlots, CallSlots: c.CallSlots, Limits: c.limits,
 		Labels: c.labels, Lead: c.Lead, Drain: c.Drain, Commands: commands, MaxQueuePartitions: int(c.MaxQueuePartitions),
 		OnListen: func(addrs []string) {
 			brokers = strings.Join(addrs, ",")

@@ -86,7 +86,7 @@ func (c *WorkerCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	lines.tracer = telemetry.tracer
 	err = app.Worker(ctx, app.WorkerOptions{
 		Node: node, Cluster: c.Cluster, Queues: c.queues(),
-		Slots: c.Slots, RetrySlots: c.RetrySlots, HeavySlots: c.HeavySlots, CallSlots: c.CallSlots, Reserve: &c.SlotReserve,
+		Slots: c.Slots, RetrySlots: c.RetrySlots, HeavySlots: c.HeavySlots, CallSlots: c.CallSlots, Limits: c.limits,
 		Labels: c.labels, Temporary: c.Temporary, Drain: c.Drain, Commands: commands,
 		OnEvent: lines.ran,
 	})

@@ -38,7 +38,7 @@ const (
 
 func newHalfAMinute() *halfAMinute {
 	w := &halfAMinute{
-		state: claim.New(claim.Config{Name: "w1", Cluster: "cluster-a", Slots: 64, RetrySlots: 1}),
+		state: claim.New(claim.Config{Name: "w1", Cluster: "cluster-a", Slots: 64, RetrySlots: 1, Limits: defaults()}),
 		now:   claim.Now{Wall: start(), Mono: time.Hour}, dice: rand.New(rand.NewPCG(1, 2)),
 		ends: map[time.Duration][]run.Key{},
 	}
@@ -122,7 +122,7 @@ func (w *halfAMinute) step(inputs ...claim.Input) {
 func TestHeartbeatOfHalfAMinute(t *testing.T) {
 	w := newHalfAMinute()
 	w.pass(ahead + time.Second)
-	require.LessOrEqual(t, w.late, 3*tick, "the first runs of a job get no reserved slots")
+	require.LessOrEqual(t, w.late, 3*tick)
 	w.late = 0
 	w.pass(9 * time.Second)
 	largest, rows := 0, 0

@@ -12,6 +12,7 @@ import (
 type (
 	Now        = held.Now
 	Capacity   = slots.Capacity
+	Limits     = slots.Limits
 	LaneRecord = contact.LaneRecord
 )
 
@@ -32,9 +33,8 @@ type Config struct {
 	// HeavySlots are for the runs of class heavy from both queues, CallSlots for those whose
 	// executor makes calls. With 0 they take the slots that they would have otherwise.
 	HeavySlots, CallSlots int
-	// Reserve is the percentage of each kind of slots that is kept for jobs without a run in progress.
-	// Nil means member.DefaultReserve.
-	Reserve *int
+	// Limits says how strict these numbers are.
+	Limits Limits
 	// Labels are matched by the runs_on of runs.
 	Labels map[string]string
 	// Ahead bounds the runs of each queue that wait for their due times or

@@ -85,7 +85,7 @@
 //     if the worker dies, every announced run counts as started. The one exception is the
 //     lookahead of a worker that ends hundreds of commands a second (slots/lookahead.go).
 //   - The worker claims all runs of its partitions, and shares its slots between their jobs (slots/fair.go).
-//     It reserves the last slots for jobs that have none (slots/reserve.go).
+//     Reserved and spare slots are only for jobs that have none (slots/limits.go).
 //   - Heavy runs and calls take slots of their own, whichever queue they were polled from.
 //     However many of them wait, others start, and the other way round.
 //
@@ -96,6 +96,7 @@
 //	announced without a slot   none; from 200 commands a second on, 4 a slot for 2 s
 //	announced, not yet checked 256 a queue
 //	slots of a queue           10,000
+//	spare slots                64 for all queues
 //	rows in a heartbeat             8,000; other runs are counted, not listed
 //	recalls and cancels known  100,000 of the last 25 hours
 //	started dispatches known   the last 10,000

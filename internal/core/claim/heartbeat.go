@@ -29,6 +29,8 @@ type Heartbeat struct {
 	Runs   int
 	// Ahead is the time until the last of the held runs is due.
 	Ahead time.Duration
+	// NeedsCPUUse is not sent. It asks the shell for the input CPUUse, because slots may be stuck.
+	NeedsCPUUse bool
 }
 
 // Heartbeat returns what the next heartbeat says about the worker's runs and slots. The shell calls it once
@@ -41,10 +43,11 @@ func (s *State) Heartbeat(now Now) Heartbeat {
 		q.Prune(now)
 		b.Ahead = max(b.Ahead, q.Ahead(now))
 	}
-	report := func(name run.Queue) member.Slots { return s.pools.Named(name).Report(s.takesRuns(), now) }
+	report := func(name run.Queue) member.Slots { return s.pools.Report(s.pools.Named(name), s.takesRuns(), now) }
 	b.Slots, b.RetrySlots = report(run.QueueRuns), report(run.QueueRetries)
 	b.HeavySlots, b.CallSlots = report(QueueHeavy), report(QueueCalls)
 	b.ClaimsRuns, b.ClaimsRetries = s.claimers.runs.works(now), s.claimers.retries.works(now)
+	b.NeedsCPUUse = s.pools.NeedsCPUUse(now)
 	return b
 }
 

@@ -3,6 +3,7 @@ package claim
 import (
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/claim/slots"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -83,6 +84,9 @@ type (
 	// host waited for memory.
 	Pressure struct{ Memory float64 }
 
+	// CPUUse is a measurement, which the shell repeats while heartbeats say NeedsCPUUse.
+	CPUUse slots.CPUUse
+
 	// Drain says that the worker is shutting down. It claims nothing more, and returns every run that has not
 	// started.
 	Drain struct{}
@@ -121,6 +125,7 @@ func (ControlFetched) input() {}
 func (ControlMissed) input()  {}
 func (LaneRead) input()       {}
 func (Pressure) input()       {}
+func (CPUUse) input()         {}
 func (Drain) input()          {}
 func (Finish) input()         {}
 func (DrainExpired) input()   {}

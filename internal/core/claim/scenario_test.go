@@ -86,7 +86,7 @@ func (p *player) play(d *datadriven.TestData) {
 			c.Labels = parseLabels(text)
 		}
 		if d.HasArg("no-reserve") {
-			c.Reserve = new(0)
+			c.Limits.Reserve = new(0)
 		}
 		d.MaybeScanArgs(p.t, "ahead", &c.Ahead)
 		d.MaybeScanArgs(p.t, "lanes", &c.Lanes)

@@ -100,7 +100,7 @@ type driven struct {
 }
 
 func drive(slots int) *driven {
-	return &driven{State: claim.New(claim.Config{Cluster: "cluster-a", Slots: slots}), mono: time.Minute}
+	return &driven{State: claim.New(claim.Config{Cluster: "cluster-a", Slots: slots, Limits: defaults()}), mono: time.Minute}
 }
 
 func (d *driven) now() claim.Now { return claim.Now{Wall: start().Add(d.mono), Mono: d.mono} }

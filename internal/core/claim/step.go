@@ -1,13 +1,10 @@
 package claim
 
 import (
-	"cmp"
-
 	"github.com/belfry-cron/belfry/internal/core/claim/contact"
 	"github.com/belfry-cron/belfry/internal/core/claim/held"
 	"github.com/belfry-cron/belfry/internal/core/claim/slots"
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -51,7 +48,7 @@ func New(cfg Config) *State {
 	}
 	pools := slots.New(slots.Config{
 		Runs: cfg.Slots, Retries: cfg.RetrySlots, Heavy: cfg.HeavySlots, Calls: cfg.CallSlots,
-		Reserve: *cmp.Or(cfg.Reserve, new(member.DefaultReserve)), Room: cfg.Room, Executors: cfg.Executors, LongestLead: StartAhead,
+		Limits: cfg.Limits, Room: cfg.Room, Executors: cfg.Executors, LongestLead: StartAhead,
 	})
 	link := contact.NewLink(max(cfg.Lanes, 1))
 	starts, repeats := contact.NewStarts(link), contact.NewRepeats()
@@ -130,7 +127,7 @@ func (s *State) apply(in Input, now Now, out *effects) {
 		}
 	case Committed:
 		if h := s.runs.find(in.Key); h != nil && h.Stage == held.Running {
-			s.pools.Named(h.Queue).Ended(h, now)
+			s.pools.Named(h.Queue).Ended(h, true, now)
 			s.runs.forget(h) // without an event, because its transaction holds the `finished`
 		}
 	case Settled:
@@ -157,6 +154,8 @@ func (s *State) apply(in Input, now Now, out *effects) {
 		s.unavailable(in.Key, out)
 	case Pressure:
 		s.pools.NotePressure(in.Memory)
+	case CPUUse:
+		s.pools.NoteCPUUse(slots.CPUUse(in), now)
 	case Drain:
 		s.drain(run.ReasonDraining, out)
 		s.leaving = true
@@ -222,7 +221,7 @@ func (s *State) refused(h *held.Run, out *effects) {
 // the command, the outcome gets the state and reason of that kill. If the run's `starting` is not in the log
 // yet, the report waits for it.
 func (s *State) exited(h *held.Run, outcome run.Outcome, now Now, out *effects) {
-	s.pools.Named(h.Queue).Ended(h, now)
+	s.pools.Named(h.Queue).Ended(h, outcome.State == run.StateSucceeded, now)
 	if h.KillState != "" && outcome.State == run.StateCancelled {
 		outcome.State, outcome.Reason = h.KillState, h.KillReason
 	}

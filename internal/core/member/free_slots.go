@@ -3,6 +3,8 @@ package member
 import (
 	"slices"
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // CallsEvery is how often a shard that dispatches calls tells the workers of their cluster so.
@@ -48,27 +50,24 @@ func (s Slots) reachable() int {
 	return max(s.Free, 0)
 }
 
-// DefaultReserve is the percentage of its slots that a worker keeps for jobs without a run in progress.
-const DefaultReserve = 25
-
-// ReservedSlots returns how many of total slots that percentage is. Unless it is 0, that is at least one,
-// but never all.
-func ReservedSlots(total, percent int) int {
-	if percent == 0 {
-		return 0
-	}
-	return max(0, min(max(total*percent/100, 1), total-1))
-}
-
 // MaxLimitedJobs bounds the lists of jobs in a worker's heartbeat.
 const MaxLimitedJobs = 8
 
-// LimitedJob is a job that has reached its share of a worker's slots: the others are reserved.
+// LimitedJob is a job that has reached its share of a worker's slots: it has all of them, or the others are reserved.
 type LimitedJob struct {
 	Job     string `json:"job" bound:"job.MaxName"`
 	Running int    `json:"running" bound:"count"`
 	// Overdue is the number of its runs that wait there, once the first has waited for some seconds.
 	Overdue int `json:"overdue,omitzero" bound:"count"`
+}
+
+// StuckJob is a job whose runs hold slots, CPUs or memory that others need, for unusually long and without computing.
+type StuckJob struct {
+	Job  string `json:"job" bound:"job.MaxName"`
+	Runs int    `json:"runs" bound:"count"`
+	// Oldest is the first of these runs, and Age how long it has held its slot, in milliseconds.
+	Oldest run.ID `json:"oldest"`
+	Age    int64  `json:"age_ms" bound:"count"`
 }
 
 // Limits reports whether the job has reached its share of these slots.
@@ -88,6 +87,7 @@ func (s Slots) FreeFor(job string) int {
 func (b *Heartbeat) ConcealJobs(hidden func(job string) bool) {
 	for _, slots := range []*Slots{&b.Runs, &b.Retries, &b.Heavy, &b.Calls} {
 		slots.Limited = slices.DeleteFunc(slices.Clone(slots.Limited), func(l LimitedJob) bool { return hidden(l.Job) })
+		slots.Stuck = slices.DeleteFunc(slices.Clone(slots.Stuck), func(s StuckJob) bool { return hidden(s.Job) })
 	}
 	b.OverBudget = slices.DeleteFunc(slices.Clone(b.OverBudget), hidden)
 }

@@ -179,6 +179,10 @@ type Slots struct {
 	Partitions []int32 `json:"partitions,omitempty" bound:"maxPartitions,partition"`
 	// Limited has the jobs for which the free slots are not free, those with the most waiting runs first.
 	Limited []LimitedJob `json:"limited,omitempty" bound:"member.MaxLimitedJobs"`
+	// Spare is how many jobs without a run in progress could start one although no slot is free.
+	Spare int `json:"spare,omitzero" required:"false" bound:"count"`
+	// Stuck has the jobs whose runs seem to hang, the one with the oldest run first.
+	Stuck []StuckJob `json:"stuck,omitempty" bound:"member.MaxLimitedJobs"`
 	// Unused counts the slots that are not free only because the next run lacks memory or processors.
 	Unused int `json:"unused,omitzero" bound:"count"`
 	// A worker on which runs wait tells how fast its slots change hands, in milliseconds. LastStart is

@@ -133,6 +133,8 @@ type Capacity struct {
 	Slots, Unreported int
 	// Free is the number of free slots in the latest heartbeats, and Left those for which no run was placed since.
 	Free, Left int
+	// Spare is the number of slots for jobs without a run in progress, on workers whose other slots are stuck.
+	Spare int
 }
 
 // Capacity returns what the workers have for the runs of t.
@@ -142,6 +144,7 @@ func (p *Placer) Capacity(t Target) (c Capacity) {
 		c.Slots += max(r.Total, 1)
 		c.Free += r.Free
 		c.Left += r.left
+		c.Spare += r.Spare
 		if r.Total == 0 {
 			c.Unreported++
 		}

@@ -132,7 +132,8 @@ type Run struct {
 	// Pinned says that the shard waits for the result while Host is silent, and starts nothing in its place.
 	Pinned bool `json:"pinned,omitzero" required:"false"`
 
-	// UsesReserve says that the job has max_parallel, so a worker does not keep its reserved slots from it.
+	// UsesReserve says that the job has max_parallel. It is part of the worker protocol, but Belfry's
+	// own worker ignores it.
 	// It must not have that name: signatures cover the fields that jobs and runs have in common.
 	UsesReserve bool `json:"uses_reserve,omitzero" required:"false"`
 

@@ -1167,6 +1167,14 @@ func (b *bounds) checkMemberSlots(v *member.Slots) {
 			b.inside("limited")
 		}
 	}
+	b.count("spare", int64(v.Spare))
+	b.length("stuck", len(v.Stuck), member.MaxLimitedJobs)
+	for i := range v.Stuck {
+		if b.err == nil {
+			b.checkMemberStuckJob(&v.Stuck[i])
+			b.inside("stuck")
+		}
+	}
 	b.count("unused", int64(v.Unused))
 	b.count("last_start_ms", v.LastStart)
 	b.count("turnover_ms", v.Turnover)
@@ -1653,6 +1661,13 @@ func (b *bounds) checkMemberLimitedJob(v *member.LimitedJob) {
 	b.text("job", string(v.Job), job.MaxName)
 	b.count("running", int64(v.Running))
 	b.count("overdue", int64(v.Overdue))
+}
+
+func (b *bounds) checkMemberStuckJob(v *member.StuckJob) {
+	b.text("job", string(v.Job), job.MaxName)
+	b.count("runs", int64(v.Runs))
+	b.id("oldest", string(v.Oldest))
+	b.count("age_ms", v.Age)
 }
 
 func (b *bounds) checkRunHostCount(v *run.HostCount) {

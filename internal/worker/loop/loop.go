@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/worker/cpuuse"
 	"github.com/belfry-cron/belfry/internal/worker/executor/shim"
 	"github.com/belfry-cron/belfry/internal/worker/heartbeats"
 	"github.com/belfry-cron/belfry/internal/worker/inbox"
@@ -33,10 +34,12 @@ type Config struct {
 	Runner      *running.Runner
 	Reporter    *reporting.Reporter
 	Heartbeater *heartbeats.Heartbeater
+	// Meter belongs to FollowCPUUse once that runs.
+	Meter *cpuuse.Meter
 }
 
 // Loop owns a worker's claim.State. It passes inputs to the state, hands the effects to the other parts, and
-// answers their questions. All of its fields and methods belong to the goroutine that called worker.Run.
+// answers their questions. Except for FollowCPUUse, it belongs to the goroutine that called worker.Run.
 type Loop struct {
 	p       *process.Process
 	cfg     Config
@@ -54,13 +57,14 @@ type Loop struct {
 	awaitingStep []chan struct{}
 	// unavailable says why each executor last could not begin an attempt.
 	unavailable map[job.Kind]unavailability
+	cpuDemand   cpuDemand
 }
 
 // New returns a loop that owns state from now on. Step and Adopt may be called before Run.
 func New(p *process.Process, cfg Config, state *claim.State) *Loop {
 	return &Loop{
 		p: p, cfg: cfg, state: state, running: map[run.Key]context.CancelCauseFunc{},
-		idleClaimers: map[run.Queue]chan struct{}{}, unavailable: map[job.Kind]unavailability{},
+		idleClaimers: map[run.Queue]chan struct{}{}, unavailable: map[job.Kind]unavailability{}, cpuDemand: make(cpuDemand, 1),
 	}
 }
 
@@ -85,6 +89,7 @@ func (l *Loop) Adopt(ctx context.Context) {
 			return
 		}
 		l.p.OnEvent(ev, r)
+		l.cfg.Meter.Adopted = append(l.cfg.Meter.Adopted, s.PID())
 		l.cfg.Runner.Reattach(l.killable(r.Key()), r, s)
 	}
 }
@@ -205,6 +210,7 @@ func (l *Loop) answer(question any) {
 		l.checkHealth()
 		q.Answer = l.state.Heartbeat(l.now())
 		l.heartbeat = q.Answer.Number
+		l.cpuDemand.set(q.Answer.NeedsCPUUse)
 		l.p.Status.Summary.Busy.Store(q.Answer.Runs > 0)
 		runs, longest := l.state.Overdue(l.now())
 		l.p.Status.Summary.Overdue.Set(status.Overdue{Runs: runs, Oldest: time.Now().Add(-longest)})

@@ -24,6 +24,8 @@ type Load struct {
 	Reserves bool
 	// Ended is when the cause of the overload ended.
 	Ended time.Time
+	// Hang, if set, is the cause. Its rule then replaces the others.
+	Hang *Hang
 }
 
 // Worker is a worker of a Load, which has partitions from Joined on.
@@ -70,6 +72,12 @@ func (j *judge) judgeLoad() {
 		return
 	}
 	pools := j.attempts()
+	if j.e.Load.Hang != nil {
+		for _, all := range pools {
+			j.judgeHang(all)
+		}
+		return
+	}
 	for p, all := range pools {
 		for i := range j.e.Load.Workers {
 			w := &j.e.Load.Workers[i]
@@ -141,7 +149,7 @@ func (j *judge) judgeIdle(w *Worker, slots int, own, all []*attempt) {
 			waitEnd := since.Add(min(until.Sub(since), a.start.Sub(since)))
 			idle := j.calmFor(since, waitEnd)
 			if idle > j.e.Load.Dispatch {
-				idle = j.idleBeyondKept(a, own, slots, since, waitEnd)
+				idle = j.idleBeyondKept(a, own, all, slots, since, waitEnd)
 			}
 			if idle > j.e.Load.Dispatch && a.fits(w) {
 				j.addViolation(RuleIdleSlot, a.h, since, "waited for %s while %s had a free slot", idle, w.Name)
@@ -162,10 +170,12 @@ func (j *judge) judgeIdle(w *Worker, slots int, own, all []*attempt) {
 }
 
 // idleBeyondKept returns the longest time without a fault between from and until in which a could have had a
-// free slot. The last quarter is kept from the jobs that run there.
-func (j *judge) idleBeyondKept(a *attempt, own []*attempt, slots int, from, until time.Time) (longest time.Duration) {
+// free slot. The last quarter is kept from the jobs that run there. No run moves for the sake of the very last
+// slot while its job runs elsewhere, because only one could use it.
+func (j *judge) idleBeyondKept(a *attempt, own, all []*attempt, slots int, from, until time.Time) (longest time.Duration) {
 	changes := []time.Time{from}
-	for _, o := range own {
+	ofJob := slices.DeleteFunc(slices.Clone(all), func(o *attempt) bool { return o.h.job != a.h.job })
+	for _, o := range slices.Concat(own, ofJob) {
 		changes = append(changes, o.start, o.end)
 	}
 	changes = slices.DeleteFunc(changes, func(at time.Time) bool { return at.Before(from) || !at.Before(until) })
@@ -174,7 +184,7 @@ func (j *judge) idleBeyondKept(a *attempt, own []*attempt, slots int, from, unti
 	since := from
 	for i, at := range changes[:len(changes)-1] {
 		next := changes[i+1]
-		if j.e.Load.Reserves && keptFrom(a, own, slots, at) {
+		if j.e.Load.Reserves && keptFrom(a, own, ofJob, slots, at) {
 			since = next
 		}
 		longest = max(longest, j.calmFor(since, next))
@@ -183,7 +193,7 @@ func (j *judge) idleBeyondKept(a *attempt, own []*attempt, slots int, from, unti
 }
 
 // keptFrom reports whether only kept slots are free at that time, and they are kept from the job of a.
-func keptFrom(a *attempt, own []*attempt, slots int, at time.Time) bool {
+func keptFrom(a *attempt, own, ofJob []*attempt, slots int, at time.Time) bool {
 	free, jobRuns := slots, false
 	for _, o := range own {
 		if !o.start.After(at) && o.end.After(at) {
@@ -191,22 +201,29 @@ func keptFrom(a *attempt, own []*attempt, slots int, at time.Time) bool {
 			jobRuns = jobRuns || a.h.job == o.h.job
 		}
 	}
+	if free == 1 {
+		return hasRun(a.h.job, ofJob, at)
+	}
 	return jobRuns && free <= keptSlots(slots)
 }
 
-// shortRun is the longest that a run takes whose job may use the kept slots.
+// shortRun is the longest that a run takes whose end lets jobs borrow the kept slots.
 const shortRun = 10 * time.Second
 
-// judgeReserve requires that a job which has never had a short run on a worker leaves the kept slots to the others.
+// judgeReserve requires that no job gets all slots of a worker. One that has never had a short run there must
+// leave all kept slots to the others.
 func (j *judge) judgeReserve(own []*attempt, slots int) {
 	if !j.e.Load.Reserves {
 		return
 	}
 	for i, a := range own {
-		wasShort := slices.ContainsFunc(own[:i], func(b *attempt) bool { return a.sameShare(b) && b.end.Sub(b.start) <= shortRun+j.e.Load.Claim })
-		running := standingOf(a, own[:i], a.start, -sameStep).running
-		if !wasShort && running > 0 && running >= slots-keptSlots(slots) {
-			j.addViolation(RuleFairShare, a.h, a.start, "took a reserved slot of %s, although its job had %d long runs there", a.worker, running)
+		wasShort := slices.ContainsFunc(own[:i], func(b *attempt) bool { return a.h.job == b.h.job && b.end.Sub(b.start) <= shortRun+j.e.Load.Claim })
+		most := slots - keptSlots(slots)
+		if wasShort {
+			most = slots - 1
+		}
+		if running := standingOf(a, own[:i], a.start, -sameStep).running; running > 0 && running >= most {
+			j.addViolation(RuleFairShare, a.h, a.start, "took a reserved slot of %s, although its job had %d runs there", a.worker, running)
 		}
 	}
 }
@@ -357,13 +374,21 @@ func (j *judge) judgeShares(own []*attempt, slots int) {
 			if !cameFirst {
 				continue
 			}
-			barred := j.e.Load.Reserves && lost.running > 0 && tookKeptSlot(winner, own, slots)
+			jobRuns := lost.running > 0 || hasRun(a.h.job, own, winner.start)
+			barred := j.e.Load.Reserves && jobRuns && tookKeptSlot(winner, own, slots)
 			if !barred {
 				j.addViolation(RuleFairShare, a.h, winner.start, "its job had %d runs on %s, but the slot went to %s with %d",
 					lost.running, a.worker, winner.h.job, won.running)
 			}
 		}
 	}
+}
+
+// hasRun reports whether any run of a job, also that of a backfill, has a slot within sameStep of an instant.
+func hasRun(job string, own []*attempt, at time.Time) bool {
+	return slices.ContainsFunc(own, func(o *attempt) bool {
+		return o.h.job == job && !o.start.After(at.Add(sameStep)) && o.end.After(at.Add(-sameStep))
+	})
 }
 
 // tookKeptSlot reports whether winner got one of the last quarter of the slots. If those are kept from
@@ -407,6 +432,9 @@ func (j *judge) judgeRecovery(all []*attempt) {
 	load, slots := j.e.Load, 0
 	for i := range load.Workers {
 		slots += load.Workers[i].Slots
+		if load.Reserves { // no backlog gets the last one
+			slots--
+		}
 	}
 	var needed time.Duration
 	for _, a := range slices.SortedFunc(slices.Values(all), func(a, b *attempt) int { return a.notBefore.Compare(b.notBefore) }) {

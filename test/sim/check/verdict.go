@@ -190,7 +190,7 @@ func (j *judge) report() Report {
 	if r.Needs < j.e.Limits.MinNeeds {
 		r.Why = append(r.Why, fmt.Sprintf("%d met needs are too few to judge by; %d are needed", r.Needs, j.e.Limits.MinNeeds))
 	}
-	if j.e.Load != nil && r.Backlog <= j.e.Load.Dispatch {
+	if j.e.Load != nil && j.e.Load.Hang == nil && r.Backlog <= j.e.Load.Dispatch {
 		r.Why = append(r.Why, "the overload left no backlog")
 	}
 	if r.Starts > 0 && r.Dues == 0 {

@@ -42,6 +42,7 @@ func run() int {
 		clocks  = flag.Bool("clocks", false, "with wrong clocks, suspended machines and long stops")
 		deploys = flag.Bool("deployments", false, "with long holds, reused names and short jumps of the clock")
 		load    = flag.Bool("overload", false, "with too few slots, slow commits and an outage")
+		hangs   = flag.Bool("hangs", false, "with jobs that hang together, on workers with default settings")
 	)
 	flag.Parse()
 	debug.SetGCPercent(400) // the log of a day is large and is needed until the end
@@ -54,6 +55,8 @@ func run() int {
 		switch {
 		case *load:
 			c = sim.WithOverload(s)
+		case *hangs:
+			c = sim.WithHangs(s)
 		case *clocks:
 			c = sim.WithWrongTimes(s)
 		case *deploys:
@@ -104,7 +107,7 @@ func run() int {
 // worldFlags returns the given flags that choose the kind of world.
 func worldFlags() (s string) {
 	flag.Visit(func(f *flag.Flag) {
-		if slices.Contains([]string{"day", "messages", "repeats", "graph", "hosts", "timers", "admission", "holds", "slow-commits", "pauses", "clocks", "deployments", "overload", "mutant"}, f.Name) {
+		if slices.Contains([]string{"day", "messages", "repeats", "graph", "hosts", "timers", "admission", "holds", "slow-commits", "pauses", "clocks", "deployments", "overload", "hangs", "mutant"}, f.Name) {
 			s += fmt.Sprintf(" -%s=%s", f.Name, f.Value)
 		}
 	})

@@ -68,6 +68,10 @@ type Slot struct {
 	// NoRoom says that the run was due and had a slot, but there was too little room or
 	// too much pressure.
 	NoRoom bool
+	// SpareCPU says that it has started although the CPUs were all taken, because they were stuck.
+	SpareCPU bool
+	// Limit is set with the slot. The command may start while fewer than that many others run in its pool.
+	Limit int
 	// GrantedAt is when the run got its slot.
 	GrantedAt time.Duration
 	// ServedBefore is when its job had last got a slot before this run did.

@@ -38,6 +38,11 @@ type use struct {
 	memory job.Size
 }
 
+func (u *use) add(more use) {
+	u.cpu += more.cpu
+	u.memory += more.memory
+}
+
 // need returns how much CPU and memory r counts for against the worker's capacity. That is its job's
 // resources, or else the worker's default, unless its executor computes its own figure. A call counts for
 // nothing.
@@ -77,49 +82,91 @@ func (r *Capacity) admit(taken, need use, pressed bool, late time.Duration) bool
 // their turns.
 type admission struct {
 	pools *Pools
-	taken use
-	known bool // taken was counted
-	full  bool // a run has waited so long that no other may overtake it
+	known bool // inUse was counted
+	inUse roomUse
+	// spareLeft is how many more runs may start beyond the CPUs.
+	spareLeft int
+	full      bool // a run has waited so long that no other may overtake it
 }
 
-// admits reports whether there is CPU and memory for h, and if so counts them as taken. Grant asks it
-// last, before it gives h a slot. A refused run is marked with noRoom. Once such a run is more than roomWait
-// late, the runs behind it are refused too, so that small runs cannot starve a large one.
-func (a *admission) admits(h *held.Run, now held.Now) bool {
-	need := a.pools.need(&h.Record)
-	if need == (use{}) && (!a.pools.underPressure || a.pools.isCall(&h.Record)) {
+// admit reports whether there is CPU and memory for h, and if so counts them as taken. Grant asks it last,
+// before it gives h a slot. first says that its job has no run in progress.
+//
+// A refused run is marked with NoRoom. Once such a run is more than roomWait late, the runs behind it are
+// refused too, so that small runs cannot starve a large one. That does not hold while its own job may hang.
+func (a *admission) admit(h *held.Run, first bool, now held.Now) bool {
+	p := a.pools
+	need := p.need(&h.Record)
+	pressed := p.underPressure && !p.isCall(&h.Record)
+	if need == (use{}) && !pressed {
 		return true
 	}
+	idle, late := p.cpu.idle(now), -h.Due(now)
 	if !a.known {
-		a.taken, a.known = a.pools.reserved(), true
+		a.inUse, a.spareLeft, a.known = p.roomInUse(now), p.spareLeft(), true
 	}
-	h.Slot.NoRoom = a.full || !a.pools.cfg.Room.admit(a.taken, need, a.pools.underPressure, -h.Due(now))
+	room := &p.cfg.Room
+	fitsBeside := func(cpu float64) bool {
+		if need.cpu == 0 { // spare runs may have taken more CPUs than there are
+			cpu = 0
+		}
+		return !a.full && room.admit(use{cpu, a.inUse.all.memory}, need, pressed, late)
+	}
+	fits := fitsBeside(a.inUse.all.cpu)
+	cpusStuck := idle && !room.has(use{cpu: a.inUse.old.cpu + need.cpu})
+	// Like spare slots, the CPUs are only given out once more until a measurement has included the new runs.
+	spare := !fits && first && cpusStuck && a.spareLeft > 0 && fitsBeside(a.inUse.unmeasured.cpu)
+	h.Slot.NoRoom, h.Slot.SpareCPU = !fits && !spare, spare
 	if h.Slot.NoRoom {
-		a.full = a.full || -h.Due(now) > roomWait
+		mayHang := idle && !first
+		holdsTheLine := late > roomWait && !mayHang
+		a.full = a.full || holdsTheLine
 		return false
 	}
-	a.taken.cpu += need.cpu
-	a.taken.memory += need.memory
+	if spare {
+		a.spareLeft--
+		p.roomNeeded.Note(now.Mono)
+	}
+	a.inUse.all.add(need)
+	a.inUse.unmeasured.add(need)
 	return true
 }
 
-// reserved returns the CPU and memory that all runs with a slot count for together. An admission calls it
-// once, when it first meets a run that needs any.
-func (p *Pools) reserved() use {
-	var sum use
-	for _, q := range p.All() {
-		if q == &p.calls {
-			continue // they count for nothing, and may be thousands
-		}
+// roomUse is the CPU and memory that the runs with a slot count for: all of them, those that are old, and those
+// that the latest measurement of the CPUs does not include.
+type roomUse struct{ all, old, unmeasured use }
+
+// roomInUse adds up the runs of all pools. An admission calls it once, when it first meets a run that needs
+// any room.
+func (p *Pools) roomInUse(now held.Now) (sum roomUse) {
+	for _, q := range p.commandPools() {
 		for _, h := range q.taken {
-			if h.TakesSlot() {
-				need := p.need(&h.Record)
-				sum.cpu += need.cpu
-				sum.memory += need.memory
+			if !h.TakesSlot() {
+				continue
+			}
+			need := p.need(&h.Record)
+			sum.all.add(need)
+			if isOld(h, now) {
+				sum.old.add(need)
+			}
+			if !p.cpu.includes(h) {
+				sum.unmeasured.add(need)
 			}
 		}
 	}
 	return sum
+}
+
+// oldRunsFillRoom reports whether old runs have all CPUs, or have some of the room that a waiting run lacks.
+func (p *Pools) oldRunsFillRoom(now held.Now) bool {
+	old := p.roomInUse(now).old
+	if old == (use{}) {
+		return false
+	}
+	pools := p.commandPools()
+	runWaits := !p.underPressure && slices.ContainsFunc(pools[:], (*Pool).lacksRoom)
+	allCPUs := p.cfg.Room.CPU > 0 && old.cpu >= p.cfg.Room.CPU
+	return runWaits || allCPUs
 }
 
 // NotePressure handles the input Pressure, and decides whether the host is so short of memory that starts are

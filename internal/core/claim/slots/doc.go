@@ -4,11 +4,13 @@
 //	order.go      the runs that are not due yet
 //	fair.go       whose turn it is
 //	grant.go      gives out the free slots
-//	reserve.go    the slots that are kept for jobs without a run in progress
+//	limits.go     reserved and spare slots, for jobs without a run in progress
+//	cpu.go        whether the worker's commands leave its CPUs idle
 //	capacity.go   CPU and memory
 //	lookahead.go  announcements ahead of a slot, for very short commands
 //	elsewhere.go  runs that should go to a worker with free slots
 //	report.go     what heartbeats say about slots
+//	stuck.go      which runs they name as stuck
 //
 // Package claim tells it what has happened, and moves the runs that it names to their next stage. Its types
 // belong to the worker's loop, and are not safe for concurrent use.

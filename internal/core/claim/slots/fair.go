@@ -24,10 +24,9 @@ type fairQueue struct {
 	// with a waiting run.
 	shares map[shareKey]*share
 	turns  turns
-	// waiting and running count the runs, and timers the running runs of timers.
-	waiting, running, timers int
-	// wasShort keeps the shortEnded of shares that were removed.
-	wasShort shortJobs
+	// waiting and running count the runs. ofJob counts the running ones of each job that has any.
+	waiting, running int
+	ofJob            map[string]int
 }
 
 // shareKey keeps a job's backfills and timers apart from its other runs.
@@ -42,11 +41,9 @@ type share struct {
 	waiting  []*held.Run // ordered by compareDue
 	running  int
 	servedAt time.Time
-	// shortEnded is when its last run ended, and is not set unless that was short.
-	shortEnded held.Mark
-	// parallel says that it has had several runs at once.
-	parallel bool
-	index    int // in turns, -1 if it is not there
+	// longest is how long its slowest successful run has held a slot.
+	longest time.Duration
+	index   int // in turns, -1 if it is not there
 }
 
 func keyOf(h *held.Run) shareKey {
@@ -66,10 +63,10 @@ func (f *fairQueue) find(h *held.Run) *share {
 func (f *fairQueue) shareOf(h *held.Run) *share {
 	key := keyOf(h)
 	if f.shares == nil {
-		f.shares = map[shareKey]*share{}
+		f.shares, f.ofJob = map[shareKey]*share{}, map[string]int{}
 	}
 	if f.shares[key] == nil {
-		f.shares[key] = &share{shareKey: key, index: -1, shortEnded: f.wasShort.find(key)}
+		f.shares[key] = &share{shareKey: key, index: -1}
 	}
 	return f.shares[key]
 }
@@ -97,17 +94,22 @@ func (f *fairQueue) addRunning(h *held.Run) {
 // caller must call update afterwards.
 func (f *fairQueue) count(s *share, by int) {
 	f.running += by
-	s.parallel = s.parallel || s.running+len(s.waiting)+by > 1
-	if s.running += by; s.timer {
-		f.timers += by
+	s.running += by
+	f.ofJob[s.job] += by
+	if f.ofJob[s.job] == 0 {
+		delete(f.ofJob, s.job)
 	}
 }
 
-// capped reports whether h must wait because it is the run of a timer, and timers already have three quarters
-// of the slots. The rest stays free for scheduled runs, unless there is only one slot. It is asked before a
-// run is announced.
-func (q *Pool) capped(h *held.Run) bool {
-	return h.Record.FromTimer() && q.fair.timers >= max(q.slots*3/4, 1)
+// isIdle reports whether no run of the job has a slot, whatever its trigger.
+func (f *fairQueue) isIdle(job string) bool { return f.ofJob[job] == 0 }
+
+// mostOfOneJob returns the most slots that any job has.
+func (f *fairQueue) mostOfOneJob() (most int) {
+	for _, n := range f.ofJob {
+		most = max(most, n)
+	}
+	return most
 }
 
 // remove takes h out of the waiting runs, or frees its slot if it has one. It is called when a command ends,
@@ -172,7 +174,6 @@ func (f *fairQueue) update(s *share) {
 	}
 	if len(s.waiting) == 0 && s.running == 0 {
 		delete(f.shares, s.shareKey)
-		f.wasShort.add(s)
 	}
 }
 

@@ -79,42 +79,12 @@ func TestFairQueueFollowsItsRules(t *testing.T) {
 	})
 }
 
-func TestTimersLeaveSlotsForScheduledRuns(t *testing.T) {
-	q := &Pool{slots: 8}
+func TestScheduledRunsGoBeforeTimers(t *testing.T) {
+	var f fairQueue
 	for i := range 20 {
-		q.fair.add(&held.Run{Number: int64(i), Record: run.Run{ID: run.ID(fmt.Sprint(i)), Job: "a", Action: job.Action{Timers: &job.Timers{}}, Values: run.Values{TimerKey: "k"}}})
+		f.add(&held.Run{Number: int64(i), Record: run.Run{ID: run.ID(fmt.Sprint(i)), Job: "a", Action: job.Action{Timers: &job.Timers{}}, Values: run.Values{TimerKey: "k"}}})
 	}
-	grant := func(free int) []*held.Run {
-		return q.fair.grant(free, held.Now{}, func(h *held.Run) bool { return !q.capped(h) })
-	}
-	running := grant(8)
-	require.Len(t, running, 6)
-	q.fair.remove(running[0])
 	scheduled := &held.Run{Record: run.Run{ID: "later", Job: "a", NotBefore: time.Unix(100, 0)}}
-	q.fair.add(scheduled)
-	require.Same(t, scheduled, grant(1)[0])
-	require.Len(t, grant(2), 1)
-}
-
-func TestAKeptSlotGoesToNoBusierJob(t *testing.T) {
-	q := &Pool{slots: 4, reserved: 1}
-	runOf := func(id run.ID, name, host string) *held.Run {
-		h := &held.Run{Record: run.Run{ID: id, Job: name}}
-		h.Record.Host = host
-		return h
-	}
-	grant := func() []*held.Run {
-		kept := reserve{q: q}
-		return q.fair.grant(1, held.Now{}, func(h *held.Run) bool { return !kept.withholds(q.fair.find(h)) })
-	}
-	q.fair.addRunning(runOf("a1", "anywhere", ""))
-	q.fair.addRunning(runOf("a2", "anywhere", ""))
-	q.fair.addRunning(runOf("p1", "pinned", "w1"))
-	q.fair.add(runOf("p2", "pinned", "w1"))
-	q.fair.add(runOf("a3", "anywhere", ""))
-	require.Empty(t, grant())
-
-	idle := runOf("i1", "idle", "")
-	q.fair.add(idle)
-	require.Equal(t, []*held.Run{idle}, grant())
+	f.add(scheduled)
+	require.Same(t, scheduled, f.grant(1, held.Now{}, func(*held.Run) bool { return true })[0])
 }

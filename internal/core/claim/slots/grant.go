@@ -17,32 +17,71 @@ type Turn struct {
 	Safe func(*held.Run) bool
 }
 
-// Grant gives the free slots of q to waiting runs, in the order of the fair queue, and returns these runs. The
-// caller must announce them before it calls Grant again. Grant skips a job whose next run may not be announced
-// yet, would take a reserved slot, or lacks CPU or memory.
+// Grant gives the free or spare slots of q to waiting runs, in the order of the fair queue, and returns these
+// runs. The caller must announce them before it calls Grant again. Grant skips a job whose next run may not be
+// announced yet, has reached its limit, or lacks CPU or memory.
 func (p *Pools) Grant(q *Pool, t Turn) []*held.Run {
 	now, inUse := t.Now, q.slotUse()
-	free := min(q.toAnnounce(q.slots-inUse.taken, now), inUse.mayAnnounce())
+	g := grants{q: q, turn: t, room: admission{pools: p}, spare: p.hasSpare(q, now), lookahead: q.lookahead(now)}
+	free := toAnnounce(q.limits.slots-inUse.taken, g.lookahead)
+	if g.spare {
+		free = p.spareSlots(q, now)
+	}
+	free = min(free, inUse.mayAnnounce())
 	if t.Scans || free > 0 {
 		q.promote(t.Lead, now)
 	}
-	kept, room := reserve{q: q, now: now}, admission{pools: p}
-	granted := q.fair.grant(free, now, func(h *held.Run) bool {
-		s := q.fair.find(h)
-		mayStart := t.allows(h) && !q.capped(h) && !kept.withholds(s) && room.admits(h, now)
-		if mayStart {
-			kept.granted(s)
-		}
-		return mayStart
-	})
+	granted := q.fair.grant(free, now, g.offer)
 	for _, h := range granted {
 		q.bytes -= h.Size
 		h.Slot.GrantedAt = now.Mono
 		q.taken = append(q.taken, h)
-		q.turnover.granted(q.slots, now)
+		q.turnover.granted(q.limits.slots, now)
 	}
-	q.full = len(granted) >= free || kept.withheld
+	q.full = len(granted) >= free || g.withheld
 	return granted
+}
+
+// grants is one call of Grant.
+type grants struct {
+	q    *Pool
+	turn Turn
+	room admission
+	// spare says that the slots to give out are spare ones. Otherwise lookahead more runs may be announced than
+	// there are slots.
+	spare     bool
+	lookahead int
+	// withheld says that a job has reached its limit.
+	withheld bool
+}
+
+// offer is called for the next run of each job whose turn it is. If h can have the slot, it notes in h what
+// kind of slot that is, and returns true.
+func (g *grants) offer(h *held.Run) bool {
+	if !g.turn.allows(h) {
+		return false
+	}
+	q, now := g.q, g.turn.Now
+	first := q.fair.isIdle(h.Record.Job)
+	limit := limitFor(q, h.Record.Job, now)
+	switch {
+	case g.spare && first:
+		limit = noLimit
+	case g.spare, q.fair.running >= limit+g.lookahead:
+		g.withheld = true
+		return false
+	case q.fair.running < limit:
+		limit = q.limits.slots // the slot is its own, even if a later run starts before it
+	}
+	admitted := g.room.admit(h, first, now)
+	if !admitted {
+		return false
+	}
+	h.Slot.Limit = limit
+	if q.fair.running >= q.limits.open {
+		q.needed.Note(now.Mono)
+	}
+	return true
 }
 
 // allows reports whether the waiting run h could use a slot now. It must be due within the lead, confirmed if
@@ -54,12 +93,9 @@ func (t *Turn) allows(h *held.Run) bool {
 // Execute returns the announced runs of q whose commands are to start now: those that are due and safe, as far
 // as there are slots for them.
 func (q *Pool) Execute(now held.Now, safe func(*held.Run) bool) (runs []*held.Run) {
-	free := q.slots - q.slotUse().executing
+	executing := q.slotUse().executing
 	for _, h := range q.taken {
-		if len(runs) >= free {
-			break
-		}
-		if safe(h) && h.Due(now) <= 0 {
+		if executing+len(runs) < h.Slot.Limit && safe(h) && h.Due(now) <= 0 {
 			runs = append(runs, h)
 			q.executed.Note(now.Mono)
 		}

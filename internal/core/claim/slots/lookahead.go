@@ -15,8 +15,7 @@ const (
 	lookaheadWait = 2 * time.Second
 )
 
-// toAnnounce returns how many more runs of q a step may announce. Grant calls it with the number of free
-// slots, which is negative while announced runs wait for one. Usually the answer is that number.
+// lookahead returns how many runs of q may be announced without a slot. Usually that is 0.
 //
 // The lookahead is the one exception to the rule that a run is announced only when it has a slot. If the
 // worker dies, every announced run counts as started, so the rule is worth keeping. But with very short
@@ -24,13 +23,19 @@ const (
 // instant start about 45 % later, for 15 % more processor time.
 //
 // So the lookahead allows lookaheadPerSlot more runs for each slot if at least that many commands, and at
-// least lookaheadFrom, have ended in the last second. It is only filled up once half of it is used, so that
-// the next announcements share a request.
-func (q *Pool) toAnnounce(free int, now held.Now) int {
-	lookahead := lookaheadPerSlot * q.slots
+// least lookaheadFrom, have ended in the last second.
+func (q *Pool) lookahead(now held.Now) int {
+	lookahead := lookaheadPerSlot * q.limits.slots
 	if q.turnover.lastSecond(now) < max(lookahead, lookaheadFrom) {
-		lookahead = 0
+		return 0
 	}
+	return lookahead
+}
+
+// toAnnounce returns how many more runs a step may announce. free is the number of free slots, which is negative
+// while announced runs wait for one. The lookahead is only filled up once half of it is used, so that the next
+// announcements share a request.
+func toAnnounce(free, lookahead int) int {
 	if -free > lookahead/2 {
 		return 0
 	}
@@ -41,8 +46,10 @@ func (q *Pool) toAnnounce(free int, now held.Now) int {
 // lookaheadWait. They must go back to their shards. That happens when a stream of short commands is followed
 // by long ones.
 func (q *Pool) WithoutSlot(now held.Now) (runs []*held.Run) {
-	for _, h := range q.taken[min(q.slots, len(q.taken)):] {
-		if h.Stage == held.Ready && now.Mono-h.Start.SentAt >= lookaheadWait {
+	executing := q.slotUse().executing
+	for i, h := range q.taken {
+		lacksSlot := max(i, executing) >= h.Slot.Limit
+		if lacksSlot && h.Stage == held.Ready && now.Mono-h.Start.SentAt >= lookaheadWait {
 			runs = append(runs, h)
 		}
 	}

@@ -170,7 +170,7 @@ func (q *Pool) promote(lead time.Duration, now held.Now) {
 // slots, scans are spaced out, because thousands may be due at the same instant and each of them causes
 // several steps.
 func (q *Pool) Scans(now held.Now) bool {
-	q.scanSkipped = q.fair.waiting+len(q.near) > q.slots && now.Mono < q.nextScan()
+	q.scanSkipped = q.fair.waiting+len(q.near) > q.limits.slots && now.Mono < q.nextScan()
 	if !q.scanSkipped {
 		q.scanAt = now.Mono + scanEvery
 	}

@@ -11,20 +11,21 @@ import (
 // always a little late.
 const overdueAfter = time.Second
 
-// stuckAfter is how long a queue may start no command although runs have slots, before these count as idle.
-const stuckAfter = 5 * time.Second
+// stalledAfter is how long a queue may start no command although runs have slots, before these count as idle.
+const stalledAfter = 5 * time.Second
 
 // Overdue returns how many runs are at least overdueAfter late although slots are idle, and the longest that
 // one of them has waited here. The shell asks with each heartbeat, for /readyz and a metric. Runs that wait
 // because the slots are in use or reserved do not count, so any other result than 0 points to a fault.
 func (p *Pools) Overdue(now held.Now) (n int, longest time.Duration) {
 	for _, q := range p.All() {
-		if q.allSlotsInUse(now) {
+		if q.slotsInUse(q.limits.slots, now) {
 			continue
 		}
-		kept := reserve{q: q, now: now}
+		onlyReservedFree := q.slotsInUse(q.limits.open, now)
 		for _, h := range slices.Concat(q.taken, q.Pending()) {
-			if waited := h.Waited(now); h.Unexecuted() && waited >= overdueAfter && !q.capped(h) && !kept.keptFrom(h) {
+			atLimit := onlyReservedFree && !q.fair.isIdle(h.Record.Job)
+			if waited := h.Waited(now); h.Unexecuted() && waited >= overdueAfter && !atLimit {
 				n++
 				longest = max(longest, waited)
 			}
@@ -33,14 +34,14 @@ func (p *Pools) Overdue(now held.Now) (n int, longest time.Duration) {
 	return n, longest
 }
 
-// allSlotsInUse reports whether q is simply full, so that Overdue does not count its late runs. With a backlog
+// slotsInUse reports whether n slots of q are in use, so that Overdue does not count late runs. With a backlog
 // of short commands, some slots always belong to runs that wait for Kafka to acknowledge their start. Those
 // count as in use for as long as commands keep starting.
-func (q *Pool) allSlotsInUse(now held.Now) bool {
+func (q *Pool) slotsInUse(n int, now held.Now) bool {
 	slots := q.slotUse()
-	startsCommands := q.executed.Set && now.Mono-q.executed.At < stuckAfter
+	startsCommands := q.executed.Set && now.Mono-q.executed.At < stalledAfter
 	if startsCommands {
-		return slots.taken >= q.slots || slots.mayAnnounce() == 0
+		return slots.taken >= n || slots.mayAnnounce() == 0
 	}
-	return slots.executing >= q.slots
+	return slots.executing >= n
 }

@@ -10,10 +10,8 @@ import (
 // Pool holds one kind of slots, and the runs that have or want one. There is one for each of the two Kafka
 // queues, and one for each dedicated queue.
 type Pool struct {
-	name  run.Queue
-	slots int
-	// reserved is how many of them are kept for jobs that have none (reserve.go).
-	reserved int
+	name   run.Queue
+	limits limits
 	// longestLead is as in Config.
 	longestLead time.Duration
 
@@ -40,9 +38,12 @@ type Pool struct {
 	unconfirmed int
 
 	turnover turnover
+	short    shortEnd
 
 	// executed is when a command was last started.
 	executed held.Mark
+	// needed is when a job last needed a slot beyond the open ones, or waited in vain (stuck.go).
+	needed held.Mark
 
 	elsewhere elsewhere
 }
@@ -56,15 +57,21 @@ func (q *Pool) Announced() []*held.Run { return q.taken }
 
 // Adopt gives a slot to a command that is already running, whether or not one is free.
 func (q *Pool) Adopt(h *held.Run) {
-	h.Slot.HeapIndex = -1
+	h.Slot.HeapIndex, h.Slot.GrantedAt = -1, h.ClaimedAt
 	q.taken = append(q.taken, h)
 	q.fair.addRunning(h)
 }
 
-// Ended frees the slot of h, whose attempt has just ended.
-func (q *Pool) Ended(h *held.Run, now held.Now) {
+// Ended frees the slot of h, whose attempt has just ended. succeeded says that it shows how long the job's runs take.
+func (q *Pool) Ended(h *held.Run, succeeded bool, now held.Now) {
 	q.turnover.add(now)
-	q.fair.noteEnd(h, now)
+	took := now.Mono - h.Slot.GrantedAt
+	if took < StuckAfter {
+		q.short = shortEnd{job: h.Record.Job, end: held.Mark{At: now.Mono, Set: true}}
+	}
+	if s := q.fair.find(h); s != nil && succeeded {
+		s.longest = max(s.longest, took)
+	}
 	q.fair.remove(h)
 }
 
@@ -81,7 +88,7 @@ const (
 // mostUnconfirmed returns how many runs of q may wait for their shards' confirmation. At that number polling
 // pauses, and Decide returns further runs that may have been claimed before. Otherwise a consumer group that
 // has lost its offsets would flood the shards with claims.
-func (q *Pool) mostUnconfirmed() int { return max(2*q.slots, leastUnconfirmed) }
+func (q *Pool) mostUnconfirmed() int { return max(2*q.limits.slots, leastUnconfirmed) }
 
 // TooManyUnconfirmed reports whether mostUnconfirmed runs of q wait for a confirmation.
 func (q *Pool) TooManyUnconfirmed() bool { return q.unconfirmed >= q.mostUnconfirmed() }

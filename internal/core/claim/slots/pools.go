@@ -6,7 +6,6 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/claim/held"
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -17,13 +16,21 @@ const (
 	QueueCalls run.Queue = "calls"
 )
 
+// Limits says how strict a worker's numbers of slots are (limits.go). With the zero value, all are hard limits.
+type Limits struct {
+	// Soft has the pools whose number is a default.
+	Soft []run.Queue
+	// Reserve is the percentage of each pool that is kept for jobs without a run in progress. Nil means
+	// DefaultReserve for a hard limit, and nothing for a soft one.
+	Reserve *int
+}
+
 // Config describes the slots of a worker.
 type Config struct {
 	// Runs and the three beside it are the number of slots in each pool.
 	Runs, Retries, Heavy, Calls int
-	// Reserve is the percentage of each pool that is kept for jobs without a run in progress.
-	Reserve int
-	Room    Capacity
+	Limits                      Limits
+	Room                        Capacity
 	// Executors holds what each of the worker's executors can do.
 	Executors map[job.Kind]run.Capabilities
 	// LongestLead is the longest time before its due time at which a run takes its slot.
@@ -37,12 +44,16 @@ type Pools struct {
 	// underPressure says that the host is short of memory, so that no run
 	// starts.
 	underPressure bool
+	cpu           cpuReading
+	// roomNeeded is like Pool.needed, for CPUs and memory.
+	roomNeeded held.Mark
 }
 
 // New returns pools in which all slots are free.
 func New(cfg Config) *Pools {
 	pool := func(name run.Queue, slots int) Pool {
-		return Pool{name: name, slots: slots, reserved: member.ReservedSlots(slots, cfg.Reserve), longestLead: cfg.LongestLead}
+		soft := slices.Contains(cfg.Limits.Soft, name)
+		return Pool{name: name, limits: newLimits(slots, soft, cfg.Limits.Reserve), longestLead: cfg.LongestLead}
 	}
 	return &Pools{
 		cfg:     cfg,
@@ -55,6 +66,9 @@ func New(cfg Config) *Pools {
 
 // All returns the four pools: first attempts, retries, heavy runs and calls.
 func (p *Pools) All() [4]*Pool { return [4]*Pool{&p.runs, &p.retries, &p.heavy, &p.calls} }
+
+// commandPools returns the pools whose runs use the worker's machine. Calls do not, and may be thousands.
+func (p *Pools) commandPools() [3]*Pool { return [3]*Pool{&p.runs, &p.retries, &p.heavy} }
 
 // Announced iterates over the announced runs of all pools. Steps use it to look at the few runs that are about
 // to start or are running, without touching the many that wait.
@@ -93,9 +107,9 @@ func (p *Pools) Named(name run.Queue) *Pool {
 // their own if the worker has such slots. All others use that of the queue from which they were polled.
 func (p *Pools) For(r *run.Run, polled run.Queue) *Pool {
 	switch {
-	case p.calls.slots > 0 && p.isCall(r):
+	case p.calls.limits.slots > 0 && p.isCall(r):
 		return &p.calls
-	case p.heavy.slots > 0 && r.Class == job.ClassHeavy:
+	case p.heavy.limits.slots > 0 && r.Class == job.ClassHeavy:
 		return &p.heavy
 	}
 	return p.Named(polled)
@@ -110,7 +124,7 @@ func (p *Pools) isCall(r *run.Run) bool { return p.cfg.Executors[r.Kind()].Call 
 // a confirmation.
 func (p *Pools) MayHold(polled run.Queue, mostRuns, mostBytes int, now held.Now) int {
 	q := p.Named(polled)
-	if q.slots == 0 {
+	if q.limits.slots == 0 {
 		return 0
 	}
 	q.Arrange(now)

@@ -281,7 +281,7 @@ func (rs *Runs) retrySlotsBusy(j *store.Job, a *jobstate.Active) bool {
 	}
 	q := rs.nextQueue(j, a)
 	slots := rs.placer.Capacity(q)
-	return q.Queue == run.QueueRetries && slots.Workers > 0 && slots.Free == 0 && slots.Unreported == 0
+	return q.Queue == run.QueueRetries && slots.Workers > 0 && slots.Free+slots.Spare == 0 && slots.Unreported == 0
 }
 
 // lastRan returns the newest due time among the last results that has run. One that a wrong clock has run

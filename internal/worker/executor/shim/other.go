@@ -31,6 +31,9 @@ func (*Session) Attend(context.Context, func() time.Duration, func(run.Output, f
 	return run.Outcome{}, errors.ErrUnsupported
 }
 
+// PID returns 0.
+func (*Session) PID() int { return 0 }
+
 // Settle does nothing.
 func (*Session) Settle() {}
 

@@ -46,18 +46,33 @@ func listening(o Owner) ([]string, error) {
 
 // sameUser returns an error if the process at the other end belongs to another user.
 func sameUser(conn net.Conn) error {
-	raw, err := conn.(*net.UnixConn).SyscallConn()
+	peer, err := peerOf(conn)
 	if err != nil {
-		return err
-	}
-	var peer *unix.Ucred
-	var failed error
-	err = raw.Control(func(fd uintptr) { peer, failed = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED) })
-	if err := errors.Join(err, failed); err != nil {
 		return err
 	}
 	if int(peer.Uid) != os.Getuid() {
 		return fmt.Errorf("process %d belongs to user %d", peer.Pid, peer.Uid)
 	}
 	return nil
+}
+
+// peerOf returns the process at the other end.
+func peerOf(conn net.Conn) (*unix.Ucred, error) {
+	raw, err := conn.(*net.UnixConn).SyscallConn()
+	if err != nil {
+		return nil, err
+	}
+	var peer *unix.Ucred
+	var failed error
+	err = raw.Control(func(fd uintptr) { peer, failed = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED) })
+	return peer, errors.Join(err, failed)
+}
+
+// PID returns the process ID of a shim that Find has returned, or 0 if it is unknown.
+func (s *Session) PID() int {
+	peer, err := peerOf(s.shim.conn)
+	if err != nil {
+		return 0
+	}
+	return int(peer.Pid)
 }

@@ -1,0 +1,150 @@
+package cpuuse
+
+import (
+	"context"
+	"maps"
+	"os"
+	"runtime"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/claim"
+	"github.com/belfry-cron/belfry/internal/worker/executor"
+)
+
+// executorsWait is how long a sample waits for the executors, whose engine may hang.
+const executorsWait = time.Second
+
+// Meter takes samples of the commands. It is not safe for concurrent use.
+type Meter struct {
+	// CPUs is the worker's --cpus, or 0.
+	CPUs      float64
+	Executors executor.Table
+	// Adopted has the IDs of the shims that an earlier process has started. Set it before the first Sample.
+	Adopted []int
+
+	// foreign has the processes that are not the worker's. Reading those again would cost most of the time on a
+	// busy host.
+	foreign map[int]bool
+}
+
+// process is what the system says about one process.
+type process struct {
+	pid, parent, group int
+	// own is its CPU time, and children that of its children that have ended.
+	own, children time.Duration
+	// runnable has the IDs of its threads that run or wait for a CPU.
+	runnable []int
+}
+
+// Sample is the state of the commands at one instant.
+type Sample struct {
+	at time.Duration
+	// groups has the CPU time of each process group. A command usually is one group.
+	groups map[int]time.Duration
+	// runnable has the group of each thread that runs or waits for a CPU.
+	runnable map[int]int
+	// external has the CPU time of each container.
+	external map[string]time.Duration
+}
+
+// Reset forgets which processes are foreign. Call it after a pause, because their IDs may have been reused.
+func (m *Meter) Reset() { m.foreign = nil }
+
+// Sample reads the commands. now is the worker's monotonic time.
+func (m *Meter) Sample(ctx context.Context, now time.Duration) Sample {
+	s := Sample{at: now, groups: map[int]time.Duration{}, runnable: map[int]int{}, external: map[string]time.Duration{}}
+	self := os.Getpid()
+	for _, p := range m.ownProcesses(readProcesses(ctx, m.foreign), self) {
+		s.groups[p.group] += p.children
+		if p.pid == self { // its own work is not that of a command
+			continue
+		}
+		s.groups[p.group] += p.own
+		for _, thread := range p.runnable {
+			s.runnable[thread] = p.group
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, executorsWait)
+	defer cancel()
+	for _, e := range m.Executors {
+		if reporter, ok := e.(executor.CPUReporter); ok {
+			maps.Copy(s.external, reporter.CPUTimes(ctx))
+		}
+	}
+	return s
+}
+
+// ownProcesses returns self, the adopted shims and all processes below them. It remembers the others in m.foreign.
+func (m *Meter) ownProcesses(all []process, self int) (own []process) {
+	children := map[int][]process{}
+	for _, p := range all {
+		if p.pid == self || slices.Contains(m.Adopted, p.pid) {
+			own = append(own, p)
+			continue
+		}
+		children[p.parent] = append(children[p.parent], p)
+	}
+	for i := 0; i < len(own); i++ {
+		parent := own[i].pid
+		own = append(own, children[parent]...)
+		delete(children, parent)
+	}
+	listed := map[int]bool{0: true}
+	for _, p := range all {
+		listed[p.pid] = true
+	}
+	m.Adopted = slices.DeleteFunc(m.Adopted, func(pid int) bool { return !listed[pid] })
+	m.foreign = map[int]bool{}
+	for parent, others := range children {
+		for _, p := range others {
+			m.foreign[p.pid] = listed[parent] // if its parent has just ended, the keeper may become its parent
+		}
+	}
+	return own
+}
+
+// Between returns what the commands have asked of the CPUs between two samples.
+//
+// CPU time alone would miss commands that compute while neighbours or a quota keep them from the CPUs. So a
+// thread that is runnable in both samples counts as a whole CPU.
+func (m *Meter) Between(first, second Sample) claim.CPUUse {
+	use := claim.CPUUse{From: first.at, Available: float64(runtime.GOMAXPROCS(0))} // it follows the limit of a container
+	if m.CPUs > 0 {
+		use.Available = min(use.Available, m.CPUs)
+	}
+	cpus := func(used time.Duration) float64 { return float64(used) / float64(max(second.at-first.at, 1)) }
+	const busy = 0.5
+
+	waiting, computing := 0, map[int]bool{}
+	for thread, group := range second.runnable {
+		if _, before := first.runnable[thread]; before {
+			waiting++
+			computing[group] = true
+		}
+	}
+	// The time of a process that ends moves to its parent, so only the sum of all groups keeps growing.
+	var used time.Duration
+	for _, before := range first.groups {
+		used -= before
+	}
+	for group, total := range second.groups {
+		used += total
+		if cpus(total-first.groups[group]) >= busy {
+			computing[group] = true
+		}
+	}
+	use.Used, use.Computing = max(cpus(used), float64(waiting)), len(computing)
+
+	for name, total := range second.external {
+		before, known := first.external[name]
+		if !known { // it is new, or the engine has not answered
+			continue
+		}
+		use.Used += cpus(total - before)
+		if cpus(total-before) >= busy {
+			use.Computing++
+		}
+	}
+	return use
+}
