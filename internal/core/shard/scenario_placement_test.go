@@ -26,6 +26,8 @@ func (p *player) placementField(m *member.Member, name, value string) {
 	switch name {
 	case "slots":
 		p.scan(value, &m.Runs.Total)
+	case "spare":
+		p.scan(value, &m.Runs.Spare)
 	case "last-start":
 		p.scan(value, &m.Runs.LastStart)
 	case "turnover":

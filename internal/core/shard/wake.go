@@ -45,9 +45,10 @@ func (s *Shard) scheduleWake(j *store.Job, now time.Time) {
 	next, admitted := s.runs.NextAdmission(j)
 	earlier(next)
 	awaitsAdmission := !admitted && j.State.HasWaiting()
-	if awaitsAdmission || s.backfills.Ready(j, now) {
+	if awaitsAdmission {
 		earlier(now)
 	}
+	earlier(s.backfills.Wake(j, now))
 	s.store.Wakes.Set(j, wake)
 }
 

@@ -14,7 +14,7 @@ import (
 // Advance dispatches runs of j's backfills, and ends the backfills that
 // are complete.
 func (bs *Backfills) Advance(j *store.Job, now time.Time) {
-	for _, id := range backfillIDs(j.State) {
+	for _, id := range bs.inTurn(j) {
 		for range run.MaxParallel {
 			b := j.State.FindBackfill(id)
 			due, ok := j.NextOf(b)
@@ -130,7 +130,9 @@ func (bs *Backfills) mayDispatch(j *store.Job, b *jobstate.Backfill, now time.Ti
 	if b.Progress.Phase != run.PhaseRunning || b.Progress.Unfinished() >= b.Progress.Parallel || bs.blockedByNeeds(j, b) {
 		return false
 	}
-	hasSlot := bs.runs.Capacity(j).Left > 0
+	slots := bs.runs.Capacity(j)
+	getsSpare := slots.Spare > 0 && b.Progress.Unfinished() == 0
+	hasSlot := slots.Left > 0 || getsSpare
 	return hasSlot && bs.runs.Offer(j, admission.Backfill, now).Do == admission.Start // a repair waits for a blackout as a run, which explains it
 }
 
@@ -148,13 +150,3 @@ func (bs *Backfills) Ready(j *store.Job, now time.Time) bool {
 	return false
 }
 
-// WakeReady wakes the jobs whose backfills can continue, because the latest
-// heartbeats report free slots.
-func (bs *Backfills) WakeReady(now time.Time) {
-	for _, j := range bs.jobs.Sorted() {
-		bs.store.Open(j)
-		if !bs.store.IsAside(j.Name) && bs.Ready(j, now) {
-			bs.store.Touch(j)
-		}
-	}
-}
