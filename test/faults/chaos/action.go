@@ -55,6 +55,7 @@ func verbs() map[string]verb {
 		"exceed":    {only: jobsOf, settings: []string{aNumber}, attack: exceed},
 		"flood":     {only: jobsOf, settings: []string{aNumber}, attack: flood},
 		"crowd":     {only: jobsOf, attack: crowd},
+		"compute":   {only: jobsOf, settings: []string{aNumber}, attack: compute},
 		"fail":      {only: jobsOf, settings: []string{aPercent}, attack: fail},
 		"grow":      {only: queueOf, settings: []string{aNumber}, attack: grow},
 		"hang":      {only: stateOf, attack: hang},

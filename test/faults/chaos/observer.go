@@ -49,6 +49,7 @@ func (a *arm) observe(ctx context.Context) {
 			return // nobody waited for the answers
 		}
 		a.lookAtDesk(&s)
+		s.Computing = a.computing()
 		s.Processes = a.processes()
 		s.Shutdowns, alive = max(0, alive-s.Processes), s.Processes
 		a.mu.Lock()

@@ -25,6 +25,9 @@ type second struct {
 	// TimerLate is the lateness of the latest timer that was due in it, in seconds.
 	TimerLate float64 `json:"timer_late,omitempty"`
 
+	// Computing is the most commands of the attack compute that ran on one worker.
+	Computing int `json:"computing,omitempty"`
+
 	// Messages counts those that Kafka acknowledged to test/faults/verify.
 	Messages int `json:"messages"`
 
@@ -83,6 +86,7 @@ func probes() map[string]probe {
 		"lateness":    {of: func(s *second) float64 { return s.Worst }, worst: most},
 		"timer-late":  {of: func(s *second) float64 { return s.TimerLate }, worst: most},
 		"backlog":     {of: func(s *second) float64 { return float64(s.Backlog) }, worst: most},
+		"computing":   {of: func(s *second) float64 { return float64(s.Computing) }, worst: most},
 		"earliness":   {of: func(s *second) float64 { return s.Early }, worst: most},
 		"servers":     {of: func(s *second) float64 { return float64(s.Servers) }, worst: least},
 		"woken":       {of: func(s *second) float64 { return float64(s.Woken) }, worst: most},

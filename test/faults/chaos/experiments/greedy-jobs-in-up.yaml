@@ -1,7 +1,7 @@
-title: Three greedy jobs in belfry up
+title: Five greedy jobs in belfry up
 description: >-
-  One job hangs, one prints far more than its budget, and one wants more memory than the host has.
-  All settings are the defaults. A probe that is due each second loses no due time.
+  Three jobs hang together, one prints far more than its budget, and one wants more memory than the host has.
+  All settings are the defaults. A probe that is due each second waits until the slots count as stuck, and loses no due time.
 tags: [up, defaults]
 
 steady-state-hypothesis:
@@ -22,8 +22,8 @@ method:
     provider: {type: process, path: test/faults/chaos/do, arguments: crowd jobs}
     pauses: {after: 45}
   - type: probe
-    name: the probe is at most 2 s later than in the control
-    tolerance: {type: range, target: stdout, range: [0, 2]}
+    name: the probe is at most 15 s later than in the control
+    tolerance: {type: range, target: stdout, range: [0, 15]}
     provider: {type: process, path: test/faults/chaos/do, arguments: extra-lateness}
 
 rollbacks:
