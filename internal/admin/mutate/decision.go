@@ -43,7 +43,7 @@ func (s *writer) awaitDecision(ctx context.Context, q *draft, j *job.Job) (warni
 	decided, err := s.topics.Decision(ctx, admin.RunRef{ID: id, Job: r.Job, Due: due})
 	switch {
 	case err != nil:
-		return undecided, nil //nolint:nilerr // the request is in Kafka, and an error would make the caller send another
+		return undecided, nil // the request is in Kafka, and an error would make the caller send another
 	case decided.State == run.StateSkipped:
 		return nil, &admin.SkippedError{Job: r.Job, Reason: run.Words(decided.Reason)}
 	}

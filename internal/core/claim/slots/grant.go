@@ -25,7 +25,7 @@ func (p *Pools) Grant(q *Pool, t Turn) []*held.Run {
 	g := grants{q: q, turn: t, room: admission{pools: p}, spare: p.hasSpare(q, now), lookahead: q.lookahead(now)}
 	free := toAnnounce(q.limits.slots-inUse.taken, g.lookahead)
 	if g.spare {
-		free = p.spareSlots(q, now)
+		free = p.spareSlots(q)
 	}
 	free = min(free, inUse.mayAnnounce())
 	if t.Scans || free > 0 {

@@ -118,7 +118,7 @@ func (p *Pools) hasSpare(q *Pool, now held.Now) bool {
 //
 // The next commands may all compute. So no more of them start than q has slots, until they have ended or a
 // measurement of the CPUs has included them.
-func (p *Pools) spareSlots(q *Pool, now held.Now) int {
+func (p *Pools) spareSlots(q *Pool) int {
 	unmeasured := 0
 	for _, h := range q.taken {
 		if h.TakesSlot() && q != &p.calls && !p.cpu.includes(h) {

@@ -149,4 +149,3 @@ func (bs *Backfills) Ready(j *store.Job, now time.Time) bool {
 	}
 	return false
 }
-

@@ -2,10 +2,10 @@ package container
 
 import (
 	"context"
-	"encoding/json"
 	"sync"
 	"time"
 
+	"github.com/go-json-experiment/json"
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/client"
 )
@@ -39,6 +39,6 @@ func (e engine) cpuTime(ctx context.Context, name string) (time.Duration, error)
 	}
 	defer func() { _ = answer.Body.Close() }()
 	var stats container.StatsResponse
-	err = json.NewDecoder(answer.Body).Decode(&stats)
+	err = json.UnmarshalRead(answer.Body, &stats)
 	return time.Duration(stats.CPUStats.CPUUsage.TotalUsage), err
 }
