@@ -681,6 +681,10 @@ spec:
             - {name: BELFRY_SASL_MECHANISM, value: SCRAM-SHA-512}
             - {name: BELFRY_SASL_USER, value: "belfry"}
             - {name: BELFRY_SASL_PASSWORD_FILE, value: /etc/belfry/sasl/password}
+            - name: BELFRY_SLOTS
+              value: "8"
+            - name: BELFRY_SOFT_SLOTS
+              value: "true"
             - name: BELFRY_CLUSTER
               value: cluster-a
             - name: BELFRY_QUEUE
@@ -1005,7 +1009,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   # kubectl apply cannot change a Job, so other values give it another name.
-  name: belfry-topics-a8eb3c81
+  name: belfry-topics-64f66336
   namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry

@@ -504,6 +504,10 @@ spec:
             - {name: BELFRY_CREATE_TOPICS, value: "false"}
             - {name: BELFRY_BROKERS, value: "kafka-service.kafka.svc:9092"}
             - {name: BELFRY_PREFIX, value: "belfry."}
+            - name: BELFRY_SLOTS
+              value: "8"
+            - name: BELFRY_SOFT_SLOTS
+              value: "true"
             - name: BELFRY_CLUSTER
               value: cluster-a
             - name: BELFRY_QUEUE
@@ -734,7 +738,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   # kubectl apply cannot change a Job, so other values give it another name.
-  name: belfry-topics-75966e74
+  name: belfry-topics-79a8d372
   namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry

@@ -151,8 +151,10 @@ pools:
     cluster: cluster-a
     queue: runs # runs, retries or both
     replicas: 2
-    # slots: 8 sets a hard limit. Without it, a worker has 8 slots, or 4 in a pool for retries,
-    # and spare ones while those are stuck (docs/operating/overload.md).
+    slots: 8
+    # While slots equals softSlots, workers have spare slots beyond it (docs/operating/overload.md).
+    # Any other number of slots is a hard limit. For a hard limit of 8, set softSlots to 0.
+    softSlots: 8
     # restricted: all commands run as one user without rights and share the pod's
     # limits. privileged: the worker is root with all rights, so that commands can have
     # their own limits, users and virtual machines.
@@ -172,6 +174,8 @@ pools:
     cluster: cluster-a
     queue: retries
     replicas: 1
+    slots: 4
+    softSlots: 4
     isolation: restricted
     scratch: 1Gi
     resources:

@@ -1,11 +1,11 @@
 {{- include "belfry.check" . }}
 {{- range $name, $pool := .Values.pools }}
-{{- $slots := list }}
-{{- $onlyRetries := eq $pool.queue "retries" }}
-{{- if $pool.slots }}
-{{- $slots = list (dict "name" (ternary "BELFRY_RETRY_SLOTS" "BELFRY_SLOTS" $onlyRetries) "value" (toString $pool.slots)) }}
-{{- else if $onlyRetries }}
-{{- $slots = list (dict "name" "BELFRY_RETRY_SLOTS" "value" "4") (dict "name" "BELFRY_SOFT_SLOTS" "value" "true") }}
+{{- $slots := list (dict "name" "BELFRY_SLOTS" "value" (toString $pool.slots)) }}
+{{- if eq $pool.queue "retries" }}
+{{- $slots = list (dict "name" "BELFRY_RETRY_SLOTS" "value" (toString $pool.slots)) }}
+{{- end }}
+{{- if eq (int $pool.slots) (int $pool.softSlots) }}
+{{- $slots = append $slots (dict "name" "BELFRY_SOFT_SLOTS" "value" "true") }}
 {{- end }}
 {{- $env := concat $slots (list (dict "name" "BELFRY_CLUSTER" "value" $pool.cluster) (dict "name" "BELFRY_QUEUE" "value" $pool.queue) (dict "name" "BELFRY_DRAIN" "value" (printf "%ds" (int $.Values.drainSeconds)))) }}
 {{- if $.Values.logOutput }}
