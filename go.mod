@@ -60,6 +60,7 @@ require (
 	golang.org/x/tools v0.52.0
 	k8s.io/client-go v0.37.4
 	modernc.org/sqlite v1.62.0
+	mvdan.cc/sh/v3 v3.14.0
 	pgregory.net/rapid v1.3.0
 )
 
