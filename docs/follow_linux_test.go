@@ -102,7 +102,7 @@ func TestTaskPages(t *testing.T) {
 		"jobs/dead-letters.md", "jobs/troubleshooting.md", "jobs/backfill.md", "jobs/webhooks.md", "operating/backup.md",
 		"operating/access.md", "operating/hosts.md", "operating/monitoring.md", "operating/operations.md", "operating/signing.md",
 		"operating/report.md",
-		"jobs/try.md",
+		"jobs/try.md", "jobs/scripts.md",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -111,7 +111,7 @@ func TestTaskPages(t *testing.T) {
 			require.NotEqual(t, -1, console, "the page has no console block")
 			r.prepare()
 			r.saveFiles(r.blocks[:console])
-			offline := []string{"jobs/jobs.md", "jobs/schedules.md", "jobs/notices.md", "jobs/import.md", "jobs/try.md"}
+			offline := []string{"jobs/jobs.md", "jobs/schedules.md", "jobs/notices.md", "jobs/import.md", "jobs/try.md", "jobs/scripts.md"}
 			if !slices.Contains(offline, name) {
 				r.up(t, fmt.Sprint("belfry up --jobs jobs.yaml --hosts-listen 127.0.0.1:", site.FreePort(t)))
 			}

@@ -78,7 +78,17 @@ jobs:
       Every due time is run exactly once,
       or the ledger says why not.
 
-  # Background processes end together with the command that started them, unless linger
+  # A script. Its run fails if any step fails, also in a pipe.
+  - name: script
+    shell: bash # the default is /bin/sh
+    command: |
+      words=(every step counts)
+      printf '%s\n' "${words[@]}" | sort
+    last_exit_code_only: false # true would ignore all steps but the last
+    stop_signal: SIGINT # after a timeout or a cancellation
+    stop_grace: 30s # then the command is killed
+
+  # Background processes are stopped after the command that started them, unless linger
   # is set.
   - name: background
     schedule: "@hourly"

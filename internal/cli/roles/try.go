@@ -243,8 +243,9 @@ func (c *TryCmd) try(ctx context.Context, s *cmdutil.Session, trial *worker.Tria
 	case err != nil: // without the cause's type, which would bring advice about brokers
 		return fmt.Errorf("cannot try %s: %s", j.Name, err.Error())
 	}
-	if j.Linger {
-		o.Killed = "" // the advice would be to set linger
+	wouldLinger := j.Linger || j.RunsAsUnderCron()
+	if wouldLinger && run.Reason(o.Reason).Is(run.ReasonLeftRunning) { // a worker would have let them live
+		o.State, o.Reason = run.StateSucceeded, ""
 	}
 	for _, name := range job.SortedKeys(o.Outputs) {
 		s.Note("output %s=%s", name, o.Outputs[name])

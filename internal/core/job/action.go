@@ -39,6 +39,13 @@ type Action struct {
 	EnvFile   []string  `json:"env_file,omitempty"`
 
 	OutputLimit Size `json:"output_limit_bytes,omitzero"`
+
+	Shell            string        `json:"shell,omitempty"`
+	LastExitCodeOnly bool          `json:"last_exit_code_only,omitzero"`
+	StopSignal       Signal        `json:"stop_signal,omitempty"`
+	StopGrace        time.Duration `json:"stop_grace_ms,omitzero"`
+	// NoLinger is `linger: false` in a job file, which is not the same as leaving that field out.
+	NoLinger bool `json:"no_linger,omitzero"`
 }
 
 // DefaultOutputLimit is how much of the beginning of its output an attempt keeps, unless its job asks for more.
@@ -48,6 +55,14 @@ const DefaultOutputLimit = MiB
 func (a *Action) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
 		{Name: "command", Value: &a.Command, PerJob: true, Max: MaxArgs, RecordLimit: MaxArgs, Help: "The program and its arguments. In a job file, a single string runs with `/bin/sh -c`."},
+		{
+			Name: "shell", Value: &a.Shell, Max: maxShell, Unset: "`/bin/sh`", Page: "jobs/scripts.md#choosing-the-shell",
+			Help: "The interpreter of a `command` that is a string, with its options, such as `bash -e`. A first line with `#!` overrides it.",
+		},
+		{
+			Name: "last_exit_code_only", Value: &a.LastExitCodeOnly, Page: "jobs/scripts.md#failed-steps",
+			Help: "If true, only the exit code of the whole script counts. Otherwise the run also fails if a step of the script fails.",
+		},
 		{Name: "http", Value: &a.HTTP, PerJob: true, Page: "jobs/http.md", Help: "An HTTP request, in place of `command`."},
 		{Name: "kafka", Value: &a.Kafka, PerJob: true, Page: "jobs/kafka-messages.md", Help: "A Kafka message, in place of `command`."},
 		{Name: "kubernetes", Value: &a.Kubernetes, PerJob: true, Page: "jobs/kubernetes-jobs.md", Help: "A Kubernetes Job, in place of `command`."},
@@ -67,7 +82,12 @@ func (a *Action) Fields(yield func(Field) bool) {
 		{Name: "secrets", Value: &a.Secrets, RecordOnly: true, Help: "The names of secrets by the names of variables. The worker looks the values up when it starts the command."},
 		{Name: "working_dir", Value: &a.WorkingDir, Unset: "the worker's working directory. If `user` is set, that user's home folder (`/` for `nobody`)", Help: "The folder in which the command runs: an absolute path, or `~` for the user's home."},
 		{Name: "user", Value: &a.User, Unset: "the worker's user. A worker that runs as root uses `nobody` instead, unless it is `belfry up` or has `--allow-root`", Help: "The user who runs the command."},
-		{Name: "linger", Value: &a.Linger, Help: "If true, background processes keep running after the command exits. Otherwise they are killed."},
+		{
+			Name: "linger", Value: &a.Linger, Page: "jobs/scripts.md#background-processes",
+			Unset: "daemons live on. Other background processes are stopped, and the run fails",
+			Help:  "If true, background processes keep running after the command exits. If false, they are all stopped, which is no failure.",
+		},
+		{Name: "no_linger", Value: &a.NoLinger, RecordOnly: true, Help: "The job file says `linger: false`."},
 		{
 			Name: "isolation", Value: &a.Isolation, Default: IsolationExec, Implied: true, Page: "jobs/isolation.md",
 			Help: "Where the command runs: directly on the worker's host, or in a new container or virtual machine.",
@@ -81,6 +101,15 @@ func (a *Action) Fields(yield func(Field) bool) {
 			Help: "Set this to `heavy` for demanding jobs. Workers limit those separately, with `--heavy-slots`.",
 		},
 		{Name: "timeout", Value: &a.Timeout, Unset: "no limit; `" + FormatDuration(DefaultHTTPTimeout) + "` for `http`", Help: "How long an attempt may run before it is stopped."},
+		{
+			Name: "stop_signal", Value: &a.StopSignal, Unset: "`SIGTERM`, or the stop signal of a container's image", Page: "jobs/scripts.md#stopping-a-command",
+			Help: "The signal that asks the command to exit, after a timeout or a cancellation.",
+		},
+		{
+			Name: "stop_grace", Value: &a.StopGrace, NotEmpty: true, Min: float64(time.Second), Max: float64(MaxStopGrace),
+			Unset: "`10s`, or the grace period of a Kubernetes template", Page: "jobs/scripts.md#stopping-a-command",
+			Help: "How long the command has to exit after that signal. Then it is killed.",
+		},
 		{Name: "exit_codes", Value: &a.ExitCodes, Page: "jobs/jobs.md#exit-codes", Help: "What exit codes other than 0 mean."},
 		{
 			Name: "output_limit", Value: &a.OutputLimit, Default: DefaultOutputLimit, Implied: true, Min: float64(DefaultOutputLimit), Max: float64(GiB),
@@ -160,7 +189,7 @@ func (a *Action) Summary() string {
 		return "Kubernetes Job from " + a.Kubernetes.From + " in " + a.Kubernetes.Namespace
 	case len(a.Command) == 0 && a.Image != "":
 		return "entry point of " + a.Image
-	case len(a.Command) == 3 && a.Command[0] == "/bin/sh" && a.Command[1] == "-c":
+	case a.isText():
 		return a.Command[2]
 	}
 	return strings.Join(a.Command, " ")

@@ -238,6 +238,10 @@ func (c *Checker) command(j *Job) {
 	if strings.ContainsAny(j.User, " \t\r\n\x00") {
 		c.fail("user", "is not a valid user name", "")
 	}
+	c.shell(j)
+	if j.Linger && j.NoLinger {
+		c.fail("no_linger", "contradicts linger", "remove one of them")
+	}
 	c.isolation(j)
 	c.envFiles(j)
 }

@@ -17,5 +17,5 @@ func IsCrontab(name string) bool {
 //
 // An edited job keeps its Source. It is exempt once it has a field that rules those two out.
 func (j *Job) RunsAsUnderCron() bool {
-	return IsCrontab(j.Source) && j.Kind() == KindExec && j.Lock == "" && j.Resources == Resources{}
+	return IsCrontab(j.Source) && j.Kind() == KindExec && j.Lock == "" && !j.NoLinger && j.Resources == Resources{}
 }

@@ -40,9 +40,9 @@ type Properties struct {
 
 // Properties declares the kinds. An unknown one counts as a command in some isolation.
 func (k Kind) Properties() Properties {
-	const ofCommands = "stdin env_file working_dir user linger isolation image volumes network resources class on_worker_exit"
+	const ofCommands = "shell last_exit_code_only stop_signal stdin env_file working_dir user linger no_linger isolation image volumes network resources class on_worker_exit"
 	command := Properties{unused: "volumes network", unusedWhy: "is only for a container", unusedHint: "add isolation: container"}
-	call := Properties{Call: true, unused: ofCommands + " env secrets outputs exit_codes output_limit", unusedHint: "remove it; it is for commands"}
+	call := Properties{Call: true, unused: ofCommands + " env secrets outputs exit_codes output_limit stop_grace", unusedHint: "remove it; it is for commands"}
 	switch k {
 	case KindExec:
 	case KindMicroVM:
@@ -50,7 +50,7 @@ func (k Kind) Properties() Properties {
 	case KindContainer:
 		return Properties{
 			WorkerNeeds: "--container-socket",
-			unused:      "linger on_worker_exit", unusedWhy: "a container is removed when its run ends or its worker exits", unusedHint: "remove it",
+			unused:      "linger no_linger on_worker_exit", unusedWhy: "a container is removed when its run ends or its worker exits", unusedHint: "remove it",
 		}
 	case KindHTTP:
 		call.DefaultTimeout = DefaultHTTPTimeout

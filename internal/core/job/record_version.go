@@ -19,9 +19,10 @@ const (
 	Version8  = 8  // release 0.7
 	Version9  = 9  // release 0.9
 	Version10 = 10 // release 0.10; no job needs it, but a scheduler that reads it knows holds
+	Version11 = 11 // release 0.12
 
 	// NewestVersion is the newest that this release reads.
-	NewestVersion = Version10
+	NewestVersion = Version11
 )
 
 // RunFeatures says what the record of a run has besides its Action.
@@ -85,6 +86,12 @@ func recordVersion(a *Action, r RunFeatures, s schedulerFeatures) int {
 		{Version8, a.OutputLimit > 0},
 
 		{Version9, s.notifiesOfStall},
+
+		{Version11, a.Shell != ""},
+		{Version11, a.LastExitCodeOnly},
+		{Version11, a.NoLinger},
+		{Version11, a.StopSignal != ""},
+		{Version11, a.StopGrace > 0},
 	}
 	version := Version1
 	for _, row := range table {

@@ -26,7 +26,11 @@ func (j *Job) unused(fields Group) iter.Seq[Field] {
 }
 
 // DropUnused removes the unused fields that the job's own entry in its file does not set. fields has those of j.
+// It always removes no_linger, which no entry names. So `linger: false` is valid for every action.
 func (j *Job) DropUnused(fields Group, isWritten func(key string) bool) {
+	if !j.isText() && !isWritten("shell") {
+		j.Shell = ""
+	}
 	for f := range j.unused(fields) {
 		if !isWritten(fileKey(f.Name)) {
 			f.Elem().SetZero()

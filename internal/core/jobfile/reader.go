@@ -128,6 +128,9 @@ func (r *reader) field(d *draft, f *job.Field, n *node) {
 		j.Schedule = r.schedule(d, f.Name, n)
 	case "command":
 		j.Command = r.command(d, f.Name, n)
+	case "linger":
+		r.boolean(d, f.Name, n, &j.Linger)
+		j.NoLinger = !j.Linger
 	case "env":
 		r.textsAndSecrets(d, f.Name, n, &j.Env, &j.Secrets)
 	case "http":
@@ -170,6 +173,9 @@ func (r *reader) value(d *draft, path string, f *job.Field, n *node) {
 		r.number(d, path, n, into, f.Name == "cpu")
 	case *time.Duration:
 		r.duration(d, path, n, into)
+		if f.NotEmpty && n != nil && *into == 0 && !d.broken[path] {
+			r.fail(d, r.source.at(n), path, "must be at least "+f.Bound(f.Min), "leave it out for the default")
+		}
 	case *time.Time:
 		r.instant(d, path, n, into)
 	case *job.Size:

@@ -26,6 +26,10 @@ func (r *reader) respell(f *job.Field, text string) string {
 		if kind, name, _ := strings.Cut(text, "/"); name != "" && slices.Contains([]string{"cronjob", "cronjobs", "cronjob.batch", "cj"}, strings.ToLower(kind)) {
 			return job.FromCronJob + name
 		}
+	case "stop_signal":
+		if name := "SIG" + strings.ToUpper(text); slices.Contains(f.Words(), name) {
+			return name
+		}
 	case "weekly":
 		return padHours(text)
 	}

@@ -43,6 +43,8 @@ func YAMLEntry(j job.Job) string {
 			}
 		case f.Name == "command" && len(j.Command) > 0:
 			w.command(j.Command)
+		case f.Name == "linger" && j.NoLinger:
+			w.line(4, "linger: false")
 		case f.Name == "env":
 			w.mapping(4, f.Name, j.Env, j.Secrets)
 		case f.Name == "http" && j.HTTP != nil:

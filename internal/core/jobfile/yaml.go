@@ -341,8 +341,8 @@ func (y *yamlFile) rest(p *parse, n int, ofItem []job.Problem, yield func(int, *
 // checkDefaults reports problems in the defaults, even if no job uses them.
 func (d *draft) checkDefaults(c *job.Checker) []job.Problem {
 	j := d.job
-	j.Name, j.Command, j.Schedule = "defaults", []string{"true"}, "@daily" // each job sets its own
-	j.WorkingDir = cmp.Or(j.WorkingDir, "/")                               // for a relative env_file
+	j.Name, j.Command, j.Schedule = "defaults", []string{"/bin/sh", "-c", "true"}, "@daily" // each job sets its own
+	j.WorkingDir = cmp.Or(j.WorkingDir, "/")                                                // for a relative env_file
 	j.LockPermits = c.Locks[j.Lock]
 	if j.Each != "" || len(j.Hosts) > 0 || j.StopOnFailure { // each job may add what these require
 		j.Each, j.MaxParallel, j.Timeout = cmp.Or(j.Each, job.EachWorker), cmp.Or(j.MaxParallel, 1), cmp.Or(j.Timeout, job.MaxDuration)

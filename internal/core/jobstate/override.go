@@ -76,12 +76,6 @@ func (st *JobState) HasOverride() bool {
 // RecordVersion returns the version of jobs and runs that a release must read to carry out what
 // the runs and backfills of st have of their own.
 func (st *JobState) RecordVersion() int {
-	if st.IsHeld() {
-		return job.Version10
-	}
-	if !st.Adjustments.IsZero() || st.Drain != nil {
-		return job.Version8
-	}
 	version := job.Version1
 	if st.Links != nil {
 		version = job.Version4
@@ -94,6 +88,12 @@ func (st *JobState) RecordVersion() int {
 	}
 	if st.Links != nil && st.Links.Timing != nil {
 		version = max(version, st.Links.Timing.RecordVersion())
+	}
+	if !st.Adjustments.IsZero() || st.Drain != nil {
+		version = max(version, job.Version8)
+	}
+	if st.IsHeld() {
+		version = job.Version10
 	}
 	for i := range st.Active {
 		version = max(version, st.Active[i].Override.recordVersion())

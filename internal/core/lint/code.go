@@ -51,6 +51,8 @@ const (
 	OddPattern        Code = "BF042"
 	ShortDeadline     Code = "BF043"
 	StarMinute        Code = "BF044"
+	BashOnly          Code = "BF045"
+	UncheckedSteps    Code = "BF046"
 )
 
 // FailsStrict reports whether validate --strict fails on the lint. The list is closed, so that a file
@@ -125,6 +127,8 @@ func Lints() []Lint {
 		{OddPattern, Warning, "a body pattern does not mean what it seems to"},
 		{ShortDeadline, Warning, "the schedule cannot meet expect_success_within"},
 		{StarMinute, Warning, "due every minute of separate hours or days"},
+		{BashOnly, Warning, "a command for sh has syntax that needs bash"},
+		{UncheckedSteps, Warning, "the steps of a script cannot be checked"},
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 )
 
@@ -16,23 +15,22 @@ import (
 
 // command examines what a job runs.
 func (c *checker) command(s *subject) {
-	c.background(s)
-	var sh script
-	text, isShell := shellText(s.Command)
+	line := readCommand(s)
+	text, open := line.shell.Text, line.openQuote()
+	c.background(s, &line)
+	c.bashOnly(s, &line)
+	explained := c.doubts(s, text, open != 0)
 	switch {
-	case !isShell:
-		sh.words = s.Command
-	case slices.ContainsFunc([]string{"docker", "podman", "kubectl", "curl"}, func(name string) bool { return strings.Contains(text, name) }),
-		strings.ContainsFunc(text, func(r rune) bool { return r == '"' || r == '\'' || r == '`' || r > unicode.MaxASCII }):
-		sh = scan(text)
-	}
-	if explained := c.doubts(s, text, sh); sh.open != 0 && !explained {
-		c.found(s, OpenQuote, "command", fmt.Sprintf("a %c is not closed, so the shell refuses the command", sh.open),
+	case explained:
+	case open != 0:
+		c.found(s, OpenQuote, "command", fmt.Sprintf("a %c is not closed, so the shell refuses the command", open),
 			"close it, or put a backslash before it")
+	default:
+		c.uncheckedSteps(s, &line)
 	}
-	c.typography(s, sh.words, isShell)
-	c.docker(s, sh.words)
-	c.suggestAction(s, sh.words, text)
+	c.typography(s, line.words, line.isShell)
+	c.docker(s, line.words)
+	c.suggestAction(s, line.words, text)
 	if jobfile.IsCrontab(s.Source) {
 		if user := jobfile.UserColumn(text); user != "" {
 			c.found(s, UserColumn, "command", fmt.Sprintf("%q looks like a user name, but is run as the program", user),
@@ -43,9 +41,9 @@ func (c *checker) command(s *subject) {
 
 // doubts reports the texts that the file's format has changed. It returns whether it
 // has said why the command is cut off.
-func (c *checker) doubts(s *subject, text string, sh script) (explained bool) {
+func (c *checker) doubts(s *subject, text string, hasOpenQuote bool) (explained bool) {
 	for _, d := range c.set.Doubts(s.Job) {
-		inQuotes := d.Field == "command" && sh.open != 0
+		inQuotes := d.Field == "command" && hasOpenQuote
 		isText := slices.Contains([]string{"stdin", "description", "http.body", "kafka.value"}, d.Field) ||
 			strings.HasPrefix(d.Field, "command") || strings.HasPrefix(d.Field, "env.")
 		switch d.Cause {
@@ -125,14 +123,5 @@ func (c *checker) docker(s *subject, words []string) {
 				break
 			}
 		}
-	}
-}
-
-// background finds commands that leave a process in the background. Belfry ends
-// it with the command.
-func (c *checker) background(s *subject) {
-	if word := job.Background(s.Command); word != "" && !s.Linger {
-		c.found(s, Backgrounds, "command", fmt.Sprintf("%q leaves a process in the background, which is killed when the command exits", word),
-			"let the command wait for it, or let it survive with linger: true")
 	}
 }

@@ -1,72 +1,100 @@
 package lint
 
 import (
-	"path"
-	"slices"
+	"errors"
+	"fmt"
 	"strings"
+
+	"github.com/belfry-cron/belfry/internal/core/jobfile"
+	"github.com/belfry-cron/belfry/internal/core/script"
 )
 
-// shellText returns the text that a command gives to a POSIX shell.
-func shellText(command []string) (text string, ok bool) {
-	if len(command) < 3 || !strings.HasPrefix(command[1], "-") || !strings.HasSuffix(command[1], "c") ||
-		!slices.Contains([]string{"sh", "bash", "dash", "ash", "ksh", "zsh"}, path.Base(command[0])) {
-		return "", false
-	}
-	return command[2], true
+// commandLine is a job's command as far as lints need it.
+type commandLine struct {
+	// shell is zero unless isShell is set.
+	shell   script.Invocation
+	isShell bool
+	// args has the program and its arguments. isFile says that the text goes to another interpreter than a shell.
+	args   []string
+	isFile bool
+	words  []string
+	// parsed is nil if the text is only words, or if the parser has returned err.
+	parsed *script.Script
+	err    error
 }
 
-// script is a shell's text as far as lints need it.
-type script struct {
-	words   []string // without their parts in quotes, which become _
-	open    byte     // the quote that is not closed at the end, or 0
-	literal []byte   // the parts in single quotes, with blanks between them
+// readCommand parses the command of s. Most commands are only words, and skipping the parser for those keeps
+// large files fast.
+func readCommand(s *subject) commandLine {
+	args, file := s.Arguments()
+	line := commandLine{args: args, words: args, isFile: file != ""}
+	line.shell, line.isShell = script.Find(args)
+	if !line.isShell {
+		return line
+	}
+	text := line.shell.Text
+	line.words = strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || r == '\t' || r == '\n' })
+	hasSyntax := strings.ContainsAny(text, "\n;|&()<>[{$`'\"#=") || strings.HasPrefix(text, "source ")
+	if !hasSyntax {
+		return line
+	}
+	line.parsed, line.err = script.Parse(line.shell)
+	if line.err == nil {
+		line.words = line.parsed.Words()
+	}
+	return line
 }
 
-// scan splits a shell's text into words. It stops at a here-document, whose lines
-// follow other rules.
-func scan(text string) script {
-	var sh script
-	var word []byte
-	var nested []byte // the open quotes and brackets; $ stands for $'
-	endWord := func() {
-		if len(word) > 0 {
-			sh.words, word = append(sh.words, string(word)), word[:0]
-		}
+// openQuote returns the quote that is not closed at the end of the text, or 0.
+func (l *commandLine) openQuote() byte {
+	syntaxErr, ok := errors.AsType[*script.SyntaxError](l.err)
+	if !ok {
+		return 0
 	}
-	for i := 0; i < len(text); i++ {
-		c, in := text[i], byte(0)
-		if len(nested) > 0 {
-			in = nested[len(nested)-1]
-		}
-		switch {
-		case c == '\\' && in != '\'':
-			i++
-		case c == in && c != '(' && c != '$', c == ')' && in == '(', c == '\'' && in == '$':
-			nested, sh.literal = nested[:len(nested)-1], append(sh.literal, ' ')
-		case in == '\'' || in == '$':
-			sh.literal = append(sh.literal, c)
-		case c == '`', c == '(' && (in != '"' || text[i-1] == '$'):
-			endWord()
-			nested = append(nested, c)
-		case in == '"':
-		case c == '\'' && i > 0 && text[i-1] == '$':
-			nested = append(nested, '$')
-		case c == '"' || c == '\'':
-			word, nested = append(word, '_'), append(nested, c)
-		case c == '#' && len(word) == 0:
-			comment, _, _ := strings.Cut(text[i:], "\n")
-			i += len(comment)
-		case strings.HasPrefix(text[i:], "<<") && strings.Contains(text[i:], "\n"):
-			return sh
-		case strings.IndexByte(" \t\n;|&<>)", c) >= 0:
-			endWord()
-		default:
-			word = append(word, c)
-		}
+	return syntaxErr.OpenQuote
+}
+
+// background finds commands that leave a process in the background, which fails the run.
+func (c *checker) background(s *subject, line *commandLine) {
+	hasChosen := s.Linger || s.NoLinger || s.RunsAsUnderCron()
+	if line.parsed != nil && !hasChosen && line.parsed.LeavesBackground() {
+		c.found(s, Backgrounds, "command", `"&" leaves a process in the background, which is stopped when the command exits`,
+			"let the command wait for it, or let it survive with linger: true")
 	}
-	endWord()
-	if at := slices.IndexFunc(nested, func(c byte) bool { return c != '(' && c != '$' }); at >= 0 {
-		sh.open = nested[at]
+}
+
+// bashOnly finds the syntax of bash in text for /bin/sh, which is dash on Debian and Ubuntu.
+func (c *checker) bashOnly(s *subject, line *commandLine) {
+	if line.parsed == nil || !line.shell.IsPOSIX() {
+		return
 	}
-	return sh
+	construct := line.parsed.BashOnly()
+	if construct == "" {
+		return
+	}
+	hint := "set shell: bash"
+	switch {
+	case jobfile.IsCrontab(s.Source):
+		hint = "write SHELL=/bin/bash above this line"
+	case strings.HasPrefix(line.shell.Text, "#!"):
+		hint = "begin the script with #!/bin/bash, or remove that line and set shell: bash"
+	case line.args[0] != "/bin/sh" && s.Shell == "":
+		hint = "write the command as one string, and set shell: bash"
+	}
+	c.found(s, BashOnly, "command", fmt.Sprintf("%s needs bash, but the command runs in %s", construct, line.shell.Shell), hint)
+}
+
+// uncheckedSteps finds scripts that run without the check of their steps.
+func (c *checker) uncheckedSteps(s *subject, line *commandLine) {
+	if s.LastExitCodeOnly || !line.shell.MayHideFailures() {
+		return
+	}
+	err := line.err
+	if err == nil {
+		_, err = line.parsed.Mark(s.ExitCodes.Succeed)
+	}
+	if err != nil {
+		c.found(s, UncheckedSteps, "command", err.Error()+", so only its last exit code counts",
+			"correct the script, or set last_exit_code_only: true to accept that")
+	}
 }

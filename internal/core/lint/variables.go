@@ -95,22 +95,22 @@ func (c *checker) shellVariablesInEnv(s *subject) {
 
 // commandVariables is variables for a command and its input.
 func (c *checker) commandVariables(s *subject) {
-	whole, sh := strings.Join(s.Command, " "), script{words: s.Command}
-	text, isShell := shellText(s.Command)
-	if isShell {
-		sh = scan(text)
-	}
+	whole, line := strings.Join(s.Command, " "), readCommand(s)
 	c.unknownVariables(s, "command", whole)
-	if slices.ContainsFunc(sh.words, expands) {
+	if slices.ContainsFunc(line.words, expands) {
 		c.unknownVariables(s, "stdin", s.Stdin)
 		return
 	}
 	c.unexpanded(s, "stdin", s.Stdin, "pipe the text in from the command")
-	if isShell {
-		c.unexpanded(s, "command", string(sh.literal), "a shell expands it in double quotes, but not in single ones")
-		c.unexpanded(s, "command", strings.Join(s.Command[3:], " "), "use it in the shell's text, not in its arguments")
-	} else {
+	switch {
+	case line.isFile:
+	case !line.isShell:
 		c.unexpanded(s, "command", whole, "a list runs without a shell; write the command as one string")
+	default:
+		if line.parsed != nil {
+			c.unexpanded(s, "command", line.parsed.SingleQuoted(), "a shell expands it in double quotes, but not in single ones")
+		}
+		c.unexpanded(s, "command", strings.Join(line.args[line.shell.Index+1:], " "), "use it in the shell's text, not in its arguments")
 	}
 }
 

@@ -46,6 +46,10 @@ func textsOf(j job.Job) texts {
 	if c := j.Command; len(c) == 3 && c[0] == "/bin/sh" && c[1] == "-c" {
 		t["command"] = c[2]
 	}
+	if j.NoLinger {
+		delete(t, "no_linger")
+		t["linger"] = "false"
+	}
 	return t
 }
 

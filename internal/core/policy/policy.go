@@ -154,11 +154,12 @@ func (p *Policy) refuses(j *job.Job, signedLabels map[string]string) string {
 
 // refusesCommand is Refuses for the rules about commands.
 func (p *Policy) refusesCommand(a *job.Action) string {
+	started, _ := a.Arguments() // a policy that allows /bin/sh allows its choice of an interpreter too
 	switch {
 	case p.Users != nil && !matchesAny(p.Users, a.User):
 		return fmt.Sprintf("users: %q is not allowed", a.User)
-	case p.Commands != nil && !p.starts(a.Command):
-		return fmt.Sprintf("commands: %q is not allowed", program(a.Command))
+	case p.Commands != nil && !p.starts(a.Command) && !p.starts(started):
+		return fmt.Sprintf("commands: %q is not allowed", program(started))
 	case p.Images != nil && a.Image != "" && !matchesAny(p.Images, a.Image):
 		return fmt.Sprintf("images: %q is not allowed", a.Image)
 	case !slices.Contains([]job.Kind{"", job.KindExec, a.Kind()}, p.Isolation):

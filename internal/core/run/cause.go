@@ -49,6 +49,9 @@ func ShortWhy(reason string, o *Outcome) string {
 		return Words(reason)
 	}
 	wasEnded := o.Reason != "" || o.Signal != "" || o.State == StateTimedOut
+	if Reason(o.Reason).Is(ReasonStepFailed) && o.StderrLine != "" {
+		return Ending(o) + ": " + o.Cause()
+	}
 	if wasEnded {
 		return Ending(o)
 	}

@@ -18,7 +18,7 @@ type Outcome struct {
 
 	// ExitCode is the exit code of the command. It is NoExitCode if a signal ended
 	// it, if it never started, or if there is a Status. Signal is the name of that
-	// signal, such as "SIGKILL".
+	// signal, such as "SIGKILL". If a script exits with 0 after a failed step, ExitCode is that of the step.
 	ExitCode int    `json:"exit_code" bound:"exitCode"`
 	Signal   string `json:"signal,omitempty" bound:"word"`
 
@@ -30,12 +30,14 @@ type Outcome struct {
 	// executable, unknown user, no such directory.
 	StartFailure string `json:"start_failure,omitempty" bound:"maxText"`
 
-	// Reason says in words why the attempt was cancelled or lost, or for which limit
-	// a process of it was killed.
+	// Reason says why the attempt was cancelled or lost, or why it has failed if the
+	// exit code of the command does not say so.
 	Reason string `json:"reason,omitempty" bound:"maxText"`
 
-	// Killed names the first programs that the command left running, and that were killed at its end.
+	// Killed names the first programs that the command left running, and that Belfry has stopped.
 	Killed string `json:"killed,omitempty" bound:"maxText"`
+	// Daemons names the first programs that have left the command's session, and live on.
+	Daemons string `json:"daemons,omitempty" bound:"maxText"`
 
 	// Permanent says that another attempt would fail too, so the run ends. RetryAfter is the
 	// least wait before the next attempt.
@@ -49,8 +51,7 @@ type Outcome struct {
 	Held time.Duration `json:"held_ms,omitzero" bound:"count"`
 
 	// PeakMemoryBytes is the peak resident memory of all processes of the
-	// command. If the host cannot measure that, it is the peak of the largest
-	// process.
+	// command. It is zero if the host cannot tell.
 	PeakMemoryBytes int64 `json:"peak_memory_bytes,omitzero" bound:"count"`
 
 	// OutputBytes counts everything that the command wrote, and OutputCutBytes

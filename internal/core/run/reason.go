@@ -67,6 +67,8 @@ const (
 	ReasonPodPending     = "pod_pending"
 	ReasonNotSent        = "not_sent"
 	ReasonInvalidOutputs = "invalid_outputs"
+	ReasonStepFailed     = "step_failed"
+	ReasonLeftRunning    = "left_running"
 
 	ReasonWorkerLost     = "worker_lost"
 	ReasonAnnounced      = "announced"

@@ -298,9 +298,10 @@ func ReasonTable() []ReasonGroup {
 				Remedy:   "Read the run's output, fix the cause, and requeue the run.",
 			},
 			{
-				Word:     ReasonOutOfMemory,
-				Sentence: "killed for exceeding the memory limit",
-				Remedy:   "Raise `resources.memory`.",
+				Word:       ReasonOutOfMemory,
+				Sentence:   "killed for exceeding the memory limit",
+				WithDetail: "killed because %s ran out of memory",
+				Remedy:     "Raise `resources.memory`. If the job has no limit, find out what uses the memory of the worker's host.",
 			},
 			{
 				Word:     ReasonFileTooLarge,
@@ -326,6 +327,18 @@ func ReasonTable() []ReasonGroup {
 				Word:     ReasonInvalidOutputs,
 				Sentence: "the run's outputs are not valid",
 				Remedy:   "Correct what the command writes, and repair the job.",
+			},
+			{
+				Word:       ReasonStepFailed,
+				Sentence:   "a step of the script failed",
+				WithDetail: "%s",
+				Remedy:     "Fix that step. If it may fail, add `|| true` to it, or set `last_exit_code_only: true`.",
+			},
+			{
+				Word:       ReasonLeftRunning,
+				Sentence:   "Belfry stopped what the command left running",
+				WithDetail: "Belfry stopped what the command left running (%s). Set linger: true to let it live, or linger: false if it is meant to end",
+				Remedy:     "Check whether the work was done. Let the command wait for its background processes, or set `linger`.",
 			},
 		}},
 		{"The result is unknown", []ReasonInfo{

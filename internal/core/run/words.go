@@ -9,10 +9,16 @@ import (
 // says first how the last attempt ended, then what followed, and then the Cause.
 func Why(because string, last *Outcome) string {
 	why := whyEnded(Reason(because), last)
-	if last == nil || last.Killed == "" {
+	if last == nil {
 		return why
 	}
-	return strings.TrimPrefix(why+". Belfry killed what the command left running ("+last.Killed+"). Set linger: true to keep background processes", ". ")
+	if last.Killed != "" && !Reason(last.Reason).Is(ReasonLeftRunning) {
+		why += ". Belfry stopped what the command left running (" + last.Killed + ")"
+	}
+	if last.Daemons != "" {
+		why += ". The command left a daemon running (" + last.Daemons + ")"
+	}
+	return strings.TrimPrefix(why, ". ")
 }
 
 func whyEnded(because Reason, last *Outcome) string {
@@ -23,6 +29,8 @@ func whyEnded(because Reason, last *Outcome) string {
 		return because.Sentence() + last.causeClause(string(because))
 	case last == nil, last.State == StateSucceeded, !followsFailure:
 		return because.Sentence()
+	case Reason(last.Reason).Is(ReasonLeftRunning): // the command has succeeded, so its output names no cause
+		return Ending(last)
 	case because == "":
 		return Ending(last) + last.causeClause("")
 	}

@@ -188,7 +188,7 @@ func (rp *reports) followStart(j *store.Job, a *jobstate.Active, starting *run.E
 	rp.applyVerdict(j, a, &v, now)
 }
 
-// killTakes is how long after its timeout a command is surely gone.
+// killTakes is how long after its timeout and its stop_grace a command is surely gone.
 const killTakes = time.Minute
 
 // pinOf describes how long the shard waits for the host of a, or returns nil if a is not pinned. A person's
@@ -201,7 +201,7 @@ func pinOf(j *store.Job, a *jobstate.Active, now time.Time) *dispatch.Pin {
 	cancelCounts := a.Permit == nil || a.CancelledUnknown
 	pin := &dispatch.Pin{Cancelled: a.Cancel == run.ReasonCancelled && cancelCounts, Exclusive: a.Permit != nil}
 	if j.Defines(a) && j.RulesFor(a).Timeout > 0 {
-		pin.Until = cmp.Or(a.Started, a.Silent, now).Add(j.RulesFor(a).Timeout + killTakes)
+		pin.Until = cmp.Or(a.Started, a.Silent, now).Add(j.RulesFor(a).Timeout + j.RulesFor(a).StopGrace + killTakes)
 	}
 	return pin
 }

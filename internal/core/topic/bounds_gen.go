@@ -1223,6 +1223,7 @@ func (b *bounds) checkRunOutcome(v *run.Outcome) {
 	b.text("start_failure", string(v.StartFailure), maxText)
 	b.text("reason", string(v.Reason), maxText)
 	b.text("killed", string(v.Killed), maxText)
+	b.text("daemons", string(v.Daemons), maxText)
 	b.number("retry_after_ms", int64(v.RetryAfter), 0, int64(job.MaxDuration))
 	b.instant("started_at", v.StartedAt)
 	b.instant("ended_at", v.EndedAt)

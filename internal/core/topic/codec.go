@@ -22,7 +22,7 @@ import (
 const Version = 1
 
 // newestJobVersion is the newest version that a job or a run can have.
-const newestJobVersion = job.Version9
+const newestJobVersion = job.Version11
 
 // DefaultCluster is the cluster of version 0 records, which do not name one.
 const DefaultCluster = "cluster-a"
@@ -146,6 +146,7 @@ const (
 	holdsVersion        = 10 // a request that needs job.Version8, or such a definition
 	stalledVersion      = 11 // a definition of job.Version9
 	namedHoldVersion    = 12 // a hold, or its release
+	shellVersion        = 13 // a definition of job.Version11
 )
 
 // EncodeRequest returns the value of a record in the commands topic.
@@ -162,9 +163,11 @@ func requestVersion(r *run.Request) int {
 		definition = r.Definition.RecordVersion()
 	}
 	switch {
+	case definition >= job.Version11:
+		return shellVersion
 	case r.Hold != "":
 		return namedHoldVersion
-	case definition >= job.Version9:
+	case definition == job.Version9:
 		return stalledVersion
 	case definition == job.Version8, r.NeedsVersion8():
 		return holdsVersion
@@ -191,7 +194,7 @@ func requestVersion(r *run.Request) int {
 // DecodeRequest reads a record in the commands topic.
 func DecodeRequest(value []byte) (run.Request, error) {
 	var r run.Request
-	if err := decodeUpTo(namedHoldVersion, value, &r, &r.V); err != nil {
+	if err := decodeUpTo(shellVersion, value, &r, &r.V); err != nil {
 		return run.Request{}, err
 	}
 	if r.Type == "" || r.Job == "" || r.ID == "" {

@@ -82,9 +82,10 @@ type Aside struct {
 // Version 6 adds needs, outputs and dependants, and version 7 what needs job.Version5.
 // Version 8 adds runs with a definition of their own of job.Version6, and version 9 what needs job.Version7.
 // Version 10 adds what needs job.Version8, and version 11 runs with a definition of their own of job.Version9.
-// Version 12 adds named holds.
+// Version 12 adds named holds, and version 13 runs with a definition of their own of job.Version11.
 const (
-	StateVersion             = 12
+	StateVersion             = 13
+	namedHoldStateVersion    = 12
 	stalledStateVersion      = 11
 	holdsStateVersion        = 10
 	scheduleListStateVersion = 9
@@ -121,8 +122,10 @@ func DecodeShard(value []byte) (ShardRecord, error) {
 func EncodeState(st jobstate.JobState) ([]byte, error) {
 	st.V = plainVersion
 	switch needs := st.RecordVersion(); {
-	case needs >= job.Version10:
+	case needs >= job.Version11:
 		st.V = StateVersion
+	case needs == job.Version10:
+		st.V = namedHoldStateVersion
 	case needs == job.Version9:
 		st.V = stalledStateVersion
 	case needs == job.Version8:

@@ -161,7 +161,7 @@ func TestFieldsAJobLeavesOutHaveDefaults(t *testing.T) {
 func TestUnreadableRecords(t *testing.T) {
 	for name, c := range map[string]struct{ kind, value, says string }{
 		"not JSON":              {"run", `{"v":`, "EOF"},
-		"a later version":       {"run", `{"v":10,"run":"a","job":"b","command":["c"],"attempt":1}`, "unknown record version 10"},
+		"a later version":       {"run", `{"v":12,"run":"a","job":"b","command":["c"],"attempt":1}`, "unknown record version 12"},
 		"a negative version":    {"event", `{"v":-1,"type":"lost","job":"a"}`, "unknown record version -1"},
 		"another type":          {"job", `{"job":{"name":7}}`, "name"},
 		"a job without a name":  {"job", `{"job":{"command":["c"]}}`, "without a name"},

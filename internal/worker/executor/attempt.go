@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/script"
 	"github.com/belfry-cron/belfry/internal/core/text/placeholder"
 )
 
@@ -29,6 +30,8 @@ type Attempt struct {
 
 	// OutputFile is the value of $BELFRY_OUTPUT. The executor sets it if the job declares outputs.
 	OutputFile string
+	// StepReport is the file in which a script names its failed step. The executor sets it if its Launch has steps.
+	StepReport string
 
 	// AllowedEnvFiles has the env_files of the worker's policy, if it has any. The worker has checked the paths
 	// in the job, but only the executor learns where their links lead.
@@ -48,11 +51,14 @@ type Attempt struct {
 }
 
 // Variables returns the entries that Belfry adds to the environment: the identity, BELFRY_PARAM_*,
-// BELFRY_NEEDS_*, BELFRY_OUTPUT and TRACEPARENT.
+// BELFRY_NEEDS_*, BELFRY_OUTPUT, the path of the step report and TRACEPARENT.
 func (a *Attempt) Variables() []string {
 	entries := append(a.Identity.Variables(), a.Values.Variables()...)
 	if a.OutputFile != "" {
 		entries = append(entries, OutputVariable+"="+a.OutputFile)
+	}
+	if a.StepReport != "" {
+		entries = append(entries, script.ReportVariable+"="+a.StepReport)
 	}
 	if a.TraceParent != "" {
 		entries = append(entries, "TRACEPARENT="+a.TraceParent)

@@ -21,6 +21,7 @@ func (a *Attempt) DescribeCommand() (string, error) {
 		}
 	}
 	line("command", a.commandLine())
+	line("shell", a.Shell)
 	line("image", a.Image)
 	line("user", a.User)
 	line("working_dir", a.WorkingDir)

@@ -81,6 +81,14 @@ func Ended(o *run.Outcome, killedFor string) {
 	}
 }
 
+// OutOfMemory returns the reason for a command of which the kernel has killed a process. limits are those that applied to it.
+func OutOfMemory(limits job.Resources) string {
+	if limits.Memory > 0 {
+		return run.ReasonOutOfMemory
+	}
+	return run.Detailed(run.ReasonOutOfMemory, "the worker or its host")
+}
+
 // ApplyExitCodes applies the job's exit_codes to a command that has failed by its exit code alone.
 // The executor calls it before it judges the outputs.
 func (a *Attempt) ApplyExitCodes(o *run.Outcome) {

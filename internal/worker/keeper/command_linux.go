@@ -12,18 +12,20 @@ import (
 
 // command is one command of a keeper.
 type command struct {
-	id    uint64
-	pid   int
-	pidfd *os.File
-	at    time.Time
-	began int64 // in ticks of the boot clock, not after its process was born
+	id     uint64
+	pid    int
+	pidfd  *os.File
+	at     time.Time
+	began  int64 // in ticks of the boot clock, not after its process was born
+	ending Ending
 	// over says that its process has ended and the rest of its tree is being killed.
 	// The keeper's lock guards it.
 	over bool
 
 	killed   chan struct{} // closed when its tree is to be killed
 	killOnce sync.Once
-	deadline *time.Timer // nil if it has none; only serve uses it
+	hurried  chan struct{} // gets a value if it is asked to end after its process has ended
+	deadline *time.Timer   // nil if it has none; only serve uses it
 
 	// mu excludes signals to its process and group while it is reaped: afterwards other
 	// processes may get these numbers.
@@ -57,7 +59,6 @@ func (c *command) fork(m startMessage, files []int) error {
 		return err
 	}
 	c.at, c.pid = time.Now(), pid
-	RaiseOOMScore(pid)
 	_ = unix.SetNonblock(pidfd, true) // else waiting for it would block a thread
 	c.pidfd = os.NewFile(uintptr(pidfd), "process")
 	return nil
@@ -114,6 +115,18 @@ func (c *command) reap() End {
 	c.reaped = true
 	_ = c.pidfd.Close()
 	return End{Status: status, Stopped: c.stopping, CPU: cpuOf(&usage), PeakBytes: peakOf(&usage)}
+}
+
+// endedByItself is called when the command's process has ended. It reports whether nobody had asked for that.
+func (c *command) endedByItself() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	select {
+	case <-c.killed:
+		return false
+	default:
+		return !c.stopping
+	}
 }
 
 func (c *command) kill() { c.killOnce.Do(func() { close(c.killed) }) }

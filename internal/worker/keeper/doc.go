@@ -1,5 +1,5 @@
-// Package keeper starts a worker's commands and makes sure that none of their
-// processes outlives them, with or without cgroups. A keeper is a small process, one for
+// Package keeper starts a worker's commands and makes sure that only their
+// daemons outlive them, with or without cgroups. A keeper is a small process, one for
 // each worker, that starts and reaps the commands.
 //
 // A keeper is the worker's own program, run again as a hidden subcommand (Main), so both
@@ -15,20 +15,23 @@
 //
 //   - its process group, if that is the command's;
 //   - the variable BELFRY_TREE in the environment with which it was started;
-//   - the descendants that the command had when it was asked to end;
+//   - its cgroup, or the descendants that the command had when it was asked to end;
 //   - another orphan in the same session or group whose command is known.
 //
 // An orphan that left the group and cleared its environment, and whose parent is gone, is
 // a stray. It may belong to any command that was running when it was born, and is killed
 // once the last of them has ended.
 //
+// A daemon is a process that has left the keeper's session. If its command ends by itself and
+// has Ending.KeepDaemons, the keeper releases it: it still reaps it, but never kills it.
+//
 // # The states of a command
 //
 //	starting   the keeper makes its process. The first answer holds the process
 //	           number, or the error
 //	running    until its process ends. Terminate asks the whole tree to end
-//	           (SIGTERM), Kill kills it
-//	ending     its process has ended. The rest of its tree is killed at once, or
+//	           (Ending.StopSignal), Kill kills it
+//	ending     its process has ended. The rest of its tree ends as its Ending says, or
 //	           at Kill if the tree was asked to end
 //	ended      nothing of its tree is left. This is the second and last answer
 //
@@ -38,7 +41,7 @@
 // # When a process dies
 //
 // If the worker dies, by whatever signal, its end of the socket closes. The keeper kills
-// every process below it at once, and removes the worker's cgroups. When nothing is left,
+// every process below it at once, except released daemons, and removes the worker's cgroups. When nothing is left,
 // it delivers the worker's death message, if there is one, removes its temporary folders,
 // and ends.
 //

@@ -63,7 +63,11 @@ var errGone = errors.New("the keeper is gone")
 // start asks the keeper to start p, and waits for its answer. If the keeper dies before
 // it answers, p counts as started and lost.
 func (l *instance) start(p *Process, s Spec) error {
-	frame, files := s.encode(p.id, []string{treeEntry(l.mark, p.id)})
+	tree := treeMark{keeper: l.mark, command: p.id}
+	if s.Ending.KeepDaemons {
+		tree.session = l.host.Pid
+	}
+	frame, files := s.encode(p.id, []string{tree.entry()})
 	l.pending <- struct{}{}
 	defer func() { <-l.pending }()
 	answer := make(chan error, 1)
@@ -92,7 +96,7 @@ func sendError(err error) error {
 func (s *Spec) encode(id uint64, moreEnv []string) (frame []byte, files []int) {
 	m := startMessage{
 		id: id, file: s.File, dir: s.Dir, args: s.Args, credential: s.Credential, inCgroup: s.Cgroup != nil,
-		groups: len(s.Groups), sealed: s.Sealed,
+		groups: len(s.Groups), sealed: s.Sealed, ending: s.Ending,
 		env: slices.Concat(s.Env, moreEnv),
 	}
 	for _, f := range s.Files {
@@ -229,6 +233,13 @@ func (l *instance) lost() map[int]bool {
 		}
 	}
 	return groups
+}
+
+// runs reports whether the command with this number had not ended.
+func (l *instance) runs(id uint64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.running[id] != nil
 }
 
 // lose ends every command that had not ended, because the keeper is dead.

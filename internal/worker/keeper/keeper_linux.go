@@ -2,8 +2,8 @@ package keeper
 
 import (
 	"fmt"
-	"math"
 	"os"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -28,6 +28,7 @@ const (
 // keeper is the state of a keeper process.
 type keeper struct {
 	mark     string
+	session  int
 	line     *connection
 	answers  *replies
 	orphans  *orphans
@@ -57,10 +58,10 @@ func newKeeper(mark string, l *connection) (*keeper, error) {
 		return nil, fmt.Errorf("closing a process descriptor: %w", err)
 	}
 	k := &keeper{
-		mark: mark, line: l, answers: newReplies(l), starting: make(chan struct{}, maxStarting),
+		mark: mark, session: ownSession(), line: l, answers: newReplies(l), starting: make(chan struct{}, maxStarting),
 		commands: map[uint64]*command{}, byPid: map[int]*command{},
 	}
-	if k.orphans, err = newOrphans(k.ownerOf); err != nil {
+	if k.orphans, err = newOrphans(k.identify); err != nil {
 		return nil, err
 	}
 	go k.orphans.watch()
@@ -150,7 +151,10 @@ func (k *keeper) start(m startMessage, files []int) (*command, error) {
 			_ = unix.Close(fd)
 		}
 	}()
-	c := &command{id: m.id, began: bootTicks(), killed: make(chan struct{}), seen: map[int]bool{}}
+	c := &command{
+		id: m.id, began: bootTicks(), ending: m.ending,
+		killed: make(chan struct{}), hurried: make(chan struct{}, 1), seen: map[int]bool{},
+	}
 	if !k.add(c) {
 		return nil, unix.EAGAIN
 	}
@@ -198,23 +202,28 @@ func (k *keeper) remove(c *command) {
 // attend waits until a command has ended, and ends the rest of its tree.
 func (k *keeper) attend(c *command) End {
 	c.awaitEnd()
-	var rest string
-	if !k.orphans.none() { // reap kills those in the command's group
-		rest = programsOf(k.orphans.of(c))
+	var killed, daemons string
+	if !k.orphans.none() && c.endedByItself() {
+		k.setOver(c)
+		killed = k.stopLeftovers(c)
+		daemons = k.releaseDaemons(c)
 	}
 	end := c.reap()
 	if end.Stopped {
 		k.awaitRest(c)
-	} else {
-		end.Killed = rest
 	}
-	k.mu.Lock()
-	c.over = true
-	k.mu.Unlock()
+	end.Killed, end.Daemons = killed, daemons
+	k.setOver(c)
 	end.Left = k.endTree(c)
 	end.CPU += k.orphans.forget(c)
 	k.remove(c)
 	return end
+}
+
+func (k *keeper) setOver(c *command) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	c.over = true
 }
 
 // awaitRest waits until the tree of a command that was asked to end is gone, or is to
@@ -249,7 +258,7 @@ func (k *keeper) endTree(c *command) (left int) {
 	defer look.Stop()
 	for {
 		changed := k.orphans.changed()
-		k.adoptStrays(c)
+		k.adoptStrays(c, false)
 		rest := k.orphans.of(c)
 		if len(rest) == 0 {
 			return 0
@@ -264,55 +273,6 @@ func (k *keeper) endTree(c *command) (left int) {
 	}
 }
 
-// adoptStrays assigns to c, which has ended, the strays that cannot belong to any
-// running command.
-func (k *keeper) adoptStrays(c *command) {
-	strays := k.orphans.strays()
-	if len(strays) == 0 {
-		return
-	}
-	oldest := k.oldest()
-	for _, s := range strays {
-		if s.over || s.born < oldest {
-			k.orphans.give(s.pid, c)
-		}
-	}
-}
-
-// oldest returns when the oldest command that is not over began.
-func (k *keeper) oldest() int64 {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	oldest := int64(math.MaxInt64)
-	for _, c := range k.commands {
-		if !c.over {
-			oldest = min(oldest, c.began)
-		}
-	}
-	return oldest
-}
-
-// ownerOf returns the command of an orphan, or nil if it cannot tell. over says that
-// the command has ended.
-func (k *keeper) ownerOf(o *orphan) (c *command, over bool) {
-	mark, id, ok := parseTree(environment(o.pid, treeVariable))
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if c := k.byPid[o.group]; c != nil {
-		return c, false
-	}
-	if ok && mark == k.mark {
-		c := k.commands[id]
-		return c, c == nil
-	}
-	for _, c := range k.commands {
-		if c.saw(o.pid) {
-			return c, false
-		}
-	}
-	return nil, false
-}
-
 // terminate asks a command's tree to end, unless its process has ended already. A
 // process that has ended and was not reaped yet also accepts signals; its end would
 // then wrongly count as asked for.
@@ -320,21 +280,20 @@ func (k *keeper) terminate(c *command) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.reaped || hasEnded(c.pidfd) {
+		select {
+		case c.hurried <- struct{}{}:
+		default:
+		}
 		return
 	}
 	c.stopping = true
-	ask := func(pid int) {
-		_ = syscall.Kill(pid, unix.SIGTERM)
-		_ = syscall.Kill(pid, unix.SIGCONT) // a stopped process would not hear it
-	}
 	members := descendants(append(k.orphans.of(c), c.pid))
 	c.see(members)
-	ask(-c.pid)
-	for _, pid := range members {
-		if group, err := syscall.Getpgid(pid); err == nil && group != c.pid {
-			ask(pid)
-		}
-	}
+	outsideGroup := slices.DeleteFunc(members, func(pid int) bool {
+		group, err := syscall.Getpgid(pid)
+		return err != nil || group == c.pid
+	})
+	signalAll(append([]int{-c.pid}, outsideGroup...), c.ending.Signal())
 }
 
 // kill kills a command's tree. Processes that are found to belong to it later are
@@ -359,16 +318,17 @@ func (k *keeper) setDeadline(c *command, in time.Duration) {
 	}
 }
 
-// endAll kills every process below the keeper, and returns when none is left.
+// endAll kills every process below the keeper but the daemons that live on, and returns when none is left.
 func (k *keeper) endAll() {
 	k.mu.Lock()
 	k.closing = true
 	k.mu.Unlock()
+	k.adoptStrays(nil, false)
 	const most = time.Second
 	for wait := time.Millisecond; ; wait = min(2*wait, most) {
 		changed := k.orphans.changed()
 		idle := len(k.starting) == 0 // from now on, too
-		below := Children(os.Getpid())
+		below := slices.DeleteFunc(Children(os.Getpid()), k.orphans.livesOn)
 		if idle && len(below) == 0 {
 			return
 		}

@@ -48,7 +48,7 @@ func NewLauncher(argv []string, command Spec) (*Launcher, error) {
 			// The runtime must start no thread once the process is in the command's cgroup, which may limit them.
 			Env:    []string{"GOMAXPROCS=1", "GOGC=off", "GODEBUG=asyncpreemptoff=1"},
 			Files:  [3]*os.File{theirs, command.Files[1], command.Files[2]},
-			Sealed: command.Sealed,
+			Sealed: command.Sealed, Ending: command.Ending,
 		},
 	}, nil
 }

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
-	"strings"
 	"syscall"
 	"time"
 
@@ -165,21 +164,4 @@ func Seal() error {
 		}
 	}
 	return nil
-}
-
-// treeVariable is the environment variable by which a command's processes are recognised.
-const treeVariable = "BELFRY_TREE"
-
-// treeEntry returns the environment entry for command id of the keeper with that mark.
-func treeEntry(mark string, id uint64) string { return fmt.Sprintf("%s=%s.%d", treeVariable, mark, id) }
-
-// parseTree splits the value of BELFRY_TREE into the keeper's mark and the command's
-// number.
-func parseTree(value string) (mark string, id uint64, ok bool) {
-	dot := strings.LastIndexByte(value, '.')
-	if dot < 0 {
-		return "", 0, false
-	}
-	n, ok := number(value[dot+1:])
-	return value[:dot], uint64(n), ok
 }

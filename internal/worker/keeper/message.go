@@ -41,6 +41,7 @@ type startMessage struct {
 	inCgroup   bool
 	groups     int // how many v1 cgroups follow
 	sealed     bool
+	ending     Ending
 }
 
 // inheritMessage holds the arguments of Inherit.
@@ -97,6 +98,11 @@ func (m startMessage) encode() []byte {
 	w.flag(m.inCgroup)
 	w.number(uint64(m.groups))
 	w.flag(m.sealed)
+	w.number(uint64(m.ending.StopSignal))
+	w.flag(m.ending.KeepDaemons)
+	w.number(uint64(m.ending.Wait))
+	w.number(uint64(m.ending.Grace))
+	w.text(m.ending.Cgroup)
 	w.flag(m.credential != nil)
 	if c := m.credential; c != nil {
 		w.number(uint64(c.Uid))
@@ -112,6 +118,10 @@ func (m startMessage) encode() []byte {
 func decodeStart(r *reader) (startMessage, error) {
 	m := startMessage{id: r.number(), file: r.text(), dir: r.text(), args: r.texts(), env: r.texts(), inCgroup: r.flag()}
 	m.groups, m.sealed = int(r.number()), r.flag()
+	m.ending = Ending{
+		StopSignal: syscall.Signal(r.number()), KeepDaemons: r.flag(),
+		Wait: time.Duration(r.number()), Grace: time.Duration(r.number()), Cgroup: r.text(),
+	}
 	if m.groups > maxGroups {
 		return m, errGarbled
 	}
@@ -182,6 +192,7 @@ func (m endedMessage) encode() []byte {
 	w.number(uint64(m.end.PeakBytes))
 	w.number(uint64(m.end.Left))
 	w.text(m.end.Killed)
+	w.text(m.end.Daemons)
 	return w.frame()
 }
 
@@ -189,7 +200,7 @@ func decodeEnded(r *reader) (endedMessage, error) {
 	m := endedMessage{id: r.number()}
 	m.end = End{
 		Status: syscall.WaitStatus(r.number()), Stopped: r.flag(),
-		CPU: time.Duration(r.number()), PeakBytes: int64(r.number()), Left: int(r.number()), Killed: r.text(),
+		CPU: time.Duration(r.number()), PeakBytes: int64(r.number()), Left: int(r.number()), Killed: r.text(), Daemons: r.text(),
 	}
 	return m, r.finish()
 }

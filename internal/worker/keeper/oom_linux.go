@@ -1,29 +1,49 @@
 package keeper
 
 import (
+	"fmt"
 	"os"
 	"strconv"
 	"strings"
-
-	"golang.org/x/sys/unix"
 )
 
-// commandOOMScore is the oom_score_adj of commands. It is the highest, so that the kernel kills even a small command
-// before Belfry, whose death would end all of them. Among commands, the kernel chooses the largest.
-const commandOOMScore = "1000"
+// The kernel kills the process with the most memory, and adds a thousandth of all memory for each point of
+// oom_score_adj. commandOOMPoints lets a command lose a tie with Belfry, whose death would end all commands.
+// With many more, small commands would die before another program that leaks.
+const (
+	commandOOMPoints = 10
+	maxOOMScore      = 1000
+)
 
-// RaiseOOMScore is called right after a command has been started. Its later descendants inherit the score, and
-// those that it already has get it here. Raising it needs no privileges, but fails for a setuid program.
-func RaiseOOMScore(pid int) {
-	number := strconv.Itoa(pid)
-	fd, err := unix.Open("/proc/"+number+"/oom_score_adj", unix.O_WRONLY|unix.O_CLOEXEC, 0)
-	if err != nil {
-		return
+// ordinaryOOMScore is the score that cron would give a command. It leaves out any protection that Belfry has.
+func ordinaryOOMScore() int { return max(oomScore("self"), 0) }
+
+// CommandOOMScore returns the oom_score_adj of a running command.
+func CommandOOMScore() int { return min(ordinaryOOMScore()+commandOOMPoints, maxOOMScore) }
+
+// RaiseOOMScore gives a running command and its descendants their score. Those of a command that lingers may
+// outlive it unseen, so they get the ordinary one. Raising a score needs no privileges, but fails for a setuid program.
+func RaiseOOMScore(pid int, lingers bool) {
+	score := CommandOOMScore()
+	if lingers {
+		score = ordinaryOOMScore()
 	}
-	_, _ = unix.Write(fd, []byte(commandOOMScore))
-	_ = unix.Close(fd)
-	children, _ := os.ReadFile("/proc/" + number + "/task/" + number + "/children")
-	for _, child := range numbers(strings.Fields(string(children))) {
-		RaiseOOMScore(child)
+	for _, member := range Tree(pid) {
+		setOOMScore(member, score)
 	}
+}
+
+// setOOMScore changes the score of a process, unless that has chosen its own, as with choom.
+func setOOMScore(pid, score int) {
+	now := oomScore(strconv.Itoa(pid))
+	isFromBelfry := now == oomScore("self") || now == CommandOOMScore()
+	if isFromBelfry && now != score {
+		_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), []byte(strconv.Itoa(score)), 0)
+	}
+}
+
+func oomScore(process string) int {
+	text, _ := os.ReadFile("/proc/" + process + "/oom_score_adj")
+	score, _ := strconv.Atoi(strings.TrimSpace(string(text)))
+	return score
 }

@@ -25,12 +25,19 @@ type orphan struct {
 	over  bool
 	// givenUp says that it was killed and did not die in time.
 	givenUp bool
+	// released says that it is a daemon which outlives its command and the keeper.
+	released bool
+	// spared says that it is a stray daemon, and that a command which may have started it has let its daemons live.
+	spared bool
 }
+
+// isKnown reports whether the keeper knows what becomes of o.
+func (o *orphan) isKnown() bool { return o.owner != nil || o.over || o.released }
 
 // orphans are the children of the keeper's first thread.
 type orphans struct {
-	// ownerOf returns the command of an orphan: see keeper.ownerOf.
-	ownerOf func(*orphan) (c *command, over bool)
+	// identify finds the command of an orphan: see keeper.identify.
+	identify func(*orphan)
 
 	mu    sync.Mutex
 	list  *os.File // the kernel's list of them
@@ -39,13 +46,13 @@ type orphans struct {
 	next  chan struct{}              // closed when an orphan is reaped
 }
 
-func newOrphans(ownerOf func(*orphan) (*command, bool)) (*orphans, error) {
+func newOrphans(identify func(*orphan)) (*orphans, error) {
 	list, err := os.Open(fmt.Sprintf("/proc/self/task/%d/children", os.Getpid()))
 	if err != nil {
 		return nil, fmt.Errorf("lists of children need a kernel with CONFIG_PROC_CHILDREN: %w", err)
 	}
 	return &orphans{
-		ownerOf: ownerOf, list: list,
+		identify: identify, list: list,
 		known: map[int]*orphan{}, cpu: map[*command]time.Duration{}, next: make(chan struct{}),
 	}, nil
 }
@@ -85,20 +92,33 @@ func (s *orphans) strays() []orphan {
 	s.look()
 	var strays []orphan
 	for _, o := range s.known {
-		if o.owner == nil && !o.givenUp {
+		if o.owner == nil && !o.givenUp && !o.released {
 			strays = append(strays, *o)
 		}
 	}
 	return strays
 }
 
-// give assigns a stray to c.
-func (s *orphans) give(pid int, c *command) {
+// change calls apply for the orphan with this number, unless that was reaped.
+func (s *orphans) change(pid int, apply func(*orphan)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if o := s.known[pid]; o != nil {
-		o.owner = c
+		apply(o)
 	}
+}
+
+// isOver reports whether an orphan stems from a command that has ended. Another command may have adopted it, only
+// to kill it.
+func (s *orphans) isOver(pid int) (over bool) {
+	s.change(pid, func(o *orphan) { over = o.over })
+	return over
+}
+
+// livesOn reports whether a child of the keeper is a daemon that the keeper must not kill.
+func (s *orphans) livesOn(pid int) (lives bool) {
+	s.change(pid, func(o *orphan) { lives = o.released || o.spared })
+	return lives
 }
 
 // forget gives up the remaining orphans of c, and returns the processor time of those
@@ -123,14 +143,16 @@ func (s *orphans) look() []int {
 	for _, pid := range pids {
 		// The command of a stray is looked for again: during an exec a process has no
 		// environment.
-		if o := s.known[pid]; o != nil && (o.owner != nil || o.over) {
+		before := s.known[pid]
+		if before != nil && before.isKnown() {
 			continue
 		}
 		o, ok := readOrphan(pid)
 		if !ok {
 			continue
 		}
-		o.owner, o.over = s.ownerOf(o)
+		o.spared = before != nil && before.spared
+		s.identify(o)
 		s.known[pid] = o
 		fresh = true
 	}
@@ -144,18 +166,18 @@ func (s *orphans) look() []int {
 func (s *orphans) relate() {
 	kin := map[int]*orphan{}
 	for _, o := range s.known {
-		if o.owner != nil || o.over {
+		if o.isKnown() {
 			kin[o.pid], kin[o.group], kin[o.session] = o, o, o
 		}
 	}
 	delete(kin, ownSession()) // the groups of all commands begin in it
 	for _, o := range s.known {
-		if o.owner != nil || o.over {
+		if o.isKnown() {
 			continue
 		}
 		for _, number := range []int{o.group, o.session} {
 			if k := kin[number]; k != nil {
-				o.owner, o.over = k.owner, k.over
+				o.owner, o.over, o.released = k.owner, k.over, k.released
 			}
 		}
 	}

@@ -65,4 +65,10 @@ func (*Launcher) Err() error { return nil }
 func (*Launcher) Close() {}
 
 // RaiseOOMScore does nothing.
-func RaiseOOMScore(int) {}
+func RaiseOOMScore(int, bool) {}
+
+// CommandOOMScore returns the score that an engine on Linux gives by default.
+func CommandOOMScore() int { return 0 }
+
+// Tree returns only the process itself.
+func Tree(pid int) []int { return []int{pid} }

@@ -1,6 +1,7 @@
 package keeper
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"os"
@@ -56,7 +57,23 @@ type Spec struct {
 	Groups []*os.File
 	// Sealed: no setuid program gives the command privileges.
 	Sealed bool
+	Ending Ending
 }
+
+// Ending says how the processes of a command end. With the zero value, all that outlive it are killed at once.
+type Ending struct {
+	// StopSignal is what Terminate sends; 0 means SIGTERM.
+	StopSignal syscall.Signal
+	// KeepDaemons lets processes in another session live on, if the command ends by itself.
+	KeepDaemons bool
+	// The other processes have Wait to end after the command, and then Grace between SIGTERM and SIGKILL.
+	Wait, Grace time.Duration
+	// Cgroup is how the path of the command's v2 cgroup ends, or "". It identifies orphans that nothing else does.
+	Cgroup string
+}
+
+// Signal returns the signal that asks the tree to end.
+func (e Ending) Signal() syscall.Signal { return cmp.Or(e.StopSignal, syscall.SIGTERM) }
 
 // End says how a command ended.
 type End struct {
@@ -74,8 +91,9 @@ type End struct {
 	PeakBytes int64
 	// Left counts the processes of its tree that were killed and did not die in time.
 	Left int
-	// Killed names the first programs that still ran when the command ended by itself, as in "nginx, sleep".
-	Killed string
+	// Killed names the first programs that had to be stopped after the command had ended by itself, as in
+	// "php, sleep". Daemons names those that live on.
+	Killed, Daemons string
 }
 
 // Process is a command that was started.
@@ -94,8 +112,8 @@ type Process struct {
 // left.
 func (p *Process) Ended() <-chan End { return p.ended }
 
-// Terminate asks the command's whole tree to end (SIGTERM). Processes that outlive the
-// command's own are left alone until Kill.
+// Terminate asks the command's whole tree to end. Processes that outlive the command's own
+// are left alone until Kill. If the command has ended already, it only ends the Wait of its leftovers.
 func (p *Process) Terminate() { p.order(orderMessage{kind: kindTerminate, id: p.id}) }
 
 // Kill kills the whole tree.

@@ -20,20 +20,21 @@ const sweepEvery = 5 * time.Millisecond
 func (l *instance) sweep() int {
 	groups := l.lost()
 	return sweep(func(pid int) bool {
-		if mark, _, ok := parseTree(environment(pid, treeVariable)); ok && mark == l.mark {
-			return true
+		if mark, ok := markOf(pid); ok && mark.keeper == l.mark {
+			return l.runs(mark.command) || !mark.spares(pid)
 		}
 		o, ok := readOrphan(pid)
 		return ok && groups[o.group]
 	})
 }
 
-// sweepName kills the processes that dead keepers of a name left running.
+// sweepName kills the processes that dead keepers of a name left running. Nothing says any more which
+// commands had ended, so it spares all daemons that may outlive theirs.
 func sweepName(name string) int {
 	living := livingMarks()
 	return sweep(func(pid int) bool {
-		mark, _, ok := parseTree(environment(pid, treeVariable))
-		return ok && nameOf(mark) == name && !living[mark]
+		mark, ok := markOf(pid)
+		return ok && nameOf(mark.keeper) == name && !living[mark.keeper] && !mark.spares(pid)
 	})
 }
 

@@ -68,8 +68,8 @@ func programsOf(pids []int) string {
 	const most = 5
 	var names []string
 	for _, pid := range pids {
-		if name, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid)); err == nil && lives(pid) {
-			names = append(names, strings.ToValidUTF8(strings.TrimSpace(string(name)), "?"))
+		if name := programOf(pid); name != "" && lives(pid) {
+			names = append(names, name)
 		}
 	}
 	slices.Sort(names)
@@ -77,6 +77,36 @@ func programsOf(pids []int) string {
 		names = append(names[:most], "…")
 	}
 	return strings.Join(names, ", ")
+}
+
+// programOf returns the name of a process, or "" if it is gone.
+func programOf(pid int) string {
+	name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid))
+	return strings.ToValidUTF8(strings.TrimSpace(string(name)), "?")
+}
+
+// Tree returns a process and all its descendants.
+func Tree(pid int) []int { return descendants([]int{pid}) }
+
+// signalAll sends a signal to processes. It also continues them, because a stopped process would not react.
+func signalAll(pids []int, signal syscall.Signal) {
+	for _, pid := range pids {
+		_ = syscall.Kill(pid, signal)
+		_ = syscall.Kill(pid, unix.SIGCONT)
+	}
+}
+
+// leftSession reports whether a living process is in another session than the given one.
+func leftSession(pid, session int) bool {
+	now, err := unix.Getsid(pid)
+	return err == nil && now != session
+}
+
+// cgroupOf returns the path of a process in the v2 tree, with a slash at its end.
+func cgroupOf(pid int) string {
+	list, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
+	_, path, _ := strings.Cut(string(list), "0::")
+	return strings.TrimSpace(path) + "/"
 }
 
 // Children returns the children of all threads of a process, including zombies.

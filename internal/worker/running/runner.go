@@ -161,9 +161,9 @@ func NewAttempt(r *run.Run, worker string, secrets map[string]string, p *policy.
 
 // timeLeft returns the TimeLeft function for an attempt that is about to start, or nil if it needs none. A run
 // that ends when its worker is out of touch has until claim.HeartbeatLost after the latest acknowledged
-// heartbeat. Another run with a lock has until its timeout, after which it loses the lock.
+// heartbeat. Another run with a lock has until its timeout and its stop_grace, after which it loses the lock.
 func (u *Runner) timeLeft(r *run.Run) func() time.Duration {
-	switch end := u.P.Self.Mono() + r.Timeout; {
+	switch end := u.P.Self.Mono() + r.Timeout + r.StopGrace; {
 	case r.EndsOutOfTouch():
 		return func() time.Duration { return claim.HeartbeatLost - u.P.Status.Acks.Age() }
 	case r.LockFence > 0 && r.Timeout > 0:

@@ -30,6 +30,9 @@ func TestCommands(t *testing.T, e executor.Executor, base executor.Attempt, user
 	runAll(t, []test{
 		{"exit codes and signals", s.exits},
 		{"exit_codes", s.exitCodes},
+		{"failed steps", s.failedSteps},
+		{"interpreters", s.interpreters},
+		{"stop_signal and stop_grace", s.stopSignalAndGrace},
 		{"refusals", s.refusals},
 		{"output", s.output},
 		{"streams by name", s.streamsByName},
@@ -136,7 +139,8 @@ func (s *commands) environment(t *testing.T) {
 	_, w := s.run(t.Context(), t, c)
 	first, names, _ := strings.Cut(w.stdout.String(), "\n")
 	require.Equal(t, "blue hush tidy 2 2026-01-02T03:04:05Z 2026-01-01T22:04:05-05:00 2026-01-01 unset", first)
-	require.Subset(t, strings.Fields("COLOUR HOME LANG OLDPWD PATH PWD SHLVL TOKEN _"), strings.Fields(names))
+	require.Subset(t, strings.Fields(names), []string{"LOGNAME", "PYTHONUNBUFFERED", "USER"})
+	require.Subset(t, strings.Fields("COLOUR HOME LANG LOGNAME OLDPWD PATH PWD PYTHONUNBUFFERED SHLVL TOKEN USER _"), strings.Fields(names))
 }
 
 // userAndFolder checks the folder and the user of a command.
@@ -147,11 +151,13 @@ func (s *commands) userAndFolder(t *testing.T) {
 	require.Equal(t, s.user+"\n/tmp\n"+s.user+"\n", w.stdout.String())
 }
 
-// leftovers checks that processes that a command leaves behind do not delay its
-// end and do not write output afterwards.
+// leftovers checks that, with linger: false, the processes that a command leaves behind are ended
+// and do not write output afterwards.
 func (s *commands) leftovers(t *testing.T) {
 	begin := time.Now()
-	o, w := s.run(t.Context(), t, s.shell("trap '' TERM HUP; (sleep 600; echo late) & echo early"))
+	c := s.shell("trap '' TERM HUP; (sleep 600; echo late) & echo early")
+	c.NoLinger = true
+	o, w := s.run(t.Context(), t, c)
 	require.Equal(t, run.StateSucceeded, o.State)
 	require.Equal(t, "early\n", w.stdout.String())
 	require.Less(t, time.Since(begin), 5*time.Minute)

@@ -19,6 +19,7 @@ type packedNeeds struct {
 	// Outputs and Killed are by the index of their attempt.
 	Outputs map[int]map[string]string `json:"outputs,omitempty"`
 	Killed  map[int]string            `json:"killed,omitempty"`
+	Daemons map[int]string            `json:"daemons,omitempty"`
 
 	TimerKey    string           `json:"timer,omitempty"`
 	Parent      run.ID           `json:"parent,omitempty"`
@@ -40,20 +41,30 @@ func packNeeds(r *ledger.Run) string {
 			}
 			p.Outputs[i] = o.Outputs
 		}
-		if o := r.Attempts[i].Outcome; o != nil && o.Killed != "" {
-			if p.Killed == nil {
-				p.Killed = map[int]string{}
-			}
-			p.Killed[i] = o.Killed
+		if o := r.Attempts[i].Outcome; o != nil {
+			p.Killed = withText(p.Killed, i, o.Killed)
+			p.Daemons = withText(p.Daemons, i, o.Daemons)
 		}
 	}
-	hasLists := len(p.Needs)+len(p.Outputs)+len(p.Killed) > 0
+	hasLists := len(p.Needs)+len(p.Outputs)+len(p.Killed)+len(p.Daemons) > 0
 	hasValues := p.TimerKey != "" || !p.Until.IsZero() || p.Marked != nil || p.OtherParams || p.MissedBy != ""
 	if !hasLists && !hasValues && !r.IsChild() && !r.IsParent() {
 		return ""
 	}
 	text, _ := topic.Marshal(p) // never fails for what was read from JSON
 	return string(text)
+}
+
+// withText adds the text of an attempt to texts, which may be nil, unless it is empty.
+func withText(texts map[int]string, attempt int, text string) map[int]string {
+	if text == "" {
+		return texts
+	}
+	if texts == nil {
+		texts = map[int]string{}
+	}
+	texts[attempt] = text
+	return texts
 }
 
 // unpackNeeds adds packedNeeds to a run that has its attempts, and reports whether they are sound.
@@ -73,7 +84,7 @@ func unpackNeeds(text string, into *ledger.Run) bool {
 	}
 	for i := range into.Attempts {
 		if o := into.Attempts[i].Outcome; o != nil {
-			o.Killed = p.Killed[i]
+			o.Killed, o.Daemons = p.Killed[i], p.Daemons[i]
 		}
 	}
 	return true

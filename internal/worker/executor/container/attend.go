@@ -1,6 +1,7 @@
 package container
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,7 +58,7 @@ func (e *Executor) runContainer(ctx context.Context, name, stopSignal string, a 
 	defer e.metrics.running.Dec()
 
 	o := run.Outcome{StartedAt: started.UTC()}
-	code, err := e.attend(ctx, name, a.Timeout, &o)
+	code, err := e.attend(ctx, name, a, &o)
 	if err != nil {
 		return e.lost(o, a, err), nil
 	}
@@ -81,7 +82,7 @@ func (e *Executor) runContainer(ctx context.Context, name, stopSignal string, a 
 	case stopped:
 		o.State, o.Reason, o.ExitCode = run.StateLost, run.ReasonInterrupted, run.NoExitCode
 	case last != nil && last.OOMKilled:
-		executor.Ended(&o, run.ReasonOutOfMemory)
+		executor.Ended(&o, executor.OutOfMemory(a.Resources))
 	case a.Resources.Disk > 0 && (fileSize.Seen || o.Signal == "SIGXFSZ"):
 		executor.Ended(&o, run.ReasonFileTooLarge)
 	default:
@@ -120,7 +121,7 @@ func (e *Executor) lost(o run.Outcome, a *executor.Attempt, err error) run.Outco
 
 // attend waits until the container has ended, and returns its exit code. If the timeout passes or
 // ctx ends before, it stops the container and says so in o.
-func (e *Executor) attend(ctx context.Context, name string, timeout time.Duration, o *run.Outcome) (code int, err error) {
+func (e *Executor) attend(ctx context.Context, name string, a *executor.Attempt, o *run.Outcome) (code int, err error) {
 	waiting, giveUp := context.WithCancel(context.WithoutCancel(ctx))
 	defer giveUp()
 	ended := make(chan struct{})
@@ -129,8 +130,8 @@ func (e *Executor) attend(ctx context.Context, name string, timeout time.Duratio
 		code, err = e.wait(waiting, name)
 	}()
 	var overdue <-chan time.Time
-	if timeout > 0 {
-		overdue = time.After(timeout)
+	if a.Timeout > 0 {
+		overdue = time.After(a.Timeout)
 	}
 	state, reason := run.StateTimedOut, ""
 	select {
@@ -140,13 +141,18 @@ func (e *Executor) attend(ctx context.Context, name string, timeout time.Duratio
 	case <-ctx.Done():
 		state, reason = run.StateCancelled, context.Cause(ctx).Error()
 	}
-	limit := time.AfterFunc(e.o.KillGrace+killLimit, giveUp)
-	defer limit.Stop()
+	grace, release := a.StartGrace(ctx, e.o.KillGrace)
+	defer release()
+	stopKill := context.AfterFunc(grace, func() { // the grace may end earlier than the engine was told
+		time.AfterFunc(killLimit, giveUp)
+		_, _ = e.engine.ContainerKill(waiting, name, client.ContainerKillOptions{Signal: "SIGKILL"})
+	})
+	defer stopKill()
 	// It may have ended by itself long ago, while this process was frozen.
 	if now := e.state(waiting, name); now == nil || now.Running {
 		o.State, o.Reason = state, reason
-		// The engine sends the image's stop signal, and SIGKILL after the grace. If it does not, wait fails.
-		_, _ = e.engine.ContainerStop(waiting, name, client.ContainerStopOptions{Timeout: new(int(e.o.KillGrace / time.Second))})
+		// The engine sends the container's stop signal, and SIGKILL after the grace. If it does not, wait fails.
+		_, _ = e.engine.ContainerStop(waiting, name, client.ContainerStopOptions{Timeout: new(int(cmp.Or(a.StopGrace, e.o.KillGrace) / time.Second))})
 	}
 	<-ended
 	return code, err
@@ -201,13 +207,14 @@ func initFailure(a *executor.Attempt, code int, stderr string) error {
 		return nil
 	}
 	why := strings.TrimSpace(line[strings.LastIndexByte(line, ':')+1:])
+	args, _ := a.Arguments()
 	switch {
-	case len(a.Command) == 0:
+	case len(args) == 0:
 		return fmt.Errorf("starting the entry point of image %s: %s", a.Image, why)
-	case strings.HasPrefix(why, "No such file") && !strings.Contains(a.Command[0], "/"):
-		return fmt.Errorf("command %q was not found in PATH of image %s", a.Command[0], a.Image)
+	case strings.HasPrefix(why, "No such file") && !strings.Contains(args[0], "/"):
+		return fmt.Errorf("command %q was not found in PATH of image %s", args[0], a.Image)
 	}
-	return fmt.Errorf("starting command %q in image %s: %s", a.Command[0], a.Image, why)
+	return fmt.Errorf("starting command %q in image %s: %s", args[0], a.Image, why)
 }
 
 // streams are the input and output of a container.

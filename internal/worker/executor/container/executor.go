@@ -263,7 +263,11 @@ func (e *Executor) try(ctx context.Context, a *executor.Attempt, out executor.Ou
 	if len(a.Outputs) > 0 {
 		a.OutputFile = executor.IsolatedOutputFile
 	}
-	spec, err := e.specOf(a)
+	launch := a.Launch()
+	if launch.HasSteps() {
+		a.StepReport = executor.IsolatedStepReport
+	}
+	spec, err := e.specOf(a, launch.Args(a, executor.IsolatedScriptFile))
 	if err != nil {
 		return run.Outcome{}, err
 	}
@@ -274,6 +278,7 @@ func (e *Executor) try(ctx context.Context, a *executor.Attempt, out executor.Ou
 	if err != nil {
 		return run.Outcome{}, err
 	}
+	spec.Config.Env = withImageUser(spec.Config.Env, image)
 	if hasOwnInit(a, image) {
 		spec.HostConfig.Init = new(false)
 	}
@@ -286,13 +291,16 @@ func (e *Executor) try(ctx context.Context, a *executor.Attempt, out executor.Ou
 		return run.Outcome{}, err
 	}
 	defer e.remove(name)
-	if a.OutputFile != "" {
-		if err := e.createOutputFile(ctx, name); err != nil {
+	if a.OutputFile != "" || a.StepReport != "" || launch.Script != "" {
+		if err := e.createFiles(ctx, name, launch.Script); err != nil {
 			return run.Outcome{}, err
 		}
 	}
-	o, err := e.runContainer(ctx, name, image.stopSignal, a, out, begin)
+	o, err := e.runContainer(ctx, name, cmp.Or(string(a.StopSignal), image.stopSignal), a, out, begin)
 	a.ApplyExitCodes(&o)
+	if a.ExpectsStepReport(&o) {
+		o = e.withStepReport(ctx, name, a, &launch, o)
+	}
 	if a.ExpectsOutputs(&o) {
 		o = e.withOutputs(ctx, name, a, o)
 	}

@@ -15,9 +15,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
-// createOutputFile puts an empty output file into a container before its start. Only the engine
-// knows the number of the user, so every user of the container may write it.
-func (e *Executor) createOutputFile(ctx context.Context, name string) error {
+// createFiles puts Belfry's folder into a container before its start, with an empty output file and the script of
+// a Launch. Only the engine knows the number of the user, so every user of the container may write there.
+func (e *Executor) createFiles(ctx context.Context, name, script string) error {
 	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
 	var archive bytes.Buffer
@@ -25,13 +25,17 @@ func (e *Executor) createOutputFile(ctx context.Context, name string) error {
 	err := errors.Join(
 		w.WriteHeader(&tar.Header{Name: path.Dir(file) + "/", Typeflag: tar.TypeDir, Mode: 0o777}),
 		w.WriteHeader(&tar.Header{Name: file, Typeflag: tar.TypeReg, Mode: 0o666}),
-		w.Close(),
 	)
+	if err == nil && script != "" {
+		_ = w.WriteHeader(&tar.Header{Name: executor.IsolatedScriptFile[1:], Typeflag: tar.TypeReg, Mode: 0o644, Size: int64(len(script))})
+		_, _ = io.WriteString(w, script) // Close returns the errors of both
+	}
+	err = errors.Join(err, w.Close())
 	if err == nil {
 		_, err = e.engine.CopyToContainer(ctx, name, client.CopyToContainerOptions{DestinationPath: "/", Content: &archive})
 	}
 	if err != nil {
-		return e.engine.explain("creating $BELFRY_OUTPUT", err)
+		return e.engine.explain("creating the folder of $BELFRY_OUTPUT", err)
 	}
 	return nil
 }
@@ -41,7 +45,7 @@ func (e *Executor) createOutputFile(ctx context.Context, name string) error {
 func (e *Executor) withOutputs(ctx context.Context, name string, a *executor.Attempt, o run.Outcome) run.Outcome {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), killLimit)
 	defer cancel()
-	file, err := e.readOutputFile(ctx, name)
+	file, err := e.readFile(ctx, name, executor.IsolatedOutputFile)
 	switch {
 	case err == nil, errors.Is(err, executor.ErrOutputNotRegular):
 	case o.State != run.StateSucceeded: // the failure is known, so the attempt is not lost
@@ -56,8 +60,25 @@ func (e *Executor) withOutputs(ctx context.Context, name string, a *executor.Att
 	return o
 }
 
-func (e *Executor) readOutputFile(ctx context.Context, name string) ([]byte, error) {
-	copied, err := e.engine.CopyFromContainer(ctx, name, client.CopyFromContainerOptions{SourcePath: executor.IsolatedOutputFile})
+// withStepReport returns the outcome of a script that has ended, with its failed step. If the engine does not say
+// whether there was one, the result of a success is unknown.
+func (e *Executor) withStepReport(ctx context.Context, name string, a *executor.Attempt, launch *executor.Launch, o run.Outcome) run.Outcome {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), killLimit)
+	defer cancel()
+	report, err := e.readFile(ctx, name, a.StepReport)
+	switch {
+	case err == nil, errors.Is(err, executor.ErrOutputNotRegular):
+		launch.FailStep(a, &o, report)
+	case errdefs.IsNotFound(err), o.State != run.StateSucceeded:
+	default:
+		return e.lost(o, a, err)
+	}
+	return o
+}
+
+// readFile returns the beginning of a file in a container, up to executor.OutputReadLimit.
+func (e *Executor) readFile(ctx context.Context, name, file string) ([]byte, error) {
+	copied, err := e.engine.CopyFromContainer(ctx, name, client.CopyFromContainerOptions{SourcePath: file})
 	if err != nil {
 		return nil, err
 	}

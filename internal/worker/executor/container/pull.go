@@ -29,7 +29,7 @@ var errPull = errors.New("pulling image")
 // image is what an attempt must know about its image.
 type image struct {
 	id, user, stopSignal string
-	entryPoint           []string
+	entryPoint, env      []string
 }
 
 // pull is a look-up of an image in the engine, followed by a pull if it is missing. The runs
@@ -96,7 +96,7 @@ func (e *Executor) inspectImage(ctx context.Context, ref string) (image, error) 
 	if err != nil || found.Config == nil {
 		return image{id: found.ID}, err
 	}
-	return image{id: found.ID, user: found.Config.User, stopSignal: found.Config.StopSignal, entryPoint: found.Config.Entrypoint}, nil
+	return image{id: found.ID, user: found.Config.User, stopSignal: found.Config.StopSignal, entryPoint: found.Config.Entrypoint, env: found.Config.Env}, nil
 }
 
 // pull has the engine pull an image.

@@ -9,6 +9,7 @@ import (
 	"math"
 	"os"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -19,6 +20,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
+	"github.com/belfry-cron/belfry/internal/worker/keeper"
 )
 
 // minShares and maxShares are the kernel's bounds of cpu.shares.
@@ -26,16 +28,16 @@ const minShares, maxShares = 2, 1 << 18
 
 // specOf returns the container for a, without its name and working directory. The image sets
 // what a leaves open.
-func (e *Executor) specOf(a *executor.Attempt) (client.ContainerCreateOptions, error) {
+func (e *Executor) specOf(a *executor.Attempt, args []string) (client.ContainerCreateOptions, error) {
 	var spec client.ContainerCreateOptions
 	if why := e.host.Policy.RefusesAction(&a.Action); why != "" {
 		return spec, fmt.Errorf("the worker's --policy must allow it: %s", why)
 	}
-	var account []string
+	base := []string{executor.UnbufferedPython}
 	if a.User != "" {
-		account = []string{"USER=" + a.User, "LOGNAME=" + a.User}
+		base = append(base, "USER="+a.User, "LOGNAME="+a.User)
 	}
-	env, err := a.Environment(account)
+	env, err := a.Environment(base)
 	if err != nil {
 		return spec, err
 	}
@@ -44,7 +46,7 @@ func (e *Executor) specOf(a *executor.Attempt) (client.ContainerCreateOptions, e
 	}
 	id, stdin := &a.Identity, a.Stdin != ""
 	spec.Config = &container.Config{
-		Image: a.Image, User: a.User, Env: env,
+		Image: a.Image, User: a.User, Env: env, StopSignal: string(a.StopSignal),
 		AttachStdin: stdin, OpenStdin: stdin, StdinOnce: stdin, AttachStdout: true, AttachStderr: true,
 		Labels: map[string]string{
 			labelWorker: e.host.Name, labelInstance: e.instance, labelJob: id.Job, labelRun: id.RunID,
@@ -52,8 +54,8 @@ func (e *Executor) specOf(a *executor.Attempt) (client.ContainerCreateOptions, e
 			labelAttempt: strconv.Itoa(id.Attempt), labelFence: strconv.FormatInt(id.Fence, 10),
 		},
 	}
-	if len(a.Command) > 0 {
-		spec.Config.Entrypoint, spec.Config.Cmd = a.Command[:1], a.Command[1:]
+	if len(args) > 0 {
+		spec.Config.Entrypoint, spec.Config.Cmd = args[:1], args[1:]
 	}
 	spec.HostConfig = &container.HostConfig{
 		Init:        new(true),                         // as process 1, the command would ignore SIGTERM
@@ -61,12 +63,28 @@ func (e *Executor) specOf(a *executor.Attempt) (client.ContainerCreateOptions, e
 		NetworkMode: container.NetworkMode(cmp.Or(a.Network, "none")),
 		Mounts:      e.mountsOf(a),
 		Resources:   limitsOf(a.Resources),
-		OomScoreAdj: 1000, // as for commands: the kernel must kill the container before the worker
+		OomScoreAdj: keeper.CommandOOMScore(),
 	}
 	if !e.o.Setuid {
 		spec.HostConfig.SecurityOpt = []string{"no-new-privileges"}
 	}
 	return spec, nil
+}
+
+// withImageUser adds USER and LOGNAME for the image's own user, where neither the job nor the image sets them.
+// The engine does not tell the name of a user that is a number.
+func withImageUser(env []string, i image) []string {
+	name, _, _ := strings.Cut(cmp.Or(i.user, "root"), ":")
+	if _, err := strconv.Atoi(name); err == nil {
+		return env
+	}
+	for _, prefix := range []string{"USER=", "LOGNAME="} {
+		isSet := slices.ContainsFunc(slices.Concat(env, i.env), func(entry string) bool { return strings.HasPrefix(entry, prefix) })
+		if !isSet {
+			env = append(env, prefix+name)
+		}
+	}
+	return env
 }
 
 // hasOwnInit reports whether the container starts with /init, as images with s6-overlay do. That

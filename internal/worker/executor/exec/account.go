@@ -15,7 +15,7 @@ import (
 
 // account is the user that a command runs as.
 type account struct {
-	// name is empty and credential nil if the job names no user.
+	// name is empty if this process has no account. credential is nil for its own user.
 	name       string
 	home       string
 	credential *syscall.Credential
@@ -85,13 +85,12 @@ func findAccount(name string) (account, error) {
 	return a, nil
 }
 
-// ownAccount is the account of this process; only its home matters.
+// ownAccount is the account of this process. In a container, its user may be only a number.
 func ownAccount() account {
-	home := os.Getenv("HOME")
-	if home == "" {
-		if u, err := user.Current(); err == nil {
-			home = u.HomeDir
-		}
+	a := account{home: os.Getenv("HOME")}
+	if u, err := user.Current(); err == nil {
+		a.name, a.home = u.Username, valueOr(a.home, u.HomeDir)
 	}
-	return account{home: valueOr(home, "/")}
+	a.home = valueOr(a.home, "/")
+	return a
 }

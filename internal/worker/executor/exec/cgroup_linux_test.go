@@ -71,7 +71,7 @@ func runShell(t *testing.T, e *Executor, script string) (run.Outcome, string) {
 	o := e.Run(t.Context(), executor.Attempt{Action: job.Action{Command: []string{
 		"/bin/sh", "-c",
 		"own=" + e.cgroups.path + "/$(sed -n 's|^0::.*/||p' /proc/self/cgroup)\n" + script,
-	}}},
+	}, NoLinger: true}},
 		func(_ string, p []byte) { out.Write(p) })
 	require.Equal(t, run.StateSucceeded, o.State, out.String())
 	return o, out.String()

@@ -23,6 +23,8 @@ func (*cgroups) giveBack(*leaf) error { return nil }
 func (*cgroups) close() error         { return nil }
 
 func (*leaf) file() *os.File                 { return nil }
+func (*leaf) pathEnd() string                { return "" }
+func (*leaf) moveOut() error                 { return nil }
 func (*leaf) kill()                          {}
 func (*leaf) limit([]struct{}) error         { return nil }
 func (*leaf) restore() error                 { return nil }

@@ -18,11 +18,12 @@ func Check(ctx context.Context, c *executor.Attempt) error {
 	if err != nil {
 		return err
 	}
-	s, err := resolve(ctx, c, who, func(string, []byte) {})
+	args, _ := c.Arguments()
+	s, err := resolve(ctx, c, args, who, func(string, []byte) {})
 	if err != nil {
 		return err
 	}
-	if script := leadingPath(c.Command); script != "" {
+	if script := leadingPath(args); script != "" {
 		_, err = lookup.Program([]string{script}, s.Env, s.Dir)
 	}
 	return err
@@ -38,15 +39,15 @@ func leadingPath(command []string) string {
 }
 
 // resolve looks up what the process of c needs on this machine.
-func resolve(ctx context.Context, c *executor.Attempt, who account, out executor.Output) (s keeper.Spec, err error) {
-	s = keeper.Spec{Args: c.Command, Credential: who.credential}
+func resolve(ctx context.Context, c *executor.Attempt, args []string, who account, out executor.Output) (s keeper.Spec, err error) {
+	s = keeper.Spec{Args: args, Credential: who.credential}
 	if s.Env, err = environment(ctx, c, who, out); err != nil {
 		return s, err
 	}
 	if s.Dir, err = directory(c, who); err != nil {
 		return s, err
 	}
-	s.File, err = lookup.Program(c.Command, s.Env, s.Dir)
+	s.File, err = lookup.Program(args, s.Env, s.Dir)
 	return s, err
 }
 
@@ -57,6 +58,7 @@ func environment(ctx context.Context, c *executor.Attempt, a account, out execut
 		"PATH=" + workerPath(),
 		"LANG=" + valueOr(os.Getenv("LANG"), "C.UTF-8"),
 		"HOME=" + a.home,
+		executor.UnbufferedPython,
 	}
 	if a.name != "" {
 		env = append(env, "USER="+a.name, "LOGNAME="+a.name)

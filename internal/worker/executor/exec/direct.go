@@ -31,9 +31,8 @@ func (d directHost) start(_ context.Context, s keeper.Spec, cgroup *leaf) (start
 	if err != nil {
 		return startedChild{}, err
 	}
-	keeper.RaiseOOMScore(p.Pid)
 	c := &directChild{
-		host: p, tree: tree{group: p.Pid, cgroup: cgroup}, log: d.log, linger: d.linger,
+		host: p, tree: tree{group: p.Pid, cgroup: cgroup}, log: d.log, linger: d.linger, ending: s.Ending,
 		killed: make(chan struct{}), ended: make(chan keeper.End, 1),
 	}
 	b := startedChild{child: c, pid: p.Pid, at: time.Now()}
@@ -53,6 +52,7 @@ type directChild struct {
 	log  *slog.Logger
 	// linger says that processes in its group may outlive the command.
 	linger bool
+	ending keeper.Ending
 
 	ended  chan keeper.End
 	killed chan struct{} // closed by Kill
@@ -78,7 +78,7 @@ func (c *directChild) Terminate() {
 		return
 	}
 	c.stopping = true
-	c.tree.terminate()
+	c.tree.terminate(c.ending.Signal())
 }
 
 // Kill kills the tree, including the command if it still runs.
@@ -95,21 +95,49 @@ func (c *directChild) Kill() {
 // attend waits until the command has ended, and ends the rest of its tree.
 func (c *directChild) attend() {
 	end := c.reap()
-	if end.Stopped {
+	switch {
+	case end.Stopped:
 		c.awaitRest()
+	case !c.linger:
+		end.Killed = c.stopLeftovers()
 	}
 	c.ended <- end
 }
 
-// reap waits for the command and kills the rest of its group, unless that may linger or
-// was asked to end.
+// stopLeftovers ends the rest of the process group of a command that has ended by itself. If that had to be
+// stopped, it returns a text for End.Killed, which has no names here.
+func (c *directChild) stopLeftovers() string {
+	if c.groupEndsWithin(c.ending.Wait) {
+		return ""
+	}
+	tree{group: c.tree.group}.terminate(syscall.SIGTERM)
+	if !c.groupEndsWithin(c.ending.Grace) {
+		c.tree.killGroup() // the group had members an instant ago, so no other group has its number
+	}
+	return "background processes"
+}
+
+// groupEndsWithin waits until the process group is empty. It returns false after most, or at Kill.
+func (c *directChild) groupEndsWithin(most time.Duration) bool {
+	limit := time.Now().Add(most)
+	for groupRuns(c.tree.group) {
+		if time.Now().After(limit) {
+			return false
+		}
+		select {
+		case <-time.After(lookEvery):
+		case <-c.killed:
+			return false
+		}
+	}
+	return true
+}
+
+// reap waits for the command.
 func (c *directChild) reap() keeper.End {
 	state, err := awaitEnd(c.host)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.stopping && !c.linger {
-		c.tree.killGroup()
-	}
 	if state == nil {
 		state, err = c.host.Wait()
 	}

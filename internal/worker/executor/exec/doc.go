@@ -2,9 +2,9 @@
 // command's environment, user, directory and cgroup, stops it when asked to, and
 // reports how it ended.
 //
-// The processes that descend from a command are its tree. No process of the tree
-// outlives the command, nor the worker if that dies: on Linux a keeper (package keeper)
-// starts the commands and ends their trees. Where there is cgroup v2, a cgroup for each
+// The processes that descend from a command are its tree. The tree ends with the command,
+// and with the worker if that dies: on Linux a keeper (package keeper) starts the commands and
+// ends their trees. Only the daemons of a command that has ended by itself may live on. Where there is cgroup v2, a cgroup for each
 // command measures what its tree uses.
 //
 // A command with Linger is started by the worker itself. The processes that it leaves
@@ -19,5 +19,5 @@
 // name starts.
 //
 // The package must never import Kafka, the worker, or anything of Belfry
-// but blocking, executor, job, keeper and run: it knows commands, not where they come from.
+// but blocking, executor, job, keeper, run and script: it knows commands, not where they come from.
 package exec

@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,8 +66,8 @@ type Options struct {
 	// Sealed: no setuid program, such as sudo, gives commands privileges.
 	Sealed bool
 
-	// KillGrace is the time between asking a command to end and killing it;
-	// 0 means 10 s.
+	// KillGrace is the time between asking a command to end and killing it, unless
+	// its job has stop_grace; 0 means 10 s.
 	KillGrace time.Duration
 
 	// WaitDelay is how long after a command's end a process that got away
@@ -112,6 +113,7 @@ type Executor struct {
 	kills    *oomKills
 	// outputPrefix begins the paths of the folders for output files.
 	outputPrefix string
+	reports      stepReports
 	// paths limits the waits for the file systems that commands use.
 	paths blocking.Guard
 }
@@ -122,7 +124,7 @@ type Executor struct {
 func New(options Options) *Executor {
 	e := &Executor{options: options.withDefaults(), outputPrefix: newOutputPrefix(), kills: newOOMKills()}
 	e.host = e.openHost()
-	_ = blocking.Run(context.Background(), &e.paths, e.outputPrefix, sweepWait, sweepOutputFolders) // the next executor tries again
+	_ = blocking.Run(context.Background(), &e.paths, e.outputPrefix, sweepWait, e.prepareTemporaryFiles) // later runs and executors try again
 	if e.options.Cgroup {
 		var err error
 		if e.cgroups, err = openCgroups(e.options.Name, e.host); err != nil {
@@ -134,6 +136,14 @@ func New(options Options) *Executor {
 		k.keeper.Inherit(e.limiter.directories(e.cgroups), e.outputPrefix)
 	}
 	return e
+}
+
+// prepareTemporaryFiles removes what dead executors have left. It also makes the folder for step reports, which
+// would fail later if the disk has filled up by then.
+func (e *Executor) prepareTemporaryFiles() error {
+	err := sweepOutputFolders()
+	_, reportErr := e.reports.newPath(e.outputPrefix)
+	return errors.Join(err, reportErr)
 }
 
 // openHost returns a keeper if there is to be one and can be.
@@ -199,6 +209,7 @@ func (e *Executor) Close() error {
 		err = errors.Join(err, e.lingering.close())
 	}
 	err = errors.Join(err, e.limiter.close())
+	_ = blocking.Run(context.Background(), &e.paths, e.outputPrefix, sweepWait, e.reports.close) // the next executor sweeps it
 	if e.cgroups != nil {
 		err = errors.Join(err, e.cgroups.close())
 	}
@@ -214,12 +225,12 @@ func (*Executor) Capabilities() run.Capabilities {
 }
 
 // Run runs c to its end and says how it ended. When it returns, nothing that
-// c started and that could be followed is running, unless c lingers, and out is
-// not called any more.
+// c started and that could be followed is running, except for its daemons or if c lingers,
+// and out is not called any more.
 //
 // A command that cannot be started fails with a StartFailure, and StartedAt
 // is not set. One that exceeds its timeout, or whose ctx is cancelled, is
-// asked to end with its whole tree (SIGTERM) and killed after the grace; the
+// asked to end with its whole tree and killed after the grace; the
 // cause of the cancellation (context.Cause) is the outcome's Reason. The
 // figures of the output are left to Stream.
 func (e *Executor) Run(ctx context.Context, c executor.Attempt, out executor.Output) run.Outcome {
@@ -241,7 +252,7 @@ func (e *Executor) Run(ctx context.Context, c executor.Attempt, out executor.Out
 	if err != nil {
 		return executor.CannotStart(err)
 	}
-	o := p.settle(p.attend(ctx, c.Timeout, c.TimeLeft))
+	o := p.settle(p.attend(ctx))
 	if err := p.launchError(&o, out); err != nil {
 		return executor.CannotStart(lookup.Explain(prepared.spec.File, c.User, err))
 	}
@@ -249,10 +260,14 @@ func (e *Executor) Run(ctx context.Context, c executor.Attempt, out executor.Out
 		o.State, o.Reason, o.ExitCode = run.StateLost, run.ReasonInterrupted, run.NoExitCode
 	}
 	c.ApplyExitCodes(&o)
+	if c.StepReport != "" {
+		e.judgeSteps(ctx, &c, &prepared.launch, &o)
+	}
 	if c.ExpectsOutputs(&o) {
 		file, err := blocking.Call(context.WithoutCancel(ctx), &e.paths, e.outputPrefix, pathWait, folder.read)
 		c.SetOutputs(&o, file, err)
 	}
+	c.JudgeLeftovers(&o)
 	return o
 }
 
@@ -296,13 +311,14 @@ func (e *Executor) fork(ctx context.Context, c *executor.Attempt, s keeper.Spec,
 	if onShare && len(e.options.Keeper) > 0 {
 		host = launcherHost{host, e.options.Keeper}
 	}
+	s.Ending = e.endingOf(c, cgroup)
 	killsBefore := e.kills.within(sampleEvery)
 	child, err := host.start(ctx, s, cgroup)
 	if err != nil {
 		e.giveBack(cgroup, limits)
 		return nil, lookup.Explain(s.File, c.User, err)
 	}
-	p := &process{startedChild: child, options: &e.options, cgroup: cgroup, limits: limits, giveBack: e.giveBack, linger: c.Linger}
+	p := &process{startedChild: child, options: &e.options, cgroup: cgroup, limits: limits, giveBack: e.giveBack, attempt: c, keepsDaemons: s.Ending.KeepDaemons}
 	p.kills, p.killsBefore, p.killsSampled = e.kills, killsBefore, killsBefore
 	if err := e.limitDisk(c, child.pid); err != nil {
 		child.Kill()
@@ -311,6 +327,19 @@ func (e *Executor) fork(ctx context.Context, c *executor.Attempt, s keeper.Spec,
 		return nil, err
 	}
 	return p, nil
+}
+
+// endingOf says how the processes of c end. A daemon would escape from limits and from a lock, so it ends with
+// a command that has those.
+func (e *Executor) endingOf(c *executor.Attempt, cgroup *leaf) keeper.Ending {
+	hasLimits := WithDefaults(c.Resources, e.options.Resources) != job.Resources{}
+	return keeper.Ending{
+		StopSignal:  c.StopSignalNumber(),
+		KeepDaemons: !c.NoLinger && !hasLimits && c.LockFence == 0,
+		Wait:        c.LeftoverWait(),
+		Grace:       cmp.Or(c.StopGrace, e.options.KillGrace),
+		Cgroup:      cgroup.pathEnd(),
+	}
 }
 
 // takeCgroup returns the cgroup of one run; nil if it is to have none.

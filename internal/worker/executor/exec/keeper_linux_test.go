@@ -45,14 +45,14 @@ func daemons() map[string]string {
 	}
 }
 
-// Nothing of a command outlives it, in whatever way it was left, and however
+// With linger: false, nothing of a command outlives it, in whatever way it was left, and however
 // the command ends.
 func TestNothingOutlivesItsCommand(t *testing.T) {
 	for name, form := range daemons() {
 		t.Run(name, func(t *testing.T) {
 			e := newExecutor(t, exec.Options{KillGrace: 50 * time.Millisecond, WaitDelay: time.Hour})
 			dir := t.TempDir()
-			o, _ := runScript(t, e, daemon(form, dir+"/ended")+"exit 5")
+			o := runWithoutLinger(t, e, daemon(form, dir+"/ended")+"exit 5")
 			require.Equal(t, 5, o.ExitCode)
 			require.False(t, alive(number(t, dir+"/ended")), "after the end")
 
@@ -72,11 +72,11 @@ func TestEachCommandHasItsOwnTree(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			e := newExecutor(t, exec.Options{})
 			dir, fifo := t.TempDir(), newFifo(t)
-			r := begin(t, e, executor.Attempt{Action: job.Action{Command: shell(daemon(form, dir+"/one") + "echo ready; read line <" + fifo)}})
+			r := begin(t, e, executor.Attempt{Action: job.Action{Command: shell(daemon(form, dir+"/one") + "echo ready; read line <" + fifo), NoLinger: true}})
 			r.waitFor(t, "ready")
 			one := number(t, dir+"/one")
 
-			o, _ := runScript(t, e, daemon(form, dir+"/other"))
+			o := runWithoutLinger(t, e, daemon(form, dir+"/other"))
 			require.Equal(t, run.StateSucceeded, o.State)
 			require.True(t, alive(one))
 			require.Equal(t, name == "stray", alive(number(t, dir+"/other")))
@@ -213,7 +213,7 @@ func TestLeftoversOfAnEarlierIncarnation(t *testing.T) {
 	dir, name := t.TempDir(), uniqueName(t)
 	script := daemon(daemons()["double fork"], dir+"/away") + "echo $PPID >" + dir + "/keeper; sleep 1000"
 	worker := osexec.Command(os.Args[0], name, script, "group")
-	worker.Env = append(os.Environ(), "EXEC_TEST_ROLE=worker")
+	worker.Env = append(os.Environ(), "EXEC_TEST_ROLE=worker", "EXEC_TEST_NO_LINGER=1")
 	require.NoError(t, worker.Start())
 	pid, away := number(t, dir+"/keeper"), number(t, dir+"/away")
 

@@ -64,6 +64,35 @@ func (l *leaf) file() *os.File {
 	return l.dir
 }
 
+// pathEnd returns the last two parts of the cgroup's path, which are the same in every cgroup namespace; "" of none.
+func (l *leaf) pathEnd() string {
+	if l == nil {
+		return ""
+	}
+	return "/" + filepath.Base(filepath.Dir(l.path)) + "/" + filepath.Base(l.path)
+}
+
+// moveOut moves the processes of the cgroup to that of this process. It repeats that for those that fork meanwhile.
+func (l *leaf) moveOut() error {
+	if l == nil || l.empty() {
+		return nil
+	}
+	target := filepath.Dir(filepath.Dir(l.path))
+	if _, err := os.Stat(filepath.Join(target, selfGroup)); err == nil {
+		target = filepath.Join(target, selfGroup)
+	}
+	return retry(func() error {
+		var errs []error
+		for _, pid := range l.pids() {
+			errs = append(errs, write(target, "cgroup.procs", strconv.Itoa(pid)))
+		}
+		if l.empty() {
+			return nil
+		}
+		return errors.Join(append(errs, errors.New("processes are left in the cgroup"))...)
+	})
+}
+
 // kill ends every process in the cgroup and below, also such as are just
 // being forked, and waits, within bounds, until they are dead.
 func (l *leaf) kill() {

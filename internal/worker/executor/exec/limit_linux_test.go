@@ -2,12 +2,13 @@ package exec_test
 
 import (
 	"context"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -54,16 +55,26 @@ func TestOutOfMemory(t *testing.T) {
 	}
 }
 
-// The score is raised just after the start, so the command waits for it.
+// A command ranks slightly above Belfry, so that the kernel does not kill it for the leak of another program. The
+// score is raised shortly after the start, so the command waits for it.
 func TestTheKernelChoosesCommandsFirst(t *testing.T) {
-	script := shell("until grep -qx 1000 /proc/$$/oom_score_adj; do :; done; cat /proc/self/oom_score_adj /proc/$PPID/oom_score_adj")
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	var printed string
-	newExecutor(t, exec.Options{}).Run(ctx, executor.Attempt{Action: job.Action{Command: script}}, func(_ string, p []byte) { printed += string(p) })
-	own, err := os.ReadFile("/proc/self/oom_score_adj")
+	text, err := os.ReadFile("/proc/self/oom_score_adj")
 	require.NoError(t, err)
-	require.Equal(t, "1000\n"+string(own), printed, "the scores of a child of the command, and of the command's parent")
+	own, err := strconv.Atoi(strings.TrimSpace(string(text)))
+	require.NoError(t, err)
+	own = max(own, 0)
+	if own > 990 {
+		t.Skip("this process has the highest score already")
+	}
+	file := filepath.Join(t.TempDir(), "pid")
+	script := fmt.Sprintf("until grep -qx %d /proc/$$/oom_score_adj; do sleep 0.01; done; cat /proc/self/oom_score_adj\n", own+10)
+	o, printed := runScript(t, newExecutor(t, exec.Options{}), script+daemon("setsid STAY >/dev/null 2>&1 &", file))
+	defer kill(t, number(t, file))
+	require.Equal(t, run.StateSucceeded, o.State)
+	require.Equal(t, fmt.Sprintln(own+10), printed, "the score of a child of the command")
+	score, err := os.ReadFile(fmt.Sprintf("/proc/%d/oom_score_adj", number(t, file)))
+	require.NoError(t, err)
+	require.Equal(t, fmt.Sprintln(own), string(score), "the score of a daemon after its run")
 }
 
 // TestOutOfMemoryIsNotInherited: the kill of one command does not fail the next, which

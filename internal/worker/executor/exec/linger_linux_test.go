@@ -27,7 +27,7 @@ func TestLinger(t *testing.T) {
 	inEachWay(t, exec.Options{WaitDelay: 50 * time.Millisecond}, func(t *testing.T, e *exec.Executor, _ bool) {
 		for _, linger := range []bool{false, true} {
 			file := filepath.Join(t.TempDir(), "pid")
-			r := begin(t, e, executor.Attempt{Action: job.Action{Command: shell(background(file) + "exit 5"), Linger: linger}})
+			r := begin(t, e, executor.Attempt{Action: job.Action{Command: shell(background(file) + "exit 5"), Linger: linger, NoLinger: !linger}})
 			require.Equal(t, 5, r.end(t).ExitCode)
 			requireCaught(t, number(t, file), !linger)
 		}
@@ -38,7 +38,7 @@ func TestOutcomeNamesWhatWasKilled(t *testing.T) {
 	e := newExecutor(t, exec.Options{})
 	const untilExec = ` & until [ "$(cat /proc/$!/comm)" = sleep ] && grep -q TREE /proc/$!/environ; do :; done`
 	for script, want := range map[string]string{"sleep 1000" + untilExec: "sleep", "setsid sleep 1000" + untilExec: "sleep", "true & wait": ""} {
-		o := begin(t, e, executor.Attempt{Action: job.Action{Command: shell(script)}}).end(t)
+		o := begin(t, e, executor.Attempt{Action: job.Action{Command: shell(script), NoLinger: true}}).end(t)
 		require.Equal(t, run.StateSucceeded, o.State)
 		require.Equal(t, want, o.Killed, script)
 	}

@@ -62,6 +62,7 @@ func beWorker() {
 	e := exec.New(o)
 	e.SetDeathMessage([]byte(os.Getenv("EXEC_TEST_WILL")))
 	action := job.Action{Command: shell(os.Args[2]), Outputs: strings.Fields(os.Getenv("EXEC_TEST_OUTPUTS"))}
+	action.NoLinger = os.Getenv("EXEC_TEST_NO_LINGER") != ""
 	e.Run(context.Background(), executor.Attempt{Action: action}, func(_ string, p []byte) { fmt.Print(string(p)) })
 	if err := e.Close(); err != nil {
 		fmt.Println(err)
@@ -153,6 +154,12 @@ func beHog() {
 }
 
 func shell(script string) []string { return []string{"/bin/sh", "-c", script} }
+
+// runWithoutLinger runs a script of a job with linger: false.
+func runWithoutLinger(t *testing.T, e *exec.Executor, script string) run.Outcome {
+	t.Helper()
+	return begin(t, e, executor.Attempt{Action: job.Action{Command: shell(script), NoLinger: true}}).end(t)
+}
 
 // patience bounds every wait for another process.
 const patience = 2 * time.Minute

@@ -14,7 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
-// Each command with outputs has a temporary folder of its own. It is removed
+// Each command with outputs or a script file has a temporary folder of its own. It is removed
 //
 //   - by Run, when the command has ended;
 //   - by the keeper, if the worker has died;
@@ -22,9 +22,10 @@ import (
 const (
 	outputFolderPrefix = "belfry-outputs-"
 	outputFileName     = "outputs"
+	scriptFileName     = "script"
 )
 
-// outputFolder holds the output file of a command. Both belong to the command's user.
+// outputFolder holds the output file and the script file of a command. They belong to the command's user.
 type outputFolder struct {
 	// dir is locked, which keeps sweepOutputFolders and systemd-tmpfiles away.
 	dir *os.File
@@ -36,19 +37,43 @@ func newOutputPrefix() string {
 	return filepath.Join(os.TempDir(), outputFolderPrefix+rand.Text()[:12]+"-")
 }
 
-// newOutputFolder makes a folder with an empty file for a user; nil means that of this process.
-func newOutputFolder(prefix string, user *syscall.Credential) (*outputFolder, error) {
+// newOutputFolder makes a folder with an empty output file for a user; nil means that of this process.
+// script is the content of the script file, if there is to be one.
+func newOutputFolder(prefix string, user *syscall.Credential, script string) (*outputFolder, error) {
+	dir, err := newLockedFolder(prefix)
+	if err != nil {
+		return nil, err
+	}
+	f := &outputFolder{dir: dir, uid: os.Geteuid()}
+	if script != "" { // before the user owns the folder, and could put a link there
+		err = os.WriteFile(f.scriptPath(), []byte(script), 0o600)
+	}
+	if err == nil && script != "" && user != nil {
+		err = os.Chown(f.scriptPath(), int(user.Uid), int(user.Gid))
+	}
+	if err == nil {
+		err = f.createFile(user)
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.remove())
+	}
+	return f, nil
+}
+
+// newLockedFolder makes a temporary folder whose path begins with prefix.
+func newLockedFolder(prefix string) (*os.File, error) {
 	for {
 		path, err := os.MkdirTemp(filepath.Split(prefix))
 		if err != nil {
 			return nil, err
 		}
-		f := &outputFolder{uid: os.Geteuid()}
-		if f.dir, err = lockFolder(path, unix.LOCK_EX); err == nil {
-			if err = f.createFile(user); err == nil {
-				return f, nil
+		dir, err := lockFolder(path, unix.LOCK_EX)
+		if err == nil {
+			_, err = os.Stat(path)
+			if err == nil {
+				return dir, nil
 			}
-			_ = f.dir.Close()
+			_ = dir.Close()
 		}
 		_ = os.RemoveAll(path)
 		if !errors.Is(err, fs.ErrNotExist) { // else a sweep came before the lock
@@ -82,6 +107,8 @@ func (f *outputFolder) createFile(user *syscall.Credential) error {
 }
 
 func (f *outputFolder) path() string { return filepath.Join(f.dir.Name(), outputFileName) }
+
+func (f *outputFolder) scriptPath() string { return filepath.Join(f.dir.Name(), scriptFileName) }
 
 // open opens the file for reading. The command may have replaced it or its folder, and this process
 // may be root. So it follows no link, and does not wait for the writer of a FIFO.

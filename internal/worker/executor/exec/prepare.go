@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/blocking"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/localfs"
+	"github.com/belfry-cron/belfry/internal/worker/executor/lookup"
 	"github.com/belfry-cron/belfry/internal/worker/keeper"
 )
 
@@ -25,7 +26,8 @@ type preparation struct {
 	spec keeper.Spec
 	// onShare says that the process must begin as a keeper.Launcher.
 	onShare bool
-	// folder is nil unless the command has outputs.
+	launch  executor.Launch
+	// folder is nil unless the command has outputs or a script file.
 	folder *outputFolder
 
 	// attempt has the user and the output file that were chosen. remarks are for its standard error.
@@ -79,15 +81,26 @@ func (e *Executor) lookUp(ctx context.Context, p *preparation) error {
 		e.options.Log.Warn("group lookup failed, so a command runs with only the groups of /etc/group", "job", c.Identity.Job, "user", who.name, "error", who.groupsErr)
 		remark(executor.Stderr, fmt.Appendf(nil, "belfry: user %s has only the groups of /etc/group: %v\n", who.name, who.groupsErr))
 	}
-	var folder *outputFolder
-	if len(c.Outputs) > 0 {
-		folder, err = newOutputFolder(e.outputPrefix, who.credential)
-		if err != nil {
-			return fmt.Errorf("creating $BELFRY_OUTPUT in the worker's TMPDIR: %w", err)
+	p.launch = c.Launch()
+	if p.launch.HasSteps() {
+		c.StepReport, err = e.reports.newPath(e.outputPrefix)
+		if err != nil { // the job may be the one that cleans up the disk
+			remark(executor.Stderr, fmt.Appendf(nil, "belfry: only the last exit code of this script counts, because the worker cannot write to its TMPDIR: %v\n", lookup.Reason(err)))
 		}
+	}
+	var folder *outputFolder
+	var scriptFile string
+	if len(c.Outputs) > 0 || p.launch.Script != "" {
+		folder, err = newOutputFolder(e.outputPrefix, who.credential, p.launch.Script)
+		if err != nil {
+			return fmt.Errorf("creating $BELFRY_OUTPUT or the script's file in the worker's TMPDIR: %w", err)
+		}
+		scriptFile = folder.scriptPath()
+	}
+	if len(c.Outputs) > 0 {
 		c.OutputFile = folder.path()
 	}
-	p.spec, err = resolve(ctx, c, who, remark)
+	p.spec, err = resolve(ctx, c, p.launch.Args(c, scriptFile), who, remark)
 	if err == nil {
 		p.onShare = !localfs.CanStart(p.spec.File, p.spec.Dir)
 		err = context.Cause(ctx)

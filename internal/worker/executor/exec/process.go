@@ -1,19 +1,24 @@
 package exec
 
 import (
+	"cmp"
 	"context"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/keeper"
 )
 
-// sampleEvery is how often the memory of a running command is measured.
-const sampleEvery = time.Second
+// The memory of a running command is measured after firstSample, and then once in sampleEvery.
+const (
+	firstSample = 100 * time.Millisecond
+	sampleEvery = time.Second
+)
 
 // killWithin is how long a killed command may take to end. One that hangs on a dead disk,
 // or belongs to another user, is given up then.
@@ -30,7 +35,9 @@ type process struct {
 	pipes    *pipes
 	limits   *limited
 	giveBack func(*leaf, *limited)
-	linger   bool
+	attempt  *executor.Attempt
+	// keepsDaemons says that its daemons live on if it ends by itself.
+	keepsDaemons bool
 	// fileSize is nil unless the command has a disk limit.
 	fileSize *FileSizeWatch
 
@@ -40,8 +47,7 @@ type process struct {
 	killsBefore, killsSampled int
 	// sampled says that sample has run.
 	sampled bool
-	// largest is the largest resident set measured so far, in bytes.
-	largest int64
+	memory  memorySamples
 	// deadline is when the keeper kills the command, or zero.
 	deadline time.Time
 	// neverLoaded says that the command was stopped while its launcher waited for a file system.
@@ -56,23 +62,25 @@ type ending struct {
 
 // attend waits until the command has ended. It stops the command after its timeout, or
 // when ctx is cancelled.
-func (p *process) attend(ctx context.Context, timeout time.Duration, timeLeft func() time.Duration) (keeper.End, ending) {
+func (p *process) attend(ctx context.Context) (keeper.End, ending) {
+	timeout := p.attempt.Timeout
 	var overdue <-chan time.Time
 	if timeout > 0 {
 		timer := time.NewTimer(timeout - time.Since(p.at))
 		defer timer.Stop()
 		overdue = timer.C
 	}
-	sample := time.NewTicker(sampleEvery)
+	sample := time.NewTimer(firstSample)
 	defer sample.Stop()
 	for {
-		p.renewDeadline(timeLeft)
+		p.renewDeadline()
 		var why ending
 		select {
 		case end := <-p.Ended():
 			return end, ending{}
 		case <-sample.C:
 			p.sample()
+			sample.Reset(sampleEvery)
 			continue
 		case <-p.options.Restore:
 			if err := p.cgroup.restore(); err != nil {
@@ -84,7 +92,7 @@ func (p *process) attend(ctx context.Context, timeout time.Duration, timeLeft fu
 		case <-ctx.Done():
 			why = ending{state: run.StateCancelled, reason: context.Cause(ctx).Error()}
 		}
-		end := p.stop()
+		end := p.stop(ctx)
 		if !end.Stopped {
 			return end, ending{} // it had ended by itself
 		}
@@ -93,7 +101,8 @@ func (p *process) attend(ctx context.Context, timeout time.Duration, timeLeft fu
 }
 
 // renewDeadline has the keeper kill the command when this process would, in case this process is stopped by then.
-func (p *process) renewDeadline(timeLeft func() time.Duration) {
+func (p *process) renewDeadline() {
+	timeLeft := p.attempt.TimeLeft
 	if kept, ok := p.child.(*keeper.Process); ok && timeLeft != nil && !p.pastDeadline() {
 		left := timeLeft() + p.options.KillGrace
 		p.deadline = time.Now().Add(left)
@@ -103,31 +112,49 @@ func (p *process) renewDeadline(timeLeft func() time.Duration) {
 
 func (p *process) pastDeadline() bool { return !p.deadline.IsZero() && !time.Now().Before(p.deadline) }
 
-// sample measures the memory of the tree, which cannot be done after its end.
+// sample measures the memory of the tree, which cannot be done after its end. The first call also raises its score
+// for the kernel's choice of a victim. Doing that at the start would slow down short commands.
 func (p *process) sample() {
-	p.largest = max(p.largest, largest(p.pid, p.cgroup))
 	p.killsBefore, p.killsSampled = p.killsSampled, p.kills.within(sampleEvery)
-	if !p.sampled && p.pid > 0 { // at the start, the process may not have belonged to its user yet
-		keeper.RaiseOOMScore(p.pid)
+	if p.pid == 0 { // the keeper died during the start
+		return
+	}
+	p.memory.add(p.members())
+	if !p.sampled {
+		keeper.RaiseOOMScore(p.pid, p.attempt.Linger)
 	}
 	p.sampled = true
 }
 
+// members returns the processes of the tree. Without a cgroup it misses orphans.
+func (p *process) members() []int {
+	if p.cgroup != nil {
+		return p.cgroup.pids()
+	}
+	return keeper.Tree(p.pid)
+}
+
 // stop asks the command's tree to end, and kills it after the grace. It returns even if
 // that is in vain.
-func (p *process) stop() keeper.End {
+func (p *process) stop(ctx context.Context) keeper.End {
 	p.sample()
 	p.Terminate()
-	grace := time.NewTimer(p.options.KillGrace)
+	grace, release := p.attempt.StartGrace(ctx, p.options.KillGrace)
+	defer release()
 	p.neverLoaded = p.launcher != nil && p.launcher.Waiting()
 	if p.neverLoaded {
-		grace.Reset(min(launcherGrace, p.options.KillGrace))
+		defer time.AfterFunc(launcherGrace, release).Stop()
 	}
-	defer grace.Stop()
-	select {
-	case end := <-p.Ended():
-		return end
-	case <-grace.C:
+	renew := time.NewTicker(sampleEvery)
+	defer renew.Stop()
+	for grace.Err() == nil {
+		select {
+		case end := <-p.Ended():
+			return end
+		case <-renew.C:
+			p.renewDeadline()
+		case <-grace.Done():
+		}
 	}
 	p.Kill()
 	given := time.NewTimer(killWithin)
@@ -143,12 +170,18 @@ func (p *process) stop() keeper.End {
 // settle releases the command's pipes and cgroup, and returns its outcome.
 func (p *process) settle(end keeper.End, why ending) run.Outcome {
 	ended := time.Now()
+	hasDaemons := p.keepsDaemons && !end.Stopped && end.Err == nil
+	if hasDaemons {
+		p.releaseDaemons(&end)
+	}
 	if p.cgroup != nil {
 		p.cgroup.kill()
 	}
-	if held := p.pipes.drain(p.options.WaitDelay); held && p.linger {
+	held := p.pipes.drain(p.options.WaitDelay)
+	mayLiveOn := hasDaemons || p.attempt.Linger
+	if held && mayLiveOn {
 		if err := p.pipes.discardRest(); err != nil {
-			p.options.Log.Warn("a job with linger left a background process that will get SIGPIPE if it writes output. Redirect its output to a file", "pid", p.pid, "error", err)
+			p.options.Log.Warn("a job left a background process that will get SIGPIPE if it writes output. Redirect its output to a file", "pid", p.pid, "error", err)
 		}
 	} else if held {
 		p.options.Log.Warn("a detached child process kept the command's output open. The rest of the output is lost",
@@ -162,6 +195,7 @@ func (p *process) settle(end keeper.End, why ending) run.Outcome {
 		State:     why.state,
 		Reason:    why.reason,
 		Killed:    end.Killed,
+		Daemons:   end.Daemons,
 		ExitCode:  -1,
 		StartedAt: p.at.UTC(),
 		EndedAt:   ended.UTC(),
@@ -180,6 +214,16 @@ func (p *process) settle(end keeper.End, why ending) run.Outcome {
 	o.CPUTime, o.PeakMemoryBytes = p.usage(end)
 	p.giveBack(p.cgroup, p.limits)
 	return o
+}
+
+// releaseDaemons moves what is left in the command's cgroup to that of the worker, because the former ends with
+// the run. If that fails, the daemons are killed with it, and end says so.
+func (p *process) releaseDaemons(end *keeper.End) {
+	err := p.cgroup.moveOut()
+	if err != nil {
+		p.options.Log.Warn("cannot move a daemon out of its run's cgroup, so it is killed", "pid", p.pid, "error", err)
+		end.Killed, end.Daemons = cmp.Or(end.Killed, end.Daemons), ""
+	}
 }
 
 // launchError returns the error with which the kernel has refused a command that had a launcher. It is called
@@ -202,8 +246,10 @@ func (p *process) launchError(o *run.Outcome, out executor.Output) error {
 // command, or "". The limit on processes kills nobody: it makes fork fail.
 func (p *process) killedFor(status syscall.WaitStatus) string {
 	switch {
-	case p.cgroup.outOfMemory(), p.limits.outOfMemory(), p.kills.explains(status, p.killsBefore):
-		return run.ReasonOutOfMemory
+	case p.cgroup.outOfMemory(), p.limits.outOfMemory():
+		return executor.OutOfMemory(WithDefaults(p.attempt.Resources, p.options.Resources))
+	case p.kills.explains(status, p.killsBefore):
+		return executor.OutOfMemory(job.Resources{})
 	case p.fileSize != nil && (p.fileSize.Seen || status.Signal() == syscall.SIGXFSZ):
 		return run.ReasonFileTooLarge
 	}
@@ -221,11 +267,10 @@ func signalName(status syscall.WaitStatus) string {
 	return status.Signal().String()
 }
 
-// usage returns the processor time and the peak memory, in bytes, of the tree. Where
-// the host does not measure the tree, they are those of the command and of the children
-// that it waited for.
+// usage returns the processor time and the peak memory, in bytes, of the tree. Without
+// a cgroup, the time is that of the command and of the children that it waited for.
 func (p *process) usage(end keeper.End) (cpu time.Duration, peak int64) {
-	cpu, peak = end.CPU, max(p.largest, end.PeakBytes)
+	cpu, peak = end.CPU, p.memory.peak(end.PeakBytes)
 	if p.cgroup == nil {
 		return cpu, peak
 	}
@@ -236,17 +281,4 @@ func (p *process) usage(end keeper.End) (cpu time.Duration, peak int64) {
 		peak = counted
 	}
 	return cpu, peak
-}
-
-// largest returns the largest resident set, in bytes, of any one process of a command
-// so far; without a cgroup, that of the command's own process.
-func largest(pid int, cgroup *leaf) int64 {
-	if cgroup == nil {
-		return peakResident(pid)
-	}
-	var most int64
-	for _, pid := range cgroup.pids() {
-		most = max(most, peakResident(pid))
-	}
-	return most
 }

@@ -86,9 +86,9 @@ func TestStdin(t *testing.T) {
 // What a command leaves running when it ends is killed, although it holds
 // the output open, and does not delay the outcome.
 func TestLeftoversAreKilled(t *testing.T) {
-	inEachWay(t, exec.Options{WaitDelay: time.Hour}, func(t *testing.T, e *exec.Executor, _ bool) {
+	inEachWay(t, exec.Options{WaitDelay: time.Hour, KillGrace: 50 * time.Millisecond}, func(t *testing.T, e *exec.Executor, _ bool) {
 		file := filepath.Join(t.TempDir(), "pid")
-		o, _ := runScript(t, e, "trap '' TERM HUP; sleep 1000 & echo $! >"+file)
+		o := runWithoutLinger(t, e, "trap '' TERM HUP; sleep 1000 & echo $! >"+file)
 		require.Equal(t, run.StateSucceeded, o.State)
 		requireDead(t, number(t, file))
 	})

@@ -89,10 +89,15 @@ func TestEnvironment(t *testing.T) {
 		Job: "reports/daily", RunID: "5f6e", Attempt: 2, Due: due, Fence: 41, Cluster: "cluster-a", Worker: "w1",
 	}})
 	require.Equal(t, run.StateSucceeded, r.end(t).State)
+	own, err := user.Current()
+	require.NoError(t, err)
 	want := []string{
 		"PATH=/usr/bin:/bin",
 		"LANG=C.UTF-8",
 		"HOME=/elsewhere",
+		"PYTHONUNBUFFERED=1",
+		"USER=" + own.Username,
+		"LOGNAME=" + own.Username,
 		"GREETING=a=b c",
 		"BELFRY_JOB=reports/daily",
 		"BELFRY_RUN_ID=5f6e",

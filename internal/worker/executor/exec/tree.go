@@ -14,8 +14,8 @@ type tree struct {
 
 // terminate asks every process of the tree to end. It also continues stopped processes,
 // which would not react otherwise.
-func (t tree) terminate() {
-	t.signalGroup(syscall.SIGTERM)
+func (t tree) terminate(signal syscall.Signal) {
+	t.signalGroup(signal)
 	t.signalGroup(syscall.SIGCONT)
 	if t.cgroup == nil {
 		return
@@ -24,7 +24,7 @@ func (t tree) terminate() {
 		if group, err := syscall.Getpgid(pid); err != nil || group == t.group {
 			continue
 		}
-		_ = syscall.Kill(pid, syscall.SIGTERM)
+		_ = syscall.Kill(pid, signal)
 		_ = syscall.Kill(pid, syscall.SIGCONT)
 	}
 }

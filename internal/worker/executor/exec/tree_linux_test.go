@@ -26,12 +26,12 @@ func runaway(file string) string {
 		until [ -s ` + file + ` ]; do :; done; echo away; `
 }
 
-// A process that leaves the group is killed by the keeper, or with the cgroup.
+// With linger: false, a process that leaves the group is killed by the keeper, or with the cgroup.
 // Without either it gets away, but its hold on the output is cut.
 func TestRunawayWhenTheCommandEnds(t *testing.T) {
-	inEachWay(t, exec.Options{WaitDelay: 50 * time.Millisecond}, func(t *testing.T, e *exec.Executor, follows bool) {
+	inEachWay(t, exec.Options{WaitDelay: 50 * time.Millisecond, KillGrace: 50 * time.Millisecond}, func(t *testing.T, e *exec.Executor, follows bool) {
 		file := filepath.Join(t.TempDir(), "pid")
-		o, _ := runScript(t, e, runaway(file)+"exit 5")
+		o := runWithoutLinger(t, e, runaway(file)+"exit 5")
 		require.Equal(t, 5, o.ExitCode)
 		requireCaught(t, number(t, file), follows)
 	})
@@ -88,7 +88,7 @@ func TestNoOutputAfterReturn(t *testing.T) {
 	e := newExecutor(t, exec.Options{WaitDelay: 50 * time.Millisecond})
 	file := filepath.Join(t.TempDir(), "pid")
 	r := begin(t, e, executor.Attempt{Action: job.Action{Command: shell(
-		`setsid sh -c 'echo y; echo $$ >` + file + `; exec yes' & until [ -s ` + file + ` ]; do :; done`)}})
+		`setsid sh -c 'echo y; echo $$ >` + file + `; exec yes' & until [ -s ` + file + ` ]; do :; done`), NoLinger: true}})
 	require.Equal(t, run.StateSucceeded, r.end(t).State)
 	requireDead(t, number(t, file)) // nobody reads what it writes
 	require.False(t, r.wroteLate())
@@ -133,7 +133,7 @@ func TestProcessorTime(t *testing.T) {
 		// Nobody waits for the one who works here: only a cgroup counts it. It works for ten
 		// clock ticks of processor time, which are 100 ms on any machine.
 		file := filepath.Join(t.TempDir(), "done")
-		o, _ = runScript(t, e, `(until read -r stat </proc/self/stat; set -- $stat; [ $((${14} + ${15})) -ge 10 ]; do :; done; echo >`+file+`; sleep 1000) &
+		o = runWithoutLinger(t, e, `(until read -r stat </proc/self/stat; set -- $stat; [ $((${14} + ${15})) -ge 10 ]; do :; done; echo >`+file+`; sleep 1000) &
 			until [ -s `+file+` ]; do sleep 0.01; done`)
 		if follows {
 			require.Greater(t, o.CPUTime, 30*time.Millisecond)
@@ -146,7 +146,7 @@ func TestProcessorTime(t *testing.T) {
 func TestPeakMemory(t *testing.T) {
 	require.Less(t, meter(t, "exit 0"), int64(workerBytes))
 	// The kernel may take back memory that holds only zeros.
-	peak := meter(t, "tr '\\0' x </dev/zero | dd iflag=fullblock of=/dev/null bs=400M count=1; true")
+	peak := meter(t, "tr '\\0' x </dev/zero | dd iflag=fullblock of=/dev/null bs=400M count=1; sleep 0.2")
 	require.GreaterOrEqual(t, peak, int64(400<<20))
 	require.Less(t, peak, int64(450<<20))
 }

@@ -79,6 +79,9 @@ func newJob(c *cronJob, a *executor.Attempt, name, installation string) (object,
 		delete(spec, name)
 	}
 	spec["ttlSecondsAfterFinished"] = int64(ttl / time.Second)
+	if a.StopGrace > 0 {
+		pod["terminationGracePeriodSeconds"] = int64(a.StopGrace / time.Second)
+	}
 	if a.Timeout > 0 {
 		// Kubernetes counts from a start that it has rounded down to a second.
 		seconds := int64((a.Timeout+time.Second-1)/time.Second) + 1

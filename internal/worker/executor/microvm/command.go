@@ -1,7 +1,9 @@
 package microvm
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -18,9 +20,13 @@ import (
 const defaultPath = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 // inside returns the command for the guest. The image sets what c leaves open.
-func inside(c *executor.Attempt, i *image.Config) (wire.Command, error) {
+func inside(c *executor.Attempt, launch *executor.Launch, i *image.Config, grace time.Duration) (wire.Command, error) {
+	if launch.HasSteps() {
+		c.StepReport = executor.IsolatedStepReport
+	}
 	w := wire.Command{
-		Args: c.Command, Stdin: c.Stdin, Dir: c.WorkingDir, User: c.User,
+		Args: launch.Args(c, executor.IsolatedScriptFile), Stdin: c.Stdin, Dir: c.WorkingDir, User: c.User,
+		StepReport: c.StepReport, StopSignal: int(c.StopSignalNumber()), Wait: c.LeftoverWait(), Grace: cmp.Or(c.StopGrace, grace),
 		Image: true, ScratchBytes: int64(c.Resources.Disk), Pids: c.Resources.Pids, MemoryBytes: int64(c.Resources.Memory),
 	}
 	if w.User == "" {
@@ -33,8 +39,11 @@ func inside(c *executor.Attempt, i *image.Config) (wire.Command, error) {
 		c.OutputFile = executor.IsolatedOutputFile
 		w.OutputFile, w.OutputLimit = c.OutputFile, executor.OutputReadLimit
 	}
+	if launch.Script != "" {
+		w.ScriptFile, w.Script = executor.IsolatedScriptFile, launch.Script
+	}
 	var err error
-	w.Env, err = c.Environment(slices.Concat([]string{"LANG=C.UTF-8", defaultPath}, i.Env))
+	w.Env, err = c.Environment(slices.Concat([]string{"LANG=C.UTF-8", defaultPath, executor.UnbufferedPython}, i.Env))
 	return w, err
 }
 
@@ -45,7 +54,7 @@ type ending struct {
 }
 
 // run lets the guest run c, the command of a, and returns how it ended.
-func (m *machine) run(ctx context.Context, a *executor.Attempt, c wire.Command, grace time.Duration) run.Outcome {
+func (m *machine) run(ctx context.Context, a *executor.Attempt, launch *executor.Launch, c wire.Command, grace time.Duration) run.Outcome {
 	begun := time.Now()
 	lost, refused := m.start(c)
 	if refused != nil {
@@ -55,7 +64,7 @@ func (m *machine) run(ctx context.Context, a *executor.Attempt, c wire.Command, 
 	var end wire.End
 	var why ending
 	if lost == nil {
-		end, why, lost = m.attend(ctx, begun, a.Timeout, grace)
+		end, why, lost = m.attend(ctx, begun, a, grace)
 	}
 	if lost != nil {
 		o.State, o.Reason = run.StateLost, run.ReasonMachineLost
@@ -74,6 +83,9 @@ func (m *machine) run(ctx context.Context, a *executor.Attempt, c wire.Command, 
 		executor.Ended(&o, killedFor)
 	}
 	a.ApplyExitCodes(&o)
+	if end.StepFailed && a.ExpectsStepReport(&o) {
+		launch.FailStep(a, &o, end.StepReport)
+	}
 	if a.ExpectsOutputs(&o) {
 		var err error
 		if end.OutputNotRegular {
@@ -81,13 +93,16 @@ func (m *machine) run(ctx context.Context, a *executor.Attempt, c wire.Command, 
 		}
 		a.SetOutputs(&o, end.OutputFile, err)
 	}
+	o.Killed = fmt.Sprintf("%.16s", end.Killed) // the guest is not trusted
+	a.JudgeLeftovers(&o)
 	o.CPUTime, o.PeakMemoryBytes = end.CPU, end.PeakBytes
 	return o
 }
 
 // attend waits until the command has ended, and ends it when its time is over
 // or ctx is cancelled.
-func (m *machine) attend(ctx context.Context, begun time.Time, timeout, grace time.Duration) (wire.End, ending, error) {
+func (m *machine) attend(ctx context.Context, begun time.Time, a *executor.Attempt, usualGrace time.Duration) (wire.End, ending, error) {
+	timeout := a.Timeout
 	var overdue <-chan time.Time
 	if timeout > 0 {
 		timer := time.NewTimer(timeout - time.Since(begun))
@@ -104,7 +119,9 @@ func (m *machine) attend(ctx context.Context, begun time.Time, timeout, grace ti
 	case <-ctx.Done():
 		why = ending{state: run.StateCancelled, reason: context.Cause(ctx).Error()}
 	}
-	end, err := m.stopCommand(grace)
+	grace, release := a.StartGrace(ctx, usualGrace)
+	defer release()
+	end, err := m.stopCommand(grace.Done())
 	if err == nil && !end.Stopped {
 		why = ending{} // it had ended by itself
 	}
@@ -113,21 +130,20 @@ func (m *machine) attend(ctx context.Context, begun time.Time, timeout, grace ti
 
 // stopCommand asks the command to end and kills it after the grace. It returns
 // even if the guest does not obey; the caller then ends the machine.
-func (m *machine) stopCommand(grace time.Duration) (wire.End, error) {
-	for _, step := range []struct {
-		order wire.Kind
-		wait  time.Duration
-	}{{wire.Terminate, grace}, {wire.Kill, killLimit}} {
-		m.order(step.order, nil)
-		timer := time.NewTimer(step.wait)
-		select {
-		case s := <-m.messages:
-			timer.Stop()
-			return s.end()
-		case <-timer.C:
-		}
+func (m *machine) stopCommand(graceOver <-chan struct{}) (wire.End, error) {
+	m.order(wire.Terminate, nil)
+	select {
+	case s := <-m.messages:
+		return s.end()
+	case <-graceOver:
 	}
-	return wire.End{Status: uint32(unix.SIGKILL), Stopped: true}, nil
+	m.order(wire.Kill, nil)
+	select {
+	case s := <-m.messages:
+		return s.end()
+	case <-time.After(killLimit):
+		return wire.End{Status: uint32(unix.SIGKILL), Stopped: true}, nil
+	}
 }
 
 // end returns how the command ended, or why the guest did not report it.

@@ -245,7 +245,7 @@ func (e *Executor) Probe(ctx context.Context) (Times, error) {
 	}
 	defer m.end()
 	t := Times{Boot: time.Since(begin)}
-	o := m.run(ctx, &executor.Attempt{Action: job.Action{Timeout: time.Minute}}, wire.Command{Args: []string{"/init"}, Now: time.Now()}, e.o.KillGrace)
+	o := m.run(ctx, &executor.Attempt{Action: job.Action{Timeout: time.Minute}}, nil, wire.Command{Args: []string{"/init"}, Now: time.Now()}, e.o.KillGrace)
 	t.Run = time.Since(begin)
 	if o.State != run.StateSucceeded {
 		return t, fmt.Errorf("the virtual machine booted and could not run a command: %s", run.Ending(&o))
@@ -277,7 +277,8 @@ func (e *Executor) try(ctx context.Context, c executor.Attempt, out executor.Out
 	}
 	defer root.Release()
 	c.Resources.Disk = c.Resources.Machine().Disk
-	command, err := inside(&c, &root.Config)
+	launch := c.Launch()
+	command, err := inside(&c, &launch, &root.Config, e.o.KillGrace)
 	if err != nil {
 		return executor.NotStarted(err)
 	}
@@ -293,7 +294,7 @@ func (e *Executor) try(ctx context.Context, c executor.Attempt, out executor.Out
 	}
 	<-e.boots
 	defer m.end()
-	o := m.run(ctx, &c, command, e.o.KillGrace)
+	o := m.run(ctx, &c, &launch, command, e.o.KillGrace)
 	if strings.HasPrefix(o.StartFailure, wire.Unprepared) {
 		o.StartFailure += e.missing // the disk and the overlay have drivers that no probe needs
 	}

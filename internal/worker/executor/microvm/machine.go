@@ -67,7 +67,7 @@ func (e *Executor) boot(ctx context.Context, h hardware, out executor.Output) (*
 	go func() {
 		e.metrics.running.Inc()
 		defer e.metrics.running.Dec()
-		m.outcome = e.host.Run(live, executor.Attempt{Action: job.Action{Command: args, WorkingDir: root}}, m.console.write)
+		m.outcome = e.host.Run(live, executor.Attempt{Action: job.Action{Command: args, WorkingDir: root, NoLinger: true}}, m.console.write)
 		close(m.ended)
 		_ = listener.Close()
 	}()

@@ -21,7 +21,9 @@ type account struct {
 // a number, and a group replaces all groups of the user. An empty user is root.
 func findAccount(name, group string) (account, error) {
 	who := account{home: "/", credential: &syscall.Credential{}}
-	if name != "" {
+	if name == "" {
+		who.name = "root"
+	} else {
 		u, err := lookup.User(name)
 		id, notNumber := strconv.ParseUint(name, 10, 32)
 		switch {

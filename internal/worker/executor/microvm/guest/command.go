@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -21,6 +22,7 @@ import (
 
 // process is the command.
 type process struct {
+	command        *wire.Command
 	pid            int
 	stdout, stderr *os.File
 	asked          atomic.Bool // Terminate or Kill came
@@ -42,10 +44,8 @@ func start(c *wire.Command) (*process, error) {
 	if err := furnish(c.ScratchBytes); err != nil {
 		return nil, fmt.Errorf("%s: %w", wire.Unprepared, err)
 	}
-	if c.OutputFile != "" {
-		if err := createOutputFile(c.OutputFile); err != nil {
-			return nil, fmt.Errorf("creating $BELFRY_OUTPUT: %w", err)
-		}
+	if err := createFiles(c); err != nil {
+		return nil, fmt.Errorf("creating the folder of $BELFRY_OUTPUT: %w", err)
 	}
 	who, err := findAccount(c.User, c.Group)
 	if err != nil {
@@ -120,7 +120,7 @@ func launch(c *wire.Command, file string, attr *syscall.ProcAttr) (*process, err
 	if err != nil {
 		return nil, lookup.Explain(file, c.User, err)
 	}
-	return &process{pid: pid, stdout: stdout, stderr: stderr}, nil
+	return &process{command: c, pid: pid, stdout: stdout, stderr: stderr}, nil
 }
 
 // input returns a file from which text is read.
@@ -152,13 +152,13 @@ func (p *process) obey(conn *wire.Conn) {
 			_ = unix.Kill(-1, unix.SIGKILL) // all but this process
 			continue
 		}
-		_ = unix.Kill(-1, unix.SIGTERM)
+		_ = unix.Kill(-1, cmp.Or(unix.Signal(p.command.StopSignal), unix.SIGTERM))
 		_ = unix.Kill(-1, unix.SIGCONT) // the stopped too shall hear it
 	}
 }
 
 // attend passes the command's output on and waits until none of its processes
-// is left. What outlives the command itself is killed, unless all were asked to
+// is left. What outlives the command itself is stopped, unless all were asked to
 // end: then it has until Kill.
 func (p *process) attend(conn *wire.Conn) wire.End {
 	var output sync.WaitGroup
@@ -167,6 +167,7 @@ func (p *process) attend(conn *wire.Conn) wire.End {
 	ended := make(chan struct{})
 	output.Go(func() { sendHeartbeats(conn, ended) })
 	var end wire.End
+	var killed string
 	for {
 		var status unix.WaitStatus
 		var used unix.Rusage
@@ -178,16 +179,16 @@ func (p *process) attend(conn *wire.Conn) wire.End {
 			break
 		}
 		end.CPU += time.Duration(used.Utime.Nano() + used.Stime.Nano())
-		end.PeakBytes = max(end.PeakBytes, used.Maxrss<<10)
 		if pid == p.pid {
 			end.Status, end.Stopped = uint32(status), p.asked.Load()
 			if !end.Stopped {
-				_ = unix.Kill(-1, unix.SIGKILL)
+				output.Go(func() { killed = p.stopLeftovers() })
 			}
 		}
 	}
 	close(ended)
 	output.Wait()
+	end.Killed, end.PeakBytes = killed, peakMemory()
 	end.OutOfMemory = p.overLimit.Load() || outOfMemory()
 	return end
 }

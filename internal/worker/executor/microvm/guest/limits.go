@@ -50,6 +50,13 @@ func bound(c *wire.Command, attr *syscall.SysProcAttr) (m *memoryLimit, err erro
 	return m, err
 }
 
+// peakMemory returns the peak of the command's cgroup in bytes, or 0 if that does not count memory.
+func peakMemory() int64 {
+	text, _ := os.ReadFile(cgroup + "/memory.peak")
+	peak, _ := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
+	return peak
+}
+
 func enable(controller string) error {
 	return os.WriteFile(cgroupRoot+"/cgroup.subtree_control", []byte("+"+controller), 0)
 }

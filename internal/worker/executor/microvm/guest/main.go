@@ -75,6 +75,9 @@ func work() error {
 	if c.OutputFile != "" {
 		readOutputFile(&c, &ended)
 	}
+	if c.StepReport != "" {
+		readStepReport(&c, &ended)
+	}
 	end, err := json.Marshal(ended)
 	if err != nil {
 		return err

@@ -35,6 +35,16 @@ type Command struct {
 	// come back in End.
 	OutputFile  string `json:"output_file,omitempty"`
 	OutputLimit int64  `json:"output_limit,omitempty"`
+	// ScriptFile, unless it is empty, is created with the text Script.
+	ScriptFile string `json:"script_file,omitempty"`
+	Script     string `json:"script,omitempty"`
+	// StepReport, unless it is empty, is a file that the command may create. Its beginning comes back in End.
+	StepReport string `json:"step_report,omitempty"`
+	// StopSignal is the number of the signal that Terminate sends; 0 is SIGTERM.
+	StopSignal int `json:"stop_signal,omitempty"`
+	// Background processes have Wait to end after the command, and then Grace between SIGTERM and SIGKILL.
+	Wait  time.Duration `json:"wait_ns,omitempty"`
+	Grace time.Duration `json:"grace_ns,omitempty"`
 	// Now sets the guest's clock.
 	Now time.Time `json:"now"`
 }
@@ -48,11 +58,16 @@ type End struct {
 	// OutOfMemory says that the guest killed a process for want of
 	// memory.
 	OutOfMemory bool `json:"out_of_memory,omitempty"`
-	// CPU is the processor time of all its processes, PeakBytes the greatest
-	// resident set of one of them.
+	// CPU is the processor time of all its processes, PeakBytes the peak of
+	// their cgroup; 0 without a limit on memory.
 	CPU       time.Duration `json:"cpu_ns,omitempty"`
 	PeakBytes int64         `json:"peak_bytes,omitempty"`
 	// OutputFile is the content of the command's. OutputNotRegular says that something else is in its place.
 	OutputFile       []byte `json:"output_file,omitempty"`
 	OutputNotRegular bool   `json:"output_not_regular,omitempty"`
+	// StepFailed says that the step report exists, and StepReport is its content.
+	StepFailed bool   `json:"step_failed,omitempty"`
+	StepReport []byte `json:"step_report,omitempty"`
+	// Killed names a background process that had to be stopped after the command had ended by itself.
+	Killed string `json:"killed,omitempty"`
 }
