@@ -42,6 +42,10 @@ test-pipeline: examples/pipeline/jars $(filter venv/%,$(PYTHON_BIN)/pyspark) ## 
 examples/pipeline/jars:
 	mvn -q -B -f examples/pipeline/pom.xml dependency:copy-dependencies -DoutputDirectory=jars
 
+.PHONY: test-recipes
+test-recipes: build ## Run and break the jobs of docs/jobs/recipes.md (apt: postgresql restic logrotate nginx-light python3-django php-cli php-laravel-framework).
+	$(WITH_BINARY) BELFRY_TEST_RECIPES=1 $(GOTEST) -v ./test/e2e/recipes/
+
 .PHONY: test-cron
 test-cron: ## Compare schedules with Debian's cron (root; apt: cron libfaketime tzdata).
 	BELFRY_TEST_CRON=1 $(GO) test -count=1 -timeout 30m ./test/e2e/cron/...

@@ -23,7 +23,7 @@ LONG := ./test/... ./tools/... ./deploy ./examples/... ./cmd/... \
 LONG_TIMED     := ./test/e2e/hostile
 LONG_COMPUTING := ./test/sim ./test/sim/model ./test/sim/health ./test/spec $(filter ./internal/core/%,$(SAMPLED))
 # These skip all tests unless their own target runs them, so nothing else links them.
-OWN_TARGET := $(addprefix ./test/e2e/,acls alerts clients compose containers cron firststart hosts kubernetes/... login oauth release services systemd workflows)
+OWN_TARGET := $(addprefix ./test/e2e/,acls alerts clients compose containers cron firststart hosts kubernetes/... login oauth recipes release services systemd workflows)
 
 # $(call except,A,B) lists the packages of the patterns A that have tests and are not in B.
 tested = $(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $(1))
