@@ -60,6 +60,19 @@ func Run(ctx context.Context, g *Guard, key string, limit time.Duration, f func(
 	return err
 }
 
+// Go is for a caller that waits by itself. It starts f on a new goroutine, unless a call with the key has been
+// running for longer than limit, and reports whether it did.
+func (g *Guard) Go(key string, limit time.Duration, f func()) (began bool) {
+	began = g.admit(key, limit, time.Now())
+	if began {
+		go func() {
+			defer g.returned(key)
+			f()
+		}()
+	}
+	return began
+}
+
 // admit reports whether a call may begin. One is let through each time that a hang has doubled in
 // length, because the overdue calls never return if their share was replaced by a new mount.
 func (g *Guard) admit(key string, limit time.Duration, now time.Time) (admitted bool) {

@@ -14,7 +14,7 @@ import (
 // requests fail, and the content of dir is back. It skips the test if this user may not mount.
 func Hang(t *testing.T, dir string) (restore func()) {
 	t.Helper()
-	_, restore = mount(t, dir)
+	_, restore = mount(t, dir, openToAll)
 	return restore
 }
 
@@ -22,7 +22,20 @@ func Hang(t *testing.T, dir string) (restore func()) {
 // opening it hangs, as with a file that an NFS client has cached. No signal ends that wait.
 func HangOnOpen(t *testing.T, dir string) (restore func()) {
 	t.Helper()
-	fd, unmount := mount(t, dir)
+	return mountAndServe(t, dir, openToAll)
+}
+
+// ClosedToRoot mounts a file system over dir that only one user may enter, as sshfs and rclone do.
+func ClosedToRoot(t *testing.T, dir, uid, gid string) {
+	t.Helper()
+	mountAndServe(t, dir, "user_id="+uid+",group_id="+gid)
+}
+
+const openToAll = "user_id=0,group_id=0,allow_other"
+
+func mountAndServe(t *testing.T, dir, access string) (restore func()) {
+	t.Helper()
+	fd, unmount := mount(t, dir, access)
 	stop, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(stopped)
@@ -37,13 +50,13 @@ func HangOnOpen(t *testing.T, dir string) (restore func()) {
 	return restore
 }
 
-func mount(t *testing.T, dir string) (fd int, unmount func()) {
+func mount(t *testing.T, dir, access string) (fd int, unmount func()) {
 	t.Helper()
 	fd, err := unix.Open("/dev/fuse", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
 	if err != nil {
 		t.Skip("A SHARE THAT HANGS IS NOT TESTED: opening /dev/fuse: ", err)
 	}
-	err = unix.Mount("share", dir, "fuse", 0, fmt.Sprintf("fd=%d,rootmode=40000,user_id=0,group_id=0,allow_other", fd))
+	err = unix.Mount("share", dir, "fuse", 0, fmt.Sprintf("fd=%d,rootmode=40000,%s", fd, access))
 	if err != nil {
 		_ = unix.Close(fd)
 		t.Skip("A SHARE THAT HANGS IS NOT TESTED: mounting needs root: ", err)

@@ -2,6 +2,7 @@ package exec
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"regexp"
 	"strings"
@@ -24,7 +25,7 @@ func Check(ctx context.Context, c *executor.Attempt) error {
 		return err
 	}
 	if script := leadingPath(args); script != "" {
-		_, err = lookup.Program([]string{script}, s.Env, s.Dir)
+		_, err = lookup.Program([]string{script}, s.Env, s.Dir, nil)
 	}
 	return err
 }
@@ -44,10 +45,13 @@ func resolve(ctx context.Context, c *executor.Attempt, args []string, who accoun
 	if s.Env, err = environment(ctx, c, who, out); err != nil {
 		return s, err
 	}
-	if s.Dir, err = directory(c, who); err != nil {
+	if s.Dir, err = directory(c, who, out); err != nil {
 		return s, err
 	}
-	s.File, err = lookup.Program(args, s.Env, s.Dir)
+	s.File, err = lookup.Program(args, s.Env, s.Dir, func(file string) bool {
+		_, err := readAs(ctx, who, "/bin/sh", "-c", `test -f "$1" && test -x "$1"`, "sh", file)
+		return err == nil
+	})
 	return s, err
 }
 
@@ -80,13 +84,18 @@ func valueOr(value, fallback string) string {
 }
 
 // directory returns the absolute path of the directory to run in; empty for the
-// worker's own.
-func directory(c *executor.Attempt, a account) (string, error) {
+// worker's own. It says in the output if a home is missing, except for an account that is meant to have none.
+func directory(c *executor.Attempt, a account, out executor.Output) (string, error) {
 	switch {
 	case c.WorkingDir == "" && c.User == "":
 		return "", nil
-	case c.WorkingDir == "" || c.WorkingDir == job.Home:
-		return lookup.Home(a.home), nil
+	case c.WorkingDir != "" && c.WorkingDir != job.Home:
+		return lookup.Directory(c.WorkingDir)
 	}
-	return lookup.Directory(c.WorkingDir)
+	dir := lookup.Home(a.home)
+	hasNoHome := a.name == nobody || a.home == "/nonexistent"
+	if dir != a.home && !hasNoHome {
+		out(executor.Stderr, fmt.Appendf(nil, "belfry: the command runs in /, because its home %s is not a folder\n", a.home))
+	}
+	return dir, nil
 }

@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/policy"
@@ -20,9 +19,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/secret"
 )
-
-// envFileWait bounds the reading of a file, which may be a pipe or on a mount that hangs.
-const envFileWait = 10 * time.Second
 
 // withEnvFiles returns the entries of base with the variables of the files of c, and sets c.FilePasswords.
 // Errors quote no content.
@@ -104,9 +100,7 @@ func readEnvFile(ctx context.Context, who account, path string, allowed []string
 // readAs lets a process of the account read a file. The kernel then applies all of that user's
 // rights, and /proc/self is not the worker.
 func readAs(ctx context.Context, who account, program string, args ...string) ([]byte, error) {
-	limited, cancel := context.WithTimeout(ctx, envFileWait)
-	defer cancel()
-	cmd := exec.CommandContext(limited, program, args...)
+	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Env = []string{"LC_ALL=C", "PATH=" + workerPath()}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: who.credential}
 	data, err := cmd.Output()
@@ -116,8 +110,6 @@ func readAs(ctx context.Context, who account, program string, args ...string) ([
 		return data, nil
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
-	case limited.Err() != nil:
-		return nil, fmt.Errorf("reading it took more than %s", envFileWait)
 	case !exited || len(exit.Stderr) == 0:
 		return nil, fmt.Errorf("reading it with %s: %w", program, err)
 	}

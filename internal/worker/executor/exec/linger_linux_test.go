@@ -3,6 +3,7 @@ package exec_test
 import (
 	"errors"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -70,6 +71,7 @@ func TestHomeIsTheWorkingDirectory(t *testing.T) {
 		r := begin(t, e, executor.Attempt{Action: job.Action{Command: shell("pwd"), WorkingDir: "~"}})
 		require.Equal(t, run.StateSucceeded, r.end(t).State)
 		require.Equal(t, tt.want+"\n", r.stdout.String())
+		require.Equal(t, tt.want == "/", strings.Contains(r.stderr.String(), "the command runs in /"))
 	}
 }
 

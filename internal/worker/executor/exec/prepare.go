@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/blocking"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/localfs"
 	"github.com/belfry-cron/belfry/internal/worker/executor/lookup"
@@ -14,9 +15,13 @@ import (
 )
 
 const (
-	// pathWait limits the look-ups before a command starts, and each use of its outputs folder. It leaves
-	// time for a slow directory service and for an automounter.
+	// pathWait limits each use of an outputs folder. After it, look-ups that hang also keep further ones of their
+	// job from beginning. It leaves time for a slow directory service and for an automounter.
 	pathWait = time.Minute
+	// lookUpWait limits the look-ups of a job without a timeout. The failover of an NFS server takes minutes.
+	lookUpWait = 10 * time.Minute
+	// lookUpRetry is how often a look-up asks to begin while an earlier one hangs.
+	lookUpRetry = time.Second
 	// sweepWait is how long a new executor waits for the removal of old outputs folders.
 	sweepWait = 2 * time.Second
 )
@@ -35,21 +40,23 @@ type preparation struct {
 	remarks []byte
 }
 
+var errLookUpTimedOut = fmt.Errorf("timed out after %s. A network share may be hanging", job.FormatDuration(lookUpWait))
+
 // prepare looks up the user, the env files, the working directory and the program of c. Any of them may be
-// on a share that hangs, so Run does not wait longer than the job's timeout, pathWait or ctx allow.
+// on a share that hangs, so Run does not wait longer than the job's timeout, or else lookUpWait, and ctx allow.
 func (e *Executor) prepare(ctx context.Context, c *executor.Attempt, out executor.Output) (*preparation, error) {
-	ctx, cancel := executor.StartContext(ctx, c.Timeout)
+	limit, cause := c.Timeout, executor.ErrStartTimedOut
+	if limit == 0 {
+		limit, cause = lookUpWait, errLookUpTimedOut
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, cause)
 	defer cancel()
 	p := &preparation{attempt: *c}
-	finished := make(chan struct{})
-	err := blocking.Run(ctx, &e.paths, pathsKey(c), pathWait, func() error {
-		defer close(finished)
-		return e.lookUp(ctx, p)
-	})
+	var err error
 	select {
-	case <-finished:
-	default: // the look-ups may still use p
-		return nil, fmt.Errorf("looking for the program, its user and its files: %w", err)
+	case err = <-e.beginLookUp(ctx, p):
+	case <-ctx.Done(): // the look-ups may still use p
+		return nil, fmt.Errorf("looking for the program, its user and its files: %w", context.Cause(ctx))
 	}
 	if len(p.remarks) > 0 {
 		out(executor.Stderr, p.remarks)
@@ -60,6 +67,24 @@ func (e *Executor) prepare(ctx context.Context, c *executor.Attempt, out executo
 	}
 	*c = p.attempt
 	return p, nil
+}
+
+// beginLookUp calls lookUp on another goroutine, and returns the channel for its result. While an earlier look-up
+// with the same paths hangs, it waits instead, because each of them would hold a thread.
+func (e *Executor) beginLookUp(ctx context.Context, p *preparation) <-chan error {
+	result := make(chan error, 1)
+	key := pathsKey(&p.attempt)
+	for {
+		began := e.paths.Go(key, pathWait, func() { result <- e.lookUp(ctx, p) })
+		if began {
+			return result
+		}
+		select {
+		case <-time.After(lookUpRetry):
+		case <-ctx.Done():
+			return result
+		}
+	}
 }
 
 // pathsKey is equal for attempts that use the same paths. A job that is edited to avoid a share gets another key.

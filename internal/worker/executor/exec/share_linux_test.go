@@ -3,6 +3,7 @@ package exec_test
 import (
 	"errors"
 	"os"
+	"os/user"
 	"path/filepath"
 	"runtime"
 	"testing"
@@ -100,4 +101,20 @@ func TestAShareThatHangsStopsOnlyItsCommands(t *testing.T) {
 		o := <-r.outcome
 		require.Equal(t, []any{run.StateCancelled, "cancelled by ann"}, []any{o.State, o.Reason}, stage)
 	}
+}
+
+// Root cannot look into the FUSE mount of a user, who can work there all the same.
+func TestAShareThatIsClosedToRoot(t *testing.T) {
+	nobody, err := user.Lookup("nobody")
+	require.NoError(t, err)
+	dir := t.TempDir()
+	require.NoError(t, os.Chmod(filepath.Dir(dir), 0o755))
+	share.ClosedToRoot(t, dir, nobody.Uid, nobody.Gid)
+	_, err = os.Stat(dir)
+	require.ErrorIs(t, err, os.ErrPermission)
+
+	r := begin(t, newExecutor(t, exec.Options{}), executor.Attempt{Action: job.Action{Command: []string{"pwd"}, User: "nobody", WorkingDir: dir}})
+	o := r.end(t)
+	require.Equal(t, run.StateSucceeded, o.State, o.StartFailure)
+	require.Equal(t, dir+"\n", r.stdout.String())
 }

@@ -10,6 +10,10 @@ import (
 	"syscall"
 )
 
+// isClosedToRoot reports whether root was refused a path. The job's user may still reach it, as on a FUSE mount
+// or on NFS with root_squash. So only the start of the command can tell.
+func isClosedToRoot(err error) bool { return errors.Is(err, fs.ErrPermission) && os.Geteuid() == 0 }
+
 // Directory returns the absolute path of dir, if that is a directory.
 func Directory(dir string) (string, error) {
 	path, err := filepath.Abs(dir)
@@ -18,6 +22,7 @@ func Directory(dir string) (string, error) {
 	}
 	info, err := os.Stat(path)
 	switch {
+	case isClosedToRoot(err):
 	case errors.Is(err, fs.ErrNotExist):
 		return "", fmt.Errorf("working directory %q does not exist", path)
 	case err != nil:
@@ -30,15 +35,18 @@ func Directory(dir string) (string, error) {
 
 // Home returns a user's home, or / if that is no directory.
 func Home(home string) string {
-	if info, err := os.Stat(home); err != nil || !info.IsDir() {
-		return "/"
+	info, err := os.Stat(home)
+	isFolder := err == nil && info.IsDir()
+	if isFolder || isClosedToRoot(err) {
+		return home
 	}
-	return home
+	return "/"
 }
 
 // Program returns the file that args name, found as a shell in dir with the
-// environment env would find it. An empty dir is this process's own.
-func Program(args, env []string, dir string) (string, error) {
+// environment env would find it. An empty dir is this process's own. asUser, unless it is nil, says whether
+// the job's user can execute a file in PATH that is closed to root.
+func Program(args, env []string, dir string, asUser func(file string) bool) (string, error) {
 	if len(args) == 0 || args[0] == "" {
 		return "", errors.New("the command is empty")
 	}
@@ -49,7 +57,11 @@ func Program(args, env []string, dir string) (string, error) {
 	}
 	name := args[0]
 	if strings.ContainsRune(name, '/') {
-		return name, executable(within(dir, name))
+		err := executable(within(dir, name))
+		if isClosedToRoot(err) {
+			return name, nil
+		}
+		return name, err
 	}
 	var path string
 	for _, entry := range env {
@@ -61,6 +73,9 @@ func Program(args, env []string, dir string) (string, error) {
 	for _, place := range filepath.SplitList(path) {
 		file := filepath.Join(within(dir, place), name)
 		err := executable(file)
+		if isClosedToRoot(err) && asUser != nil && asUser(file) {
+			err = nil
+		}
 		if err == nil {
 			return file, nil
 		}

@@ -60,7 +60,7 @@ func start(c *wire.Command) (*process, error) {
 	if attr.Dir, err = lookup.Directory(attr.Dir); err != nil {
 		return nil, err
 	}
-	file, err := lookup.Program(c.Args, attr.Env, attr.Dir)
+	file, err := lookup.Program(c.Args, attr.Env, attr.Dir, nil)
 	if err != nil {
 		return nil, err
 	}
