@@ -14,7 +14,6 @@ import (
 	"net/url"
 	"os"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -238,7 +237,7 @@ func (n *process) serveHTTP(ctx context.Context, o HTTPOptions, listeners <-chan
 		var listener net.Listener
 		select {
 		case listener = <-listeners:
-			listener = bounded(listener, cmp.Or(o.connections, maxConnections))
+			listener = limitConnections(server, listener, cmp.Or(o.connections, maxConnections))
 		case <-ctx.Done():
 			end()
 			return nil
@@ -299,38 +298,4 @@ func shutDown(server *http.Server) {
 	if err := server.Shutdown(limit); err != nil {
 		_ = server.Close() // cut off the remaining connections
 	}
-}
-
-// bounded returns a listener that limits the number of open connections to most.
-func bounded(l net.Listener, most int) net.Listener {
-	return &boundedListener{Listener: l, free: make(chan struct{}, most)}
-}
-
-type boundedListener struct {
-	net.Listener
-	free chan struct{}
-}
-
-// Accept waits until there are fewer than the maximum of connections, and then
-// for the next one.
-func (l *boundedListener) Accept() (net.Conn, error) {
-	l.free <- struct{}{}
-	c, err := l.Listener.Accept()
-	if err != nil {
-		<-l.free
-		return nil, err
-	}
-	return &boundedConn{Conn: c, left: l.free}, nil
-}
-
-type boundedConn struct {
-	net.Conn
-	once sync.Once
-	left chan struct{}
-}
-
-// Close makes room for another connection.
-func (c *boundedConn) Close() error {
-	c.once.Do(func() { <-c.left })
-	return c.Conn.Close()
 }

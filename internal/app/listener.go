@@ -29,8 +29,9 @@ func (n *process) sideAddress(name, flag, addr string, server *http.Server, stop
 		}
 		result := make(chan error, 1)
 		ended = result
+		limited := limitConnections(server, listener, maxSideConnections)
 		go func() {
-			if err := server.Serve(bounded(listener, maxSideConnections)); !errors.Is(err, http.ErrServerClosed) {
+			if err := server.Serve(limited); !errors.Is(err, http.ErrServerClosed) {
 				result <- err
 			}
 		}()
@@ -40,5 +41,5 @@ func (n *process) sideAddress(name, flag, addr string, server *http.Server, stop
 	}}
 }
 
-// maxSideConnections limits the connections to such an address, so that idle ones cannot use up the file descriptors.
+// maxSideConnections limits the connections to such an address, so that they cannot use up the file descriptors.
 const maxSideConnections = 32

@@ -28,7 +28,9 @@ type renewed[T any] struct {
 
 type loadedValue[T any] struct {
 	value *T
-	from  []os.FileInfo // nil if a file is a pipe, which can only be read once
+	from  []os.FileInfo // nil if a file was missing just before it was read
+	// isFinal says that a file is a pipe, which can only be read once.
+	isFinal bool
 }
 
 // current returns the newest value that could be read, or nil.
@@ -55,31 +57,33 @@ func (r *renewed[T]) refreshWithin(ctx context.Context, limit time.Duration) err
 
 func (r *renewed[T]) loadIfChanged() error {
 	have := r.loaded.Load()
-	if have != nil && have.from == nil {
+	if have != nil && have.isFinal {
 		return nil
 	}
-	found := regularFiles(r.files)
-	if have != nil && slices.EqualFunc(found, have.from, sameVersion) {
+	found := statAll(r.files)
+	if have != nil && found != nil && slices.EqualFunc(found, have.from, sameVersion) {
 		return nil
 	}
 	value, err := r.load()
 	if err == nil {
-		r.loaded.Store(&loadedValue[T]{value, found})
+		r.loaded.Store(&loadedValue[T]{value, found, slices.ContainsFunc(found, isPipe)})
 	}
 	return err
 }
 
-// regularFiles returns nil if a file is missing or is a pipe.
-func regularFiles(names []string) (all []os.FileInfo) {
+// statAll returns nil if a file is missing, as it is for a moment while certbot replaces it.
+func statAll(names []string) (all []os.FileInfo) {
 	for _, name := range names {
 		info, err := os.Stat(name)
-		if err != nil || !info.Mode().IsRegular() {
+		if err != nil {
 			return nil
 		}
 		all = append(all, info)
 	}
 	return all
 }
+
+func isPipe(info os.FileInfo) bool { return !info.Mode().IsRegular() }
 
 func sameVersion(a, b os.FileInfo) bool {
 	return os.SameFile(a, b) && a.ModTime().Equal(b.ModTime()) && a.Size() == b.Size()
