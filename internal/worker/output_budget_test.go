@@ -60,3 +60,35 @@ func TestAJobOverItsBudgetLosesOnlyItsOwnOutput(t *testing.T) {
 		require.Less(t, len(stored[runs[1].ID]+stored[runs[2].ID]), 500_000)
 	})
 }
+
+// pausingPrinter prints as printer does, then one short line after a pause, and then all of it again.
+type pausingPrinter struct{ printer }
+
+func (p pausingPrinter) Run(ctx context.Context, a executor.Attempt, out executor.Output) run.Outcome {
+	p.printer.Run(ctx, a, out)
+	p.printer.Run(ctx, a, out)
+	<-time.After(20 * time.Second) // the budget gains 5 KiB
+	out(executor.Stdout, []byte("progress\n"))
+	<-time.After(time.Second)
+	return p.printer.Run(ctx, a, out)
+}
+
+func TestARunOverItsBudgetGoesOnWhenThereIsRoom(t *testing.T) {
+	inWorld(t, func(w *world) {
+		stop := w.start(pausingPrinter{}, func(o *worker.Options) { o.Commands.OutputBudget = job.MiB })
+		r := newRun("talker", 0)
+		r.OutputLimit = 16 * job.MiB
+		w.stage(r)
+		w.awaitEvent(run.EventFinished, r)
+		stop()
+
+		var stored strings.Builder
+		for _, value := range w.read(w.names.Output(cluster)) {
+			chunk, err := topic.DecodeOutput(value)
+			require.NoError(t, err)
+			stored.Write(chunk.Data)
+		}
+		require.Equal(t, 1, strings.Count(stored.String(), "--output-budget"))
+		require.Equal(t, 1, strings.Count(stored.String(), "the end\nprogress\n"))
+	})
+}

@@ -7,10 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -127,7 +124,8 @@ type Options struct {
 	// LockedOut, if set, reports whether Kafka refuses this worker for good. A drain then only waits for its commands.
 	LockedOut func() bool
 	Commands  Commands
-	// MemoryPressure is HostMemoryPressure, or nil if no pressure is to hold commands back.
+	// MemoryPressure returns the percentage of the last 10 s in which all processes waited for memory, or 0 if the
+	// worker has enough. It is called every few seconds, and is nil if no pressure is to hold commands back.
 	MemoryPressure func() float64
 
 	Registry prometheus.Registerer // nil exposes no metrics
@@ -473,14 +471,3 @@ func Metrics() []metric.Desc {
 
 // DeathHandler returns what the keeper process does when its worker has died: see death.Handler.
 func DeathHandler(drivers executor.Drivers) keeper.DeathHandler { return death.Handler(drivers) }
-
-// HostMemoryPressure returns the percentage of the last 10 s in which all of the host's processes waited for
-// memory, or 0 if the kernel does not tell. It is the usual value of Options.MemoryPressure, which the worker
-// calls every few seconds.
-func HostMemoryPressure() float64 {
-	text, _ := os.ReadFile("/proc/pressure/memory") // without the file, there is no number either
-	_, full, _ := strings.Cut(string(text), "full avg10=")
-	value, _, _ := strings.Cut(full, " ")
-	percent, _ := strconv.ParseFloat(value, 64) // 0 if it is not a number
-	return percent
-}

@@ -87,51 +87,57 @@ type Attempt struct {
 
 	w       *Writer
 	r       run.Run
-	missing int64   // dropped since the last chunk that was produced
-	sent    int64   // passed to store in all
-	stalled bool    // a wait for room has timed out, and there has been no room since
-	excess  *excess // nil until the job's budget is used up
+	missing int64  // dropped since the last chunk that was produced
+	sent    int64  // passed to store in all
+	stalled bool   // a wait for room has timed out, and there has been no room since
+	excess  excess // empty while the job has budget left
+	// toldOfBudget says that the output has a line about the budget.
+	toldOfBudget bool
 }
 
 // Attempt returns the writer for the output of r. The run's goroutine calls it once for each attempt.
 func (w *Writer) Attempt(r run.Run) *Attempt { return &Attempt{w: w, r: r} }
 
 // Send takes each chunk that the command prints; calls must not overlap. While the job has budget left, it
-// passes the chunk on to Kafka. After that it keeps only the end of stdout and stderr, and writes those when
-// the last chunk arrives.
+// passes the chunk on to Kafka. Otherwise it keeps only the end of stdout and stderr, and writes those when
+// the budget has room for them or the last chunk arrives.
 func (o *Attempt) Send(chunk run.Output) {
 	budgets, now := o.w.Budgets, o.w.P.Self.Mono()
-	if o.excess == nil && budgets.take(o.r.Job, len(chunk.Data), now) {
+	e := &o.excess
+	granted := budgets.take(o.r.Job, len(e.tails[0])+len(e.tails[1])+len(chunk.Data), now)
+	if granted {
+		o.storeExcess(chunk.At)
 		o.store(chunk)
 		return
 	}
-	if o.excess == nil {
-		o.excess = &excess{}
-	}
-	e := o.excess
 	before := e.dropped
 	e.add(&chunk)
 	if e.dropped > before {
-		o.noteDropped(e.dropped-before, before == 0, &chunk)
+		o.noteDropped(e.dropped-before, &chunk)
 	}
-	if !chunk.Last {
-		return
+	if chunk.Last {
+		o.storeExcess(chunk.At)
+		o.store(run.Output{At: chunk.At, Last: true})
 	}
+}
+
+// storeExcess writes how much was left out while the job was over its budget, and the lines that were kept.
+func (o *Attempt) storeExcess(at time.Time) {
+	e := o.excess
+	o.excess = excess{}
 	if e.dropped+e.cut > 0 {
-		o.store(run.Output{At: chunk.At, CutBytes: e.dropped + e.cut})
+		o.store(run.Output{At: at, CutBytes: e.dropped + e.cut})
 	}
 	for i, stream := range []string{executor.Stdout, executor.Stderr} {
 		if len(e.tails[i]) > 0 {
-			o.store(run.Output{At: chunk.At, Stream: stream, Data: e.tails[i]})
+			o.store(run.Output{At: at, Stream: stream, Data: e.tails[i]})
 		}
 	}
-	o.store(run.Output{At: chunk.At, Last: true})
 }
 
 // noteDropped counts n bytes that Send has dropped because the job is over its budget, and logs a warning if
-// that is new for the job. first says that the attempt had lost nothing before. The reason is then written
-// into its output, so that a person who follows the run does not wait for more.
-func (o *Attempt) noteDropped(n int64, first bool, chunk *run.Output) {
+// that is new for the job. The first time, the reason is also written into the attempt's output.
+func (o *Attempt) noteDropped(n int64, chunk *run.Output) {
 	budgets := o.w.Budgets
 	o.CutBytes += n
 	o.w.P.Metrics.OutputCut.Add(float64(n))
@@ -139,8 +145,9 @@ func (o *Attempt) noteDropped(n int64, first bool, chunk *run.Output) {
 	if isNews {
 		o.w.P.Log.Warn("a job prints more than --output-budget allows, so its runs keep only their last lines", "job", o.r.Job, "output_budget", budgets.size.String())
 	}
-	if first {
-		why := fmt.Appendf(nil, "\nbelfry: this job has printed more than %s an hour on this worker (--output-budget). Only the last lines of this run are kept\n", budgets.size)
+	if !o.toldOfBudget {
+		o.toldOfBudget = true
+		why := fmt.Appendf(nil, "\nbelfry: this job has printed more than %s an hour on this worker (--output-budget). Output is left out until there is room again\n", budgets.size)
 		o.store(run.Output{At: chunk.At, Stream: executor.Stderr, Data: why})
 	}
 }
@@ -223,7 +230,7 @@ func (o *Attempt) produce(chunk run.Output) {
 // excessTail is how many bytes are kept of the end of each stream of an attempt that is over its job's budget.
 const excessTail = 4 << 10
 
-// excess collects the end of an attempt's output, from the moment at which its job's budget was used up.
+// excess collects the end of an attempt's output, while its job's budget is used up.
 type excess struct {
 	// tails has the end of stdout and of stderr.
 	tails [2][]byte

@@ -26,6 +26,9 @@ const (
 	helperWithin = 10 * time.Second
 	// findWithin limits the whole look-up, in case the folder or the helper is on a share that hangs.
 	findWithin = helperWithin + 5*time.Second
+	// lateWait is how long a look-up waits for a source that hangs or is late, and lateRetry how often it tries.
+	lateWait  = 10 * time.Minute
+	lateRetry = time.Second
 )
 
 // Source is where a worker finds secrets. The zero value finds none. A secret is
@@ -42,6 +45,9 @@ type Source struct {
 	// argument and writes the value to its standard output. If it exits with
 	// another code than 0, there is no such secret.
 	Helper []string
+
+	// IsLate, unless it is nil, reports whether Folder or Helper is expected to come back, as after a reboot.
+	IsLate func() bool
 
 	// Guard remembers the secrets whose look-ups hang. It may be nil if few are looked up.
 	Guard *blocking.Guard
@@ -67,11 +73,38 @@ func (s *Source) Resolve(ctx context.Context, names map[string]string) (map[stri
 	return values, nil
 }
 
-// find returns the value of a secret without the line break at its end.
+// find returns the value of a secret without the line break at its end. It waits for a source that is late, because
+// a folder is often mounted after the runs that a reboot has delayed are due.
 func (s *Source) find(ctx context.Context, name string) (string, error) {
 	guard := cmp.Or(s.Guard, new(blocking.Guard))
-	return blocking.Call(ctx, guard, name, findWithin, func() (string, error) { return s.search(ctx, name) })
+	giveUpAt := time.Now().Add(lateWait)
+	for {
+		value, err := blocking.Call(ctx, guard, name, findWithin, func() (string, error) {
+			wasLate := s.isLate() // the folder may appear just after the search
+			value, err := s.search(ctx, name)
+			if err != nil && wasLate {
+				err = lateError{err}
+			}
+			return value, err
+		})
+		mayPass := errors.As(err, new(lateError)) || errors.Is(err, blocking.ErrTimedOut)
+		if !mayPass || time.Now().After(giveUpAt) {
+			return value, err
+		}
+		select {
+		case <-time.After(lateRetry):
+		case <-ctx.Done():
+			return "", fmt.Errorf("%w: %w", context.Cause(ctx), err)
+		}
+	}
 }
+
+// lateError is the error of a search while the source is late.
+type lateError struct{ error }
+
+func (e lateError) Unwrap() error { return e.error }
+
+func (s *Source) isLate() bool { return s.IsLate != nil && s.IsLate() }
 
 func (s *Source) search(ctx context.Context, name string) (string, error) {
 	if s.Folder != "" {
