@@ -23,10 +23,14 @@ const FlushWait = 3 * time.Second
 func (s *Session) QueueLogs() {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	format := func(w io.Writer) slog.Handler { return render.NewLogger(w, slog.LevelInfo, s.JSONLog).Handler() }
-	s.OutQueue = outputlog.New(s.RawOut, format)
-	s.errQueue = s.OutQueue
-	if !sameFile(s.RawOut, s.RawErr) { // with one queue, lines stay whole and in order
-		s.errQueue = outputlog.New(s.RawErr, format)
+	stdout, stderr, isOne := s.RawOut, s.RawErr, sameFile(s.RawOut, s.RawErr)
+	if stderr == io.Writer(os.Stderr) {
+		stderr = unblockCrashes()
+	}
+	s.errQueue = outputlog.New(stderr, format)
+	s.OutQueue = s.errQueue
+	if !isOne { // with one queue, lines stay whole and in order
+		s.OutQueue = outputlog.New(stdout, format)
 	}
 	s.Out, s.Err = render.NewScreen(s.OutQueue), render.NewScreen(s.errQueue)
 	s.Log = render.NewLogger(s.Err, s.Level, s.JSONLog)
