@@ -38,7 +38,9 @@ func newMachine(t *testing.T, text string, programs ...string) *machine {
 	}
 	t.Parallel()
 	m := &machine{t: t, srv: site.TempDir(t)}
-	require.NoError(t, os.Chmod(m.srv, 0o755))
+	for dir := m.srv; dir != os.TempDir(); dir = filepath.Dir(dir) { // Postgres runs as a user of its own
+		require.NoError(t, os.Chmod(dir, 0o755))
+	}
 	bin, err := site.Binary(t.Context(), m.srv)
 	require.NoError(t, err)
 	brokers := site.FreeAddress(t)

@@ -156,7 +156,8 @@ func TestLaravel(t *testing.T) {
 	t.Cleanup(func() { m.write("go", "") })
 	m.write("laravel/artisan", artisan)
 	m.write("laravel/config/app.php", `<?php return ['timezone' => 'UTC', 'providers' => [Illuminate\Cache\CacheServiceProvider::class,
-		Illuminate\Filesystem\FilesystemServiceProvider::class, Illuminate\Foundation\Providers\ArtisanServiceProvider::class]];`)
+		Illuminate\Filesystem\FilesystemServiceProvider::class, Illuminate\Queue\QueueServiceProvider::class,
+		Illuminate\Database\DatabaseServiceProvider::class, Illuminate\Foundation\Providers\ConsoleSupportServiceProvider::class]];`)
 	m.write("laravel/config/cache.php", `<?php return ['default' => 'array', 'stores' => ['array' => ['driver' => 'array']]];`)
 	m.sh("mkdir -p laravel/bootstrap/cache laravel/storage/framework laravel/app")
 	m.requireSuccess("laravel")
