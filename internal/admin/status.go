@@ -73,6 +73,8 @@ type Counts struct {
 	AtShare     int `json:"at_share,omitzero" required:"false" doc:"Jobs that have stuck runs, or have used up their budget of output. One with both counts twice."`
 	PartsDown   int `json:"parts_down,omitzero" required:"false" doc:"Optional parts that do not work, such as the history or single sign-on."`
 
+	ShortOfMemory bool `json:"short_of_memory,omitzero" required:"false" doc:"A worker delays starts because it is short of memory."`
+
 	Unserved  []string `json:"clusters_without_worker,omitempty"`
 	HostsDown []string `json:"hosts_down,omitempty" doc:"Hosts that are down, and on which a job with each: worker should run."`
 }
@@ -173,6 +175,9 @@ func (c *Counts) sentences() (worse, warn []string) {
 	warn = appendCount(warn, c.Dead, "1 failure from the last 24 hours needs attention (belfry dead list).", failures)
 	warn = appendCount(warn, c.Hosts, "The join file of 1 host needs attention.", "The join files of %d hosts need attention.")
 	warn = appendCount(warn, c.PartsDown, "1 optional part is down.", "%d optional parts are down.")
+	if c.ShortOfMemory {
+		warn = append(warn, "A worker is short of memory, and delays starts.")
+	}
 	return worse, warn
 }
 

@@ -69,7 +69,7 @@ func (c cgroup) registerMetrics(k *metric.Factory) {
 	k.GaugeFunc(metric.Saturation, "belfry_cgroup_memory_limit_bytes",
 		"Memory limit of the process's control group, or 0.", c.memoryLimit)
 	k.GaugeFunc(metric.Saturation, "belfry_cgroup_memory_used_bytes",
-		"Memory that the process's control group uses, including caches.", c.memoryUsed)
+		"Memory that the process's control group uses, without inactive cached files.", c.memoryUsed)
 	k.GaugeFunc(metric.Saturation, "belfry_cgroup_cpu_limit_cores",
 		"Processor limit of the process's control group, or 0.", c.cpuLimit)
 	k.CounterFunc(metric.Saturation, "belfry_cgroup_cpu_throttled_seconds_total",
@@ -84,8 +84,14 @@ func (c cgroup) memoryLimit() float64 {
 	return limit
 }
 
+// memoryUsed leaves out the cached files that the kernel would drop first. They stay until the limit is reached.
 func (c cgroup) memoryUsed() float64 {
-	return number(c.memory, c.name("memory.current", "memory.usage_in_bytes"), 0)
+	if c.memory == "" {
+		return 0
+	}
+	all := number(c.memory, c.name("memory.current", "memory.usage_in_bytes"), 0)
+	cached := namedNumber(filepath.Join(c.memory, "memory.stat"), c.name("inactive_file", "total_inactive_file"))
+	return max(all-cached, 0)
 }
 
 func (c cgroup) cpuLimit() float64 {

@@ -117,7 +117,7 @@ func TestCheckLeavesOutWhatItCannotKnow(t *testing.T) {
 	require.Equal(t, []topicadmin.Finding{{Check: "jobs set aside"}}, Check(&Facts{MembersUnknown: true}))
 	f := healthy()
 	f.JobsUnknown = true
-	require.Equal(t, []topicadmin.Finding{{Check: "schedulers and workers"}, {Check: "shards"}, {Check: "job files"}, {Check: "clusters"}, {Check: partitionsCheck}, {Check: executorsCheck}}, Check(f))
+	require.Equal(t, []topicadmin.Finding{{Check: "schedulers and workers"}, {Check: "shards"}, {Check: "job files"}, {Check: "clusters"}, {Check: partitionsCheck}, {Check: ExecutorsCheck}}, Check(f))
 }
 
 func TestCheckGivesOneCommandForBothQueues(t *testing.T) {

@@ -8,7 +8,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 )
 
-const executorsCheck = "executors"
+// ExecutorsCheck is the name of the check for executors whose service is down.
+const ExecutorsCheck = "executors"
 
 // executors finds the unhealthy executors. It reports each kind once, with the error of its first worker.
 func (f *Facts) executors() []problem {

@@ -145,13 +145,21 @@ func blameKafkaIfLate(jobs []admin.JobTrouble) {
 
 // countWarnings counts the problems that are warnings of their own.
 func countWarnings(s *admin.Status) {
+	hooksAreDown := false
 	for _, p := range s.Problems {
 		switch p.Check {
-		case diagnosis.PartsCheck:
+		case diagnosis.PartsCheck, diagnosis.ExecutorsCheck:
 			s.Counts.PartsDown++
+		case diagnosis.HooksCheck:
+			hooksAreDown = hooksAreDown || !topicadmin.Finding(p).IsUnchecked()
 		case diagnosis.SharesCheck:
 			s.Counts.AtShare++
+		case diagnosis.MemoryCheck:
+			s.Counts.ShortOfMemory = true
 		}
+	}
+	if hooksAreDown { // several faults are one part
+		s.Counts.PartsDown++
 	}
 }
 

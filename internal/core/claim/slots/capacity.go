@@ -13,6 +13,8 @@ import (
 const (
 	// LongestHold is how long pressure holds a due run back at the most.
 	LongestHold = time.Minute
+	// deadlineMargin is how long before a run's deadline that ends. A busy host needs time to announce the start.
+	deadlineMargin = 15 * time.Second
 	// roomWait is how long later runs may overtake one that needs more room than
 	// there is.
 	roomWait = 10 * time.Second
@@ -68,14 +70,21 @@ func (r *Capacity) has(u use) bool {
 // starting.
 func (p *Pools) Fits(r *run.Run) bool { return p.cfg.Room.has(p.need(r)) }
 
-// admit reports whether a run may get a slot, given what it needs and what the runs with slots have taken.
-// late is how long it has been due. Memory pressure (pressed) holds it back for at most LongestHold. A run
+// admit reports whether a run may get a slot, given what it needs and what the runs with slots have taken. A run
 // that can never fit is let through, so that the worker fails it with a reason.
-func (r *Capacity) admit(taken, need use, pressed bool, late time.Duration) bool {
-	if pressed && late < LongestHold {
+func (r *Capacity) admit(taken, need use) bool {
+	return r.has(use{taken.cpu + need.cpu, taken.memory + need.memory}) || !r.has(need)
+}
+
+// holdsBack reports whether memory pressure delays h now. That must not cost a due time, so it ends before the
+// run's deadline.
+func (p *Pools) holdsBack(h *held.Run, now held.Now) bool {
+	if !p.underPressure || p.isCall(&h.Record) {
 		return false
 	}
-	return r.has(use{taken.cpu + need.cpu, taken.memory + need.memory}) || !r.has(need)
+	left, hasDeadline := h.UntilDeadline(now)
+	deadlineIsNear := hasDeadline && left <= deadlineMargin
+	return -h.Due(now) < LongestHold && !deadlineIsNear
 }
 
 // admission hands out CPU and memory to the runs that get slots in one call of Grant, in the order of
@@ -97,8 +106,11 @@ type admission struct {
 func (a *admission) admit(h *held.Run, first bool, now held.Now) bool {
 	p := a.pools
 	need := p.need(&h.Record)
-	pressed := p.underPressure && !p.isCall(&h.Record)
-	if need == (use{}) && !pressed {
+	if p.holdsBack(h, now) { // others may overtake it, or its wait would add to theirs
+		h.Slot.NoRoom = true
+		return false
+	}
+	if need == (use{}) {
 		return true
 	}
 	idle, late := p.cpu.idle(now), -h.Due(now)
@@ -110,7 +122,7 @@ func (a *admission) admit(h *held.Run, first bool, now held.Now) bool {
 		if need.cpu == 0 { // spare runs may have taken more CPUs than there are
 			cpu = 0
 		}
-		return !a.full && room.admit(use{cpu, a.inUse.all.memory}, need, pressed, late)
+		return !a.full && room.admit(use{cpu, a.inUse.all.memory}, need)
 	}
 	fits := fitsBeside(a.inUse.all.cpu)
 	cpusStuck := idle && !room.has(use{cpu: a.inUse.old.cpu + need.cpu})
