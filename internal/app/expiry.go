@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"os"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -48,7 +49,8 @@ func endOfCA(kind expiry.Kind, flag, file string) expiry.End {
 
 // textOf returns the content of a regular file, or "". The code that needs the file reports its errors.
 func textOf(file string) string {
-	if regularFiles([]string{file}) == nil {
+	found := statAll([]string{file})
+	if found == nil || slices.ContainsFunc(found, isPipe) {
 		return ""
 	}
 	text, _ := textfile.Load(os.Open, file)

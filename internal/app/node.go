@@ -108,6 +108,8 @@ type process struct {
 	admin   *topicadmin.Admin
 	acls    *acl.Admin
 	topics  *query.Topics
+	// lowOnSpace is broker.Broker.LowOnSpace in belfry up, and otherwise nil.
+	lowOnSpace func() time.Time
 	// executors are shared by the workers of this process.
 	executors executor.Table
 	bursts    burstDetector

@@ -53,7 +53,7 @@ func (n *process) deliver(ctx context.Context, t *noticeTargets, url, data strin
 		t.service.Store(service)
 		n.roles.start(ctx, "notices", service.Run)
 	}
-	monitor := &notify.Monitor{Service: service, Topics: n.topics, History: db, Log: n.Log}
+	monitor := &notify.Monitor{Service: service, Topics: n.topics, History: db, LowOnSpace: n.lowOnSpace, Log: n.Log}
 	n.roles.start(ctx, "monitor of notices", monitor.Run)
 	return service
 }

@@ -7,6 +7,7 @@ type partKind struct{ name, title, effect string }
 // The names of the optional parts. Those of executors are their kinds.
 const (
 	partLog         = "log"
+	partDisk        = "disk_space"
 	partMetrics     = "metrics"
 	partProfiles    = "profiles"
 	partJobFiles    = "job_files"
@@ -27,6 +28,7 @@ const (
 func partKinds() []partKind {
 	return []partKind{
 		{partLog, "the log", "Log lines are dropped once the queue is full"},
+		{partDisk, "the storage of output", "Jobs go on for some hours, but their output is lost"},
 		{partMetrics, "the metrics address", "/metrics and the health checks do not answer there"},
 		{partProfiles, "the address for profiles", "Profiles are not served"},
 		{partJobFiles, "a path of --jobs", "The stored jobs run, but changes to job files are not applied"},
@@ -37,7 +39,7 @@ func partKinds() []partKind {
 		{partHistory, "the history", "The web interface and the API are unavailable or out of date"},
 		{partNotices, "the file of notice targets", "Notices wait for their targets"},
 		{partHooks, "the file of webhooks", "Webhooks that have not been read since the start get 503"},
-		{partSecrets, "the source of secrets", "Runs that need its secrets fail"},
+		{partSecrets, "the source of secrets", "Runs that need its secrets wait for up to ten minutes"},
 		{partCallCA, "the file of --call-ca", "The previous certificates stay in use. If none have been read since the start, HTTP calls wait"},
 		{partContainer, "the container engine", "Runs in containers wait or go to other workers"},
 		{partKubernetes, "Kubernetes", "Kubernetes Jobs wait or go to other workers"},

@@ -159,6 +159,8 @@ func (o *UpOptions) runOn(ctx context.Context, b *broker.Broker) (err error) {
 		full, failing := b.WriteFailures()
 		return readiness.Broker{Accepting: b.Accepting(), Full: full, Failing: failing}.Reasons(now)
 	})
+	n.lowOnSpace = b.LowOnSpace
+	n.parts.open(ctx, st, diskPart(o.Dir, b))
 	n.reportParts(ctx)
 	switch passive, err := n.admin.Passive(ctx); {
 	case err != nil:
@@ -170,6 +172,16 @@ func (o *UpOptions) runOn(ctx context.Context, b *broker.Broker) (err error) {
 		return unlessEnded(ctx, err)
 	}
 	return o.runActive(ctx, n, b, clusters)
+}
+
+// diskPart is down while the broker refuses output to save space.
+func diskPart(dir string, b *broker.Broker) part {
+	return part{partKind: kindOf(partDisk), try: func(context.Context, *roles) error {
+		if b.LowOnSpace().IsZero() {
+			return nil
+		}
+		return fmt.Errorf("the disk of %s is full. Delete other files there", dir)
+	}}
 }
 
 // runActive starts the roles, and returns when ctx ends or one of them fails.

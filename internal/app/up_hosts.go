@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -41,6 +42,7 @@ type HostsOptions struct {
 func (o *UpOptions) brokerOptions() broker.Options {
 	b := broker.Options{Dir: o.Dir, Listen: o.Listen, Registry: o.Registry, Log: o.Log}
 	b.HeartbeatTopics = []string{o.Names.Members(), o.Names.Control()}
+	b.Dispensable = func(name string) bool { return strings.HasPrefix(name, o.Names.Output("")) }
 	rules := syncRules{o.Names}
 	b.Durable, b.SyncSoon, b.Bulk = rules.durable, rules.result, rules.bulk
 	// After a crash, these topics tell the shards which runs have started. If a laptop was off for two days and its

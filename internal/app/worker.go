@@ -52,7 +52,7 @@ type WorkerOptions struct {
 	// It must not block.
 	OnEvent func(run.Event, run.Run)
 
-	// MemoryPressure replaces worker.HostMemoryPressure, unless it is nil. Tests in virtual time set it, because
+	// MemoryPressure replaces memoryPressure, unless it is nil. Tests in virtual time set it, because
 	// a few seconds of real pressure would hold their commands back for minutes.
 	MemoryPressure func() float64
 
@@ -109,7 +109,7 @@ func (n *process) runWorker(ctx context.Context, o WorkerOptions) (stop func(con
 	reg := &removable{Registerer: prometheus.WrapRegistererWith(prometheus.Labels{"cluster": o.Cluster}, n.Registry)}
 	health := n.health.begin(o.Name)
 	if o.MemoryPressure == nil {
-		o.MemoryPressure = worker.HostMemoryPressure
+		o.MemoryPressure = func() float64 { return memoryPressure("/") }
 	}
 	wo := worker.Options{
 		Name: o.Name, Host: n.Host, Version: n.Version, Zones: n.Zones, Cluster: o.Cluster, Labels: o.Labels,

@@ -5,8 +5,11 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
+	"slices"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/blocking"
 	"github.com/belfry-cron/belfry/internal/core/text/textfile"
@@ -21,23 +24,51 @@ func (o *Node) openWorkerParts(ctx context.Context, st *stack, secrets *secret.S
 		o.Settings.CallRootsRead = func() bool { return roots.loaded.Load() != nil }
 		o.parts.open(ctx, st, part{partKind: kindOf(partCallCA), setting: absolutePaths(file), usage: true, try: roots.refresh})
 	}
+	var late []func() bool
 	if secrets.Folder != "" {
-		o.watchSecrets(ctx, st, secrets.Folder, func() error {
-			_, err := os.Stat(secrets.Folder + "/.")
-			return err
-		})
+		late = append(late, o.watchSecrets(ctx, st, secrets.Folder, o.parts.secretsFolder(ctx, secrets.Folder)))
 	}
 	if len(secrets.Helper) > 0 {
-		o.watchSecrets(ctx, st, secrets.Helper[0], func() error {
+		late = append(late, o.watchSecrets(ctx, st, secrets.Helper[0], func() error {
 			_, err := exec.LookPath(secrets.Helper[0])
 			return err
-		})
+		}))
+	}
+	secrets.IsLate = func() bool { return slices.ContainsFunc(late, func(isLate func() bool) bool { return isLate() }) }
+}
+
+// mountWait is how long after the start of a process an empty folder of secrets counts as not mounted yet.
+const mountWait = 2 * time.Minute
+
+// secretsFolder returns the check of a folder of secrets. A mount point is an empty folder until it is mounted. But
+// so is a folder whose last secret was removed, so that only counts shortly after the start.
+func (ps *parts) secretsFolder(ctx context.Context, folder string) func() error {
+	began, withFiles := time.Now(), append(absolutePaths(folder), "with files")
+	return func() error {
+		dir, err := os.Open(folder + "/.")
+		if errors.Is(err, fs.ErrPermission) { // a folder that cannot be listed may still have secrets
+			_, err = os.Stat(folder + "/.")
+			return err
+		}
+		if err != nil {
+			return err
+		}
+		defer func() { _ = dir.Close() }() // only read from
+		names, _ := dir.Readdirnames(1)
+		switch {
+		case len(names) > 0:
+			ps.worked.add(ctx, partSecrets, withFiles)
+		case time.Since(began) < mountWait && ps.worked.has(partSecrets, withFiles):
+			return fmt.Errorf("%s is empty, and may not be mounted yet", folder)
+		}
+		return nil
 	}
 }
 
 // watchSecrets reports a folder or a helper that hangs or has gone. One that has never existed is neither
-// refused nor reported, because units and charts name a folder for jobs that may never need it.
-func (o *Node) watchSecrets(ctx context.Context, st *stack, path string, look func() error) {
+// refused nor reported, because units and charts name a folder for jobs that may never need it. isLate says
+// whether it has gone now.
+func (o *Node) watchSecrets(ctx context.Context, st *stack, path string, look func() error) (isLate func() bool) {
 	ps, setting := o.parts, absolutePaths(path)
 	ps.open(ctx, st, part{partKind: kindOf(partSecrets), try: func(ctx context.Context, _ *roles) error {
 		err := blocking.Run(ctx, &ps.files, path, fileWait, look)
@@ -51,6 +82,7 @@ func (o *Node) watchSecrets(ctx context.Context, st *stack, path string, look fu
 		}
 		return nil
 	}})
+	return func() bool { return look() != nil && ps.worked.has(partSecrets, setting) }
 }
 
 // CallRoots returns the system's certificates and those in the file of --call-ca.

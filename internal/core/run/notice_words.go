@@ -18,10 +18,12 @@ const WhenUnknown job.When = "unknown"
 // WhenPaused is the occasion of a pause by pause_after_failures. It goes to the targets of failed and failing.
 const WhenPaused job.When = "paused"
 
-// The occasions of notices about a host: it is down, or its join file does not work or soon will not.
+// The occasions of notices about a host: it is down, its join file does not work or soon will not, or it runs
+// belfry up and its disk is full.
 const (
 	WhenHostDown job.When = "host_down"
 	WhenJoinFile job.When = "join_file"
+	WhenDiskFull job.When = "disk_full"
 )
 
 // NoticeWords returns the notice as a sentence without the job's name. Times are in

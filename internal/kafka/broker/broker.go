@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -80,6 +81,9 @@ type Options struct {
 	// Reserve is how much disk space must remain free, in bytes, by default 32
 	// MiB. With less, the broker accepts no records.
 	Reserve uint64
+	// Dispensable, if set, selects the topics that can be done without. With less than Reserve, the broker then
+	// only refuses those, and stores the others in space that it has set aside.
+	Dispensable func(topic string) bool
 
 	// Registry gets the metrics of the connections. It may be nil.
 	Registry prometheus.Registerer
@@ -268,7 +272,9 @@ func (b *Broker) guard() {
 	}
 	observe(kmsg.Produce, func(req kmsg.Request) kmsg.Response {
 		b.idle.produce(req)
-		return b.space.produce(req)
+		produce := req.(*kmsg.ProduceRequest)
+		isNeeded := func(t kmsg.ProduceRequestTopic) bool { return b.o.Dispensable == nil || !b.o.Dispensable(t.Topic) }
+		return b.space.produce(produce, !slices.ContainsFunc(produce.Topics, isNeeded))
 	})
 	observe(kmsg.CreateTopics, b.space.createTopics)
 	observe(kmsg.DescribeLogDirs, b.space.describeLogDirs)
@@ -338,6 +344,9 @@ func (b *Broker) Close() error {
 }
 
 func (b *Broker) release() error {
+	if b.space != nil {
+		b.space.aside.close()
+	}
 	if b.lock == nil {
 		return nil
 	}

@@ -144,7 +144,8 @@ func (b *Broker) rewriteNext(t *disk.TopicEntry, p *disk.Partition, now time.Tim
 // install replaces the old segments of r by the new one.
 func (b *Broker) install(r *disk.Rewrite) error {
 	// The other half of the reserve is for the markers of open transactions.
-	if free, err := freeSpace(b.o.Dir); err == nil && free < b.o.Reserve/2+uint64(len(r.Content)) {
+	needed := b.space.floor()/2 + uint64(len(r.Content))
+	if free, err := b.space.freeAtLeast(needed); err == nil && free < needed {
 		return fmt.Errorf("the disk of %s is full", b.o.Dir)
 	}
 	if err := r.Prepare(b.data()); err != nil {

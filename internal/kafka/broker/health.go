@@ -20,6 +20,14 @@ func (s *failureTime) get() time.Time {
 	return time.Time{}
 }
 
+// LowOnSpace returns since when the disk is so full that dispensable records are refused, or zero.
+func (b *Broker) LowOnSpace() time.Time {
+	if b.space == nil {
+		return time.Time{}
+	}
+	return b.space.low.get()
+}
+
 // WriteFailures returns since when the broker refuses records because its disk is
 // full, and since when it lacks the space or the descriptors to commit or sync. The times are zero if there
 // is no such problem.

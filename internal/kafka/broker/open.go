@@ -63,7 +63,7 @@ func (b *Broker) open() error {
 		return fmt.Errorf("preparing %s: %w", b.data(), err)
 	}
 	// The space counts only now, since compacting may have made some.
-	if b.space, err = newSpace(b.o.Dir, b.o.Reserve, &b.failure, b.o.Log); err != nil {
+	if b.space, err = newSpace(&b.o, &b.failure); err != nil {
 		return err
 	}
 	return repair.ResetJournal(b.data())

@@ -16,11 +16,15 @@ import (
 // space refuses records while the disk is nearly full. It does so
 // early enough that transactions can still be ended. Clients retry until there
 // is more space. Only the broker's goroutine uses it.
+//
+// With dispensable topics there are two limits. Below reserve it refuses those, and below floor all others too.
+// It keeps floor free for as long as it has space set aside.
 type space struct {
 	failure *diskFailure
 	dir     string
-	reserve uint64
 	log     *slog.Logger
+	reserve uint64
+	aside   *setAside // nil without dispensable topics
 
 	checked time.Time // when free was measured
 	free    uint64
@@ -33,7 +37,8 @@ type space struct {
 	// refused is when records were last refused.
 	refused time.Time
 
-	full failureTime // read by other goroutines
+	// Other goroutines read since when all records are refused, and since when dispensable ones are.
+	full, low failureTime
 }
 
 const (
@@ -43,12 +48,46 @@ const (
 	sayEvery   = time.Minute
 )
 
-func newSpace(dir string, reserve uint64, failure *diskFailure, log *slog.Logger) (*space, error) {
-	s := &space{dir: dir, reserve: reserve, failure: failure, log: log, grown: make(chan struct{}, 1)}
+func newSpace(o *Options, failure *diskFailure) (*space, error) {
+	s := &space{dir: o.Dir, reserve: o.Reserve, failure: failure, log: o.Log, grown: make(chan struct{}, 1)}
+	if o.Dispensable != nil {
+		s.aside = newSetAside(o.Dir)
+	}
 	if !s.hasRoom(0) {
-		return nil, fmt.Errorf("the disk of %s is full: %d MiB are free, but %d MiB are required", dir, s.free>>20, reserve>>20)
+		s.aside.close()
+		return nil, fmt.Errorf("the disk of %s is full: %d MiB are free, but %d MiB are required", o.Dir, s.free>>20, s.floor()>>20)
 	}
 	return s, nil
+}
+
+// floor is the free space below which all records are refused.
+func (s *space) floor() uint64 {
+	if s.aside == nil {
+		return s.reserve
+	}
+	return s.reserve / 16
+}
+
+// freeAtLeast returns the free bytes, after it has tried to bring them up to n. It releases no more of what is set
+// aside than that, because the program that has filled the disk would take it. Any goroutine may call it.
+func (s *space) freeAtLeast(n uint64) (uint64, error) {
+	free, err := freeSpace(s.dir)
+	if err == nil && free < n && s.aside.release(n-free) {
+		return freeSpace(s.dir)
+	}
+	return free, err
+}
+
+// noteFree is called with each measurement. The shortage ends well above the reserve, so that it does not come and go.
+func (s *space) noteFree(now time.Time) {
+	switch {
+	case s.aside == nil:
+	case s.free < s.reserve:
+		s.low.begin(now)
+	case s.free >= s.reserve+s.reserve/2:
+		s.low.end()
+		s.aside.refill(s.free - s.reserve)
+	}
 }
 
 // freeSpace returns the free bytes of the disk that contains dir.
@@ -61,8 +100,9 @@ func freeSpace(dir string) (uint64, error) {
 // hasRoom reports whether n more bytes can be written.
 func (s *space) hasRoom(n uint64) bool {
 	now := time.Now()
-	if now.Sub(s.checked) > spaceEvery || s.since > spaceBytes {
-		free, err := freeSpace(s.dir)
+	isTight := s.aside != nil && s.free < s.floor()+s.since+n
+	if now.Sub(s.checked) > spaceEvery || s.since > spaceBytes || isTight {
+		free, err := s.freeAtLeast(s.floor() + n)
 		if errors.Is(err, unix.ENOENT) { // writes to the open files would still succeed
 			s.failure.set(fmt.Errorf("%s was deleted or moved. Put it back, or restore a backup", s.dir))
 			return false
@@ -72,9 +112,10 @@ func (s *space) hasRoom(n uint64) bool {
 			return true
 		}
 		s.free, s.since, s.checked = free, 0, now
+		s.noteFree(now)
 	}
 	s.since += n
-	if s.free >= s.reserve+s.since {
+	if s.free >= s.floor()+s.since {
 		s.full.end()
 		return true
 	}
@@ -82,14 +123,16 @@ func (s *space) hasRoom(n uint64) bool {
 	if now.Sub(s.said) > sayEvery {
 		s.said = now
 		s.log.Error("the disk is full; no records are accepted until there is more space", "folder", s.dir,
-			"free_bytes", s.free, "needed_bytes", s.reserve)
+			"free_bytes", s.free, "needed_bytes", s.floor())
 	}
 	return false
 }
 
-// produce returns an error response if there is not enough space, or nil.
-func (s *space) produce(request kmsg.Request) kmsg.Response {
-	req := request.(*kmsg.ProduceRequest)
+// isLow reports whether dispensable records are refused.
+func (s *space) isLow() bool { return !s.hasRoom(0) || s.free < s.reserve }
+
+// produce returns an error response if there is not enough space, or nil. isDispensable says that req has only such topics.
+func (s *space) produce(req *kmsg.ProduceRequest, isDispensable bool) kmsg.Response {
 	var n uint64
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
@@ -97,10 +140,13 @@ func (s *space) produce(request kmsg.Request) kmsg.Response {
 		}
 	}
 	s.noteGrowth(n)
-	if s.hasRoom(n) {
+	switch {
+	case isDispensable && s.isLow():
+	case s.hasRoom(n):
 		return nil
+	default:
+		s.refused = time.Now()
 	}
-	s.refused = time.Now()
 	resp := req.ResponseKind().(*kmsg.ProduceResponse)
 	for _, t := range req.Topics {
 		refused := kmsg.NewProduceResponseTopic()
@@ -155,8 +201,8 @@ func (s *space) coordinate(req kmsg.Request) kmsg.Response {
 
 // confirmFull reports whether the disk is full, after a write has said so. Any goroutine may call it.
 func (s *space) confirmFull() bool {
-	free, err := freeSpace(s.dir)
-	full := err == nil && free < s.reserve || outOfInodes(s.dir)
+	free, err := s.freeAtLeast(s.floor())
+	full := err == nil && free < s.floor() || outOfInodes(s.dir)
 	if full && s.full.get().IsZero() {
 		s.full.begin(time.Now())
 		s.log.Error("the disk is full; the embedded broker waits until there is more space", "folder", s.dir)

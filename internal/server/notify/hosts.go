@@ -24,6 +24,9 @@ type hostFacts struct {
 	// workers has the gone ones too. missed names the hosts that are down and that a job with each expects.
 	workers map[string]member.Listed
 	missed  []string
+	// diskFullSince is zero unless this is belfry up, and the disk of ownHost is full.
+	ownHost       string
+	diskFullSince time.Time
 	// targets returns who is told about a host.
 	targets func(name, cluster string) []string
 }
@@ -47,7 +50,8 @@ func (f *hostFacts) notices(known *incidents) (all []run.Notice) {
 		n.Job, n.To = run.HostSubject(n.Host), f.targets(n.Host, n.Cluster)
 		n.Incident = run.NoticeID("incident", n.Job, n.Reason)
 		if in := open[[2]string{n.Host, string(n.When)}]; in != nil {
-			if n.Incident = in.latest.Incident; n.When == run.WhenHostDown || n.Reason == in.latest.Reason { // unless the file has expired since
+			n.Incident = in.latest.Incident
+			if n.When != run.WhenJoinFile || n.Reason == in.latest.Reason { // unless the file has expired since
 				n.To = slices.DeleteFunc(slices.Clone(n.To), func(target string) bool { _, told := in.lost[target]; return told })
 			}
 		}
@@ -60,6 +64,12 @@ func (f *hostFacts) notices(known *incidents) (all []run.Notice) {
 }
 
 func (f *hostFacts) problems() (all []run.Notice) {
+	if since := f.diskFullSince.UTC(); !since.IsZero() {
+		all = append(all, run.Notice{
+			When: run.WhenDiskFull, Host: f.ownHost, Since: since,
+			Reason: "has had a full disk since " + since.Format("2006-01-02 15:04:05 UTC") + ". Jobs go on for some hours without their output. Delete other files there",
+		})
+	}
 	for _, h := range f.joined.Sorted() {
 		if what, remedy := f.joined.Problem(&h, f.now); what != "" {
 			all = append(all, run.Notice{When: run.WhenJoinFile, Host: h.Name, Cluster: h.Cluster, Until: h.EndsAt, Reason: what + "; to fix it: " + remedy})
@@ -86,6 +96,9 @@ func (f *hostFacts) expects(name string) bool {
 func (f *hostFacts) recovery(n *run.Notice) string {
 	h, joined := f.joined.Hosts[n.Host]
 	switch problem, _ := f.joined.Problem(&h, f.now); {
+	case n.When == run.WhenDiskFull && f.diskFullSince.IsZero():
+		return "has disk space again"
+	case n.When == run.WhenDiskFull:
 	case n.When == run.WhenJoinFile && !joined:
 		return "was removed"
 	case n.When == run.WhenJoinFile && problem == "" && strings.HasSuffix(n.Reason, host.RevokeOldCommand(n.Host)):

@@ -46,7 +46,7 @@ func (all *incidents) fold(n run.Notice) {
 		}
 		delete(all.open, id)
 	}
-	lasts := slices.Contains([]job.When{job.WhenFailing, job.WhenNoSuccess, job.WhenStalled, run.WhenHostDown, run.WhenJoinFile}, n.When)
+	lasts := slices.Contains([]job.When{job.WhenFailing, job.WhenNoSuccess, job.WhenStalled, run.WhenHostDown, run.WhenJoinFile, run.WhenDiskFull}, n.When)
 	switch known := all.byNotice[n.ID]; {
 	case known == nil && n.Type == run.NoticeTold && lasts:
 		all.add(n)

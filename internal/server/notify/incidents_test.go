@@ -66,3 +66,22 @@ func TestOneNoticeForEachProblemOfAHost(t *testing.T) {
 	f.joined.Hosts["web1"] = host.Host{Name: "web1"}
 	require.Equal(t, "[ops] host web1 its old join file is revoked\n", after(44*day))
 }
+
+func TestOneNoticeForAFullDisk(t *testing.T) {
+	known := newIncidents()
+	f := hostFacts{ownHost: "centre", targets: func(string, string) []string { return []string{"ops"} }}
+	told := func(fullSince time.Time) (texts string) {
+		f.diskFullSince = fullSince
+		for _, n := range f.notices(known) {
+			n.Type = run.NoticeTold
+			known.fold(n)
+			texts += fmt.Sprintln(n.Job, run.NoticeWords(&n))
+		}
+		return texts
+	}
+	since := time.Date(2026, 11, 1, 0, 0, 0, 0, time.UTC)
+	require.Empty(t, told(time.Time{}))
+	require.Contains(t, told(since), "host centre has had a full disk since 2026-11-01 00:00:00 UTC")
+	require.Empty(t, told(since.Add(time.Hour)), "after a restart")
+	require.Equal(t, "host centre has disk space again\n", told(time.Time{}))
+}

@@ -83,12 +83,15 @@ func (r *jobRules) dropped(name, target string) bool {
 	return known && !slices.Contains(rule.targets, target)
 }
 
-// alarms reports whether a target hears of the failures of a job that a host may run.
+// alarms reports whether a target hears of the failures of a job that a host may run. A notice without a cluster
+// is about the whole installation, so every job counts.
 func (r *jobRules) alarms(target, name, cluster string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, rule := range r.jobs {
-		if rule.cluster == cluster && (len(rule.hosts) == 0 || slices.Contains(rule.hosts, name)) && slices.Contains(rule.alarmed, target) {
+		namesHost := len(rule.hosts) == 0 || slices.Contains(rule.hosts, name)
+		isConcerned := cluster == "" || rule.cluster == cluster && namesHost
+		if isConcerned && slices.Contains(rule.alarmed, target) {
 			return true
 		}
 	}

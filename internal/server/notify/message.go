@@ -282,7 +282,7 @@ func severity(when job.When) string {
 	switch when {
 	case job.WhenNoSuccess, job.WhenNotDone:
 		return "critical"
-	case job.WhenFailed, job.WhenFailing, job.WhenMissed, job.WhenStalled, run.WhenHostDown:
+	case job.WhenFailed, job.WhenFailing, job.WhenMissed, job.WhenStalled, run.WhenHostDown, run.WhenDiskFull:
 		return "error"
 	case job.WhenLate, job.WhenLong, job.WhenSkipped, run.WhenJoinFile:
 		return "warning"

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"os"
 	"reflect"
 	"slices"
 	"sync"
@@ -39,6 +40,8 @@ type Monitor struct {
 	History func() *history.DB
 	Topics  *query.Topics
 	Log     *slog.Logger
+	// LowOnSpace returns since when the disk of belfry up is full, or zero. It is nil in other processes.
+	LowOnSpace func() time.Time
 
 	rules jobRules
 }
@@ -178,6 +181,10 @@ func (m *Monitor) hostTargets(name, cluster string) []string {
 }
 
 func (m *Monitor) readHosts(ctx context.Context, f *hostFacts) (err error) {
+	if m.LowOnSpace != nil {
+		f.ownHost, _ = os.Hostname() // the notice is of use without the name too
+		f.diskFullSince = m.LowOnSpace()
+	}
 	var from admin.Reader = m.Topics
 	var db *history.DB
 	if m.History != nil {

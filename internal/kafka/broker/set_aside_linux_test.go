@@ -1,0 +1,52 @@
+package broker
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sys/unix"
+
+	"github.com/belfry-cron/belfry/test/harness/platform"
+	"github.com/belfry-cron/belfry/test/harness/repo"
+)
+
+// Another program takes every free block, again and again. The broker only refuses output.
+func TestFullDiskStopsOnlyDispensableTopics(t *testing.T) {
+	repo.Slow(t, "it fills a disk")
+	dir, _ := platform.SmallDisk(t, "64m")
+	b := start(t, Options{Dir: dir, Reserve: 4 << 20, Dispensable: func(topic string) bool { return topic == "output" }})
+	cl := client(t, b)
+	create(t, cl, "events", 1, nil)
+	create(t, cl, "output", 1, nil)
+	produce(t, cl, "output", "a=stored while there is room")
+	require.Zero(t, b.LowOnSpace())
+
+	other, err := os.Create(filepath.Join(dir, "other.log"))
+	require.NoError(t, err)
+	for range 5 {
+		for err = nil; err == nil; {
+			_, err = other.Write(make([]byte, 64<<10))
+		}
+		require.ErrorIs(t, err, unix.ENOSPC)
+		require.NoError(t, cl.ProduceSync(limited(t), &kgo.Record{Topic: "events", Value: make([]byte, 100_000)}).FirstErr())
+	}
+	require.Eventually(t, func() bool {
+		produce(t, cl, "events", "b=measured")
+		return !b.LowOnSpace().IsZero()
+	}, time.Minute, 10*time.Millisecond)
+	quick, err := options(b).Client(kgo.RecordDeliveryTimeout(time.Second))
+	require.NoError(t, err)
+	defer quick.Close()
+	require.Error(t, quick.ProduceSync(limited(t), &kgo.Record{Topic: "output", Value: []byte("lost")}).FirstErr())
+	full, _ := b.WriteFailures()
+	require.Zero(t, full)
+
+	require.NoError(t, other.Truncate(0))
+	require.NoError(t, other.Close())
+	produce(t, cl, "output", "c=stored again")
+	require.Zero(t, b.LowOnSpace())
+}
