@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/internal/scheduler/hostclock"
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 )
 
@@ -57,7 +58,8 @@ func Scheduler(ctx context.Context, o SchedulerOptions) (err error) {
 func (n *process) startScheduler(ctx context.Context, o SchedulerOptions) {
 	health := n.health.begin(n.Name)
 	so := scheduler.Options{
-		Name: n.Name, Host: n.Host, Version: n.Version, Zones: n.Zones,
+		Machine: hostclock.ThisMachine(),
+		Name:    n.Name, Host: n.Host, Version: n.Version, Zones: n.Zones,
 		Kafka: n.Kafka, Names: n.Names, Shards: n.topics.Shards,
 		CreateTopics: n.CreateTopics, MaxQueuePartitions: o.MaxQueuePartitions, Lead: o.Lead,
 		Registry: n.Registry, Log: n.Log, OnEvent: o.OnEvent, JobFiles: n.jobFiles.Load, InProcess: o.inProcess,

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"log/slog"
 	"maps"
 	"math"
 	"slices"
@@ -10,7 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
-	"github.com/belfry-cron/belfry/internal/core/wallclock"
+	"github.com/belfry-cron/belfry/internal/scheduler/hostclock"
 )
 
 // The intervals of a real scheduler (package scheduler).
@@ -27,8 +28,7 @@ type scheduler struct {
 	incarnation  int64
 	born         time.Duration
 	suspended    time.Duration // how long its machine was suspended, as far as that knows
-	gate         wallclock.Gate
-	clock        wallclock.Watch
+	clock        *hostclock.Clock
 	view         member.View
 	loops        map[int32]*loop
 	members      []*reader
@@ -49,8 +49,9 @@ func (s *scheduler) start() {
 	s.bootID++
 	s.alive, s.frozen = true, 0
 	s.incarnation = s.w.real(s.w.now).UnixNano()
-	s.view, s.loops, s.gate, s.clock = member.View{}, map[int32]*loop{}, wallclock.Gate{}, wallclock.Watch{}
-	s.readClock()
+	s.view, s.loops = member.View{}, map[int32]*loop{}
+	s.clock = hostclock.New(s.name, "", s.machine(), slog.New(slog.DiscardHandler))
+	s.clock.InDoubt()
 	s.inFlight, s.own, s.sent = make([]bool, s.w.cfg.Lanes), make([]time.Duration, s.w.cfg.Lanes), map[int64]time.Duration{}
 	s.snapshotting, s.stopping, s.seq, s.search = false, false, 0, nil
 	s.w.trace(s.name, "", "", "starts, boot %d", s.bootID)
@@ -69,6 +70,7 @@ func (s *scheduler) start() {
 				s.handleHeartbeats(lane, recs)
 			}}))
 		}
+		s.clock.Start(s.view.Schedulers())
 		s.tick(member.SchedulerEvery, s.heartbeat)
 		s.tick(snapshotEvery, s.snapshot)
 	})
@@ -103,15 +105,12 @@ func (s *scheduler) observe(lane *partition, r *record, heard bool) {
 // mono returns the time since the scheduler began to read.
 func (s *scheduler) mono() time.Duration { return s.w.now - s.born }
 
-// readClock reports whether the time is in doubt. Otherwise s.clock takes it.
-func (s *scheduler) readClock() (inDoubt bool) {
-	doubt := s.gate.Observe(wallclock.Reading{Wall: s.wall(), Elapsed: s.w.now + s.suspended})
-	if doubt.Left > 0 {
-		return true
+// machine returns the simulated host, for the clock.
+func (s *scheduler) machine() hostclock.Machine {
+	return hostclock.Machine{
+		Now:       func() (time.Time, time.Duration) { return s.wall(), s.w.now },
+		Suspended: func() time.Duration { return s.suspended },
 	}
-	s.clock.ObserveSuspended(s.wall(), s.suspended)
-	s.clock.Observe(s.wall(), s.w.now+s.suspended)
-	return false
 }
 
 func (s *scheduler) reader() member.Reader {
@@ -186,10 +185,12 @@ func (s *scheduler) saveRound(round int, began time.Duration) {
 }
 
 func (s *scheduler) self() member.Heartbeat {
-	return member.Heartbeat{
+	b := member.Heartbeat{
 		ID: s.name, Role: member.RoleScheduler, Incarnation: s.incarnation, Seq: s.seq, At: s.wall(), Shards: s.owned(),
 		Lanes: s.w.cfg.Lanes, Drains: s.drains(),
 	}
+	s.clock.Describe(&b)
+	return b
 }
 
 func (s *scheduler) owned() []int32 { return slices.Sorted(maps.Keys(s.loops)) }
@@ -249,7 +250,7 @@ func (s *scheduler) snapshot() bool {
 	if s.stopping {
 		return false
 	}
-	s.readClock() // also while it owns no shard
+	s.clock.InDoubt() // also while it owns no shard
 	s.follow()
 	if s.snapshotting {
 		return true

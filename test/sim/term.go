@@ -40,7 +40,7 @@ func (l *loop) txn() *transactional {
 // takeOver fences the last owner, commits a barrier, and reads the state up to the
 // barrier.
 func (l *loop) takeOver() {
-	if inDoubt := l.s.readClock(); inDoubt {
+	if l.s.clock.InDoubt() {
 		l.takeOverAfter(time.Second)
 		return
 	}
@@ -352,11 +352,11 @@ func (t *term) scheduleStep() {
 // step decides and commits until there is nothing left to decide.
 func (t *term) step(inputs []shard.Input, then func()) {
 	now := t.s.wall()
-	if inDoubt := t.s.readClock(); inDoubt { // a real shard waits, and is loaded again if that takes long
+	if t.s.clock.InDoubt() { // a real shard waits here, and is then loaded again too
 		t.retry(errClockInDoubt)
 		return
 	}
-	inputs = t.state.WithClockEvidence(inputs, t.s.clock.Evidence)
+	inputs = t.state.WithClockEvidence(inputs, t.s.clock.Evidence())
 	effects := t.state.Core.Step(t.w.mutant.inputs(t, inputs), now)
 	t.w.mutant.effects(t, &effects)
 	decided := !effects.Empty()

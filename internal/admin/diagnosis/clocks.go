@@ -99,5 +99,5 @@ func clockDoubt(m *member.Listed) problem {
 	}
 	what := fmt.Sprintf("jobs wait, because the clock of %s on %s %s, and shows %s. They continue when it is corrected, or in %s",
 		m.ID, m.Host, cause, m.At.UTC().Format(time.RFC3339), m.ClockDoubt.Until.Sub(m.At).Round(time.Second))
-	return problem{what, "if that time is wrong, correct the clock. If it is right, wait"}
+	return problem{what, `if that time is wrong, correct the clock. If it is right, wait, or continue the jobs with "belfry clock accept"`}
 }

@@ -26,11 +26,15 @@ func (s *writer) AcceptClock(ctx context.Context) (accepted admin.AcceptedClock,
 	var drafts []draft
 	for i := range roster.Members {
 		m := &roster.Members[i]
-		if m.Status != member.StatusLive || m.ClockWait.Jobs == 0 {
+		waits := m.ClockDoubt != nil || m.ClockWait.Jobs > 0
+		if m.Status != member.StatusLive || !waits {
 			continue
 		}
 		accepted.Jobs, accepted.Time = accepted.Jobs+m.ClockWait.Jobs, m.At.UTC()
-		for _, shard := range m.Shards {
+		if m.ClockDoubt != nil {
+			accepted.Schedulers++
+		}
+		for _, shard := range s.shardsToTell(m.Shards) {
 			request := run.Request{
 				Type: run.RequestAcceptClock, ID: uuid.NewString(), Job: topic.KeyOfShard(shard, s.topics.Shards), At: s.instant(), By: s.who.Name, Due: m.At.UTC(),
 			}
@@ -42,4 +46,17 @@ func (s *writer) AcceptClock(ctx context.Context) (accepted admin.AcceptedClock,
 	}
 	drafts[0].action, drafts[0].fields = audit.ClockAccept, map[string]any{"time": accepted.Time, "jobs": accepted.Jobs}
 	return accepted, s.writeRequests(ctx, drafts...)
+}
+
+// shardsToTell returns the shards through which a scheduler is reached. One that has waited for its clock since it started
+// lists none, but reads the requests of those that it is about to load.
+func (s *writer) shardsToTell(loaded []int32) []int32 {
+	if len(loaded) > 0 {
+		return loaded
+	}
+	all := make([]int32, s.topics.Shards)
+	for i := range all {
+		all[i] = int32(i)
+	}
+	return all
 }

@@ -20,7 +20,8 @@ type ClockAcceptCmd struct {
 }
 
 func (ClockAcceptCmd) Help() string {
-	return "If a scheduler starts with a time before its last decisions, it cannot know which time was wrong. Jobs then wait, and \"belfry status\" says so. " +
+	return "After a clock jump, jobs wait for up to two minutes. If the new time is right, this command ends the wait.\n\n" +
+		"If a scheduler starts with a time before its last decisions, it cannot know which time was wrong. Jobs then wait, and \"belfry status\" says so. " +
 		"Check the scheduler's clock, and use this command if it is right. Due times that the wrong clock has passed over then run at their time. " +
 		"Those that have run, or were skipped on request, do not.\n\n" +
 		"Examples:\n\n    belfry clock accept"
@@ -39,6 +40,9 @@ func (c *ClockAcceptCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	case c.Output == "json":
 		return s.PrintJSON(accepted)
+	case accepted.Schedulers > 0:
+		s.Printf("accepted %s as the right time. Jobs will continue\n", accepted.Time.Format(time.RFC3339))
+		return nil
 	case accepted.Jobs > 0:
 		s.Printf("accepted %s as the right time. %s will continue\n", accepted.Time.Format(time.RFC3339), cmdutil.Counted(accepted.Jobs, "job"))
 		return nil

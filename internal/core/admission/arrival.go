@@ -97,19 +97,19 @@ func (p *pass) leftByOutage(o, r *Run, obstructed bool) bool {
 	if keptOnPurpose && !o.Planned.After(p.now) {
 		return true
 	}
-	duringMove := !r.Stranded.IsZero()
+	delayedByBelfry := !r.Stranded.IsZero()
 	if o.Retry {
 		backoffEnded := o.Planned.Add(-o.LockWait)
 		couldHaveEnded := backoffEnded.Before(r.Due) && (r.DueInOutage || o.obstructedRetry())
 		delayedByOutage := r.expires() && couldHaveEnded
-		return duringMove || delayedByOutage
+		return delayedByBelfry || delayedByOutage
 	}
 	// A stall of a few seconds is no outage to the shard, but it decides the due times of that span in one step.
 	arrivedTogether := o.justArrived && r.expires()
 	delayed := obstructed || r.DueInOutage || arrivedTogether
 	mayStillRun := o.dispatched() || p.Def.CatchUp.Policy == job.CatchUpAll
 	catchesUp := o.expires() && delayed && mayStillRun
-	return duringMove || catchesUp
+	return delayedByBelfry || catchesUp
 }
 
 // releasedLate reports whether needs have moved the start of r.

@@ -25,9 +25,18 @@ func (j *Job) Deadline(r *Run) time.Time {
 	}
 	deadline := r.Planned.Add(j.Def.StartDeadline)
 	if r.Origin == CaughtUp {
-		return instant.Latest(deadline, r.Due.Add(j.Window()))
+		deadline = instant.Latest(deadline, r.Due.Add(j.Window()))
 	}
-	return deadline
+	return j.extended(r.Planned, deadline)
+}
+
+// extended returns the end of a limit that counts from an instant, moved by the time that the shard has waited for its clock in between.
+func (j *Job) extended(from, end time.Time) time.Time {
+	delay := j.ClockDelay
+	if !from.Before(delay.To) || end.Before(delay.From) {
+		return end
+	}
+	return end.Add(delay.To.Sub(instant.Latest(from, delay.From)))
 }
 
 // Window returns how old a missed due time may be and still run.
@@ -41,11 +50,10 @@ func (j *Job) Window() time.Duration {
 // Missed reports whether catch_up gives up a due time that an outage has kept from starting until now.
 // It is asked after outages of schedulers and of workers alike. newer says that a later due time runs.
 func (j *Job) Missed(due time.Time, newer bool, now time.Time) bool {
-	age := now.Sub(due)
 	switch {
-	case age <= Grace:
+	case !now.After(j.extended(due, due.Add(Grace))):
 		return false
-	case age > j.Window():
+	case now.After(j.extended(due, due.Add(j.Window()))):
 		return true
 	}
 	return newer && j.Def.CatchUp.Policy == job.CatchUpLast
@@ -74,7 +82,8 @@ func (p *pass) expiry(r *Run, reason run.Reason) time.Time {
 	case obstacle.Exists() && !r.expires(): // the deployment behind a hold may also have restarted the workers
 		return instant.Latest(instant.Latest(r.Planned, r.Stranded), resumed).Add(p.workerWait(r))
 	case obstacle.Exists():
-		return instant.Latest(r.Planned, r.Stranded).Add(p.workerWait(r))
+		since := instant.Latest(r.Planned, r.Stranded)
+		return p.extended(since, since.Add(p.workerWait(r)))
 	case reason.AwaitsTurn():
 		return instant.Latest(instant.Latest(r.Planned, r.LockAsked), resumed).Add(longestWait)
 	}

@@ -40,6 +40,8 @@ type Job struct {
 	Released time.Time
 	// Jumped is when the clock has last jumped ahead or the machine has woken up, or zero.
 	Jumped time.Time
+	// ClockDelay is the last period in which the shard has waited for its clock, or zero. No limit of waiting counts it.
+	ClockDelay run.Range
 	// Active is how many of job.MaxUnfinished its runs have taken.
 	Active int
 	// LastRan is the newest due time that has run to its end. It matters only while a run has no worker.

@@ -54,7 +54,7 @@ type Run struct {
 	// Started is when its running attempt started, or zero.
 	Started time.Time
 	// Stranded is when the run lost its last worker after it had waited for something else. For a due
-	// time during a planned move to another Kafka, it is the end of that. Otherwise it is zero.
+	// time during a planned move to another Kafka or a wait for the clock, it is the end of that. Otherwise it is zero.
 	Stranded time.Time
 
 	// Obstacle says why no worker can take the run now. Decide replaces it by that of the job, if there is one.

@@ -61,7 +61,10 @@ func (r *Summary) waited() time.Duration {
 // learnFrom takes outages and suspensions out of the success of a, and adds it to Usual. Otherwise one
 // run that was caught up after a weekend would hide all hangs for five weeks.
 func (st *JobState) learnFrom(a *Active, sum *Summary) {
-	sum.Took = max(sum.Took-a.Suspended, 0)
+	// A worker takes a jump of its own clock out of the duration, and that must not be done twice.
+	if sum.Took-sum.EndedAt.Sub(a.RunningSince()) > a.Suspended/2 {
+		sum.Took = max(sum.Took-a.Suspended, 0)
+	}
 	took := sum.Took
 	if a.Running() {
 		observed := min(max(sum.EndedAt.Sub(a.RunningSince()), 0), job.MaxDuration)
@@ -106,6 +109,14 @@ func (u *Usual) add(took, waited time.Duration, at time.Time) {
 
 // RunningSince returns the start of a, moved by the time in which its command could not run.
 func (a *Active) RunningSince() time.Time { return a.Started.Add(a.Suspended) }
+
+// WithoutSuspended returns an instant during a, moved back by the time in which its command could not run until then.
+func (a *Active) WithoutSuspended(t time.Time) time.Time {
+	if t.Before(a.SuspendedUntil) {
+		return t
+	}
+	return t.Add(-a.Suspended)
+}
 
 // NoteSuspended takes a period in which the command of a could not run. A new owner may learn of it again.
 func (a *Active) NoteSuspended(from, to time.Time) {

@@ -31,4 +31,8 @@ type ClockDoubt struct {
 	Until time.Time `json:"until"`
 	// AfterBoot says that the machine has just booted, and NTP has not set the clock. Otherwise the clock has jumped.
 	AfterBoot bool `json:"after_boot,omitzero" required:"false"`
+	// Since is when the wait began, by that clock. Trusted is what the clock would show without the jump, or after a boot
+	// when a scheduler last ran. With them, the next process continues the wait. Releases up to 0.11 write neither.
+	Since   time.Time `json:"since,omitzero" required:"false"`
+	Trusted time.Time `json:"trusted,omitzero" required:"false"`
 }

@@ -32,6 +32,7 @@ type State struct {
 func (s *State) Resume() {
 	w := &s.Written
 	s.Core.SetGaps(w.Gaps)
+	s.Core.SetClockDelay(w.ClockDelay)
 	s.Intake.Resume(shard.Offsets{Jobs: w.Jobs, Commands: w.Commands, Events: w.Events})
 	s.Replayed, s.recordChanged = w.Jobs, w.Stopped
 }
@@ -71,12 +72,12 @@ func (s *State) WithClockEvidence(inputs []shard.Input, seen wallclock.Evidence)
 // it before each commit. mustWrite is true if the record needs a transaction even though the step has decided nothing.
 //
 // That is so when other jobs are set aside than the log says. They are listed in this record because Kafka may
-// refuse the state of such a job.
+// refuse the state of such a job. It is also so after a wait for the clock, of which the next owner must know.
 func (s *State) Record(now time.Time) (record topic.ShardRecord, mustWrite bool) {
 	read := s.Intake.Read
 	record = topic.ShardRecord{
 		At: now, Jobs: read.Jobs, Commands: read.Commands, Events: read.Events, Replay: s.Core.ReplayFrom(), ReplayMoves: true,
-		Gaps: s.Written.Gaps, Loss: s.Written.Loss,
+		Gaps: s.Written.Gaps, Loss: s.Written.Loss, ClockDelay: s.Core.ClockDelay(),
 	}
 	jobs, more := s.Core.Aside(topic.MaxListed)
 	for _, a := range jobs {
@@ -84,7 +85,8 @@ func (s *State) Record(now time.Time) (record topic.ShardRecord, mustWrite bool)
 	}
 	record.AsideMore = more
 	asideChanged := more != s.Written.AsideMore || !slices.Equal(record.Aside, s.Written.Aside)
-	return record, s.recordChanged || asideChanged
+	delayChanged := !record.ClockDelay.To.Equal(s.Written.ClockDelay.To)
+	return record, s.recordChanged || asideChanged || delayChanged
 }
 
 // Wrote is called when a transaction with the result of Record has been committed.

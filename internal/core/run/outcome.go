@@ -106,3 +106,17 @@ type Output struct {
 
 // Duration returns how long the attempt took.
 func (o *Outcome) Duration() time.Duration { return o.EndedAt.Sub(o.StartedAt) - o.Held }
+
+// RemoveJump moves EndedAt so that a jump of the clock does not count as the duration. The worker calls it after an attempt that
+// it has followed for elapsed, by its monotonic clock, while its wall clock was set by jump. The outcome stays as it is if its times
+// do not include the jump: that may have come while an image was pulled, or they are those of a Kubernetes cluster.
+func (o *Outcome) RemoveJump(jump, elapsed time.Duration) {
+	if o.StartedAt.IsZero() || jump.Abs() < time.Second {
+		return
+	}
+	took := o.EndedAt.Sub(o.StartedAt)
+	corrected := took - jump
+	if corrected >= 0 && (corrected-elapsed).Abs() < (took-elapsed).Abs() {
+		o.EndedAt = o.EndedAt.Add(-jump)
+	}
+}

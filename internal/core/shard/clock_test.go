@@ -1,6 +1,7 @@
 package shard_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -79,4 +80,18 @@ func (p *player) jump(to time.Time) {
 	p.watch.Observe(p.now, p.now.Sub(midnight())-p.jumped)
 	p.step(shard.ClockSeen{Evidence: p.watch.Evidence})
 	p.settle()
+}
+
+// waitForClock lets the shard wait for its clock between two instants, and loads it again, as its owner does.
+func (p *player) waitForClock(from, to time.Time) {
+	p.now = to
+	p.watch.Waited = run.Range{From: from, To: to}
+	p.takeOver()
+}
+
+// printCancels prints what the owner tells workers if a run is cancelled during such a wait.
+func (p *player) printCancels() {
+	name, _, _ := strings.Cut(p.subject(), "@")
+	id := p.runID(p.subject())
+	p.print(shard.Effects{Control: p.core.Cancels(&run.Request{Type: run.RequestCancel, Job: name, Run: id}, p.now)})
 }

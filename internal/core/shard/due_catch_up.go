@@ -195,6 +195,12 @@ func (dt *dueTimes) caughtUp(j *store.Job, overdue []time.Time, newer bool, now 
 	if j.Follows() && j.Def.CatchUp.Policy != job.CatchUpNone {
 		return 0 // the job that it follows decides
 	}
+	// The due times of a wait for the clock all run. They must not replace one that catch_up would have run before it.
+	if delay := dt.store.ClockDelay; now.Sub(delay.To).Abs() < jobstate.ClockTolerance {
+		first, _ = slices.BinarySearchFunc(overdue, delay.From, time.Time.Compare)
+		next, _ := j.NextAfter(overdue[len(overdue)-1])
+		newer = newer && next.Before(delay.From)
+	}
 	rules := dt.runs.AdmissionJob(j)
 	for first > 0 && !rules.Missed(overdue[first-1], newer, now) {
 		first--

@@ -71,6 +71,9 @@ func NewIntake(lead time.Duration) *Intake {
 // Resume continues from the positions in the shard's record.
 func (in *Intake) Resume(read Offsets) { in.Read, in.committed = read, read }
 
+// Handled returns the positions from which a new owner would continue.
+func (in *Intake) Handled() Offsets { return in.committed }
+
 // Take adds inputs, with the positions after them.
 func (in *Intake) Take(inputs []Input, read Offsets) {
 	in.inputs = append(in.inputs, inputs...)

@@ -85,6 +85,7 @@ func (s *Shard) replayJob(in JobChanged, d store.Definition, now time.Time) {
 func (s *Shard) finishLoading(now time.Time) {
 	s.store.Loaded, s.store.LoadedAt, s.store.Outage.ResumedAt = true, now, now
 	s.store.Outage.SteadySince = now
+	s.loadsAfterWait = false
 	for name, j := range s.store.All() {
 		if j.Def == nil {
 			s.unsettled[name] = ""

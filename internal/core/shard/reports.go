@@ -200,6 +200,9 @@ func (rp *reports) unproven(a *jobstate.Active, ev *run.Event) bool {
 
 // dropped decides about a, which its worker will not start.
 func (rp *reports) dropped(j *store.Job, a *jobstate.Active, reason string, now time.Time) {
+	if reason == run.ReasonCancelled && a.Cancel == "" { // the worker was told during a wait for the clock, ahead of the request
+		a.MarkRecalled(reason, true)
+	}
 	if a.Takeovers > 0 && a.Cancel != "" && rp.runs.HandOver(j, a, now) {
 		return
 	}

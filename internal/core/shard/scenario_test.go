@@ -178,6 +178,10 @@ func (p *player) play() {
 	case "boot":
 		p.now, p.watch = p.clock(p.subject()), wallclock.Watch{}
 		p.takeOver()
+	case "waited":
+		p.waitForClock(p.clock(p.arg("from", "")), p.clock(p.subject()))
+	case "cancels":
+		p.printCancels()
 	case "accept_clock":
 		p.step(shard.Requested{Request: run.Request{Type: run.RequestAcceptClock, Due: p.clock(p.subject())}})
 		p.settle()
@@ -494,7 +498,9 @@ func (p *player) takeOver() {
 		p.requireReplay(states)
 	}
 	p.torn = false
+	delay := p.core.ClockDelay() // it is in the shard's record
 	p.core = shard.New(p.cfg, states)
+	p.core.SetClockDelay(delay)
 	for _, r := range p.log[max(p.from, p.expired):] {
 		p.core.Replay(r)
 	}

@@ -63,6 +63,8 @@ type Shard struct {
 	unsettled map[string]string
 	// steppedAt is the time of the last Step.
 	steppedAt time.Time
+	// loadsAfterWait says that the shard is being loaded because a wait for the clock has just ended.
+	loadsAfterWait bool
 }
 
 // New returns a shard with the states from the state topic. The definitions

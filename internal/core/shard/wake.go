@@ -112,6 +112,7 @@ func (s *Shard) checkClock(inputs []Input, now time.Time) {
 			accepted = accepted || acceptsClock(&in.Request, now)
 		}
 	}
+	s.noteClockDelay(now)
 	if accepted {
 		s.store.ClockAcceptedAt = now
 	}

@@ -50,6 +50,10 @@ func (b *bounds) checkTopicShardRecord(v *ShardRecord) {
 			b.inside("gaps")
 		}
 	}
+	if b.err == nil {
+		b.checkRunRange(&v.ClockDelay)
+		b.inside("clock_delay")
+	}
 	b.text("owner", string(v.Owner), maxWho)
 	b.count("incarnation", v.Incarnation)
 	b.instant("at", v.At)
@@ -716,6 +720,11 @@ func (b *bounds) checkRunGap(v *run.Gap) {
 	b.word("reason", v.Reason)
 }
 
+func (b *bounds) checkRunRange(v *run.Range) {
+	b.instant("from", v.From)
+	b.instant("to", v.To)
+}
+
 func (b *bounds) checkClock(v *jobstate.Clock) {
 	b.instant("caught_up", v.CaughtUp)
 	if b.err == nil {
@@ -1132,6 +1141,8 @@ func (b *bounds) checkMemberClockJump(v *member.ClockJump) {
 
 func (b *bounds) checkMemberClockDoubt(v *member.ClockDoubt) {
 	b.instant("until", v.Until)
+	b.instant("since", v.Since)
+	b.instant("trusted", v.Trusted)
 }
 
 func (b *bounds) checkMemberClockWait(v *member.ClockWait) {
@@ -1366,11 +1377,6 @@ func (b *bounds) checkRunChain(v *run.Chain) {
 	for i := range v.Dependants {
 		b.text("dependants", string(v.Dependants[i]), job.MaxName)
 	}
-}
-
-func (b *bounds) checkRunRange(v *run.Range) {
-	b.instant("from", v.From)
-	b.instant("to", v.To)
 }
 
 func (b *bounds) checkRunFailure(v *run.Failure) {

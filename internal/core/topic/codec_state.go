@@ -53,6 +53,8 @@ type ShardRecord struct {
 
 	// Gaps are the periods of which a restore, a salvage, a move or a long stop has left no events.
 	Gaps run.Gaps `json:"gaps,omitempty" bound:"run.MaxGaps"`
+	// ClockDelay is the last period in which the shard has waited for its clock. It does not count against start_deadline or catch_up.
+	ClockDelay run.Range `json:"clock_delay,omitzero" required:"false"`
 
 	Owner       string    `json:"owner" bound:"maxWho"`
 	Incarnation int64     `json:"incarnation" bound:"count"`

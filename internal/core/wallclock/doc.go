@@ -1,6 +1,7 @@
 // Package wallclock decides what a wrong clock means for the due times of a job.
 //
-// Shards wait while a time is in doubt (Gate), so most wrong times decide nothing. The rest is for those that last.
+// Shards wait while a time is in doubt (Gate), so most wrong times decide nothing. Most jumps are right, so that wait
+// only delays runs: package admission does not count it. The rest is for the wrong times that last.
 //
 // A shard cannot tell a clock that is ahead from an outage, and skips the due times in between. If the clock
 // comes back, the job would not run until it has reached them again. So the shard notes these periods, and may

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
@@ -22,6 +23,8 @@ type Evidence struct {
 	Repeats bool
 	// Skipped is the latest period in which no command could run: a jump ahead, or a suspension of the machine.
 	Skipped jobstate.Jump
+	// Waited is the latest period in which the Gate has kept the shards from deciding.
+	Waited run.Range
 }
 
 // Watch collects Evidence. The zero value is ready.

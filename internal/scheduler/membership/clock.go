@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/member"
-	"github.com/belfry-cron/belfry/internal/core/time/instant"
 	"github.com/belfry-cron/belfry/internal/scheduler/hostclock"
 	"github.com/belfry-cron/belfry/internal/scheduler/process"
 )
@@ -24,11 +23,7 @@ type clockMonitor struct {
 // scheduler's own last heartbeat is in the future, the clock was set back while it was down.
 func startClockMonitor(p *process.Process, view *member.View) *clockMonitor {
 	c := &clockMonitor{p: p, votes: member.NewClocks(p.Name, p.Options.Host, view.Members(), time.Now(), p.Clock.Elapsed())}
-	var lastAlive time.Time
-	for _, m := range view.Schedulers() {
-		lastAlive = instant.Latest(lastAlive, m.At)
-	}
-	p.Clock.Start(lastAlive)
+	p.Clock.Start(view.Schedulers())
 	c.compare()
 	now := time.Now()
 	for _, m := range view.Members() {
@@ -62,7 +57,7 @@ func (c *clockMonitor) compare() (outvoted bool) {
 		c.p.Log.Info("this scheduler's clock is accepted again")
 	}
 	if off == 0 {
-		c.p.Clock.Accept(now)
+		c.p.Clock.NoteVote(now, now.Sub(c.p.Clock.Born))
 	}
 	return off != 0
 }
@@ -72,7 +67,7 @@ func (c *clockMonitor) compare() (outvoted bool) {
 func (c *clockMonitor) tick(now time.Time) {
 	last := c.ticked
 	c.ticked = now
-	c.p.Clock.Check()
+	c.p.Clock.InDoubt()
 	jump := now.Round(0).Sub(last.Round(0)) - now.Sub(last)
 	if !last.IsZero() && jump.Abs() > hostclock.MaxDrift {
 		c.p.Metrics.ClockJumps.Inc()

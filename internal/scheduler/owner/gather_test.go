@@ -19,7 +19,7 @@ import (
 // TestOverdueShardTakesWaitingInputs checks that a shard whose next step is due at once still gets the
 // snapshot and the events that are ready. Left to select, it would get both in a third of the rounds.
 func TestOverdueShardTakesWaitingInputs(t *testing.T) {
-	p := &process.Process{Metrics: metrics.New(prometheus.NewRegistry()), Clock: hostclock.New("s", slog.New(slog.DiscardHandler))}
+	p := &process.Process{Metrics: metrics.New(prometheus.NewRegistry()), Clock: hostclock.New("s", "", hostclock.Machine{}, slog.New(slog.DiscardHandler))}
 	for range 100 {
 		batches, snapshots := make(chan batch, 1), make(chan Snapshot, 1)
 		in := &inbox{

@@ -86,6 +86,10 @@ func (l *loader) load(ctx context.Context) error {
 	if err := l.replay(ctx, states.producers, &waiting); err != nil {
 		return err
 	}
+	if l.p.Clock.InDoubt() { // the next stages decide by the time, such as which records have expired
+		l.releaseSlot()
+		return l.stepper.awaitClock(ctx)
+	}
 	if err := l.readCommands(ctx, &waiting); err != nil {
 		return err
 	}

@@ -96,6 +96,7 @@ func (l *loader) releaseSlot() {
 	if l.holdsSlot {
 		<-l.slots
 	}
+	l.holdsSlot = false
 }
 
 // decodeState decodes one record of the state topic for loadStates. It runs on several goroutines at once, so it only reads the settings.

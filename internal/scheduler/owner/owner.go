@@ -103,13 +103,13 @@ func (g *Group) own(ctx context.Context, st *status.Shard, snapshots <-chan Snap
 		}
 		causeRemoved := refused.learnFrom(err, jobsRead)
 		reportFailedTerm(g.p, st.Number, err)
-		if causeRemoved || time.Since(began) > 10*lastRetry {
+		if causeRemoved || errors.Is(err, errWaitedForClock) || time.Since(began) > 10*lastRetry {
 			wait = firstRetry
 		}
 		if !clock.Sleep(ctx, wait) {
 			return
 		}
-		frozen := errors.Is(err, errFrozen) || errors.Is(err, errFellBehind)
+		frozen := errors.Is(err, errFrozen) || errors.Is(err, errFellBehind) || errors.Is(err, errWaitedForClock)
 		if frozen && g.p.Options.AfterFreeze != nil {
 			g.p.Options.AfterFreeze(ctx)
 		}
@@ -120,7 +120,7 @@ func (g *Group) own(ctx context.Context, st *status.Shard, snapshots <-chan Snap
 // in a loop. jobsRead is the offset up to which the definitions were read. If a job must be set aside
 // because of the error, only a definition after that offset brings it back.
 func (g *Group) serve(ctx context.Context, st *status.Shard, refused *refusals, snapshots <-chan Snapshot) (jobsRead int64, err error) {
-	if _, err := g.p.Clock.Now(ctx); err != nil { // a load also decides by the time, such as which records have expired
+	if _, _, err := g.p.Clock.Now(ctx); err != nil { // a scheduler that is about to be outvoted must not fence the owner
 		return 0, err
 	}
 	began := time.Now()

@@ -1,6 +1,7 @@
 package owner
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"strconv"
@@ -98,6 +99,9 @@ func reportLoaded(p *process.Process, st *status.Shard, core *shard.Shard, took 
 
 // reportFailedTerm counts and logs the error that has ended a term. The owner calls it before it pauses and takes the shard over again.
 func reportFailedTerm(p *process.Process, number int32, err error) {
+	if errors.Is(err, errWaitedForClock) { // nothing has failed, and the clock has logged its wait
+		return
+	}
 	class := kafka.Classify(err)
 	p.Metrics.GivenUp.WithLabelValues(string(class)).Inc()
 	p.Log.Warn("scheduling failed for a group of jobs (shard). It resumes automatically once their state is reloaded from Kafka. If this repeats, run belfry doctor", "shard", number, "class", class, "error", err)

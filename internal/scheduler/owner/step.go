@@ -22,8 +22,9 @@ const (
 
 // These errors end a term after a long interruption. Only a load reads all pauses and edits of that time before it catches up.
 var (
-	errFrozen     = errors.New("this process was suspended or frozen, and its jobs may have changed meanwhile")
-	errFellBehind = errors.New("this process was frozen or has waited long for Kafka or its clock, and its jobs may have changed meanwhile")
+	errFrozen         = errors.New("this process was suspended or frozen, and its jobs may have changed meanwhile")
+	errFellBehind     = errors.New("this process was frozen or has waited long for Kafka, and its jobs may have changed meanwhile")
+	errWaitedForClock = errors.New("this process has waited for its clock, and its jobs may have changed meanwhile")
 )
 
 // stepper calls the core and commits its effects. The loader uses it for the first decisions of a term, the term's
@@ -55,9 +56,12 @@ func (p *pace) mustReadChanges(now time.Duration) bool {
 // to decide. After an error the term must end, because the core may be ahead of the log.
 func (s *stepper) step(ctx context.Context, inputs []shard.Input) error {
 	for {
-		now, err := s.p.Clock.Now(ctx)
+		now, inDoubt, err := s.p.Clock.Now(ctx)
 		if err != nil {
 			return err
+		}
+		if inDoubt {
+			return s.awaitClock(ctx)
 		}
 		if s.fellBehind() {
 			return errFellBehind

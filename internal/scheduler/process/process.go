@@ -42,6 +42,9 @@ type Options struct {
 	// Lead is how long before their due time runs are staged. Zero stages them when they are due.
 	Lead time.Duration
 
+	// Machine is what the scheduler reads of its host besides the time. A scheduler in virtual time leaves it zero.
+	Machine hostclock.Machine
+
 	// InProcess, if set, reports whether a worker runs in this process, as that of `belfry up` does. While no other
 	// member lives and no run is unfinished, the scheduler then sends fewer heartbeats and reports of free slots.
 	InProcess func(worker string) bool
@@ -105,7 +108,7 @@ func Open(o Options) (*Process, error) {
 	log := cmp.Or(o.Log, slog.New(slog.DiscardHandler)).With("scheduler", o.Name)
 	return &Process{
 		Options: o, Name: o.Name, Kafka: o.Kafka, Names: o.Names, Shards: o.Shards,
-		Log: log, Client: client, Clock: hostclock.New(o.Name, log), Status: new(status.Scheduler),
+		Log: log, Client: client, Clock: hostclock.New(o.Name, o.Host, o.Machine, log), Status: new(status.Scheduler),
 		Queues:  queues.New(queues.Options{Client: client, Names: o.Names, Shards: o.Shards, CreateTopics: o.CreateTopics, Log: log}),
 		Metrics: metrics.New(cmp.Or[prometheus.Registerer](o.Registry, prometheus.NewRegistry())),
 	}, nil

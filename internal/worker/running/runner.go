@@ -240,5 +240,10 @@ func RunMasked(ctx context.Context, e executor.Executor, a executor.Attempt, out
 		}()
 		out = mask.Output
 	}
-	return e.Run(ctx, a, out)
+	began := time.Now()
+	o = e.Run(ctx, a, out)
+	ended := time.Now()
+	elapsed := ended.Sub(began)
+	o.RemoveJump(ended.Round(0).Sub(began.Round(0))-elapsed, elapsed)
+	return o
 }

@@ -84,7 +84,7 @@ func (rs *Runs) endParent(j *store.Job, a *jobstate.Active, now time.Time) {
 	r, missed := &f.Results, run.Detailed(run.ReasonHostsMissed, f.Results.String())
 	outcome := &run.Outcome{
 		State: run.StateCancelled, ExitCode: run.NoExitCode, Status: f.Status(),
-		StartedAt: a.Started, EndedAt: instant.Latest(a.Started, f.EndedAt), Held: f.HeldBeforeEnd(), StderrLine: f.Cause,
+		StartedAt: a.Started, EndedAt: instant.Latest(a.Started, a.WithoutSuspended(f.EndedAt)), Held: f.HeldBeforeEnd(), StderrLine: f.Cause,
 	}
 	switch {
 	case a.Cancel != "":

@@ -54,3 +54,12 @@ func (o *Outage) noteReported(job string, at time.Time) {
 	}
 	o.reported[job] = at
 }
+
+// DelayedUntil returns the end of the planned move or of the wait for the clock during which a due time came, or zero.
+// Such a due time is late by Belfry's own doing.
+func (s *Store) DelayedUntil(due time.Time) time.Time {
+	if s.ClockDelay.Contains(due) {
+		return s.ClockDelay.To
+	}
+	return s.Gaps.EndOfMove(due)
+}

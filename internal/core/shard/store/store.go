@@ -50,6 +50,8 @@ type Store struct {
 	// ClockSeen is what the owner has seen of its clock. ClockAcceptedAt is when an operator has last accepted its time.
 	ClockSeen       wallclock.Evidence
 	ClockAcceptedAt time.Time
+	// ClockDelay is the last period in which the shard has waited for its clock, or zero.
+	ClockDelay run.Range
 
 	// LockHolders has the run in the way of each job that waits for a lock. The lock repeats that each minute.
 	LockHolders map[string]*run.Ticket
