@@ -125,11 +125,15 @@ func schemaOf(f *job.Field) *object {
 		}
 		return s.text(f.Words(), f.Required, int(f.Max))
 	case "integer", "number":
+		least, most := f.Min, f.Max
+		if _, isDuration := f.Value.(*time.Duration); isDuration { // records count milliseconds
+			least, most = least/1e6, most/1e6
+		}
 		s.set("minimum", 0) // which means the default
 		if f.NotEmpty {
-			s.set("minimum", f.Min)
+			s.set("minimum", least)
 		}
-		return s.setIf(f.Max > 0, "maximum", f.Max)
+		return s.setIf(most > 0, "maximum", most)
 	case "array":
 		items := (&object{{"type", "string"}}).text(f.Words(), f.MaxEntry > 0, f.MaxEntry)
 		if f.Parts() != nil {
