@@ -1,6 +1,7 @@
 package jobfile
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -32,6 +33,15 @@ func TestCalendarsOfOtherPrograms(t *testing.T) {
 	next, _, ok := x.Next(s, time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC))
 	require.True(t, ok)
 	require.Equal(t, "2026-01-10", next.Format(time.DateOnly), "the last day off is the ninth")
+}
+
+func TestRecurrencesCountAsDays(t *testing.T) {
+	events := strings.Repeat("BEGIN:VEVENT\nDTSTART;VALUE=DATE:20270503\nRRULE:FREQ=DAILY;COUNT=1000\nEND:VEVENT\n", 2*maxDays/1000)
+	_, err := Parse([]File{
+		{Name: "jobs.yaml", Data: []byte("calendars: {off: [{ical: off.ics}]}\njobs: [{name: a, command: x, except_on: off}]\n")},
+		{Name: "off.ics", Beside: true, Data: []byte("BEGIN:VCALENDAR\n" + events + "END:VCALENDAR\n")},
+	})
+	require.ErrorContains(t, err, "the calendar has more than 1000000 days")
 }
 
 // TestExclusions checks that dates and times are those of the job's zone, and

@@ -269,7 +269,7 @@ func (c *ical) collect() (fixed []dates.Range, rules []job.Rule) {
 			moved[e.uid] = append(moved[e.uid], dates.Range{First: e.instead, Last: e.instead})
 		}
 	}
-	exceptions := 0
+	exceptions, recurrences := 0, 0
 	for _, e := range c.events {
 		if e.gone {
 			continue
@@ -277,7 +277,9 @@ func (c *ical) collect() (fixed []dates.Range, rules []job.Rule) {
 		if !e.isInstead {
 			exceptions += len(moved[e.uid])
 		}
-		if len(fixed)+len(e.more)+exceptions > maxDays || len(rules) > job.MaxRules {
+		// Recurrences on days in a row become one range, but each has to be computed.
+		hasTooManyDays := len(fixed)+len(e.more)+exceptions > maxDays || recurrences > maxDays
+		if hasTooManyDays || len(rules) > job.MaxRules {
 			c.fail(e.line, fmt.Sprintf("the calendar has more than %d days or %d rules", maxDays, job.MaxRules), "")
 			break
 		}
@@ -304,6 +306,7 @@ func (c *ical) collect() (fixed []dates.Range, rules []job.Rule) {
 		}
 		made.Length, made.Except = e.end-e.start+1, except
 		if made.Count > 0 {
+			recurrences += made.Count
 			fixed = append(fixed, made.Counted()...)
 			continue
 		}
