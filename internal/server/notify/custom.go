@@ -74,7 +74,8 @@ func (c *customRequest) parseBody() error {
 		case "{text}":
 		case "{output}":
 			c.separateOutput = true
-		case "{job}", "{when}", "{url}":
+		case "{url}": // Teams needs it for a button, and posts only 25 messages in five minutes
+		case "{job}", "{when}":
 			c.single = true
 		default:
 			return fmt.Errorf("body: there is no %s; the placeholders are {text}, {output}, {job}, {when} and {url}", written)
