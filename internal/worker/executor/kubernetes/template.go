@@ -94,6 +94,11 @@ func newJob(c *cronJob, a *executor.Attempt, name, installation string) (object,
 		for _, c := range containers {
 			if c, ok := c.(object); ok {
 				c["env"] = mergeEnv(env, c["env"])
+				isSidecar := kind == "initContainers" && c["restartPolicy"] == "Always"
+				if !isSidecar { // from Kubernetes 1.35 on, a container's own policy wins over that of its pod
+					delete(c, "restartPolicy")
+					delete(c, "restartPolicyRules")
+				}
 				if a.OutputFile != "" {
 					c["terminationMessagePath"], c["terminationMessagePolicy"] = a.OutputFile, "File"
 				}

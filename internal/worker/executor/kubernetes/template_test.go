@@ -58,6 +58,20 @@ func TestNewJob(t *testing.T) {
 				{"name": "OUT", "value": "/out/$(BELFRY_RUN_ID)"}]}]}}}}`, string(got))
 }
 
+func TestOnlyASidecarKeepsItsRestartPolicy(t *testing.T) {
+	a := attemptOf("vacuum")
+	j, err := newJob(parse[cronJob](t, `{"spec": {"jobTemplate": {"spec": {"template": {"spec": {
+		"initContainers": [{"restartPolicy": "Always"}, {"restartPolicy": "OnFailure"}],
+		"containers": [{"restartPolicy": "Always", "restartPolicyRules": [{"action": "Restart"}]}]}}}}}}`), &a, "belfry-r1-2", "i1")
+	require.NoError(t, err)
+	pod := child(j, "spec", "template", "spec")
+	first, main := pod["initContainers"].([]any), pod["containers"].([]any)
+	require.Equal(t, "Always", first[0].(object)["restartPolicy"])
+	require.NotContains(t, first[1], "restartPolicy")
+	require.NotContains(t, main[0], "restartPolicy")
+	require.NotContains(t, main[0], "restartPolicyRules")
+}
+
 func TestNewJobKeepsAShorterDeadline(t *testing.T) {
 	a := attemptOf("vacuum")
 	a.Timeout = time.Hour
