@@ -57,6 +57,11 @@ func TestMonitoringValuesThatCannotWork(t *testing.T) {
 	out, err := render(t, "helm/kafka", "--set", "monitoring.podMonitor=true,monitoring.metrics=false")
 	require.Error(t, err)
 	require.Contains(t, out, "Set monitoring.metrics to true")
+	for _, chart := range []string{"helm/belfry", "helm/kafka"} {
+		out, err = render(t, chart, "--set", "monitoring.podMonitor=true,monitoring.prometheusRule=true,monitoring.interval=30s")
+		require.Error(t, err)
+		require.Contains(t, out, "monitoring.interval is 30s, at which some alerts can never fire")
+	}
 	out, err = render(t, "helm/belfry", "--set", "monitoring.prometheusRule=true,monitoring.ruleFiles={runs.yml}")
 	require.Error(t, err)
 	require.Contains(t, out, "Name the files without .yml")

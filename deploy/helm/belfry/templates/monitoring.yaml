@@ -1,6 +1,9 @@
 {{- /* The folders in files/ are links to those that Compose mounts. */}}
 {{- with .Values.monitoring }}
 {{- $monitoring := . }}
+{{- if and .podMonitor .prometheusRule (gt (int (trimSuffix "s" (.interval | default "5s"))) 5) }}
+{{- fail (printf "monitoring.interval is %s, at which some alerts can never fire. Set it to 5s or less." .interval) }}
+{{- end }}
 {{- if .prometheusRule }}
 {{- if not ($.Files.Glob "files/rules/*") }}
 {{- fail "files/rules is a symbolic link, which this copy of the chart lacks. Flux drops links from a Git source. Install the result of helm package instead." }}

@@ -2,6 +2,9 @@
 {{- if and (or .podMonitor .prometheusRule) (not .metrics) }}
 {{- fail "monitoring.podMonitor and monitoring.prometheusRule need the brokers' metrics. Set monitoring.metrics to true." }}
 {{- end }}
+{{- if and .podMonitor .prometheusRule (gt (int (trimSuffix "s" (.interval | default "5s"))) 5) }}
+{{- fail (printf "monitoring.interval is %s, at which some alerts can never fire. Set it to 5s or less." .interval) }}
+{{- end }}
 {{- $labels := merge (dict "app.kubernetes.io/name" "kafka" "app.kubernetes.io/instance" $.Release.Name) (.labels | default dict) }}
 {{- if .podMonitor }}
 ---
