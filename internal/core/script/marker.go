@@ -298,6 +298,7 @@ func (m *marker) call(s *syntax.Stmt, c *syntax.CallExpr, h handling, alone bool
 		}
 	case !isNoStep(name) && !printsOnly:
 		p := m.programOf(c)
+		p.isSilenced = discardsErrors(s)
 		m.add(s, p.label(), alone, p.answers())
 	}
 }

@@ -18,6 +18,8 @@ type program struct {
 	args []string
 	// byXargs says that xargs starts it, and so turns its exit codes 1 to 125 into 123.
 	byXargs bool
+	// isSilenced says that its stderr goes to /dev/null.
+	isSilenced bool
 }
 
 // wrapper is a program that runs another one, and passes its exit code on.
@@ -74,6 +76,24 @@ func (s *Script) programOf(c *syntax.CallExpr) program {
 	}
 }
 
+// discardsErrors reports whether s has 2>/dev/null, or >/dev/null 2>&1.
+func discardsErrors(s *syntax.Stmt) bool {
+	discarded := map[string]bool{}
+	for _, r := range s.Redirs {
+		stream := "1"
+		if r.N != nil {
+			stream = r.N.Value
+		}
+		switch r.Op { //nolint:exhaustive // the others are for input, or rare
+		case syntax.RdrOut, syntax.AppOut:
+			discarded[stream] = r.Word.Lit() == "/dev/null"
+		case syntax.DplOut:
+			discarded[stream] = discarded[r.Word.Lit()]
+		}
+	}
+	return discarded["2"]
+}
+
 // label returns the name for a message.
 func (p program) label() string {
 	if len(p.name) > maxProgramName || strings.ContainsAny(p.name, " \t\n()`") {
@@ -120,6 +140,10 @@ func (p program) ownAnswers() []int {
 		return no
 	case "type", "command": // dash returns 127 for a name that it does not find
 		return []int{1, 127}
+	case "ls": // asks which files there are, as in: ls -t *.sql 2>/dev/null | tail -n +6 | xargs rm -f
+		if p.isSilenced {
+			return []int{1, 2}
+		}
 	case "getent":
 		return []int{2}
 	case "mountpoint":

@@ -177,6 +177,7 @@ func TestHandledFailures(t *testing.T) {
 			"yes | head -n 1; ok", "fail 120 | head -n 1", "fail 23 | grep -q x; ok",
 			"grep x /dev/null | wc -l", "test -e x; [ a = b ]; ok", "echo a >a; diff a /dev/null; cmp a /dev/null; ok",
 			"GREP=grep; $GREP x /dev/null; ok", "echo /dev/null | xargs grep x | wc -l", "command -v missing; ok",
+			"ls -t *.none 2>/dev/null | tail -n +6", "ls missing >/dev/null 2>&1; ok",
 			"fail & ok", "fail & wait $!; ok",
 		} {
 			scripts[text] = ""
