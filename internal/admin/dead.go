@@ -137,7 +137,10 @@ func (l DeadLetter) identity() string {
 func (l DeadLetter) cursor() Cursor { return Cursor{l.At.UnixMicro(), l.ID} }
 
 // Open reports whether the letter waits for somebody to requeue or discard it.
-func (l DeadLetter) Open() bool { return !l.Requeued && !l.Discarded && !l.Marked && !l.Expired }
+func (l DeadLetter) Open() bool { return !l.Settled() && !l.Expired }
+
+// Settled reports whether the letter is known to have been requeued, discarded or marked.
+func (l DeadLetter) Settled() bool { return l.Requeued || l.Discarded || l.Marked }
 
 // Ref returns the run of a letter that has one.
 func (l DeadLetter) Ref() RunRef {
@@ -152,6 +155,29 @@ func LetterOf(ctx context.Context, from Reader, r RunRef) (DeadLetter, error) {
 		return page.Letters[0], nil
 	}
 	return DeadLetter{DeadLetter: run.DeadLetter{Run: &run.Run{ID: r.ID, Job: r.Job, Due: r.Due, Cluster: r.Cluster}}}, err
+}
+
+// LetterWithRepeat is like LetterOf, but also finds the repeat of a run that has no letter, such as
+// one that has missed some hosts. Its first repeat has the ID that everybody derives.
+func LetterWithRepeat(ctx context.Context, from Reader, r RunRef) (DeadLetter, error) {
+	l, err := LetterOf(ctx, from, r)
+	if err != nil || l.ID != "" {
+		return l, err
+	}
+	l.Job = r.Job
+	for ; ; l.SkippedRequeues++ {
+		id := run.NewID(r.Job, r.Due, run.RequeueID(r.ID, l.SkippedRequeues))
+		repeat, err := from.Run(ctx, string(id))
+		switch {
+		case errors.As(err, new(*NoRunError)):
+			return l, nil
+		case err != nil:
+			return l, err
+		case repeat.State != run.StateSkipped:
+			l.Requeued, l.RequeuedAs = true, id
+			return l, nil
+		}
+	}
 }
 
 // DeadFilter selects dead letters. Zero fields match everything.

@@ -35,7 +35,9 @@ func SendDeadRequests(ctx context.Context, to Writer, requests []DeadRequest, o 
 	var letters []DeadLetter
 	var unsent []*DeadRequest
 	for i := range requests {
-		if r := &requests[i]; r.Request == "" && r.Err == nil {
+		r := &requests[i]
+		nothingToDiscard := o.Discard && r.Letter.Settled()
+		if r.Request == "" && r.Err == nil && !nothingToDiscard {
 			letters = append(letters, *r.Letter)
 			unsent = append(unsent, r)
 		}
@@ -73,7 +75,7 @@ func ReadDecisions(ctx context.Context, from Reader, requests []DeadRequest, beg
 	open := map[run.ID][]*DeadRequest{} // the letters of a parent and of its children get the same run
 	for i := range requests {
 		r := &requests[i]
-		if r.Err != nil || r.Letter.Run == nil || r.Decided != nil {
+		if r.Err != nil || r.Run == "" || r.Letter.Run == nil || r.Decided != nil {
 			continue
 		}
 		open[r.Run] = append(open[r.Run], r)

@@ -83,6 +83,9 @@ type RerunOptions struct {
 	Key string
 	// IgnoreNeeds lets the new run start without its needs.
 	IgnoreNeeds bool
+	// Letter is the open dead letter of a run that is replayed, or nil. All who find it open then get the same
+	// new run, as with SettleDead, and Key is not used. It is not sent to a server.
+	Letter *DeadLetter
 	SendOptions
 }
 

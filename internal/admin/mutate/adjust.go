@@ -242,7 +242,7 @@ func (s *writer) pendingWarnings(ctx context.Context, r *run.Request) []string {
 }
 
 func (s *writer) checkUntil(until time.Time) error {
-	now, text := s.now(), until.UTC().Format(time.RFC3339)
+	now, text := s.now(), until.Format(time.RFC3339) // in the zone in which it was entered
 	switch {
 	case until.IsZero():
 		return invalid("", "until", "is required", "enter the time at which the mute ends")

@@ -37,10 +37,14 @@ func (s *writer) Replay(ctx context.Context, r admin.RunRef, then job.Job, o adm
 			Hint:    "requeue uses the current definition",
 		}}}
 	}
-	return s.with(o.SendOptions).send(ctx, draft{
+	q := draft{
 		action: audit.RunReplay, key: o.Key,
 		request: run.Request{Type: run.RequestReplay, Job: r.Job, Run: r.ID, Due: r.Due, Definition: &then, IgnoreNeeds: o.IgnoreNeeds},
-	})
+	}
+	if o.Letter != nil {
+		q.key, q.request.ID, q.request.Once = "", run.RequeueID(r.ID, o.Letter.SkippedRequeues), true
+	}
+	return s.with(o.SendOptions).send(ctx, q)
 }
 
 // prepareRerun gives a requeue or a replay what the original run had of its own: its

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/outcome"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 )
@@ -46,24 +47,25 @@ func (c *MuteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		h.Until = until
 		sent, err := k.Adjust(ctx, h)
 		s.NoteAll(sent.Warnings)
+		r := adjusted(&c.JobTargets, outcome.Adjustment{Request: &h, Sent: &sent}, "muted")
+		r.Until = until.UTC()
 		if sent.Unchanged {
-			text := name + " keeps its longer mute, until " + render.When(sent.Until)
-			return cmdutil.JobResult{Result: "unchanged", Until: sent.Until, Warnings: sent.Warnings, Text: text}, err
+			r.Until = sent.Until
 		}
-		return cmdutil.JobResult{Result: "muted", Until: until.UTC(), Warnings: sent.Warnings, Text: name + " is muted until " + render.When(until)}, err
+		return r, err
 	})
 }
 
 // unmute sends its request whatever the state says, because a mute may be on its way.
 func (c *MuteCmd) unmute(ctx context.Context, to admin.Writer, j *admin.JobStatus) (cmdutil.JobResult, error) {
 	name, until := j.Job.Job.Name, j.Adjustments.MutedUntil
-	sent, err := to.Adjust(ctx, c.AdjustRequest(admin.AdjustUnmute, name))
-	r := cmdutil.JobResult{Result: "unmuted", Warnings: sent.Warnings}
-	if !until.After(time.Now()) {
-		r.NothingToUndo, r.Text = c.KnowsState(), name+" is not muted"
+	h := c.AdjustRequest(admin.AdjustUnmute, name)
+	sent, err := to.Adjust(ctx, h)
+	r := adjusted(&c.JobTargets, outcome.Adjustment{Request: &h, Sent: &sent, Before: j}, "unmuted")
+	if r.Result == unchanged {
+		r.Result, r.NothingToUndo = "unmuted", c.KnowsState()
 		return r, err
 	}
-	r.Text = name + " is no longer muted. Its mute would have lasted until " + render.When(until)
 	r.Forecast = name + " would be unmuted. Its mute lasts until " + render.When(until)
 	return r, err
 }

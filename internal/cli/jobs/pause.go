@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/outcome"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
-	"github.com/belfry-cron/belfry/internal/cli/render"
 )
 
 // PauseCmd is "belfry pause".
@@ -72,17 +72,14 @@ func (c *PauseCmd) pause(ctx context.Context, s *cmdutil.Session, to admin.Write
 	}
 	sent, err := to.Adjust(ctx, h)
 	s.NoteAll(sent.Warnings)
-	r := cmdutil.JobResult{Result: "paused", Stopped: sent.Stopped, Warnings: sent.Warnings, Text: name + " is paused"}
-	wasPaused := j.Paused && j.Adjustments.PausedUntil.IsZero()
+	r := adjusted(&c.JobTargets, outcome.Adjustment{Request: &h, Sent: &sent, Before: j}, "paused")
+	r.Stopped = sent.Stopped
 	switch {
 	case sent.Unchanged && !until.IsZero():
-		own := cmp.Or(j.Pause, &admin.Pause{Until: sent.Until})
-		r.Result, r.Until, r.Text = "unchanged", sent.Until, fmt.Sprintf("%s keeps its longer pause (%s)", name, own.Text(render.When))
+		r.Until = sent.Until
 	case !until.IsZero():
-		r.Until, r.Text = until.UTC(), r.Text+" until "+render.When(until)
-	case sent.Unchanged, wasPaused:
-		r.Result, r.Text = "unchanged", name+" was already paused"
-	case c.Single():
+		r.Until = until.UTC()
+	case c.Single() && r.Result != unchanged:
 		r.Text += fmt.Sprintf("; \"belfry resume %s\" resumes it", name)
 	}
 	return r, err
@@ -92,12 +89,12 @@ func (c *PauseCmd) hold(ctx context.Context, s *cmdutil.Session, holds *holdSend
 	until := holds.request.Until
 	sent, err := holds.send(ctx, name)
 	s.NoteAll(sent.Warnings)
-	r := cmdutil.JobResult{Result: "held", Until: until.UTC(), Warnings: sent.Warnings, Text: name + " is held for " + c.Hold}
+	r := adjusted(&c.JobTargets, outcome.Adjustment{Request: new(holds.requestFor(name)), Sent: &sent}, "held")
 	switch {
 	case sent.Unchanged:
-		r.Result, r.Until, r.Text = "unchanged", sent.Until, name+" keeps its longer hold "+c.Hold
+		r.Until = sent.Until
 	case !until.IsZero():
-		r.Text += " until " + render.When(until)
+		r.Until = until.UTC()
 	case c.Single():
 		r.Text += fmt.Sprintf(`. To end the hold, run "%s"`, admin.ReleaseCommand(name, c.Hold))
 	}

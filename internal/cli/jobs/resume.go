@@ -3,10 +3,9 @@ package jobs
 import (
 	"context"
 	"errors"
-	"fmt"
-	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/outcome"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 )
@@ -41,24 +40,14 @@ func (c *ResumeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		h.Reason = c.Reason
 		sent, err := k.Adjust(ctx, h)
 		s.NoteAll(sent.Warnings)
-		r := cmdutil.JobResult{Result: "unchanged", Until: sent.Until, Warnings: sent.Warnings, Held: sent.Held, Skipped: sent.Skipped}
-		def := &j.Job.Job
-		switch {
-		case def.Paused:
-			r.Until, r.Text = time.Time{}, fmt.Sprintf("%s stays paused, because it is paused in its definition (%s)", def.Name, render.OrDash(def.Source))
-		case withState && !j.Paused && c.Reason == "":
-			r.Text = def.Name + " was not paused"
-		case sent.Unchanged && j.Paused:
-			r.Text = fmt.Sprintf("%s stays paused (%s)", def.Name, j.Pause.Text(render.When))
-		case sent.Unchanged && c.Reason != "":
-			r.Text = def.Name + " has no pause with this reason"
-		case !sent.Until.IsZero():
-			r.Text = def.Name + " stays paused until " + render.When(sent.Until) + ", as it was before"
-		default:
-			r.Result, r.Text = "resumed", def.Name+" is resumed"
-			if h.Bulk && c.Reason == "" && j.Pause != nil && j.Pause.Reason != "" {
-				s.Note("%s was %s", def.Name, j.Pause.Text(render.When))
-			}
+		r := adjusted(&c.JobTargets, outcome.Adjustment{Request: &h, Sent: &sent, Before: j, StateKnown: withState}, "resumed")
+		r.Held, r.Skipped = sent.Held, sent.Skipped
+		if !j.Job.Job.Paused {
+			r.Until = sent.Until
+		}
+		endsOtherPause := r.Result != unchanged && h.Bulk && c.Reason == "" && j.Pause != nil && j.Pause.Reason != ""
+		if endsOtherPause {
+			s.Note("%s was %s", h.Job, j.Pause.Text(render.When))
 		}
 		return r, err
 	})
@@ -83,17 +72,8 @@ func (c *ResumeCmd) releaseAll(ctx context.Context, s *cmdutil.Session) error {
 func (c *ResumeCmd) release(ctx context.Context, s *cmdutil.Session, holds *holdSender, name string) (cmdutil.JobResult, error) {
 	sent, err := holds.send(ctx, name)
 	s.NoteAll(sent.Warnings)
-	r := cmdutil.JobResult{Result: "released", Warnings: sent.Warnings, Held: sent.Held, Waiting: sent.Waiting, Skipped: sent.Skipped}
-	r.Text = name + " is no longer held for " + c.Hold
-	switch {
-	case sent.Unchanged:
-		r.Result, r.Text = "unchanged", name+" was not held for "+c.Hold
-	case len(sent.Held) > 0, sent.Waiting == 0:
-	case sent.Waiting == 1:
-		r.Text += ". 1 waiting run continues now"
-	default:
-		r.Text += fmt.Sprintf(". %d waiting runs continue now", sent.Waiting)
-	}
+	r := adjusted(&c.JobTargets, outcome.Adjustment{Request: new(holds.requestFor(name)), Sent: &sent}, "released")
+	r.Held, r.Waiting, r.Skipped = sent.Held, sent.Waiting, sent.Skipped
 	return r, err
 }
 

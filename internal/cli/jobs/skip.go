@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/outcome"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 )
@@ -28,26 +29,28 @@ func (c *SkipCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		verb, act = "unskip", c.unskip
 	}
 	return c.Act(ctx, s, verb, func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
-		r, err := act(ctx, k, j.Job.Job.Name)
+		r, err := act(ctx, k, j)
 		s.NoteAll(r.Warnings)
 		return r, err
 	})
 }
 
-func (c *SkipCmd) skip(ctx context.Context, k admin.Writer, name string) (cmdutil.JobResult, error) {
-	sent, err := k.Adjust(ctx, c.AdjustRequest(admin.AdjustSkip, name))
-	text := fmt.Sprintf("%s will skip its run at %s", name, render.When(sent.Skip))
-	return cmdutil.JobResult{Result: "skipped", Due: sent.Skip, Warnings: sent.Warnings, Text: text}, err
+func (c *SkipCmd) skip(ctx context.Context, k admin.Writer, j *admin.JobStatus) (cmdutil.JobResult, error) {
+	h := c.AdjustRequest(admin.AdjustSkip, j.Job.Job.Name)
+	sent, err := k.Adjust(ctx, h)
+	r := adjusted(&c.JobTargets, outcome.Adjustment{Request: &h, Sent: &sent, Before: j}, "skipped")
+	r.Result, r.Due = "skipped", sent.Skip // also if it was requested before, because programs rely on it
+	return r, err
 }
 
-func (c *SkipCmd) unskip(ctx context.Context, k admin.Writer, name string) (cmdutil.JobResult, error) {
-	sent, err := k.Adjust(ctx, c.AdjustRequest(admin.AdjustUnskip, name))
-	r := cmdutil.JobResult{Result: "unskipped", Due: sent.Skip, Warnings: sent.Warnings}
-	if sent.Skip.IsZero() {
-		r.NothingToUndo, r.Text = true, name+" has no skip to undo"
+func (c *SkipCmd) unskip(ctx context.Context, k admin.Writer, j *admin.JobStatus) (cmdutil.JobResult, error) {
+	h := c.AdjustRequest(admin.AdjustUnskip, j.Job.Job.Name)
+	sent, err := k.Adjust(ctx, h)
+	r := adjusted(&c.JobTargets, outcome.Adjustment{Request: &h, Sent: &sent}, "unskipped")
+	if r.Result == unchanged {
+		r.Result, r.NothingToUndo = "unskipped", true
 		return r, err
 	}
-	r.Text = fmt.Sprintf("%s will not skip its run at %s", name, render.When(sent.Skip))
-	r.Forecast = fmt.Sprintf("%s would not skip its run at %s", name, render.When(sent.Skip))
+	r.Due, r.Forecast = sent.Skip, fmt.Sprintf("%s would not skip its run at %s", h.Job, render.When(sent.Skip))
 	return r, err
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/outcome"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
-	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -74,18 +74,17 @@ func (c *CancelCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	if f.Ended() && !commandMayContinue(ctx, k, &f) {
-		s.Printf("%s of %s has already ended: %s\n", render.Short(f.ID), f.Job, cmdutil.StateWord(f.State, s.OutTTY))
+		s.Printf("%s\n", outcome.Ended(&f, cmdutil.StateWord(f.State, s.OutTTY)).Text)
 		return nil
 	}
 	sent, err := k.Cancel(ctx, admin.RefOf(&f), nil)
 	if err != nil {
 		return err
 	}
+	s.Printf("%s\n", outcome.Cancel(&f, &f).Text)
 	if f.Ended() {
-		s.Printf("%s of %s was lost. Its command is stopped as soon as its worker gets the request\n", render.Short(f.ID), f.Job)
 		return nil
 	}
-	s.Printf("%s of %s is being cancelled\n", render.Short(f.ID), f.Job)
 	for _, warning := range sent.Warnings {
 		s.Note("warning: %s", warning)
 	}
@@ -123,14 +122,10 @@ func cancelNote(r *ledger.Run, a *job.Action) string {
 
 func (c *CancelCmd) cancelBacklog(ctx context.Context, s *cmdutil.Session, to admin.Requester) error {
 	sent, err := to.CancelBacklog(ctx, c.Job, nil)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case sent.Stopped == 0:
-		s.Printf("%s has no waiting runs to cancel\n", c.Job)
-	default:
-		s.Printf("cancelling %s of %s\n", cmdutil.Counted(sent.Stopped, "waiting run"), c.Job)
 	}
+	s.Printf("%s\n", outcome.CancelBacklog(&sent, false).Text)
 	s.NoteAll(sent.Warnings)
 	return nil
 }

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/outcome"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -91,21 +91,32 @@ func (c *deadRequeueCmd) send(ctx context.Context, to admin.Writer, requests []a
 	return admin.SendDeadRequests(ctx, to, requests, admin.SettleOptions{IgnoreNeeds: c.IgnoreNeeds, To: c.To, DryRun: c.DryRun})
 }
 
-// requeueResult returns what became of a requeue, as a word and as the end of a sentence.
+// requeueResult returns what became of a requeue, as the word of the JSON output and as a sentence.
 func requeueResult(r *admin.DeadRequest) (result, text string) {
+	o := outcome.Requeue(r)
 	switch {
-	case r.Err != nil:
-		return "refused", "is not requeued: " + r.Why()
-	case r.Timer != nil:
-		return "requeued", "is restored, and will run the job " + r.Job + inherited(r)
-	case r.Decided == nil:
-		return "requested", fmt.Sprintf("is requested as %s%s; %s", r.Run, inherited(r), undecided)
-	case r.Decided.State == run.StateSkipped:
-		return "skipped", "is not requeued: " + run.Words(r.Decided.Reason)
-	case r.Decided.AwaitsNeeds():
-		return "requeued", fmt.Sprintf("is requeued as %s%s, which waits for its dependencies", r.Run, inherited(r))
+	case o.Result == outcome.Done:
+		return "requeued", o.Text
+	case o.Result == outcome.Requested:
+		return "requested", o.Text
+	case r.Err == nil:
+		return "skipped", o.Text
 	}
-	return "requeued", fmt.Sprintf("is queued again as %s%s", r.Run, inherited(r))
+	return "refused", o.Text
+}
+
+// discardResult is like requeueResult for a discard.
+func discardResult(r *admin.DeadRequest) (result, text string) {
+	o := outcome.Discard(r)
+	switch {
+	case o.Result == outcome.Done, r.Letter.Discarded:
+		return "discarded", o.Text
+	case o.Result == outcome.Requested:
+		return "requested", o.Text
+	case o.Result == outcome.NothingToDo:
+		return "unchanged", o.Text
+	}
+	return "refused", o.Text
 }
 
 type deadDiscardCmd struct{ deadRuns }
@@ -143,15 +154,7 @@ func (c *deadDiscardCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if slices.ContainsFunc(requests, func(r admin.DeadRequest) bool { return r.Err != nil }) {
 		err = cmp.Or(err, errors.New("some dead runs are not discarded"))
 	}
-	return cmp.Or(err, c.print(s, requests, func(r *admin.DeadRequest) (result, text string) {
-		switch {
-		case r.Err != nil:
-			return "refused", "is not discarded: " + r.Why()
-		case r.Decided == nil && r.Letter.Run != nil:
-			return "requested", "will be discarded; " + undecided
-		}
-		return "discarded", "is discarded from the list of failures"
-	}))
+	return cmp.Or(err, c.print(s, requests, discardResult))
 }
 
 func (c *deadDiscardCmd) send(ctx context.Context, to admin.Writer, requests []admin.DeadRequest) error {
@@ -181,32 +184,14 @@ const (
 	// decisionWait is how long to wait for a shard's decision. It covers a take-over.
 	decisionWait = 10 * time.Second
 	// undecided is printed about a request when that time is up.
-	undecided = "no scheduler has processed the request yet"
+	undecided = outcome.Undecided
 )
-
-// inherited says what the new run keeps of the dead one, or returns "".
-func inherited(r *admin.DeadRequest) string {
-	text := ""
-	if r.Decided != nil && r.Decided.Trigger == run.TriggerReplay {
-		text = ", with the definition that it replayed"
-	}
-	if len(r.Hosts) > 0 {
-		text += ", only on " + render.OneLine(ledger.HostList(r.Hosts))
-	}
-	if len(r.EnvNames) > 0 {
-		text += ", with its original --env values for " + render.OneLine(strings.Join(r.EnvNames, ", "))
-	}
-	if len(r.Params) > 0 {
-		text += ", with " + render.OneLine(admin.PairsText(r.Params))
-	}
-	return text
-}
 
 // deadResult is what a command has done with a dead run.
 type deadResult struct {
 	Run run.ID `json:"run"`
 	Job string `json:"job"`
-	// Result is requeued, discarded, skipped, refused, requested if no scheduler has decided yet, or
+	// Result is requeued, discarded, skipped, refused, unchanged, requested if no scheduler has decided yet, or
 	// selected for a dry run.
 	Result string `json:"result"`
 	NewRun run.ID `json:"new_run,omitempty"`
@@ -217,18 +202,6 @@ type deadResult struct {
 	TimerKey string   `json:"timer_key,omitempty"`
 	Hosts    []string `json:"hosts,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
-}
-
-// sentence returns Text with what it is about.
-func (r *deadResult) sentence() string {
-	subject, key := cmp.Or(r.Letter, render.Short(r.Run)), ""
-	if r.Job != "" {
-		subject += " of " + render.OneLine(r.Job)
-	}
-	if r.TimerKey != "" {
-		key = fmt.Sprintf(" (timer %q)", r.TimerKey)
-	}
-	return subject + " " + r.Text + key
 }
 
 // print prints the results that describe gives.
@@ -247,7 +220,7 @@ func (c *deadRuns) print(s *cmdutil.Session, requests []admin.DeadRequest, descr
 			r.NewRun = requests[i].Run
 		}
 		r.Result, r.Text = describe(&requests[i])
-		r.Text = r.sentence()
+		r.Text = render.OneLine(r.Text)
 		if c.Output != "json" {
 			s.Printf("%s\n", r.Text)
 		}
@@ -264,9 +237,9 @@ func (c *deadRuns) list(s *cmdutil.Session, verb string, requests []admin.DeadRe
 	defer s.Note("would %s %s", verb, cmdutil.CountedPart(accepted, len(requests), "dead run"))
 	return c.print(s, requests, func(r *admin.DeadRequest) (result, text string) {
 		if r.Letter.Run == nil {
-			return "selected", "was written " + render.When(r.Letter.At)
+			return "selected", outcome.About(r.Letter, outcome.NothingToDo, "was written "+render.When(r.Letter.At)).Text
 		}
-		return "selected", "was due " + render.When(r.Letter.Run.Due) + inherited(r)
+		return "selected", outcome.About(r.Letter, outcome.NothingToDo, "was due "+render.When(r.Letter.Run.Due)+outcome.Inherited(r)).Text
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/outcome"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 )
@@ -71,10 +72,6 @@ func dismiss(ctx context.Context, s *cmdutil.Session, k admin.Backend, name stri
 		}
 		return done, err
 	})
-	if done {
-		s.Printf("dismissed %s of %s\n", cmdutil.Counted(b.Lost, "skipped run"), name)
-	} else {
-		s.Printf("asked to dismiss %s of %s; %s\n", cmdutil.Counted(b.Lost, "skipped run"), name, undecided)
-	}
+	s.Printf("%s\n", outcome.Dismiss(name, b, done).Text)
 	return err
 }

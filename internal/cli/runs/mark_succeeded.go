@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/outcome"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 )
@@ -48,10 +49,6 @@ func (c *MarkSucceededCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		marked = now.Marked != nil && (r.Marked == nil || !now.Marked.At.Equal(r.Marked.At))
 		return marked, err
 	})
-	if marked {
-		s.Printf("%s of %s is marked as succeeded\n", render.Short(r.ID), r.Job)
-	} else {
-		s.Printf("%s of %s will be marked as succeeded; %s\n", render.Short(r.ID), r.Job, undecided)
-	}
+	s.Printf("%s\n", outcome.Mark(admin.RefOf(&r), marked).Text)
 	return err
 }

@@ -97,7 +97,8 @@ func TestWhoAgreesAgreesToANumber(t *testing.T) {
 	require.Equal(t, run.RequestPause, l.requests(t)[0].Type)
 
 	every := post(t, h, "/act", url.Values{"action": {"run"}, "all": {"1"}, "label": {"team=web"}})
-	require.Contains(t, words(every.one("#confirm")), "Run 6 jobs?", "all that the filter names, and no more")
+	require.Contains(t, words(every.one("#confirm")), "Run 5 jobs?", "all that the filter names, and no more")
+	require.Contains(t, words(every.one("#overrides")), "dwh/load/users, paused", "the sixth is left out")
 
 	for _, wrong := range []url.Values{{"action": {"explode"}, "job": {"a"}}, {"action": {"pause"}}, {"action": {"pause"}, "job": {"a"}, "confirm": {"many"}}} {
 		require.Equal(t, http.StatusBadRequest, post(t, h, "/act", wrong).status, "%v", wrong)
@@ -108,7 +109,7 @@ func TestWhoAgreesAgreesToANumber(t *testing.T) {
 	for _, c := range (&http.Response{Header: failed.header}).Cookies() {
 		r.AddCookie(c)
 	}
-	require.Contains(t, words(ask(t, h, r).one("#toast")), "Pause failed: no/such")
+	require.Contains(t, words(ask(t, h, r).one("#toast")), `There is no job "no/such".`)
 }
 
 // TestScopesBoundWhatIsDone, also where a form names what its reader cannot see.

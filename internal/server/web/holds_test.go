@@ -25,17 +25,17 @@ func TestHoldForms(t *testing.T) {
 		return words(u.post("/act", form).root)
 	}
 
-	require.Contains(t, act("skip", ""), "Skipping the next run of yearly (")
+	require.Contains(t, act("skip", ""), "yearly will skip its run at ")
 	u.press(u.await(page, "is skipped on request").one(".held"))
 	u.await(page, "Skip the next run")
 
 	u.await(page, "Mute…")
 	require.Contains(t, act("mute", "2020-01-01"), "in the past")
-	require.Contains(t, act("mute", "in 2h"), "Muted yearly until ")
+	require.Contains(t, act("mute", "in 2h"), "yearly is muted until ")
 	u.await(page, "This job is muted until")
 	u.await("/jobs", "muted")
 
-	require.Contains(t, act("pause", "monday"), "Paused yearly")
+	require.Contains(t, act("pause", "monday"), "yearly is paused until ")
 	u.await(page, "Its runs are skipped until then")
 }
 
@@ -48,7 +48,7 @@ func TestTimedPauseOfSeveralJobsKeepsALongerOne(t *testing.T) {
 
 	form := url.Values{"action": {"pause"}, "job": {"stopped", "other"}, "until": {"in 2h"}, "confirm": {"2"}, "next": {"/jobs"}}
 	said := words(u.post("/act", form).root)
-	require.Contains(t, said, "Paused other until ")
+	require.Contains(t, said, "Paused 1 of 2 jobs.")
 	require.Contains(t, strings.ToLower(said), "stopped keeps its longer pause")
 }
 

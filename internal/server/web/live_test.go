@@ -85,7 +85,7 @@ func liveOf(t testing.TB, w *town) *liveTown {
 		require.NoError(t, db.Close())
 	})
 	require.Eventually(t, func() bool { return follower.Progress().Ready }, patience, 20*time.Millisecond)
-	site, err := New(Options{Reader: db, History: db, Ingester: follower, Writer: l.steer.As, Hosts: l.steer, Topics: l.topics})
+	site, err := New(Options{Reader: db, History: db, Ingester: follower, Writer: l.steer.As, Hosts: l.steer, Topics: l.topics, DecisionWait: time.Millisecond}) // no scheduler answers
 	require.NoError(t, err)
 	server := httptest.NewServer(as(root(), site))
 	t.Cleanup(func() {

@@ -98,9 +98,10 @@ func TestRunAgainFromTheFailedJob(t *testing.T) {
 		}
 		return all
 	}
-	press(w.runPath("extract", 0), "requeue")
-	press(w.runPath("publish", 0), "requeue")
+	press(w.runPath("extract", 0), forms.RequeueDead)
+	press(w.runPath("publish", 0), forms.RequeueDead)
 	require.Equal(t, []string{"requeue extract", "requeue extract"}, sent())
+	require.Equal(t, l.requests(t)[0].ID, l.requests(t)[1].ID, "so the scheduler runs it once")
 
 	l.event(run.Event{
 		Type: run.EventSkipped, Job: "load", Run: run.NewID("load", w.last, ""), Due: w.last, At: l.now, Reason: run.Detailed(run.ReasonUpstreamFailed, "extract"),

@@ -3,8 +3,8 @@ package forms
 // MaxTargets is the number of jobs or runs that one form may change.
 const MaxTargets = 1000
 
-// RequeueDead is the action of the list of dead letters. Unlike "requeue", it never repeats
-// a run twice.
+// RequeueDead is the action of all buttons that requeue. It repeats a run once, whoever asks.
+// "requeue" runs it once more, after a confirmation.
 const RequeueDead = "requeue-dead"
 
 // AskedFirst is how many due times of a backfill are listed before it begins.

@@ -1,6 +1,7 @@
 package site
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync"
@@ -45,6 +46,8 @@ type Options struct {
 	Installation string
 	// Auth says which ways to log in the login page offers.
 	Auth *auth.Authenticator
+	// DecisionWait is how long an action waits for its effect. The default is 5 seconds.
+	DecisionWait time.Duration
 	// Now returns the time: time.Now, if nil.
 	Now func() time.Time
 	Log *slog.Logger // nil discards
@@ -67,6 +70,7 @@ func New(o Options, t Templates) (*Env, error) {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
+	o.DecisionWait = cmp.Or(o.DecisionWait, 5*time.Second)
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}

@@ -2,6 +2,7 @@ package site
 
 import (
 	"encoding/base64"
+	"fmt"
 	"net/http"
 	"strings"
 
@@ -12,10 +13,12 @@ import (
 type Flash struct {
 	Tone view.Tone
 	Text string
+	// Details are further sentences, which the reader can open.
+	Details []string
 }
 
 // maxFlash is the size limit of the text in bytes; it travels in a cookie.
-const maxFlash = 1500
+const maxFlash = 2600
 
 // SetFlash stores a flash for the next page. The text is escaped when it is shown,
 // so forging the cookie gains nothing.
@@ -23,6 +26,14 @@ func SetFlash(w http.ResponseWriter, f Flash) {
 	text := f.Text
 	if len(text) > maxFlash {
 		text = strings.ToValidUTF8(text[:maxFlash], "") + "…"
+	}
+	text = strings.ReplaceAll(text, "\n", " ")
+	for i, line := range f.Details {
+		if len(text)+len(line) > maxFlash {
+			text += fmt.Sprintf("\n%d more are not listed.", len(f.Details)-i)
+			break
+		}
+		text += "\n" + strings.ReplaceAll(line, "\n", " ")
 	}
 	http.SetCookie(w, &http.Cookie{
 		Name: FlashCookie, Value: base64.RawURLEncoding.EncodeToString([]byte(string(f.Tone) + " " + text)),
@@ -42,10 +53,11 @@ func takeFlash(w http.ResponseWriter, r *http.Request) *Flash {
 		return nil
 	}
 	t, rest, _ := strings.Cut(string(text), " ")
-	if view.Tone(t) != view.Good {
+	if view.Tone(t) != view.Good && view.Tone(t) != view.Neutral {
 		t = string(view.Bad)
 	}
-	return &Flash{Tone: view.Tone(t), Text: rest}
+	lines := strings.Split(rest, "\n")
+	return &Flash{Tone: view.Tone(t), Text: lines[0], Details: lines[1:]}
 }
 
 // HtmxRequest is the header that htmx sends with its requests.
@@ -65,13 +77,14 @@ func GoTo(w http.ResponseWriter, r *http.Request, next string) {
 	http.Redirect(w, r, next, http.StatusSeeOther)
 }
 
-// WithWarnings adds the first warning of a request to the text of a flash, which must fit into a cookie.
+// WithWarnings adds the first warning of a request to the text of a flash, and the others to its details.
 func WithWarnings(f Flash, warnings []string) Flash {
-	if len(warnings) > 0 {
-		f.Text += " Note that " + warnings[0] + "."
+	if len(warnings) == 0 {
+		return f
 	}
-	if len(warnings) > 1 {
-		f.Text += " (" + view.Counted(len(warnings)-1, "more warning") + ")"
+	f.Text += " Note that " + warnings[0] + "."
+	for _, warning := range warnings[1:] {
+		f.Details = append(f.Details, "Note that "+warning+".")
 	}
 	return f
 }

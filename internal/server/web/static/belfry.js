@@ -32,9 +32,15 @@
     $("#toast").replaceChildren(note);
     setTimeout(() => note.remove(), 2500);
   }
-  setTimeout(() => $("#toast .ok")?.remove(), 8000);
+  // Only a short success goes away by itself. Any other message may have a command to copy.
+  const success = $("#toast .ok");
+  if (success && success.textContent.length < 100 && !$("details", success)) setTimeout(() => success.remove(), 8000);
+  $("#toast .dismiss")?.addEventListener("click", (e) => {
+    e.preventDefault();
+    $("#toast").replaceChildren();
+  });
   // What was just changed reaches the page's server within half a second.
-  if ($("#toast .ok")) setTimeout(refresh, 500);
+  if ($("#toast .note:not(.bad)")) setTimeout(refresh, 500);
 
   // Countdowns. The words are those of clock.go.
   const two = (a, ua, b, ub) => b ? `${a} ${ua} ${b} ${ub}` : `${a} ${ua}`;

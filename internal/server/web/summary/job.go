@@ -26,7 +26,8 @@ type Job struct {
 	Zone              string
 	Needs             string // empty for a follower with one need, which Words names
 	Notifies          string // the targets of its notices
-	Muted, Held       bool
+	Muted             bool
+	Holds             []string // their names
 	Mark              view.Mark
 	Note              string // more about the mark
 	Wait              string // what an overdue run waits for
@@ -48,7 +49,10 @@ func JobOf(j *history.JobRow, c view.Clock) Job {
 		Name: def.Name, Description: def.Description, Cluster: def.Cluster, Schedule: def.Schedule, Zone: def.Timezone,
 		Mark: view.HealthOf(j), Strip: charts.StripOf(j.Strip, c), Next: c.Moment(j.Next), LastSuccess: c.Moment(j.LastSuccess), Paused: j.Paused,
 		InFile: def.Paused, Asks: len(def.Params) > 0, Wait: j.Wait.String(), Blocked: admin.BlockedText(j.Blocked), Notifies: run.JobList(def.Targets()),
-		Muted: j.Adjustments.Muted(), Held: len(j.NamedHolds) > 0,
+		Muted: j.Adjustments.Muted(),
+	}
+	for i := range j.NamedHolds {
+		l.Holds = append(l.Holds, j.NamedHolds[i].Name)
 	}
 	for _, key := range slices.Sorted(maps.Keys(def.Labels)) {
 		l.Labels = append(l.Labels, key+"="+def.Labels[key])

@@ -80,7 +80,7 @@ type Rerun struct {
 
 // RerunFrom returns the button for a failed run. skipped says that its dependants have stopped waiting.
 func RerunFrom(job string, id run.ID, skipped bool) *Rerun {
-	b := &Rerun{id, "requeue", "Run again from " + job, "Runs " + job + " again for the same due time. The jobs that wait for it continue."}
+	b := &Rerun{id, forms.RequeueDead, "Run again from " + job, "Runs " + job + " again for the same due time. The jobs that wait for it continue."}
 	if skipped {
 		b.Action, b.Title = forms.RerunDownstream, "Runs "+job+" and all jobs downstream again for the same due time."
 	}

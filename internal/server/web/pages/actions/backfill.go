@@ -1,15 +1,18 @@
 package actions
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/outcome"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
@@ -103,7 +106,7 @@ func (s Pages) Backfill(w http.ResponseWriter, r *http.Request) {
 	}
 	agreed := r.PostFormValue("confirm") == strconv.Itoa(f.Total)
 	if err == nil && agreed {
-		b.DryRun = false
+		b.DryRun, b.Key = false, r.PostFormValue("seen")
 		due, err = s.WriterOf(rd).Backfill(r.Context(), name, b)
 	}
 	if err != nil {
@@ -119,12 +122,15 @@ func (s Pages) Backfill(w http.ResponseWriter, r *http.Request) {
 		s.Show(w, r, rd, http.StatusOK, askPage("ask-backfill", "Backfill "+name, f))
 		return
 	}
-	site.SetFlash(w, site.Flash{Tone: view.Good, Text: fmt.Sprintf("Requested %s of %s %s%s.", view.Counted(due.DueTimes, "run"), name, due.Period, andDownstream(len(due.Downstream)))})
-	if len(due.Downstream) > 0 {
-		site.GoTo(w, r, view.ChainPath(due.Backfill))
-		return
+	report := forms.Report{Outcome: outcome.Chain(due.DueTimes, due.Again)}
+	if !due.Again {
+		report.Text += fmt.Sprintf(" of %s %s%s", name, due.Period, andDownstream(len(due.Downstream)))
 	}
-	site.GoTo(w, r, view.JobPath(name))
+	next := view.JobPath(name)
+	if len(due.Downstream) > 0 {
+		next = view.ChainPath(due.Backfill)
+	}
+	forms.Tell(s.Env, w, r, next, report)
 }
 
 // read returns a dry run of the backfill that the form asks for.
@@ -147,15 +153,33 @@ func (f *backfillForm) read(zone *time.Location, now time.Time) (admin.BackfillO
 
 // ChangeBackfill pauses, resumes or cancels a backfill.
 func (s Pages) ChangeBackfill(w http.ResponseWriter, r *http.Request) {
-	rd, name := s.ReaderOf(r), r.PathValue("name")
-	err := s.mayAsk(r.Context(), rd, name)
+	ctx, rd, name := r.Context(), s.ReaderOf(r), r.PathValue("name")
+	id, step := r.PostFormValue("backfill"), admin.BackfillStep(r.PathValue("step"))
+	before, err := s.progressOf(ctx, name, id)
+	err = cmp.Or(s.mayAsk(ctx, rd, name), err)
 	if err == nil {
-		_, err = s.WriterOf(rd).ChangeBackfill(r.Context(), name, r.PostFormValue("backfill"), admin.BackfillStep(r.PathValue("step")))
+		_, err = s.WriterOf(rd).ChangeBackfill(ctx, name, id, step)
 	}
 	if err != nil {
 		s.Refuse(w, r, err)
 		return
 	}
-	site.SetFlash(w, site.Flash{Tone: view.Good, Text: "Sent the request to " + r.PathValue("step") + " the backfill."})
-	site.GoTo(w, r, view.JobPath(name))
+	forms.Tell(s.Env, w, r, view.JobPath(name), forms.Report{Update: func(ctx context.Context) outcome.Outcome {
+		after, err := s.progressOf(ctx, name, id)
+		if err != nil {
+			after = before
+		}
+		return outcome.Step("the backfill of "+name, step, before, after)
+	}})
+}
+
+// progressOf returns how far a backfill is. One that the history does not have yet counts as running.
+func (s Pages) progressOf(ctx context.Context, name, id string) (outcome.Progress, error) {
+	all, err := s.History.Backfills(ctx, name)
+	i := slices.IndexFunc(all, func(p run.Progress) bool { return p.ID == id })
+	if i < 0 {
+		return outcome.Progress{}, err
+	}
+	phase := all[i].Phase
+	return outcome.Progress{Paused: phase == run.PhasePaused, Ended: phase == run.PhaseDone || phase == run.PhaseCancelled}, nil
 }

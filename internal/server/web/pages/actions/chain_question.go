@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/outcome"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
@@ -29,16 +30,21 @@ func (s Pages) StartChain(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if q := chainQuestion(&o, &plan, rd.Clock); !q.Confirmed(r) {
+		r.PostForm.Set("seen", rd.Clock.Moment(rd.Clock.Now).ISO)
 		forms.Ask(s.Env, w, r, q)
 		return
 	}
-	o.DryRun = false
+	o.DryRun, o.Key = false, r.PostFormValue("seen")
 	plan, err = s.WriterOf(rd).StartChain(ctx, o)
+	if err != nil {
+		forms.Finish(w, r, "/jobs", "", err)
+		return
+	}
 	next := "/jobs"
 	if plan.Chain != "" {
 		next = view.ChainPath(plan.Chain)
 	}
-	forms.Finish(w, r, next, "Requested "+view.Counted(plan.Total(), "run")+".", err)
+	forms.Tell(s.Env, w, r, next, forms.Report{Outcome: outcome.Chain(plan.Total(), plan.Again)})
 }
 
 func chainQuestion(o *admin.ChainOptions, plan *admin.ChainPlan, c view.Clock) *forms.Question {

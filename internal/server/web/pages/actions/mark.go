@@ -2,12 +2,12 @@ package actions
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/outcome"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
@@ -66,12 +66,22 @@ func (s Pages) MarkSucceeded(w http.ResponseWriter, r *http.Request) {
 			outputs[name] = r.PostForm.Get(field)
 		}
 	}
+	next := "/runs/" + string(f.Run.ID)
+	isMarked := func(ctx context.Context) bool {
+		found := findRun(ctx, s.Reader, f.Run.ID)
+		return found != nil && found.Marked != nil
+	}
+	if len(outputs) == 0 && isMarked(r.Context()) {
+		forms.Tell(s.Env, w, r, next, nothingToDo(outcome.RunName(f.Run.ID, f.Run.Job)+" was already marked as succeeded"))
+		return
+	}
 	sent, err := s.WriterOf(rd).MarkSucceeded(r.Context(), f.Run, outputs)
 	if err != nil {
 		f.Problem = forms.ProblemOf(err)
 		forms.ShowAgain(s.Env, w, r, rd, err, f.frame())
 		return
 	}
-	site.SetFlash(w, site.WithWarnings(site.Flash{Tone: view.Good, Text: fmt.Sprintf("Marking %s %s as succeeded.", f.Run.Job, view.ShortID(f.Run.ID))}, sent.Warnings))
-	site.GoTo(w, r, "/runs/"+string(f.Run.ID))
+	forms.Tell(s.Env, w, r, next, forms.Report{Warnings: sent.Warnings, Update: func(ctx context.Context) outcome.Outcome {
+		return outcome.Mark(f.Run, isMarked(ctx))
+	}})
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/outcome"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
@@ -80,7 +81,7 @@ func (s Pages) Repair(w http.ResponseWriter, r *http.Request) {
 	f, o, err := s.planRepair(r.Context(), r, rd)
 	var plan admin.ChainPlan
 	if err == nil && f.Total > 0 && r.PostFormValue("confirm") == strconv.Itoa(f.Total) {
-		o.DryRun = false
+		o.DryRun, o.Key = false, r.PostFormValue("seen")
 		plan, err = s.WriterOf(rd).StartChain(r.Context(), o)
 	}
 	switch {
@@ -89,7 +90,6 @@ func (s Pages) Repair(w http.ResponseWriter, r *http.Request) {
 	case plan.Chain == "":
 		s.Show(w, r, rd, http.StatusOK, f.frame())
 	default:
-		site.SetFlash(w, site.Flash{Tone: view.Good, Text: "Repeating " + view.Counted(plan.Total(), "run") + "."})
-		site.GoTo(w, r, view.ChainPath(plan.Chain))
+		forms.Tell(s.Env, w, r, view.ChainPath(plan.Chain), forms.Report{Outcome: outcome.Chain(plan.Total(), plan.Again)})
 	}
 }

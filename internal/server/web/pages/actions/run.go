@@ -89,14 +89,18 @@ func (s Pages) RunWith(w http.ResponseWriter, r *http.Request) {
 	env, err := variables(f.Env)
 	var asked admin.Receipt
 	if err == nil {
-		asked, err = s.WriterOf(rd).Trigger(r.Context(), name, admin.RunOptions{Env: env, Hosts: r.PostForm["host"], Params: f.Params.given(r.PostForm), NeedsOptions: f.Needs.NeedsOptions})
+		asked, err = s.WriterOf(rd).Trigger(r.Context(), name, admin.RunOptions{
+			Key: r.PostFormValue("seen"), Env: env, Hosts: r.PostForm["host"], Params: f.Params.given(r.PostForm), NeedsOptions: f.Needs.NeedsOptions,
+		})
 	}
 	if err != nil {
 		f.Problem = f.Params.explain(err)
 		forms.ShowAgain(s.Env, w, r, rd, err, askPage("ask-run", "Run "+name, f), "env")
 		return
 	}
-	site.SetFlash(w, site.WithWarnings(site.Flash{Tone: view.Good, Text: "Requested a run of " + name + andDownstream(len(asked.Downstream)) + "."}, asked.Warnings))
+	report := runReport(s.Reader, &asked)
+	forms.Await(r.Context(), s.Env, &report)
+	site.SetFlash(w, report.Flash())
 	if len(asked.Downstream) > 0 {
 		site.GoTo(w, r, view.ChainPath(asked.Chain))
 		return

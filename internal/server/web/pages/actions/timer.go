@@ -25,6 +25,8 @@ type timerForm struct {
 	Key, At   string
 	Params    paramFields
 	Problem   string
+	// Past is the time that was entered, if it has passed and the reader has to confirm a run at once.
+	Past string
 
 	declared job.Params
 }
@@ -59,7 +61,14 @@ func (s Pages) SetTimer(w http.ResponseWriter, r *http.Request) {
 		s.Refuse(w, r, err)
 		return
 	}
-	done, err := s.sendTimer(r.Context(), rd, f, f.Params.given(r.PostForm))
+	at, err := admin.ParseNext(f.At, rd.Clock.Zone, rd.Clock.Now)
+	hasPassed := err == nil && rd.Clock.Now.Sub(at) > time.Second // "now" means what it says
+	if hasPassed && r.PostFormValue("confirm") != f.At {
+		f.Past = rd.Clock.Moment(at).Full
+		s.Show(w, r, rd, http.StatusOK, f.frame())
+		return
+	}
+	done, err := s.sendTimer(r.Context(), rd, f, admin.RunOptions{Key: r.PostFormValue("seen"), Params: f.Params.given(r.PostForm)})
 	if err != nil {
 		f.Problem = f.Params.explain(err)
 		forms.ShowAgain(s.Env, w, r, rd, err, f.frame(), "at", "key")
@@ -69,17 +78,18 @@ func (s Pages) SetTimer(w http.ResponseWriter, r *http.Request) {
 	site.GoTo(w, r, view.TimersPath(f.Job))
 }
 
-func (s Pages) sendTimer(ctx context.Context, rd site.Reader, f *timerForm, params map[string]string) (site.Flash, error) {
+func (s Pages) sendTimer(ctx context.Context, rd site.Reader, f *timerForm, o admin.RunOptions) (site.Flash, error) {
 	at, err := admin.ParseNext(f.At, rd.Clock.Zone, rd.Clock.Now)
 	if err != nil {
 		return site.Flash{}, site.BadField("at", err.Error()+".")
 	}
-	request := run.TimerRequest{Job: f.Job, Type: run.TimerSet, Key: f.Key, At: at.UTC(), Params: params}
+	request := run.TimerRequest{Job: f.Job, Type: run.TimerSet, Key: f.Key, At: at.UTC(), Params: o.Params}
 	if err := f.check(request, rd.Clock.Now); err != nil {
 		return site.Flash{}, err
 	}
 	if !f.Keyed {
-		sent, err := s.WriterOf(rd).Trigger(ctx, f.Job, admin.RunOptions{At: at, Params: params})
+		o.At = at
+		sent, err := s.WriterOf(rd).Trigger(ctx, f.Job, o)
 		if err != nil {
 			return site.Flash{}, err
 		}

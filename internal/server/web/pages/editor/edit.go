@@ -224,6 +224,9 @@ func (s Pages) put(w http.ResponseWriter, r *http.Request, rd site.Reader, b *ed
 	switch {
 	case err == nil:
 		saved := site.Flash{Tone: view.Good, Text: "Saved " + j.Name + "."}
+		if !put.Created && len(put.Fields) == 0 {
+			saved = site.Flash{Tone: view.Neutral, Text: j.Name + " has not changed, so there was nothing to save."}
+		}
 		if put.Warning != "" {
 			saved = site.WithWarnings(saved, []string{put.Warning})
 		}

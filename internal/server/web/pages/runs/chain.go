@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/outcome"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
@@ -99,14 +100,24 @@ func (s Pages) ChangeChain(w http.ResponseWriter, r *http.Request) {
 		s.Refuse(w, r, site.NotFound("This server is read-only."))
 		return
 	}
+	step := admin.BackfillStep(r.PathValue("step"))
 	status, err := s.visibleChain(r.Context(), r.PathValue("chain"))
 	if err == nil {
-		_, err = s.WriterOf(s.ReaderOf(r)).ChangeChain(r.Context(), status.ID, admin.BackfillStep(r.PathValue("step")))
+		_, err = s.WriterOf(s.ReaderOf(r)).ChangeChain(r.Context(), status.ID, step)
 	}
 	if err != nil {
 		s.Refuse(w, r, err)
 		return
 	}
-	site.SetFlash(w, site.Flash{Tone: view.Good, Text: "Sent the request to " + r.PathValue("step") + " the chain."})
-	site.GoTo(w, r, view.ChainPath(status.ID))
+	forms.Tell(s.Env, w, r, view.ChainPath(status.ID), forms.Report{Update: func(ctx context.Context) outcome.Outcome {
+		after, err := s.visibleChain(ctx, status.ID)
+		if err != nil {
+			after = status
+		}
+		return outcome.Step("the chain", step, progressOf(&status), progressOf(&after))
+	}})
+}
+
+func progressOf(s *chain.Status) outcome.Progress {
+	return outcome.Progress{Paused: s.State == chain.Paused, Ended: s.Over() && s.Done() == s.Total}
 }

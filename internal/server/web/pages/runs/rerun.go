@@ -2,16 +2,19 @@ package runs
 
 import (
 	"context"
+	"fmt"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/summary"
 )
 
 // rerunOfFailed returns the button for a dead run whose job has those dependants.
 func (s Pages) rerunOfFailed(ctx context.Context, r *ledger.Run, dependants []string) (*summary.Rerun, error) {
 	if len(dependants) == 0 {
-		return &summary.Rerun{Run: r.ID, Action: "requeue", Label: "Run again", Title: "Runs the job again for the same scheduled time."}, nil
+		return &summary.Rerun{Run: r.ID, Action: forms.RequeueDead, Label: "Run again", Title: "Runs the job again for the same scheduled time."}, nil
 	}
 	for _, name := range dependants {
 		after, err := s.RunIfKept(ctx, run.NewID(name, r.Due, ""))
@@ -23,4 +26,21 @@ func (s Pages) rerunOfFailed(ctx context.Context, r *ledger.Run, dependants []st
 		}
 	}
 	return summary.RerunFrom(r.Job, r.ID, false), nil
+}
+
+// addRepeat links an ended run to the one that repeats it, in place of the button for that.
+func (s Pages) addRepeat(ctx context.Context, r *ledger.Run, b *runBody) error {
+	if !r.Ended() {
+		return nil
+	}
+	l, err := admin.LetterWithRepeat(ctx, s.Reader, admin.RefOf(r))
+	if err != nil {
+		return fmt.Errorf("reading the dead letter of run %s: %w", r.ID, err)
+	}
+	b.RequeuedAs, b.Discarded = l.RequeuedAs, l.Discarded
+	hasOwnButton := b.Rerun != nil && b.Rerun.Run == r.ID
+	if hasOwnButton && !l.Open() {
+		b.Rerun, b.Closed = nil, true
+	}
+	return nil
 }

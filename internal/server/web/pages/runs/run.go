@@ -76,13 +76,16 @@ type runBody struct {
 	LogWanted     bool // there is output, or there may be
 	DeletesOutput bool
 
-	TraceID  string
-	Text     string // of the definition it ran by
-	Cancels  bool
-	Again    bool
-	Rerun    *summary.Rerun // nil unless it failed, or a failed run holds it up
-	Replay   bool
-	Unsigned bool // the job is signed, and the definition of a replay is not
+	TraceID string
+	Text    string // of the definition it ran by
+	Cancels bool
+	Again   bool
+	Rerun   *summary.Rerun // nil unless it failed, or a failed run holds it up
+	Replay  bool
+	// RequeuedAs is the run that repeats it. Closed says that running it again needs a confirmation.
+	RequeuedAs        run.ID
+	Closed, Discarded bool
+	Unsigned          bool // the job is signed, and the definition of a replay is not
 }
 
 // markedRow says who marked a run as succeeded.
@@ -137,6 +140,9 @@ func (s Pages) Run(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 		return site.Frame{}, err
 	}
 	s.addHosts(&d, rd, &b)
+	if err := s.addRepeat(ctx, &d.Run, &b); err != nil {
+		return site.Frame{}, err
+	}
 	if operates {
 		row, _ := s.History.JobRow(ctx, d.Row.Job, rd.Clock.Now) // zero if the job was deleted
 		b.Cancels = b.Cancels || row.LostCommands.Has(d.Row.ID)
@@ -155,7 +161,7 @@ func (s Pages) Run(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 		b.Log = slices.Insert(b.Log[over:], 0, earlierLine())
 	}
 	live := "run=" + string(d.Row.ID)
-	if d.Run.IsParent() { // its children change
+	if d.Run.IsParent() || d.Row.State == run.StateDead { // its children change, or another run repeats it
 		live = "job=" + d.Row.Job
 	}
 	return site.Frame{Page: "run", Title: d.Row.Job + " " + rd.Clock.Short(d.Row.Due), Nav: "/runs", Live: live, Body: b}, nil
@@ -333,6 +339,6 @@ func (s Pages) addHosts(d *history.RunDetail, rd site.Reader, b *runBody) {
 	}
 	b.Worker, b.Why = admin.HostsText(d.Row.Hosts), cmp.Or(b.Why, run.Words(d.Run.Reason))
 	if b.Again && d.Run.Ended() && d.Run.Reason != "" && (b.Rerun == nil || b.Rerun.Action != forms.RerunDownstream) {
-		b.Rerun = &summary.Rerun{Run: d.Run.ID, Action: "requeue", Label: "Run on the remaining hosts", Title: "Runs the same due time on the hosts that failed, or else on those that missed it."}
+		b.Rerun = &summary.Rerun{Run: d.Run.ID, Action: forms.RequeueDead, Label: "Run on the remaining hosts", Title: "Runs the same due time on the hosts that failed, or else on those that missed it."}
 	}
 }

@@ -1,0 +1,177 @@
+package outcome
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+)
+
+// Adjustment is a request that pauses, holds, skips or mutes a job, or undoes that.
+type Adjustment struct {
+	Request *admin.AdjustRequest
+	Sent    *admin.Receipt
+	// Before is the job before the request. Unless StateKnown, it has at most the definition.
+	Before     *admin.JobStatus
+	StateKnown bool
+	Now        time.Time
+	// Clock writes a time for the reader.
+	Clock func(time.Time) string
+}
+
+// Outcome says what the request changes.
+func (a Adjustment) Outcome() Outcome {
+	switch a.Request.Verb {
+	case admin.AdjustPause:
+		return a.pause()
+	case admin.AdjustResume:
+		return a.resume()
+	case admin.AdjustHold:
+		return a.hold()
+	case admin.AdjustRelease:
+		return a.release()
+	case admin.AdjustSkip:
+		return a.skip()
+	case admin.AdjustUnskip:
+		return a.unskip()
+	case admin.AdjustMute:
+		return a.mute()
+	case admin.AdjustUnmute:
+		return a.unmute()
+	}
+	return newf(Refused, "there is no action %q", a.Request.Verb)
+}
+
+// HasEffect reports whether a later status of the job shows a change that Outcome has announced.
+func (a Adjustment) HasEffect(after *admin.JobStatus) bool {
+	h, state := a.Request, after.Adjustments
+	switch h.Verb {
+	case admin.AdjustPause:
+		return after.Paused && sameSecond(state.PausedUntil, h.Until)
+	case admin.AdjustResume:
+		return !after.Paused
+	case admin.AdjustHold:
+		return holdOf(after, h.Name) != nil
+	case admin.AdjustRelease:
+		return holdOf(after, h.Name) == nil
+	case admin.AdjustSkip:
+		return state.Skip.Equal(a.Sent.Skip) || !a.Sent.Skip.After(a.Now)
+	case admin.AdjustUnskip:
+		return !state.Skip.Equal(a.Sent.Skip)
+	case admin.AdjustMute:
+		return sameSecond(state.MutedUntil, h.Until)
+	case admin.AdjustUnmute:
+		return !state.Muted()
+	}
+	return false
+}
+
+// sameSecond compares the end in a request with a stored one, which is less precise.
+func sameSecond(a, b time.Time) bool { return a.Sub(b).Abs() < time.Second }
+
+func holdOf(j *admin.JobStatus, name string) *jobstate.NamedHold {
+	i := slices.IndexFunc(j.NamedHolds, func(h jobstate.NamedHold) bool { return h.Name == name })
+	if i < 0 {
+		return nil
+	}
+	return &j.NamedHolds[i]
+}
+
+func (a Adjustment) pause() Outcome {
+	name, until, j := a.Request.Job, a.Request.Until, a.Before
+	pausedWithoutEnd := j.Paused && j.Adjustments.PausedUntil.IsZero()
+	switch {
+	case a.Sent.Unchanged && !until.IsZero():
+		own := cmp.Or(j.Pause, &admin.Pause{Until: a.Sent.Until})
+		return newf(NothingToDo, "%s keeps its longer pause (%s)", name, own.Text(a.Clock))
+	case !until.IsZero():
+		return newf(Done, "%s is paused until %s", name, a.Clock(until))
+	case a.Sent.Unchanged, pausedWithoutEnd:
+		return newf(NothingToDo, "%s was already paused", name)
+	}
+	return newf(Done, "%s is paused", name)
+}
+
+func (a Adjustment) resume() Outcome {
+	name, j, sent := a.Request.Job, a.Before, a.Sent
+	byReason := a.Request.Reason != ""
+	notPaused := a.StateKnown && !j.Paused && !byReason
+	held := strings.Join(sent.Held, ", ")
+	switch {
+	case j.Job.Job.Paused:
+		return newf(NothingToDo, "%s stays paused, because it is paused in its definition (%s)", name, cmp.Or(j.Job.Job.Source, "-"))
+	case notPaused && held != "":
+		return newf(NothingToDo, "%s was not paused, and stays held for %s", name, held)
+	case notPaused:
+		return newf(NothingToDo, "%s was not paused", name)
+	case sent.Unchanged && j.Paused:
+		return newf(NothingToDo, "%s stays paused (%s)", name, j.Pause.Text(a.Clock))
+	case sent.Unchanged && byReason:
+		return newf(NothingToDo, "%s has no pause with this reason", name)
+	case !sent.Until.IsZero():
+		return newf(NothingToDo, "%s stays paused until %s, as it was before", name, a.Clock(sent.Until))
+	case held != "":
+		return newf(Done, "%s is resumed, but stays held for %s", name, held)
+	}
+	return newf(Done, "%s is resumed", name)
+}
+
+func (a Adjustment) hold() Outcome {
+	h := a.Request
+	switch {
+	case a.Sent.Unchanged:
+		return newf(NothingToDo, "%s keeps its longer hold %s", h.Job, h.Name)
+	case !h.Until.IsZero():
+		return newf(Done, "%s is held for %s until %s", h.Job, h.Name, a.Clock(h.Until))
+	}
+	return newf(Done, "%s is held for %s", h.Job, h.Name)
+}
+
+func (a Adjustment) release() Outcome {
+	h, sent := a.Request, a.Sent
+	released := newf(Done, "%s is no longer held for %s", h.Job, h.Name)
+	switch {
+	case sent.Unchanged:
+		return newf(NothingToDo, "%s was not held for %s", h.Job, h.Name)
+	case len(sent.Held) > 0, sent.Waiting == 0:
+	case sent.Waiting == 1:
+		released.Text += ". 1 waiting run continues now"
+	default:
+		released.Text += fmt.Sprintf(". %d waiting runs continue now", sent.Waiting)
+	}
+	return released
+}
+
+func (a Adjustment) skip() Outcome {
+	o := newf(Done, "%s will skip its run at %s", a.Request.Job, a.Clock(a.Sent.Skip))
+	if a.StateKnown && a.Before.Adjustments.Skip.Equal(a.Sent.Skip) {
+		o.Result, o.Text = NothingToDo, o.Text+", as was already requested"
+	}
+	return o
+}
+
+func (a Adjustment) unskip() Outcome {
+	if a.Sent.Skip.IsZero() {
+		return newf(NothingToDo, "%s has no skip to undo", a.Request.Job)
+	}
+	return newf(Done, "%s will not skip its run at %s", a.Request.Job, a.Clock(a.Sent.Skip))
+}
+
+func (a Adjustment) mute() Outcome {
+	if a.Sent.Unchanged {
+		return newf(NothingToDo, "%s keeps its longer mute, until %s", a.Request.Job, a.Clock(a.Sent.Until))
+	}
+	return newf(Done, "%s is muted until %s", a.Request.Job, a.Clock(a.Request.Until))
+}
+
+func (a Adjustment) unmute() Outcome {
+	until := a.Before.Adjustments.MutedUntil
+	if !until.After(a.Now) {
+		return newf(NothingToDo, "%s is not muted", a.Request.Job)
+	}
+	return newf(Done, "%s is no longer muted. Its mute would have lasted until %s", a.Request.Job, a.Clock(until))
+}

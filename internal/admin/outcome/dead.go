@@ -1,0 +1,91 @@
+package outcome
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Requeue says what has come of the requeue or the replay of a dead letter.
+func Requeue(r *admin.DeadRequest) Outcome {
+	switch {
+	case errors.As(r.Err, new(*admin.SettledError)):
+		return Closed(r.Letter)
+	case r.Err != nil:
+		return About(r.Letter, Refused, "is not requeued: "+r.Why())
+	case r.Timer != nil:
+		return About(r.Letter, Done, "is restored, and will run the job "+r.Job+Inherited(r))
+	case r.Decided == nil:
+		return About(r.Letter, Requested, fmt.Sprintf("is requested as %s%s; %s", r.Run, Inherited(r), Undecided))
+	case r.Decided.State == run.StateSkipped:
+		return About(r.Letter, Refused, "is not requeued: "+run.Words(r.Decided.Reason))
+	case r.Decided.AwaitsNeeds():
+		return About(r.Letter, Done, fmt.Sprintf("is requeued as %s%s, which waits for its dependencies", r.Run, Inherited(r)))
+	}
+	return About(r.Letter, Done, fmt.Sprintf("is queued again as %s%s", r.Run, Inherited(r)))
+}
+
+// Discard says what has come of the request to discard a dead letter.
+func Discard(r *admin.DeadRequest) Outcome {
+	switch {
+	case r.Letter.Settled():
+		return Closed(r.Letter)
+	case r.Err != nil:
+		return About(r.Letter, Refused, "is not discarded: "+r.Why())
+	case r.Decided == nil && r.Letter.Run != nil:
+		return About(r.Letter, Requested, "will be discarded; "+Undecided)
+	}
+	return About(r.Letter, Done, "is discarded from the list of failures")
+}
+
+// Closed says what became of a dead letter that is not open.
+func Closed(l *admin.DeadLetter) Outcome {
+	switch {
+	case l.Requeued && l.RequeuedAs != "":
+		return About(l, NothingToDo, fmt.Sprintf("was already requeued as %.8s", l.RequeuedAs))
+	case l.Requeued:
+		return About(l, NothingToDo, "was already requeued")
+	case l.Discarded:
+		return About(l, NothingToDo, "was already discarded")
+	case l.Marked:
+		return About(l, NothingToDo, "was marked as succeeded")
+	}
+	return About(l, Refused, "is older than the retained history, and may have been requeued")
+}
+
+// About returns an outcome whose text begins with the name of a dead letter.
+func About(l *admin.DeadLetter, r Result, what string) Outcome {
+	subject := l.ID
+	if l.Run != nil {
+		subject = fmt.Sprintf("%.8s", l.Run.ID)
+	}
+	if l.Job != "" {
+		subject += " of " + l.Job
+	}
+	if key := l.TimerKey(); key != "" {
+		what += fmt.Sprintf(" (timer %q)", key)
+	}
+	return Outcome{r, subject + " " + what}
+}
+
+// Inherited says what the new run keeps of the dead one, or returns "".
+func Inherited(r *admin.DeadRequest) string {
+	text := ""
+	if r.Decided != nil && r.Decided.Trigger == run.TriggerReplay {
+		text = ", with the definition that it replayed"
+	}
+	if len(r.Hosts) > 0 {
+		text += ", only on " + ledger.HostList(r.Hosts)
+	}
+	if len(r.EnvNames) > 0 {
+		text += ", with its original --env values for " + strings.Join(r.EnvNames, ", ")
+	}
+	if len(r.Params) > 0 {
+		text += ", with " + admin.PairsText(r.Params)
+	}
+	return text
+}

@@ -1,0 +1,59 @@
+package outcome
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Result is the kind of an Outcome.
+type Result int
+
+// The results.
+const (
+	Done Result = iota
+	// Requested means that the request is stored, and has not taken effect yet.
+	Requested
+	NothingToDo
+	Refused
+)
+
+// Outcome is what has come of an action on one item.
+type Outcome struct {
+	Result Result
+	// Text names the item and says what has happened. It has no full stop at its end.
+	Text string
+}
+
+// Undecided ends the text about a request that no scheduler has answered in time.
+const Undecided = "no scheduler has processed the request yet"
+
+func newf(r Result, format string, args ...any) Outcome {
+	return Outcome{r, fmt.Sprintf(format, args...)}
+}
+
+// OfError returns the outcome of a request that has failed.
+func OfError(item string, err error) Outcome {
+	if errors.As(err, new(*admin.NoJobError)) {
+		return Outcome{Refused, err.Error()}
+	}
+	return newf(Refused, "%s: %s", item, strings.ReplaceAll(err.Error(), "\n", "; "))
+}
+
+// Pending returns the outcome of a request whose effect cannot be seen yet.
+func Pending(item string) Outcome {
+	return newf(Requested, "%s has not changed yet; %s", item, Undecided)
+}
+
+// RunName names a run as lists do.
+func RunName(id run.ID, job string) string { return fmt.Sprintf("%.8s of %s", id, job) }
+
+func counted(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
