@@ -1,8 +1,10 @@
 package admin
 
 import (
+	"cmp"
+	"strings"
+
 	"github.com/belfry-cron/belfry/internal/core/audit"
-	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -35,13 +37,13 @@ func AuditWords(r *audit.Record) string {
 	case audit.ClockAccept:
 		return "accepted the schedulers' time"
 	case audit.TargetTest:
-		return "sent a test notice to " + hostIn(r.After)
+		return "sent a test notice to " + NameIn(r.After)
 	case audit.ChangeFailed:
 		return "could not store the previous change"
 	case audit.WorkerDrain:
-		return "drained worker " + hostIn(r.After)
+		return "drained worker " + NameIn(r.After)
 	case audit.WorkerUndrain:
-		return "undrained worker " + hostIn(r.After)
+		return "undrained worker " + NameIn(r.After)
 	case audit.JobRun:
 		return "started a run"
 	case audit.JobBackfill:
@@ -68,20 +70,36 @@ func AuditWords(r *audit.Record) string {
 	case audit.TokenRevoke:
 		return "revoked a token"
 	case audit.HostAdd:
-		return "added host " + hostIn(r.After)
+		return "added host " + NameIn(r.After)
 	case audit.HostRenew:
-		return "renewed host " + hostIn(r.After)
+		return "renewed host " + NameIn(r.After)
 	case audit.HostRevokeOld:
-		return "revoked the old join file of host " + hostIn(r.After)
+		return "revoked the old join file of host " + NameIn(r.After)
 	case audit.HostRemove:
-		return "removed host " + hostIn(r.Before)
+		return "removed host " + NameIn(r.Before)
 	}
 	return string(r.Action)
 }
 
-// hostIn returns the name in the record of a host, or "" if that cannot be read.
-func hostIn(record []byte) string {
-	var h host.Host
-	_ = topic.Unmarshal(record, &h)
-	return h.Name
+// AuditSubject returns the token or the host of a record whose AuditWords do not name it, or "".
+func AuditSubject(r *audit.Record) string {
+	if r.Action == audit.TokenMake || r.Action == audit.TokenRevoke {
+		return cmp.Or(NameIn(r.After), NameIn(r.Before))
+	}
+	var removed struct {
+		Hosts []string `json:"hosts"`
+	}
+	if r.Action == audit.JobRemoveHost {
+		_ = topic.Unmarshal(r.After, &removed) // an unreadable record names no host
+	}
+	return strings.Join(removed.Hosts, ", ")
+}
+
+// NameIn returns the name of the host, worker, token or target in one side of an audit record, or "" if that cannot be read.
+func NameIn(record []byte) string {
+	var named struct {
+		Name string `json:"name"`
+	}
+	_ = topic.Unmarshal(record, &named)
+	return named.Name
 }

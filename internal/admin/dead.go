@@ -185,7 +185,8 @@ type DeadFilter struct {
 	Job      string
 	Run      run.ID
 	TimerKey string
-	// IDs and OnlyRuns are not sent to a server.
+	// JobPart, IDs and OnlyRuns are not sent to a server.
+	JobPart  string // a search, as in HasWords
 	IDs      []string
 	OnlyRuns bool
 	Cluster  string
@@ -199,7 +200,7 @@ type DeadFilter struct {
 
 // Match reports whether the filter selects a letter.
 func (f *DeadFilter) Match(l *DeadLetter) bool {
-	return (f.Job == "" || l.Job == f.Job) && (f.Run == "" || l.Run != nil && l.Run.ID == f.Run) &&
+	return HasWords(l.Job, f.JobPart) && (f.Job == "" || l.Job == f.Job) && (f.Run == "" || l.Run != nil && l.Run.ID == f.Run) &&
 		(f.Cluster == "" || l.Cluster == f.Cluster) && strings.Contains(strings.ToLower(l.Reason), strings.ToLower(f.Reason)) &&
 		(f.TimerKey == "" || l.TimerKey() == f.TimerKey) && (f.IDs == nil || slices.Contains(f.IDs, l.ID)) && (!f.OnlyRuns || l.Run != nil) &&
 		!l.At.Before(f.Since) && (!f.Waiting || l.Open())

@@ -8,6 +8,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -52,13 +53,18 @@ func (e Entry) cursor() Cursor { return Cursor{e.At.UnixMicro(), e.ID} }
 // EntryFilter selects entries. Zero fields match everything.
 type EntryFilter struct {
 	Job, By string
-	Since   time.Time
+	// JobPart and ByPart are searches, as in HasWords. They are not sent to a server.
+	JobPart, ByPart string
+	Since           time.Time
+	// Actions selects audit records that are about no job. Only the history applies it.
+	Actions []audit.Action
 	Page
 }
 
 // Match reports whether the filter selects an entry.
 func (f *EntryFilter) Match(e *Entry) bool {
-	return (f.Job == "" || e.Job == f.Job) && (f.By == "" || e.By == f.By) && !e.At.Before(f.Since)
+	hasParts := HasWords(e.Job, f.JobPart) && HasWords(e.By, f.ByPart)
+	return hasParts && (f.Job == "" || e.Job == f.Job) && (f.By == "" || e.By == f.By) && !e.At.Before(f.Since)
 }
 
 // EntryPage is a page of entries, newest first. Next is empty on the last page.

@@ -16,7 +16,7 @@ func (j *JobState) Health() health.Summary {
 		Suspended: j.Aside != "", Failing: j.Failing(), Blocked: j.Blocked != nil, Late: j.Late, NotInTime: j.NotInTime,
 		Paused: j.Paused, Running: j.Running() > 0,
 	}
-	return h.WithStall(j.Stall != nil)
+	return h.WithStall(j.Stall)
 }
 
 // BlockedText says what b counts, or returns "" if it is nil.
@@ -67,7 +67,7 @@ func (j *JobState) Judge(c *job.Compiler, st *jobstate.JobState, now time.Time) 
 	j.SetStall(health.StallOf(st))
 }
 
-// SetStall sets Stall, unless another condition describes the job. It must follow the others.
+// SetStall sets Stall, unless another condition hides it. It must follow the others.
 func (j *JobState) SetStall(stall *jobstate.Stall) {
 	j.Stall = stall
 	if !j.Health().Stalled {

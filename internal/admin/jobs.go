@@ -69,7 +69,7 @@ type JobStatus struct {
 	// Blocked is nil unless needs block a run of the job or have lost it a due time.
 	Blocked *jobstate.Blocked `json:"blocked,omitzero"`
 
-	Stall *jobstate.Stall `json:"stalled,omitzero" doc:"Present if the job is not doing its work, and no other condition describes that."`
+	Stall *jobstate.Stall `json:"stalled,omitzero" doc:"Present if the job is not doing its work, and either a command is in the way or no other condition describes that."`
 
 	LostCommands LostCommands `json:"lost_commands,omitempty" doc:"Commands that may still be running, although their runs have ended as lost."`
 }

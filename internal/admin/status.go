@@ -58,7 +58,7 @@ type Counts struct {
 	Blocked     int `json:"blocked" doc:"Jobs with a run that is blocked, or was skipped, because of a dependency."`
 	Late        int `json:"late" doc:"Jobs with a run that is more than a minute overdue."`
 	Unmet       int `json:"not_in_time" doc:"Jobs that miss done_by or expect_success_within."`
-	Stalled     int `json:"stalled,omitzero" required:"false" doc:"Jobs that are not doing their work, and have no other condition."`
+	Stalled     int `json:"stalled,omitzero" required:"false" doc:"Jobs that are not doing their work, and have a command in the way or no other condition."`
 	Held        int `json:"held,omitzero" required:"false" doc:"Jobs with a hold."`
 	Forgotten   int `json:"held_too_long,omitzero" required:"false" doc:"Those of them with a hold that has no end, and has lasted for an hour or cost a due time."`
 	Retrying    int `json:"retrying,omitzero" required:"false" doc:"Jobs with a run that waits for a retry."`
@@ -129,7 +129,7 @@ func (c *Counts) Summary(stopped bool) (Level, string) {
 	return LevelOK, fmt.Sprintf("All %s are fine: none is failing or late.", counted(c.Jobs, "job"))
 }
 
-// Headline is like Summary, but returns only the most urgent sentence. It leaves out dead letters,
+// Headline is like Summary, but has only the sentences about problems. It leaves out dead letters,
 // because their jobs may have recovered.
 func (s *Status) Headline() (Level, string) {
 	c := s.Counts
@@ -137,11 +137,11 @@ func (s *Status) Headline() (Level, string) {
 	worse, warn := c.sentences()
 	switch {
 	case s.Level == LevelError && c.Jobs > 0 && len(worse) > 0:
-		return LevelError, worse[0]
+		return LevelError, strings.Join(slices.Concat(worse, warn), " ")
 	case s.Level != LevelWarning:
 		return s.Level, s.Sentence
 	case len(warn) > 0:
-		return LevelWarning, warn[0]
+		return LevelWarning, strings.Join(warn, " ")
 	}
 	return c.Summary(false)
 }

@@ -76,7 +76,7 @@ func (s *Hosts) Add(ctx context.Context, o NewHost) (host.File, error) {
 		return f, err
 	}
 	h := host.Host{
-		Name: f.Name, Cluster: f.Cluster, External: f.User != "", Topics: o.Topics,
+		Name: f.Name, Cluster: f.Cluster, External: f.User != "", Topics: o.Topics, Labels: f.Labels,
 		MadeAt: s.writer.instant(), MadeBy: s.writer.who.Name, EndsAt: o.EndsAt,
 	}
 	if err := s.newCredential(&h, &f); err != nil {

@@ -56,6 +56,7 @@ type listedHost struct {
 	Cluster   string            `json:"cluster"`
 	State     string            `json:"state"`
 	Live      bool              `json:"live"`
+	Drained   bool              `json:"drained,omitzero"`
 	SeenAt    time.Time         `json:"seen_at,omitzero"`
 	Labels    map[string]string `json:"labels,omitempty"`
 	User      string            `json:"user"`
@@ -76,6 +77,7 @@ func listHosts(r *host.Registry, members []member.Listed, now time.Time) []liste
 		l := listedHost{Name: h.Name, Cluster: h.Cluster, State: "down", User: h.User, Addresses: h.Addresses, MadeAt: h.MadeAt, MadeBy: h.MadeBy, EndsAt: h.EndsAt}
 		if i := slices.IndexFunc(members, func(m member.Listed) bool { return m.ID == h.Name }); i >= 0 {
 			l.Live, l.SeenAt, l.Labels = members[i].Status == member.StatusLive, members[i].At, members[i].Labels
+			l.Drained = members[i].Drained
 		}
 		if h.Expired(now) {
 			l.State = "expired"
@@ -119,6 +121,9 @@ func (c *hostListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		var ends any = "never"
 		if !h.EndsAt.IsZero() {
 			ends = h.EndsAt
+		}
+		if h.Live && h.Drained && s.OutTTY { // programs that read the table know only "live"
+			h.State = "drained"
 		}
 		t.Add(h.Name, h.Cluster, h.State, h.MadeAt, h.MadeBy, ends)
 	}

@@ -35,9 +35,10 @@ func (h Summary) WithUnstarted(u Unstarted, now time.Time) Summary {
 	return h
 }
 
-// WithStall adds that the job's state has a stall. That is shown unless another condition describes the job.
-func (h Summary) WithStall(stalled bool) Summary {
-	h.Stalled = stalled && h.Is("ok")
+// WithStall adds the stall that the job's state records, which may be nil. Another condition hides it, unless a
+// command is in the way. That command is the cause of what follows from it, such as late runs.
+func (h Summary) WithStall(stall *jobstate.Stall) Summary {
+	h.Stalled = stall != nil && (stall.Running || h.Is("ok"))
 	return h
 }
 

@@ -49,6 +49,8 @@ type Host struct {
 	Addresses []string `json:"addresses" bound:"host.MaxAddresses,plainName"`
 	// Topics are the patterns of the topics to which its jobs may send messages.
 	Topics []string `json:"topics,omitempty" bound:"host.MaxTopics,maxWho"`
+	// Labels are those in its join file, for the next one. Records of 0.11 and earlier lack them.
+	Labels map[string]string `json:"labels,omitempty" bound:"workerLabels"`
 	// Certificate and Trusts are the fingerprints of its certificate and the listener's. Only hosts
 	// of `belfry up` have them.
 	Certificate string `json:"certificate,omitempty" bound:"key"`

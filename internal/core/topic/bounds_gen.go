@@ -378,6 +378,7 @@ func (b *bounds) checkHostHost(v *host.Host) {
 	for i := range v.Topics {
 		b.text("topics", string(v.Topics[i]), maxWho)
 	}
+	b.workerLabels("labels", v.Labels)
 	b.key("certificate", v.Certificate)
 	b.key("trusts", v.Trusts)
 	b.instant("made_at", v.MadeAt)

@@ -18,6 +18,7 @@ type (
 	StripRun       = model.StripRun
 	TopicIDs       = model.TopicIDs
 	Attempt        = read.Attempt
+	PastJob        = read.PastJob
 	AttemptSearch  = read.AttemptSearch
 	Bucket         = read.Bucket
 	Catalog        = read.Catalog

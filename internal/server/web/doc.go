@@ -10,6 +10,8 @@
 // A live page keeps one stream open (live.go). When something has changed, the server says so at
 // most once per refreshEvery. htmx then requests the page again and updates the parts that differ.
 //
+// While the server does not answer, the script says since when the page is old, and sends no form.
+//
 // Handlers and templates write addresses from "/". Package basepath adds the path under which the
 // server is mounted.
 //

@@ -73,7 +73,7 @@ func TestCalendarListsEveryDueJob(t *testing.T) {
 
 	names, runs := due(sunday.Add(2*time.Hour), time.Hour)
 	require.Greater(t, len(names), 2*listing.PageRows)
-	hour := "/calendar?hour=" + url.QueryEscape("2026-11-29T02:00:00Z")
+	hour := "/calendar?hour=" + url.QueryEscape("2026-11-29T02:00:00Z") + "&zone=UTC"
 	month := get(t, h, "/calendar")
 	require.Contains(t, month.one("rect[data-href="+hour+"]").FirstChild.FirstChild.Data, fmt.Sprintf("Sun 29 Nov 02:00–03:00: %d scheduled", runs))
 	require.ElementsMatch(t, names, allRows(t, h, hour))

@@ -11,7 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
 
-// page reads the data of a page.
+// page reads the data of a page. If a filter has a mistake, it returns a frame with the form, and a site.BadField.
 type page func(ctx context.Context, r *http.Request, rd site.Reader) (site.Frame, error)
 
 // read returns a handler that serves a page.
@@ -23,6 +23,12 @@ func (s *Site) read(p page) http.HandlerFunc {
 		}
 		rd := s.env.ReaderOf(r)
 		f, err := p(r.Context(), r, rd)
+		wrong, isMistake := errors.AsType[*site.BadRequestError](err)
+		if isMistake && wrong.Field != "" && f.Page != "" {
+			f.Mistakes = map[string]string{wrong.Field: wrong.Error()}
+			s.env.Show(w, r, rd, http.StatusBadRequest, f)
+			return
+		}
 		if err != nil {
 			s.env.Refuse(w, r, err)
 			return

@@ -79,7 +79,7 @@ func TestOverview(t *testing.T) {
 	w := village(t, noon())
 	p := get(t, as(root(), w.site(Options{})), "/")
 	require.Equal(t, http.StatusOK, p.status)
-	require.Equal(t, "1 of 21 jobs is failing.", words(p.one(".health")))
+	require.Equal(t, "1 of 21 jobs is failing. 1 job is late. 1 job is missing its deadline for a successful run.", words(p.one(".health")))
 	require.Equal(t, "Late 1", words(p.one("a[href=/jobs?health=late]")))
 	require.Contains(t, words(p.one("[aria-labelledby=h-fail]")), "etl/partners 4 failures in a row; last success")
 	require.Contains(t, words(p.one("[aria-labelledby=h-fail]")), "connection refused", "the end of what the last run wrote")
@@ -224,8 +224,8 @@ func TestTheRestOfTheScreens(t *testing.T) {
 	require.Len(t, day.all("svg.heat"), 1)
 	require.Len(t, day.all("rect.now"), 1)
 	agenda := words(day.one("[aria-labelledby=h-agenda]"))
-	require.Contains(t, agenda, "05:15 billing/invoices 4 runs until 23:15")
-	require.Contains(t, agenda, "00:00 backup/postgres 144 runs until 23:50")
+	require.Contains(t, agenda, "05:15 billing/invoices 5 runs until 23:15", "one of them was not due by its schedule")
+	require.Contains(t, agenda, "04:10 backup/postgres 119 runs until 23:50", "the history has no earlier runs")
 	notices := words(get(t, h, "/notices").one("[aria-labelledby=h-told]"))
 	require.Contains(t, notices, "etl/partners failing")
 	require.Contains(t, notices, "chat delivered")
@@ -275,7 +275,9 @@ func TestWhoMaySeeWhat(t *testing.T) {
 		require.NotContains(t, get(t, b, path).text, "etl/partners", "not even the name of its job")
 	}
 	require.Equal(t, "Jobs 0", words(get(t, b, "/jobs?cluster=cluster-a").one("h1")), "nor how many there are")
-	require.Equal(t, http.StatusNotFound, get(t, b, "/calendar?job=etl/partners").status)
+	hidden, missing := get(t, b, "/calendar?day=today&job=etl/partners"), get(t, b, "/calendar?day=today&job=no/such")
+	require.Len(t, hidden.all("#no-job"), 1)
+	require.Equal(t, words(missing.one("main")), words(hidden.one("main")))
 }
 
 // TestTheFirstPageIsSmall: with all that it brings, compressed as it is sent.

@@ -162,7 +162,7 @@ func TestLogPagesCoverTheWholeLog(t *testing.T) {
 	require.Equal(t, []string{"28001: 28001", "true"}, []string{found[len(found)-1], p.header.Get("Belfry-Later")})
 	p, found = lines("before=3")
 	require.Len(t, found, 2)
-	require.Empty(t, p.all("button"))
+	require.Equal(t, "Load later lines", words(p.one("button")))
 	require.Equal(t, http.StatusBadRequest, get(t, h, path+"/lines?before=x").status)
 }
 

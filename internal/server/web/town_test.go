@@ -417,7 +417,7 @@ func attr(n *html.Node, name string) string {
 func words(n *html.Node) string {
 	var b strings.Builder
 	for d := range n.Descendants() {
-		if d.Type == html.TextNode && d.Parent.Data != "title" {
+		if d.Type == html.TextNode && d.Parent.Data != "title" && d.Parent.Data != "noscript" {
 			b.WriteString(d.Data + " ")
 		}
 	}

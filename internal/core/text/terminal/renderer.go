@@ -83,6 +83,15 @@ func (r *Renderer) Flush() (Line, bool) {
 }
 
 // character handles a character outside of any sequence.
+// Unfinished returns the line that has no line break yet, if there is one. Unlike Flush, it lets that line continue.
+func (r *Renderer) Unfinished() (Line, bool) {
+	l := Line{HTML: r.line.String(), Continues: r.continues}
+	if r.open != (style{}) {
+		l.HTML += "</span>"
+	}
+	return l, r.size > 0
+}
+
 func (r *Renderer) character(lines []Line, c rune, raw []byte) []Line {
 	switch {
 	case needsNoEscape(c):

@@ -34,7 +34,7 @@ func (q *snapshot) readVerdict(r *JobRow, body []byte) {
 		}
 	}
 	r.HasStall = v.Stall != nil
-	if !r.Health().WithStall(r.HasStall).Stalled {
+	if !r.Health().WithStall(v.Stall).Stalled {
 		return
 	}
 	r.Stall = v.Stall
@@ -49,6 +49,6 @@ func (q *snapshot) concealStall(name string, s *jobstate.Stall) {
 		s.Dependency, s.DependencyRun = "", ""
 	}
 	if s.Run != "" && !q.runVisible(ledger.Run{ID: s.Run, Job: name, Due: s.Due}) {
-		*s = jobstate.Stall{Since: s.Since}
+		*s = jobstate.Stall{Since: s.Since, Running: s.Running}
 	}
 }

@@ -99,6 +99,7 @@ const (
 func deadConditions(f *admin.DeadFilter) *conditions {
 	where := &conditions{}
 	where.equal("d.job", f.Job)
+	where.hasWords("lower(d.job)", f.JobPart)
 	where.equal("d.cluster", f.Cluster)
 	if f.Run != "" {
 		where.and("d.run = ?", model.KeyOf(f.Run).Column())

@@ -25,6 +25,11 @@ func (d *Reader) entries(ctx context.Context, kind model.Kind, f *admin.EntryFil
 	where := condition("kind = ? AND at >= ? AND (at, id) < (?, ?)", string(kind), model.Micros(f.Since), start.Micros, start.ID)
 	where.equal("job", f.Job)
 	where.equal("by", f.By)
+	where.hasWords("lower(job)", f.JobPart)
+	where.hasWords("lower(by)", f.ByPart)
+	if f.Actions != nil {
+		where.and("job = '' AND CAST(body AS TEXT) ->> '$.action' IN (SELECT value FROM json_each(?))", model.JSONText(f.Actions))
+	}
 	entries, err := view(ctx, d, func(q *snapshot) (entries []admin.Entry) {
 		q.everVisible(where, "job")
 		query := "SELECT id, at, job, by, body FROM entries WHERE " + where.String() + " ORDER BY at DESC, id DESC"

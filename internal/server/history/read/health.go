@@ -12,8 +12,8 @@ import (
 
 // healthFacts are the stored facts from which the conditions of a job follow.
 type healthFacts struct {
-	failures                                       int
-	paused, aside, blocked, overdue, stalled, held bool
+	failures                                              int
+	paused, aside, blocked, overdue, stalled, hangs, held bool
 	// firstRun, firstDueTime and firstTimer are when the earliest unstarted run, undecided due time and pending timer should start.
 	firstRun, firstDueTime, firstTimer sql.NullInt64
 	encodedAdjustments                 []byte
@@ -22,11 +22,12 @@ type healthFacts struct {
 // healthColumns are those of healthFacts, for jobs j and stands s.
 const healthColumns = `s.failures, j.paused <> 0, j.aside <> '', j.name IN (SELECT name FROM blocked), j.name IN (SELECT name FROM not_in_time),
 	j.name IN (SELECT name FROM verdicts WHERE since IS NOT NULL), s.oldest, s.overdue, (SELECT next FROM timers WHERE timers.job = j.name),
-	(SELECT body FROM holds WHERE name = j.name), j.name IN (SELECT name FROM held)`
+	(SELECT body FROM holds WHERE name = j.name), j.name IN (SELECT name FROM held),
+	j.name IN (SELECT name FROM verdicts WHERE body ->> '$.stall.running')`
 
 // columns returns where to scan healthColumns, and then more.
 func (f *healthFacts) columns(more ...any) []any {
-	return append([]any{&f.failures, &f.paused, &f.aside, &f.blocked, &f.overdue, &f.stalled, &f.firstRun, &f.firstDueTime, &f.firstTimer, &f.encodedAdjustments, &f.held}, more...)
+	return append([]any{&f.failures, &f.paused, &f.aside, &f.blocked, &f.overdue, &f.stalled, &f.firstRun, &f.firstDueTime, &f.firstTimer, &f.encodedAdjustments, &f.held, &f.hangs}, more...)
 }
 
 // summary returns the conditions at now, except for Running.
@@ -34,7 +35,11 @@ func (f *healthFacts) summary(holds jobstate.Adjustments, now time.Time) health.
 	meantToRun := !f.paused || holds.PausedAfterFailures > 0
 	h := health.Summary{Suspended: f.aside, Failing: f.failures > 0, Blocked: f.blocked, Paused: f.paused, NotInTime: f.overdue && meantToRun}
 	unstarted := health.Unstarted{Run: instantOr0(f.firstRun.Int64), DueTime: instantOr0(f.firstDueTime.Int64), Timer: instantOr0(f.firstTimer.Int64), Held: f.held}
-	return h.WithUnstarted(unstarted, now).WithStall(f.stalled)
+	h = h.WithUnstarted(unstarted, now)
+	if !f.stalled {
+		return h
+	}
+	return h.WithStall(&jobstate.Stall{Running: f.hangs})
 }
 
 // troubled yields the jobs that are not ok, in no order.

@@ -32,7 +32,7 @@ const (
 	HealthBlocked   Health = "blocked"     // needs block a run or have lost it a due time
 	HealthLate      Health = "late"        // see health.Unstarted
 	HealthNotInTime Health = "not_in_time" // it has missed expect_success_within or done_by
-	HealthStalled   Health = "stalled"     // it is not doing its work, and has no other condition
+	HealthStalled   Health = "stalled"     // it is not doing its work, and has a command in the way or no other condition
 	HealthRunning   Health = "running"     // a run is in progress
 	HealthPaused    Health = "paused"
 	HealthAside     Health = "aside" // it is set aside and does not run
@@ -214,9 +214,7 @@ func (d *Reader) JobRow(ctx context.Context, name string, now time.Time) (JobRow
 // where returns the filter, except for Health, as conditions on jobs j.
 func (f *JobSearch) where() *conditions {
 	where := condition("j.digest IS NOT NULL")
-	if f.Text != "" {
-		where.and("instr(j.search, ?) > 0", folded(f.Text))
-	}
+	where.hasWords("j.search", f.Text)
 	if f.Folder != "" {
 		where.and("j.name >= ? AND j.name < ?", f.Folder, strings.TrimSuffix(f.Folder, "/")+"0") // 0 follows the slash
 	}

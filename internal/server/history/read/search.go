@@ -209,8 +209,8 @@ func (l *listing) narrow(where *conditions) {
 	f := l.f
 	where.equal("r.worker", f.Worker)
 	narrow(where, l.filter)
-	if f.JobPart != "" {
-		where.and("+r.job IN (SELECT id FROM jobs WHERE instr(lower(name), lower(?)) > 0)", f.JobPart)
+	for _, word := range admin.SearchWords(f.JobPart) {
+		where.and("+r.job IN (SELECT id FROM jobs WHERE instr(lower(name), ?) > 0)", word)
 	}
 	for name, value := range f.Labels {
 		where.and("r.job IN (SELECT job FROM labels WHERE name = ? AND value = ?)", name, value)
@@ -270,7 +270,7 @@ func searchable(text string) string {
 // RunSearch selects runs by more than an admin.RunFilter can. Zero fields match everything.
 type RunSearch struct {
 	Job, Cluster string
-	JobPart      string            // a substring of the job's name; ignores the case of ASCII letters
+	JobPart      string            // a search in the job's name, as in admin.HasWords
 	Worker       string            // of the last attempt
 	Labels       map[string]string // all must match the current labels of the job
 	States       []run.State

@@ -2,6 +2,7 @@ package charts
 
 import (
 	"fmt"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 	"math"
 	"slices"
 	"time"
@@ -127,12 +128,18 @@ func LastHour(fires []history.Fires, c view.Clock) Columns {
 
 // Hour draws how many runs are due in each minute of the hour that begins at from. It reports
 // whether there were too many to count.
-func Hour(groups []forecast.Group, from time.Time, c view.Clock) (Columns, bool) {
+// The past comes from ran, which has the minutes of that hour or is nil.
+func Hour(groups []forecast.Group, ran []history.Hour, from time.Time, c view.Clock) (Columns, bool) {
 	var counts [60]int
 	var limit forecast.Counter
 	first := from.Truncate(time.Minute)
+	for i, minute := range ran[:min(len(ran), len(counts))] {
+		if !minute.At.After(c.Now) {
+			counts[i] = minute.Ran
+		}
+	}
 	for i := range groups {
-		limit.Each(&groups[i], plan.Window{From: from, To: first.Add(time.Hour)}, func(at time.Time, skipped bool) {
+		limit.Each(&groups[i], plan.Window{From: instant.Latest(from, c.Now), To: first.Add(time.Hour)}, func(at time.Time, skipped bool) {
 			if !skipped {
 				counts[at.Sub(first)/time.Minute] += len(groups[i].Jobs)
 			}

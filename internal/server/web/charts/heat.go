@@ -162,8 +162,18 @@ func PastGrid(days []history.Day, c view.Clock) Heat {
 			if h.At.After(c.Now) {
 				break
 			}
-			g.Cell(i, k, PastClass(h, highest), PastTitle(h, time.Hour, c), "")
+			g.Cell(i, HourColumn(d.Hours, k, c.Zone), PastClass(h, highest), PastTitle(h, time.Hour, c), "")
 		}
 	}
 	return g
+}
+
+// HourColumn returns the column of one of the hours of a day, which is its hour on the clock. When the clocks
+// go back, the second of two equal hours comes after the last column.
+func HourColumn(day []history.Hour, i int, zone *time.Location) int {
+	hour := day[i].At.In(zone).Hour()
+	if i > 0 && day[i-1].At.In(zone).Hour() == hour {
+		return 24
+	}
+	return hour
 }

@@ -203,15 +203,19 @@ func (f *Forecast) Of(name, cluster string) []Group {
 	if name+cluster == "" {
 		return f.Groups
 	}
-	var groups []Group
-	for _, g := range f.Groups {
-		all := g.Jobs
-		g.Jobs = nil
-		for _, j := range all {
-			if (name == "" || j.Name == name) && (cluster == "" || j.Cluster == cluster) {
-				g.Jobs = append(g.Jobs, j)
-			}
-		}
+	return matching(f.Groups, func(j *job.Job) bool {
+		return (name == "" || j.Name == name) && (cluster == "" || j.Cluster == cluster)
+	})
+}
+
+// Only returns the groups with the jobs whose names are selected.
+func Only(groups []Group, selects func(name string) bool) []Group {
+	return matching(groups, func(j *job.Job) bool { return selects(j.Name) })
+}
+
+func matching(all []Group, matches func(*job.Job) bool) (groups []Group) {
+	for _, g := range all {
+		g.Jobs = slices.DeleteFunc(slices.Clone(g.Jobs), func(j *job.Job) bool { return !matches(j) })
 		if len(g.Jobs) > 0 {
 			groups = append(groups, g)
 		}

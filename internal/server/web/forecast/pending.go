@@ -115,6 +115,12 @@ func (w *Pending) OfCluster(name string) []Group {
 	return slices.DeleteFunc(slices.Clone(w.Groups), func(g Group) bool { return g.Jobs[0].Cluster != name })
 }
 
+// Keep leaves out the jobs whose names are not selected.
+func (w *Pending) Keep(selects func(name string) bool) {
+	w.Groups = Only(w.Groups, selects)
+	w.rows = slices.DeleteFunc(w.rows, func(r pendingRow) bool { return !selects(r.Job) })
+}
+
 // PendingList is the first rows of a Pending.
 type PendingList struct {
 	Rows []pendingRow

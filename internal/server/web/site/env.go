@@ -33,7 +33,7 @@ type Options struct {
 	Ingester *ingest.Ingester
 	// Writer returns the writer of a principal. Without it, pages have no buttons.
 	Writer func(access.Principal) admin.Writer
-	// Hosts adds and removes hosts. Without it, the pages only list them.
+	// Hosts adds and removes hosts, and checks what the editor would save. Without it, the pages only list hosts.
 	Hosts *mutate.Mutator
 	// TimerWarning says what an edit would do to pending timers. It may be nil.
 	TimerWarning func(ctx context.Context, before, after job.Job) string

@@ -96,7 +96,7 @@ func (s *Env) Refuse(w http.ResponseWriter, r *http.Request, err error) {
 		t.Title = "Something went wrong"
 		t.Hint = "The server's log has details. Jobs are not affected."
 	}
-	s.Show(w, r, s.ReaderOf(r), status, Frame{Page: "trouble", Title: t.Title, Body: t})
+	s.Show(w, r, s.ReaderOf(r), status, Frame{Page: "trouble", Timeless: true, Title: t.Title, Body: t})
 }
 
 // ParseLabels reads "team=web, tier=1".

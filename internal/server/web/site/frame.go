@@ -22,10 +22,18 @@ type Frame struct {
 	// Live is the query of /changes that tells when the page is out of date;
 	// empty for a page that is not live.
 	Live string
+	// Poll is how many seconds a live page stays current without a message, if it shows something
+	// that /changes does not report. Zero means no limit.
+	Poll int
+	// Timeless marks a page that shows no state, such as a form. All other pages that are not live say so.
+	Timeless bool
 	// Mistakes says what is wrong with the fields of a form, by their names.
 	Mistakes map[string]string
 	Body     any
 }
+
+// PollForLateness is the Poll of pages that judge jobs. A job becomes late without any record.
+const PollForLateness = 30
 
 // framed is the data that templates receive.
 type framed struct {
@@ -48,6 +56,9 @@ type framed struct {
 
 // Show writes a page.
 func (s *Env) Show(w http.ResponseWriter, r *http.Request, rd Reader, status int, f Frame) {
+	if r.Method != http.MethodGet || len(f.Mistakes) > 0 { // an update would replace what was typed
+		f.Live, f.Timeless = "", true
+	}
 	v := framed{
 		Frame: f, Reader: rd, Self: r.URL.RequestURI(), Role: rd.Who.Role, Theme: rd.theme, Zone: rd.Clock.Zone.String(), Now: rd.Clock.Moment(rd.Clock.Now),
 		Flash: takeFlash(w, r), Writable: s.Writer != nil,

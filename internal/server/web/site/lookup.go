@@ -56,7 +56,7 @@ func (s *Env) MembersDigest(ctx context.Context) string {
 	text := fmt.Append(nil, roster.Unowned, len(roster.Closed), s.History.Delivery(ctx))
 	for i := range roster.Members {
 		m := &roster.Members[i]
-		text = fmt.Appendln(text, m.ID, m.Status, m.Runs.Total)
+		text = fmt.Appendln(text, m.ID, m.Status, m.Runs.Total, m.Drained)
 	}
 	text = fmt.Append(text, diagnosis.Check(&diagnosis.Facts{Now: s.Now(), Members: roster, JobsUnknown: true, Limited: true}))
 	return strconv.FormatUint(uint64(crc32.ChecksumIEEE(text)), 16)

@@ -29,8 +29,10 @@ type Reader struct {
 	Who   access.Principal
 	theme string // light, dark or auto
 	Clock view.Clock
-	Label string // filters the pages about many jobs; empty for all jobs
-	Turn  int64  // the latest change when the page began to be made
+	// OwnZone is the zone of the browser. The address of a page may name another for Clock.
+	OwnZone string
+	Label   string // filters the pages about many jobs; empty for all jobs
+	Turn    int64  // the latest change when the page began to be made
 
 	operable operable
 }
@@ -47,6 +49,11 @@ func (s *Env) ReaderOf(r *http.Request) Reader {
 	}
 	if c, err := r.Cookie(ZoneCookie); err == nil && len(c.Value) < 64 {
 		rd.Clock.Zone = s.zone(c.Value)
+	}
+	rd.OwnZone = rd.Clock.Zone.String()
+	// An address with a period means the same instants to everybody who opens it.
+	if name := r.URL.Query().Get("zone"); name != "" && len(name) < 64 {
+		rd.Clock.Zone = s.zone(name)
 	}
 	return rd
 }

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// StreamPause is how long a stream may be silent before it sends a comment to
+	// StreamPause is how long a stream may be silent before it sends an event to
 	// keep the connection open.
 	StreamPause = 15 * time.Second
 	// streamWrite is how long a client may take to accept an event.
@@ -39,8 +39,9 @@ func (s *Stream) Send(event, id, data string) error {
 	return s.write(b.String())
 }
 
-// Heartbeat writes a comment, which keeps the connection open.
-func (s *Stream) Heartbeat() error { return s.write(": \n\n") }
+// Heartbeat keeps the connection open. It is an event, because a script cannot see comments, and
+// must tell a quiet server from one that hangs.
+func (s *Stream) Heartbeat() error { return s.Send("alive", "", "1") }
 
 func (s *Stream) write(text string) error {
 	if err := s.rc.SetWriteDeadline(time.Now().Add(streamWrite)); err != nil && s.rc.Flush() != nil {

@@ -13,7 +13,7 @@
   const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
   if (zone && document.body.dataset.zone !== zone && !document.cookie.includes("belfry_zone=" + zone)) {
     cookie("belfry_zone", zone);
-    addEventListener("load", () => refresh());
+    addEventListener("load", () => setTimeout(refresh));
   }
 
   // Theme: auto, light, dark.
@@ -61,7 +61,8 @@
     return ms < 0 ? coarse(Math.floor(-ms / 1000)) + " ago" : "in " + fine(Math.floor(ms / 1000));
   }
   function tick() {
-    if (document.hidden || paused) return;
+    if (document.hidden || paused || away || $("#snapshot")) return;
+    for (const e of $$("[data-since]")) e.textContent = fine(Math.max(0, Math.floor((Date.now() - Date.parse(e.dataset.since)) / 1000)));
     for (const e of $$("[data-rel]")) {
       const text = relative(Date.parse(e.dataset.at || e.dateTime) - Date.now());
       if (e.textContent !== text) e.textContent = text;
@@ -73,14 +74,14 @@
   // it again. Nothing moves while the pointer or the keys are at work on it.
   let paused = sessionStorage.getItem("belfry-paused") === "1";
   let waits = false, source = null, from = "";
+  let away = ""; // why the server cannot be asked: "down" or "login"
+  let currentAt = Date.now(), heardAt = Date.now(), loadedAt = Date.now();
   let pointerAt = 0;
   addEventListener("pointermove", () => { pointerAt = Date.now(); }, { passive: true });
   function busy() {
-    const active = document.activeElement;
     return Date.now() - pointerAt < 1200 && main().matches(":hover") ||
-      active && main().contains(active) && !active.closest("#logbox") && active.matches("input:not([type=checkbox]), textarea, select") ||
       $("#main .acts input[name=job]:checked, #main .acts input[name=run]:checked, #main .acts input[name=all]:checked") ||
-      $("dialog[open], #main details[open]:not([data-kept]), #main textarea, #main #confirm") || String(getSelection()) !== "";
+      $("dialog[open], #main details[open]:not([data-kept], .rest, .new), #main textarea, #main #confirm") || String(getSelection()) !== "";
   }
   // An outage or the error page of a proxy does not replace a page, which asks again later.
   const unconfirmed = "The server did not answer. Check whether the change was made before you try again.";
@@ -88,7 +89,86 @@
     if (ctx.request?.method === "POST" && ctx.select === "#confirm") {
       $("#toast").replaceChildren(Object.assign(document.createElement("div"), { className: "note bad", role: "alert", textContent: unconfirmed }));
     } else if (ctx.select === "#main") setTimeout(changed, 5000);
+    probe();
   }
+
+  // probe asks whether the server answers and the session is valid, and reports whether both are so.
+  const loginAddress = () => `${base}/login?next=${encodeURIComponent(location.pathname.slice(base.length) + location.search)}`;
+  const hasInput = () => $("dialog[open] form, #main textarea") || $$("#main form[method=post]").some(isEdited);
+  async function probe() {
+    const was = away;
+    try {
+      const answer = await fetch(base + "/labels", { method: "HEAD", headers: { "HX-Request": "true" }, signal: AbortSignal.timeout(10000) });
+      away = answer.status === 401 ? "login" : answer.status >= 502 ? "down" : "";
+    } catch {
+      away = "down";
+    }
+    if (away === "login" && !hasInput()) location.assign(loginAddress());
+    if (was && !away) document.dispatchEvent(new Event("belfry:back"));
+    showLive();
+    return !away;
+  }
+  document.addEventListener("belfry:back", () => { if (main().dataset.live) { from = ""; listen(); changed(); } });
+  // A server that hangs, or a network that is cut, does not close the stream. It only stops the heartbeats.
+  setInterval(() => {
+    if (!document.hidden && (away || source && Date.now() - heardAt > 25000)) probe();
+  }, 3000);
+  const whyNotSent = () => away === "login" ? "Your session has ended, so nothing was sent." : "The server does not answer, so nothing was sent.";
+
+  // A form that leads to a new page is only sent if the server answers. The browser's error page would lose the input.
+  let checked = null, checking = false;
+  addEventListener("submit", async (e) => {
+    const form = e.target, { submitter } = e;
+    if (form === checked || !form.closest("#main:not([data-page=login]), #dialog") || form.matches("[hx-post], [hx-get], #dialog [data-stays]")) return;
+    e.preventDefault();
+    e.stopImmediatePropagation();
+    if (checking) return; // a double click
+    checking = true;
+    const answers = await probe();
+    checking = false;
+    if (!answers) return complain(whyNotSent());
+    checked = form;
+    form.requestSubmit(submitter?.form === form ? submitter : null);
+    checked = null;
+  }, true);
+  function complain(text) {
+    const alert = Object.assign(document.createElement("p"), { className: "note bad", role: "alert", textContent: text });
+    if (away === "login") alert.append(" ", loginLink());
+    if (!$("#dialog").open) return $("#toast").replaceChildren(alert);
+    $("#asked .note.bad[role=alert]")?.remove();
+    $("#asked h1").after(alert);
+  }
+  const loginLink = () => Object.assign(document.createElement("a"), { href: loginAddress(), target: "_blank", textContent: "Log in again in a new tab." });
+
+  // htmx would follow the answer to an ended session at once, also while something is typed.
+  document.addEventListener("htmx:after:request", (e) => {
+    if (e.detail.ctx.response?.status !== 401) return;
+    e.preventDefault();
+    probe();
+  });
+
+  // An update leaves a form alone while it has the focus, or input that was not sent.
+  const isChanged = (f) => f.options ? f.selectedIndex !== Math.max(0, [...f.options].findIndex((o) => o.defaultSelected)) : f.value !== f.defaultValue;
+  const changedFields = (form) => $$("input:not([type=hidden], [type=checkbox]), select, textarea", form).filter(isChanged);
+  const isEdited = (form) => changedFields(form).length > 0;
+  document.addEventListener("htmx:before:swap", (e) => {
+    if (e.detail.ctx.select !== "#main" || e.defaultPrevented) return;
+    const isUpdate = e.detail.ctx.sourceElement === main();
+    for (const box of $$("#main :is(form.filters, details.new)")) {
+      const inUse = isEdited(box) || box.contains(document.activeElement) || box.open || $("details[open]", box);
+      box.toggleAttribute("hx-morph-skip", Boolean(isUpdate && inUse));
+    }
+  });
+  // A link that changes one filter, or the order, keeps what was typed into the others.
+  addEventListener("click", (e) => {
+    const link = e.target.closest("#main :is(.pill-rows a, a.sort)"), form = $("#main form.filters");
+    if (!link || !form || !isEdited(form)) return;
+    const to = new URL(link.href), now = new URLSearchParams(location.search);
+    for (const field of [...changedFields(form), ...$$("[name=zone]", form)]) {
+      if (to.searchParams.get(field.name) === now.get(field.name)) to.searchParams.set(field.name, field.value);
+    }
+    link.href = to;
+  }, true);
   document.addEventListener("htmx:error", (e) => { if (e.detail.ctx) unanswered(e.detail.ctx); });
   document.addEventListener("htmx:before:swap", (e) => {
     const { select, text, response, sourceElement } = e.detail.ctx;
@@ -102,6 +182,8 @@
   });
   function refresh() {
     waits = false;
+    loadedAt = Date.now();
+    htmx.process(main()); // htmx may not have started yet
     htmx.trigger(main(), "belfry:refresh");
   }
   function changed() {
@@ -109,14 +191,35 @@
     showLive();
   }
   setInterval(() => {
-    if (waits && !paused && !document.hidden && !busy()) refresh();
+    const every = Number(main().dataset.refresh) * 1000;
+    if (every && Date.now() - loadedAt > every) waits = true;
+    if (!waits && !away && source?.readyState === 1) currentAt = Math.max(currentAt, heardAt);
+    if (waits && !away && !paused && !document.hidden && !busy()) refresh();
+    showAge();
   }, 250);
+  // showAge says since when the page is old, if it is.
+  let waitingSince = 0;
+  function showAge() {
+    waitingSince = waits ? waitingSince || Date.now() : 0;
+    const since = new Date(currentAt).toLocaleString("en-GB", { timeStyle: "medium", dateStyle: Date.now() - currentAt > 12 * 3600e3 ? "medium" : undefined });
+    const held = waitingSince && main().dataset.live && (paused || Date.now() - waitingSince > 5000) && !$("dialog[open]");
+    const text = away === "login" ? `Your session has ended. This page is from ${since}.` :
+      away ? `The server does not answer. This page is from ${since}, and may be out of date.` :
+      !held ? "" : `This page is from ${since}. ${paused ? "Updates are paused." : "Updates wait while something is selected or open."}`;
+    const banner = $("#stale");
+    document.body.toggleAttribute("data-away", Boolean(away));
+    if (banner.dataset.text === text) return;
+    banner.dataset.text = text;
+    banner.hidden = !text;
+    banner.replaceChildren(text, ...away === "login" ? [" ", loginLink()] : []);
+  }
   function showLive() {
+    showAge();
     const b = $("#live");
     if (!b) return;
     b.hidden = !main().dataset.live;
     b.setAttribute("aria-pressed", String(paused));
-    const state = paused ? "paused" : source && source.readyState === 1 ? "on" : "lost";
+    const state = paused ? "paused" : !away && source?.readyState === 1 ? "on" : "lost";
     b.dataset.liveState = state;
     $(".word", b).textContent = paused ? (waits ? "paused, new" : "paused") : state === "on" ? "live" : "connecting";
   }
@@ -130,8 +233,10 @@
       source = new EventSource(`${to}&turn=${main().dataset.turn}`); // nothing is missed since the page was made
       source.addEventListener("open", showLive);
       source.addEventListener("changed", changed);
-      source.addEventListener("error", () => {
-        showLive();
+      for (const name of ["open", "changed", "alive"]) source.addEventListener(name, () => { heardAt = Date.now(); });
+      source.addEventListener("error", async () => {
+        if ($("#live")?.dataset.liveState === "on" && !waits) currentAt = Date.now();
+        if (await probe() && source?.readyState !== 1) changed(); // only the stream is refused, so the page asks by itself
         if (source?.readyState === 2) { const s = source; setTimeout(() => { if (s === source) { from = ""; listen(); } }, 5000); }
       });
     }
@@ -240,7 +345,7 @@
     let page = null;
     try {
       const answer = await fetch(form.getAttribute("action"), { method: "POST", body, headers: { "HX-Request": "true" } });
-      if (answer.headers.has("HX-Redirect")) return location.assign(answer.headers.get("HX-Redirect"));
+      if (answer.status !== 401 && answer.headers.has("HX-Redirect")) return location.assign(answer.headers.get("HX-Redirect"));
       page = parse(await answer.text());
     } catch { /* reported below */ }
     form.inert = false;
@@ -250,10 +355,10 @@
       $("#asked").replaceChildren(again);
       htmx.process(again);
     } else {
-      const alert = Object.assign(document.createElement("p"), { className: "note bad", role: "alert" });
-      alert.textContent = (page && $("#error", page)?.textContent) || unconfirmed;
-      $("#asked .note[role=alert]")?.remove();
-      $("#asked h1").after(alert);
+      const refusal = page && $("#error", page)?.textContent;
+      if (!refusal) await probe();
+      if (!form.isConnected) return;
+      complain(refusal || (away === "login" ? whyNotSent() : unconfirmed));
     }
     focusQuestion();
   });
@@ -451,16 +556,16 @@
     function search(lines) {
       const wanted = text.value.toLowerCase();
       for (const line of lines) {
-        if ($("[data-before]", line)) continue;
+        if ($("[data-before], [data-after]", line)) continue;
         $$("mark", line).forEach((m) => m.replaceWith(...m.childNodes));
         line.normalize();
         const streamed = !stderr.checked || line.classList.contains("e");
         const hit = streamed && line.textContent.toLowerCase().includes(wanted);
         line.classList.toggle("out", !streamed || only.checked && !hit);
-        if (hit) count++;
+        if (hit && !line.classList.contains("unfinished")) count++;
         if (hit && wanted) paint(line, wanted);
       }
-      if (!paged) tell(count);
+      if (!paged) tell(count + $$(".unfinished:has(mark)", log).length);
     }
     function paint(line, wanted) {
       const walker = document.createTreeWalker(line, NodeFilter.SHOW_TEXT), nodes = [];
@@ -476,25 +581,34 @@
         }
       }
     }
-    // load shows the lines before a position, or the last ones, and reports whether it did.
-    let latest = null;
-    async function load(before, prepend) {
+    // load shows the lines before a position, or the last ones, and reports whether it did. how is "prepend",
+    // "append" for the lines after the position, or "update" to repeat a search.
+    let latest = null, matches = "";
+    async function load(position, how) {
       latest?.abort();
       const { signal } = latest = new AbortController();
-      const query = new URLSearchParams({ before, text: text.value, stderr: stderr.checked ? "1" : "" });
+      const query = new URLSearchParams({ [how === "append" ? "after" : "before"]: position, text: text.value, stderr: stderr.checked ? "1" : "" });
       try {
-        told.textContent = "Loading…";
+        if (how !== "update") told.textContent = "Loading…";
         const answer = await fetch(`${log.dataset.lines}?${query}`, { signal });
         if (!answer.ok || !answer.headers.has("Belfry-Matches")) throw new Error(answer.statusText);
         const page = document.createElement("template");
         page.innerHTML = await answer.text();
+        if (how === "update" && answer.headers.get("Belfry-Matches") === matches) return true;
+        matches = answer.headers.get("Belfry-Matches");
         feed?.close();
         paged = true;
         follow(false);
         if (filters()) { search(page.content.children); for (const line of page.content.children) if (line.dataset.pos) line.tabIndex = 0; }
         const below = log.scrollHeight - log.scrollTop;
-        if (prepend) { log.firstElementChild.replaceWith(page.content); log.scrollTop = log.scrollHeight - below; }
-        else { log.replaceChildren(page.content); toEnd(); end.hidden = answer.headers.get("Belfry-Later") !== "true"; }
+        if (how === "prepend") {
+          $("[data-after]", page.content)?.closest(".note-line").remove();
+          log.firstElementChild.replaceWith(page.content);
+          log.scrollTop = log.scrollHeight - below;
+        } else {
+          if (how === "append") log.lastElementChild.replaceWith(page.content); else { log.replaceChildren(page.content); toEnd(); }
+          end.hidden = answer.headers.get("Belfry-Later") !== "true";
+        }
         log.toggleAttribute("data-found", filters());
         only.parentElement.hidden = true; // the server sends only matches
         only.checked = false;
@@ -505,6 +619,15 @@
         return false;
       }
     }
+    // The server's answer to a search does not include what the run prints later.
+    const own = log;
+    async function searchAgain() {
+      if (own !== log) return;
+      const unfinished = $("[data-unfinished]");
+      if (paged && filters() && !document.hidden && !away && told.textContent !== "Loading…") await load("", "update");
+      if (unfinished) setTimeout(searchAgain, 3000);
+    }
+    if (button) setTimeout(searchAgain, 3000);
     const unfilter = () => { text.value = ""; stderr.checked = false; };
     function showEnd() {
       unfilter();
@@ -520,9 +643,13 @@
     end.addEventListener("click", showEnd);
     async function choose(e) {
       const earlier = e.target.closest("[data-before]"), line = e.target.closest("[data-found] > [data-pos]");
-      if (earlier) {
+      const later = e.target.closest("[data-after]");
+      if (later) {
+        await load(later.dataset.after, "append");
+        log.focus({ preventScroll: true });
+      } else if (earlier) {
         const { before } = earlier.dataset;
-        if (await load(before, before !== "") && before === "" && button) log.scrollTop = 0;
+        if (await load(before, before && "prepend") && before === "" && button) log.scrollTop = 0;
         log.focus({ preventScroll: true });
       } else if (line && String(getSelection()) === "") { // a match, among the lines around it
         unfilter();
@@ -562,7 +689,17 @@
       let back = 0;
       feed.addEventListener("error", () => { if (opened === feed && feed.readyState === 2) setTimeout(openFeed, 5000); });
       feed.addEventListener("reset", () => { back = follows ? 0 : log.scrollTop; log.replaceChildren(); count = 0; });
+      const dropUnfinished = () => $$(".unfinished", log).forEach((line) => line.remove());
+      feed.addEventListener("unfinished", (e) => {
+        dropUnfinished();
+        const lines = [...parse(e.data).body.children];
+        for (const line of lines) line.classList.add("unfinished");
+        log.append(...lines);
+        if (filters()) search(lines);
+        if (follows) toEnd();
+      });
       feed.addEventListener("lines", (e) => {
+        dropUnfinished();
         const had = log.childElementCount;
         log.insertAdjacentHTML("beforeend", e.data);
         if (filters()) search([...log.children].slice(had));
@@ -612,7 +749,8 @@
   }
 
   function settle() { countSelected(); tick(); listen(); openLog(); again(); showLive(); }
-  document.addEventListener("htmx:after:swap", () => {
+  document.addEventListener("htmx:after:swap", (e) => {
+    if (e.detail.ctx?.select === "#main") currentAt = Date.now();
     here = rows().findIndex((r) => r.contains(document.activeElement));
     rows()[here]?.classList.add("here");
     settle();

@@ -156,8 +156,30 @@
     preview();
   });
 
+  // Without an answer, the last preview says nothing about the text.
+  function notChecked(e) {
+    const { sourceElement, response } = e.detail.ctx ?? {};
+    if (sourceElement !== text || e.detail.error?.name === "AbortError" || response?.status < 400) return;
+    document.querySelector("#findings .more").textContent = "not checked, because the server does not answer";
+  }
+  document.addEventListener("htmx:error", notChecked);
+  document.addEventListener("htmx:before:swap", (e) => {
+    const { sourceElement, response } = e.detail.ctx;
+    if (sourceElement !== text || response?.status < 400) return;
+    e.preventDefault();
+    notChecked(e);
+  });
+  document.addEventListener("belfry:back", preview);
+
+  // If the server goes away during Save, the browser shows its error page. Back then restores the text.
+  const draft = "belfry-draft " + location.pathname;
+  if (performance.getEntriesByType("navigation")[0]?.type === "back_forward") text.value = sessionStorage.getItem(draft) ?? text.value;
+  sessionStorage.removeItem(draft);
   let saving = false;
-  text.form.addEventListener("submit", () => { saving = true; });
+  text.form.addEventListener("submit", () => {
+    saving = true;
+    sessionStorage.setItem(draft, text.value);
+  });
   addEventListener("beforeunload", (e) => {
     if (!saving && (text.value !== text.defaultValue || "unsaved" in text.dataset)) e.preventDefault();
     saving = false;

@@ -28,8 +28,8 @@ type Job struct {
 	Notifies          string // the targets of its notices
 	Muted             bool
 	Holds             []string // their names
-	Mark              view.Mark
-	Note              string // more about the mark
+	Marks             []view.Mark
+	Note              string // more about the first mark
 	Wait              string // what an overdue run waits for
 	Strip             charts.Strip
 	Next, LastSuccess view.Moment
@@ -47,12 +47,15 @@ func JobOf(j *history.JobRow, c view.Clock) Job {
 	def := &j.Job.Job
 	l := Job{
 		Name: def.Name, Description: def.Description, Cluster: def.Cluster, Schedule: def.Schedule, Zone: def.Timezone,
-		Mark: view.HealthOf(j), Strip: charts.StripOf(j.Strip, c), Next: c.Moment(j.Next), LastSuccess: c.Moment(j.LastSuccess), Paused: j.Paused,
+		Marks: view.HealthOf(j), Strip: charts.StripOf(j.Strip, c), Next: c.Moment(j.Next), LastSuccess: c.Moment(j.LastSuccess), Paused: j.Paused,
 		InFile: def.Paused, Asks: len(def.Params) > 0, Wait: j.Wait.String(), Blocked: admin.BlockedText(j.Blocked), Notifies: run.JobList(def.Targets()),
 		Muted: j.Adjustments.Muted(),
 	}
 	for i := range j.NamedHolds {
 		l.Holds = append(l.Holds, j.NamedHolds[i].Name)
+	}
+	if len(l.Holds) > 0 { // the due time will pass without a run
+		l.Next = view.Moment{}
 	}
 	for _, key := range slices.Sorted(maps.Keys(def.Labels)) {
 		l.Labels = append(l.Labels, key+"="+def.Labels[key])

@@ -32,10 +32,14 @@ type delivery struct {
 	Error  string
 }
 
-// Notices returns the latest notices of a job, or of all jobs if name is empty,
+// Notices returns the latest notices of the jobs that name selects, as in Env.JobName,
 // newest first. It looks at the given number of records, and reports whether there are more.
 func Notices(ctx context.Context, s *site.Env, rd site.Reader, name string, records int) (rows []Notice, more bool, err error) {
-	page, err := s.Reader.Notices(ctx, admin.EntryFilter{Job: name, Page: admin.Page{Limit: records}})
+	name, part, err := s.JobName(ctx, name)
+	if err != nil {
+		return nil, false, err
+	}
+	page, err := s.Reader.Notices(ctx, admin.EntryFilter{Job: name, JobPart: part, Page: admin.Page{Limit: records}})
 	if err != nil {
 		return nil, false, fmt.Errorf("reading the notices: %w", err)
 	}

@@ -24,6 +24,7 @@ type Run struct {
 	Why      string
 	Trigger  string
 	Took     string
+	Started  view.Moment // only while it runs
 	Late     string
 	Attempts int
 	Exit     string
@@ -58,7 +59,7 @@ func RunOf(r *history.RunRow, c view.Clock) Run {
 		row.Duration, row.Took = r.Duration, view.Lasting(r.Duration)
 	} else if r.State == run.StateStarted && r.Wait == nil && !r.StartedAt.IsZero() {
 		row.Duration = max(0, c.Now.Sub(r.StartedAt))
-		row.Took = view.Lasting(row.Duration) + " so far"
+		row.Took, row.Started = view.Lasting(row.Duration)+" so far", c.Moment(r.StartedAt)
 	}
 	if row.Lateness = r.Lateness; row.Mark.Tone == view.Wait {
 		row.Lateness = c.Now.Sub(cmp.Or(r.NotBefore, r.Due))

@@ -66,3 +66,9 @@ func (q RunQuery) Address() string {
 
 // TimersPath returns the address of a job's timers.
 func TimersPath(name string) string { return "/timers/" + (&url.URL{Path: name}).EscapedPath() }
+
+// RunsIn returns the address of the runs of a job, or of all jobs (""), that were due from an instant and before another.
+func RunsIn(name, cluster string, from, before time.Time) string {
+	last := before.Add(-time.Millisecond) // the filter includes its end
+	return RunQuery{Job: name, Cluster: cluster, From: from.Format(time.RFC3339Nano), To: last.Format(time.RFC3339Nano)}.Address()
+}

@@ -22,6 +22,8 @@ type Moment struct {
 	Full  string // with date and zone
 	Short string // the time of day; with the date unless it is today
 	Rel   string // "3 min ago", "in 2 h"
+	// Elapsed is the time since then, in the words of a running duration in belfry.js.
+	Elapsed string
 }
 
 // Zero reports whether there is no instant.
@@ -51,7 +53,7 @@ func (c Clock) Moment(at time.Time) Moment {
 	return Moment{
 		At: at, ISO: at.UTC().Format("2006-01-02T15:04:05.000Z"),
 		Full:  local.Format("Mon 2 Jan 2006 15:04:05 ") + ZoneName(local),
-		Short: c.Short(local), Rel: relative(at.Sub(c.Now)),
+		Short: c.Short(local), Rel: relative(at.Sub(c.Now)), Elapsed: fine(max(0, c.Now.Sub(at))),
 	}
 }
 

@@ -62,19 +62,30 @@ func MarkAt(r *history.RunRow, now time.Time) Mark {
 	return Mark{ToneOf(r.State), string(phase)}
 }
 
-// HealthOf returns the most urgent condition of a job.
-func HealthOf(j *history.JobRow) Mark {
-	word := j.Health().Words()[0]
-	if word == "running" && j.Wait.Unknown() {
-		return Mark{Late, string(admin.PhaseUnknown)}
+// HealthOf returns all conditions of a job, the most urgent first.
+func HealthOf(j *history.JobRow) (marks []Mark) {
+	tones := map[string]Tone{"late": Late, "not in time": Late, "stalled": Late, "paused": Neutral}
+	for _, word := range j.Health().Words() {
+		if word != "running" && word != "ok" {
+			marks = append(marks, Mark{cmp.Or(tones[word], Bad), health.Label(word)})
+		}
 	}
-	if word == "ok" && j.CalendarEnded != "" {
-		return Mark{Late, "calendar ended"}
+	if len(j.NamedHolds) > 0 {
+		marks = append(marks, Mark{Neutral, "held"})
 	}
-	if word == "ok" && j.LastSuccess.IsZero() && j.LastEnd.IsZero() {
-		return Mark{Neutral, "no runs yet"}
+	switch {
+	case j.Running > 0 && j.Wait.Unknown():
+		return append(marks, Mark{Late, string(admin.PhaseUnknown)})
+	case j.Running > 0:
+		return append(marks, Mark{Busy, "running"})
+	case len(marks) > 0:
+		return marks
+	case j.CalendarEnded != "":
+		return []Mark{{Late, "calendar ended"}}
+	case j.LastSuccess.IsZero() && j.LastEnd.IsZero():
+		return []Mark{{Neutral, "no runs yet"}}
 	}
-	return Mark{cmp.Or(map[string]Tone{"late": Late, "not in time": Late, "stalled": Late, "paused": Neutral, "running": Busy, "ok": Good}[word], Bad), health.Label(word)}
+	return []Mark{{Good, "ok"}}
 }
 
 // WorkerMark returns the state of a worker.

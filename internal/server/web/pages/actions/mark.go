@@ -43,7 +43,7 @@ func (s Pages) markForm(ctx context.Context, rd site.Reader, id string, values u
 }
 
 func (f *markForm) frame() site.Frame {
-	return site.Frame{Page: "ask-mark", Title: "Mark a run of " + f.Run.Job + " as succeeded", Nav: "/runs", Body: f}
+	return site.Frame{Page: "ask-mark", Timeless: true, Title: "Mark a run of " + f.Run.Job + " as succeeded", Nav: "/runs", Body: f}
 }
 
 // AskMark shows the form that marks a run as succeeded.

@@ -71,7 +71,7 @@ func (s Pages) AskRun(ctx context.Context, r *http.Request, rd site.Reader) (sit
 }
 
 func askPage(page, title string, body any) site.Frame {
-	return site.Frame{Page: page, Title: title, Nav: "/jobs", Body: body}
+	return site.Frame{Page: page, Timeless: true, Title: title, Nav: "/jobs", Body: body}
 }
 
 // RunWith runs a job with the parameters and variables of a form.

@@ -183,6 +183,10 @@ func (s Pages) deadTargets(ctx context.Context, v url.Values) ([]target, error) 
 		return nil, err
 	}
 	filter := listing.DeadFilterOf(v)
+	filter.Job, filter.JobPart, err = s.JobName(ctx, filter.Job)
+	if err != nil {
+		return nil, err
+	}
 	filter.Waiting, filter.After, filter.Limit = true, "", maxLetters
 	page, err := s.Reader.DeadLetters(ctx, filter)
 	if err != nil {

@@ -38,6 +38,10 @@ type calendarHead struct {
 	Month, Day   string // the addresses of the periods that contain this one
 	Cut          bool   // not all due times were counted
 	Pending      forecast.PendingList
+	Zone         string
+	NoJob        bool // the filter selects none
+
+	jobs []string // those that the filter selects; "" stands for all
 }
 
 // calendarBody shows what ran and what will run in a month or on a day.
@@ -63,15 +67,11 @@ type calendarRow struct {
 // Calendar shows the runs of a month, a day or an hour.
 func (s Pages) Calendar(ctx context.Context, r *http.Request, rd site.Reader) (site.Frame, error) {
 	v := r.URL.Query()
-	b := calendarBody{calendarHead: calendarHead{Job: v.Get("job"), Cluster: v.Get("cluster")}}
-	if !rd.Who.Scope.Whole() && b.Cluster == "" && len(rd.Who.Scope.Clusters) > 0 {
-		b.Cluster = rd.Who.Scope.Clusters[0]
+	b := calendarBody{calendarHead: calendarHead{Job: v.Get("job"), Cluster: v.Get("cluster"), Zone: rd.Clock.Zone.String()}}
+	if err := s.selectJobs(ctx, &b.calendarHead); err != nil {
+		return site.Frame{}, err
 	}
-	if b.Job != "" {
-		if err := s.MayRead(ctx, b.Job); err != nil {
-			return site.Frame{}, err
-		}
-	} else if b.Cluster != "" && !rd.CoversCluster(b.Cluster) {
+	if b.Job == "" && b.Cluster != "" && !rd.CoversCluster(b.Cluster) {
 		return site.Frame{}, site.NotFound(fmt.Sprintf("There is no cluster %q that you may see.", b.Cluster))
 	}
 	ahead, err := s.Forecasts.Current(ctx)
@@ -102,16 +102,9 @@ func (s Pages) Calendar(ctx context.Context, r *http.Request, rd site.Reader) (s
 	b.Cut = b.Cut || coming.cut
 	b.draw(rows, span, coming, rd.Clock)
 	if span.day {
-		b.Agenda, err = agendaOf(r, groups, span.window(), rd.Clock)
+		b.Agenda, err = s.agendaOf(r.WithContext(ctx), &b.calendarHead, groups, span.window(), rd.Clock)
 	}
 	return site.Frame{Page: "calendar", Title: "Calendar", Nav: "/calendar", Body: b}, err
-}
-
-// calendarGroups returns all that will run at a known time in w. It lists the other pending runs in head.
-func (s Pages) calendarGroups(ctx context.Context, head *calendarHead, ahead *forecast.Forecast, w plan.Window, c view.Clock) ([]forecast.Group, error) {
-	pending, err := s.Forecasts.Pending(ctx, ahead, &forecast.PendingQuery{Job: head.Job, Cluster: head.Cluster, Window: w, AllTimers: true}, c)
-	head.Pending, head.Cut = pending.List(listing.PageRows), ahead.Cut || pending.Cut
-	return append(pending.Groups, ahead.Of(head.Job, head.Cluster)...), err
 }
 
 // trimQuiet leaves out the first days of the current month if nothing ran on them, so that a new
@@ -171,7 +164,7 @@ func spanOf(v url.Values, c view.Clock) (span, error) {
 
 // at returns the address of another period with the same filter.
 func (b *calendarHead) at(key, value string) string {
-	return view.Address("/calendar", url.Values{"job": {b.Job}, "cluster": {b.Cluster}, key: {value}})
+	return view.Address("/calendar", url.Values{"job": {b.Job}, "cluster": {b.Cluster}, "zone": {b.Zone}, key: {value}})
 }
 
 // hourAt returns the address of the hour that begins at an instant.
@@ -190,30 +183,39 @@ func (b *calendarBody) neighbours(s span) {
 }
 
 // calendarRows reads what ran. A month has one row per day, a day one per hour.
-func (s Pages) calendarRows(ctx context.Context, b *calendarBody, sp span, zone *time.Location) ([]calendarRow, error) {
-	var rows []calendarRow
-	if !sp.day {
-		days, err := s.History.Calendar(ctx, b.Job, b.Cluster, sp.from, sp.from.AddDate(0, 1, -1), zone)
-		for _, d := range days {
-			row := calendarRow{Label: d.Date, Href: b.at("day", d.Date), Cells: d.Hours}
-			if date, err := time.Parse(time.DateOnly, d.Date); err == nil {
-				row.Label = date.Format("Mon 2")
-			}
-			rows = append(rows, row)
+func (s Pages) calendarRows(ctx context.Context, b *calendarBody, sp span, zone *time.Location) (rows []calendarRow, err error) {
+	if sp.day {
+		cells, err := s.statsCells(ctx, &b.calendarHead, sp.window(), dayCell)
+		for hour := range slices.Chunk(cells, int(time.Hour/dayCell)) {
+			from := hour[0].At.In(zone)
+			rows = append(rows, calendarRow{Label: from.Format("15:04"), Href: b.hourAt(from), Cells: hour})
 		}
 		return rows, err
 	}
-	end := view.AddDays(sp.from, 1)
-	buckets, err := s.History.Stats(ctx, b.Job, b.Cluster, sp.from, end, int(end.Sub(sp.from)/dayCell))
-	for chunk := range slices.Chunk(buckets, int(time.Hour/dayCell)) {
-		row := calendarRow{Label: chunk[0].From.In(zone).Format("15:04"), Href: b.hourAt(chunk[0].From.In(zone))}
-		for i := range chunk {
-			c := &chunk[i]
-			row.Cells = append(row.Cells, history.Hour{At: c.From, Ran: c.Succeeded + c.Failed + c.Other, Failed: c.Failed, Skipped: c.Skipped})
+	hours, err := b.pastCells(func(job string) (hours []history.Hour, err error) {
+		days, err := s.History.Calendar(ctx, job, b.Cluster, sp.from, sp.from.AddDate(0, 1, -1), zone)
+		for _, d := range days {
+			hours = append(hours, d.Hours...)
 		}
-		rows = append(rows, row)
+		return hours, err
+	})
+	for _, h := range hours {
+		at := h.At.In(zone)
+		if label := at.Format("Mon 2"); len(rows) == 0 || rows[len(rows)-1].Label != label {
+			rows = append(rows, calendarRow{Label: label, Href: b.at("day", at.Format(time.DateOnly))})
+		}
+		last := &rows[len(rows)-1]
+		last.Cells = append(last.Cells, h)
 	}
 	return rows, err
+}
+
+// column returns where a cell of a row is drawn.
+func (s span) column(row *calendarRow, cell int) int {
+	if s.day {
+		return cell
+	}
+	return charts.HourColumn(row.Cells, cell, s.from.Location())
 }
 
 // coming counts due times to come by the beginning of their cell, in seconds.
@@ -291,7 +293,7 @@ func (b *calendarBody) draw(rows []calendarRow, s span, coming coming, c view.Cl
 			if !s.day {
 				href = b.hourAt(h.At.In(c.Zone))
 			}
-			b.cell(i, k, h, href, s.cell(), highest, most, coming, c)
+			b.cell(i, s.column(&row, k), h, href, s.cell(), highest, most, coming, c)
 		}
 	}
 	b.clockChanges(rows, s, c)
@@ -337,7 +339,7 @@ func (b *calendarBody) clockChanges(rows []calendarRow, s span, c view.Clock) {
 		for i, row := range rows {
 			for k, h := range row.Cells {
 				if h.At.Equal(change.At.Truncate(s.cell())) {
-					b.Map.Special(i, k)
+					b.Map.Special(i, s.column(&row, k))
 				}
 			}
 		}

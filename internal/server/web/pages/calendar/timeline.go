@@ -72,33 +72,38 @@ type attemptBar struct {
 func (s Pages) Timeline(ctx context.Context, r *http.Request, rd site.Reader) (site.Frame, error) {
 	v, c := r.URL.Query(), rd.Clock
 	b := timelineBody{From: cmp.Or(v.Get("from"), timelineStart), To: v.Get("to")}
-	from, errFrom := site.ParseBound(b.From, c)
-	to, errTo := site.ParseBound(b.To, c)
-	if err := cmp.Or(errFrom, errTo); err != nil {
+	page := site.Frame{Page: "timeline", Title: "Timeline", Nav: "/timeline", Body: &b}
+	ahead, err := s.Forecasts.Current(ctx)
+	if err != nil {
 		return site.Frame{}, err
 	}
-	f := history.AttemptSearch{From: from.First, To: cmp.Or(to.Before, c.Now), Cluster: v.Get("cluster"), Runs: timelineRuns}
+	f := history.AttemptSearch{Cluster: v.Get("cluster"), Runs: timelineRuns}
+	b.Clusters = listing.ClusterPicker(ahead, f.Cluster)
+	b.addPeriods(listing.Of(r, ""))
+	f.From, f.To, err = site.ParsePeriod(b.From, b.To, c)
+	if err != nil {
+		return page, err
+	}
+	f.To = cmp.Or(f.To, c.Now)
 	if !f.From.Before(f.To) {
-		return site.Frame{}, site.BadRequest("The period must end after it begins.")
+		return page, site.BadField("from", "The period must begin in the past.")
 	}
 	attempts, cut, err := s.History.Attempts(ctx, f)
 	if err != nil {
 		return site.Frame{}, fmt.Errorf("reading the runs: %w", err)
 	}
-	ahead, err := s.Forecasts.Current(ctx)
-	if err != nil {
-		return site.Frame{}, err
-	}
 	if cut {
 		b.Cut = "Only the latest " + view.Counted(timelineRuns, "run") + " are shown. Choose a shorter period or a cluster."
 	}
-	b.Clusters, b.Start, b.End = listing.ClusterPicker(ahead, f.Cluster), c.Moment(f.From), c.Moment(f.To)
+	b.Start, b.End = c.Moment(f.From), c.Moment(f.To)
 	b.Workers, b.Ticks = workerRowsOf(attempts, &f, c), ticksOf(f.From, f.To, c)
-	l := listing.Of(r, "")
+	return page, nil
+}
+
+func (b *timelineBody) addPeriods(l listing.List) {
 	for _, p := range []listing.Option{{Value: "1h ago", Word: "last hour"}, {Value: timelineStart, Word: "6 hours"}, {Value: "24h ago", Word: "24 hours"}, {Value: "7d ago", Word: "7 days"}} {
 		b.Periods = append(b.Periods, listing.Choice{Word: p.Word, Href: l.With("from", p.Value, "to", ""), On: b.From == p.Value && b.To == ""})
 	}
-	return site.Frame{Page: "timeline", Title: "Timeline", Nav: "/timeline", Body: b}, nil
 }
 
 // ticksOf returns round times within a period, such as full hours.

@@ -55,7 +55,7 @@ func (b editBody) frame() site.Frame {
 	if b.Name != "" {
 		title = "Edit " + b.Name
 	}
-	return site.Frame{Page: "edit", Title: title, Nav: "/jobs", Body: b}
+	return site.Frame{Page: "edit", Timeless: true, Title: title, Nav: "/jobs", Body: b}
 }
 
 // conflict describes a change that another editor saved first.

@@ -3,6 +3,7 @@ package editor
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"regexp"
@@ -101,6 +102,9 @@ func (s Pages) previewOf(ctx context.Context, text string, clusters forms.Cluste
 	if err := rd.Who.MayWith(access.Editor, j.Name, j.Cluster, j.Labels); err != nil && rd.Edits() {
 		p.Findings = append(p.Findings, finding{Position: p.NameAt, Tone: view.Late, Message: "saving would fail: " + err.Error()})
 	}
+	if !p.Broken {
+		p.Findings = append(s.refusals(ctx, rd, &set, have), p.Findings...)
+	}
 	compiler := s.compilerFor(ctx, &j)
 	if compiled, _, err := compiler.DueTimes(&j); err == nil {
 		if p.Words = summary.ScheduleWords(&j, compiled); compiled != nil && j.Follows() != "" {
@@ -114,6 +118,35 @@ func (s Pages) previewOf(ctx context.Context, text string, clusters forms.Cluste
 		p.Findings = append(p.Findings, s.timerFindings(ctx, rd, have.Job.Job, j)...)
 	}
 	return p
+}
+
+// checkPatience is how long the preview waits for Kafka.
+const checkPatience = 3 * time.Second
+
+// refusals returns why Save would refuse a job whose text is valid, such as for a dependency that does not exist.
+func (s Pages) refusals(ctx context.Context, rd site.Reader, set *jobfile.Set, have *history.JobRow) (found []finding) {
+	if s.Hosts == nil {
+		return nil
+	}
+	var before *job.Job
+	if have != nil {
+		before = &have.Job.Job
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkPatience)
+	defer cancel()
+	j := &set.Jobs[0]
+	err := s.Hosts.CheckPut(ctx, rd.Author(), before, *j)
+	if err == nil || errors.As(err, new(*access.DeniedError)) { // that has its own finding
+		return nil
+	}
+	invalid, ok := errors.AsType[*admin.InvalidError](err)
+	if !ok {
+		return []finding{{Tone: view.Late, Message: "the dependencies could not be checked: " + err.Error()}}
+	}
+	for _, p := range invalid.Problems {
+		found = append(found, finding{Position: set.Position(j, p.Field, 0, 0), Tone: view.Bad, Field: p.Field, Message: p.Message, Hint: p.Hint})
+	}
+	return found
 }
 
 // timerFindings warns of what saving would do to the pending timers.

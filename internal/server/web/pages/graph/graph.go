@@ -28,6 +28,8 @@ type graphBody struct {
 	Left         int         // the number of jobs that are left out
 	Cycles       []string
 	Chain        summary.ChainNote
+	Failure      *dueState // of the job itself, if its run has failed
+	Repairs      bool      // the reader may repair it
 	Drawing      drawing
 	Grid         dueGrid
 }
@@ -62,6 +64,9 @@ func (s Pages) Graph(ctx context.Context, r *http.Request, rd site.Reader) (site
 	}
 	if b.Chain, err = summary.ChainOf(ctx, s.Env, &states[name].run, rd); err != nil {
 		return site.Frame{}, err
+	}
+	if own := states[name]; own.run.State == run.StateDead && own.run.Marked == nil {
+		b.Failure, b.Repairs = own, s.Writer != nil && rd.OperatesJob(name)
 	}
 	layers := f.graph.Layers(names)
 	b.Drawing = draw(f.graph, layers, states, name, rd.Clock)

@@ -247,7 +247,7 @@ func stateOf(r *history.RunRow, due time.Time, c view.Clock) dueState {
 		state.Mark, state.Why = view.Mark{Tone: view.Good, Word: "marked succeeded"}, ""
 	}
 	if r.ID == "" {
-		state.Href = view.RunQuery{Job: r.Job, From: r.Due.Format(time.RFC3339), To: r.Due.Add(time.Second).Format(time.RFC3339)}.Address()
+		state.Href = view.RunsIn(r.Job, "", r.Due, r.Due.Add(time.Second))
 	}
 	return state
 }

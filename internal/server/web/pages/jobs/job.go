@@ -170,9 +170,9 @@ func (s Pages) Job(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 	b.Older, b.Versions = len(backfills)-len(b.Backfills), versionRows(definitions, rd.Clock)
 	b.Text, b.Diff, b.DiffOf = jobfile.YAML(*def), nil, r.URL.Query().Get("version")
 	if b.DiffOf != "" {
-		b.Diff = diffOf(definitions, b.DiffOf)
+		b.Diff = diffOf(definitions, b.DiffOf, r.URL.Query().Get("applied"))
 	}
-	f := site.Frame{Page: "job", Title: name, Nav: "/jobs", Live: "job=" + name, Body: &b} // the template calls methods of *job.Job
+	f := site.Frame{Page: "job", Title: name, Nav: "/jobs", Live: "job=" + name, Poll: site.PollForLateness, Body: &b} // the template calls methods of *job.Job
 	if !b.Current && !rd.Who.Scope.Whole() {
 		f.Live = "" // limited readers hear nothing of deleted jobs
 	}

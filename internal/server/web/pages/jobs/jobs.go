@@ -70,7 +70,7 @@ func (s Pages) List(ctx context.Context, r *http.Request, rd site.Reader) (site.
 		b.Rows, b.Selects = append(b.Rows, row), b.Selects || row.Operates
 	}
 	b.Group = b.Group && b.operatesAny()
-	return site.Frame{Page: "jobs", Title: "Jobs", Nav: "/jobs", Live: "all=1", Body: b}, nil
+	return site.Frame{Page: "jobs", Title: "Jobs", Nav: "/jobs", Live: "all=1", Poll: site.PollForLateness, Body: b}, nil
 }
 
 // jobsBodyOf returns the list without its rows. Unless the reader chooses, it is folded if it is

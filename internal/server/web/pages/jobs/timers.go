@@ -16,7 +16,10 @@ import (
 // listedTimers is the number of timers on a page.
 const listedTimers = 50
 
-// timersBody is the page of a job's timers. It is not live, because it reads them all from Kafka.
+// maxLiveTimers is the number of pending timers up to which the page is live. Each update goes through all of them.
+const maxLiveTimers = 10_000
+
+// timersBody is the page of a job's timers.
 type timersBody struct {
 	Job, Key string
 	Total    int
@@ -45,6 +48,9 @@ func (s Pages) Timers(ctx context.Context, r *http.Request, rd site.Reader) (sit
 	j, err := s.History.JobRow(ctx, b.Job, rd.Clock.Now) // it checks the scope
 	if err != nil || s.Topics == nil {
 		return page, err
+	}
+	if j.PendingTimers <= maxLiveTimers {
+		page.Live, page.Poll = "job="+b.Job, 5
 	}
 	b.Keyed = j.Job.Job.Timers != nil
 	v, err := s.History.Visibility(ctx)

@@ -3,6 +3,8 @@ package jobs
 import (
 	"context"
 	"fmt"
+	"net/url"
+	"time"
 
 	"github.com/go-json-experiment/json"
 
@@ -16,10 +18,12 @@ import (
 	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
 
-// diffOf compares a version with the one before it.
-func diffOf(definitions []history.Definition, version string) []view.DiffLine {
+// diffOf compares a version with the one before it. A version that was restored occurs more than once,
+// so applied says which is meant. Without that, it is the newest.
+func diffOf(definitions []history.Definition, version, applied string) []view.DiffLine {
 	for i, d := range definitions {
-		if d.Version != version || d.Removed {
+		otherTime := applied != "" && applied != appliedText(&d)
+		if d.Version != version || d.Removed || otherTime {
 			continue
 		}
 		before := ""
@@ -30,6 +34,8 @@ func diffOf(definitions []history.Definition, version string) []view.DiffLine {
 	}
 	return nil
 }
+
+func appliedText(d *history.Definition) string { return d.AppliedAt.UTC().Format(time.RFC3339Nano) }
 
 // fileEdit is an edit in the browser of a job that comes from a file.
 type fileEdit struct {
@@ -88,7 +94,7 @@ func versionRows(definitions []history.Definition, c view.Clock) []versionRow {
 	for i, d := range definitions {
 		v := versionRow{Version: d.Version, At: c.Moment(d.AppliedAt), By: d.AppliedBy, Removed: d.Removed, Current: i == 0 && !d.Removed}
 		if !d.Removed && i < len(definitions)-1 {
-			v.Compare = d.Version
+			v.Compare = view.Address("", url.Values{"version": {d.Version}, "applied": {appliedText(&d)}})
 		}
 		rows = append(rows, v)
 	}

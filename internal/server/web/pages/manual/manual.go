@@ -53,7 +53,7 @@ func (s Pages) Manual(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	title, _, _ := strings.Cut(string(source), "\n")
-	s.Show(w, r, s.ReaderOf(r), http.StatusOK, site.Frame{Page: "manual", Title: strings.TrimPrefix(title, "# "), Nav: Path, Body: manualBody{Page: body}})
+	s.Show(w, r, s.ReaderOf(r), http.StatusOK, site.Frame{Page: "manual", Timeless: true, Title: strings.TrimPrefix(title, "# "), Nav: Path, Body: manualBody{Page: body}})
 }
 
 func (s Pages) searchManual(w http.ResponseWriter, r *http.Request, query string) {
@@ -63,7 +63,7 @@ func (s Pages) searchManual(w http.ResponseWriter, r *http.Request, query string
 		return
 	}
 	body := manualBody{Query: query, Matches: matches}
-	s.Show(w, r, s.ReaderOf(r), http.StatusOK, site.Frame{Page: "manual", Title: "Search the manual", Nav: Path, Body: body})
+	s.Show(w, r, s.ReaderOf(r), http.StatusOK, site.Frame{Page: "manual", Timeless: true, Title: "Search the manual", Nav: Path, Body: body})
 }
 
 // renderManual turns a page into HTML, with the anchors that GitHub gives its headings.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -74,7 +75,7 @@ type soonRow struct {
 func (b *overviewBody) addForecast(ahead *forecast.Forecast, pending *forecast.Pending, c view.Clock) {
 	groups := slices.Concat(pending.Groups, ahead.Groups)
 	b.Pending = pending.List(overviewRows)
-	b.Hour, b.Cut = charts.Hour(groups, c.Now, c)
+	b.Hour, b.Cut = charts.Hour(groups, nil, c.Now, c)
 	b.Cut = b.Cut || ahead.Cut || pending.Cut
 	due := forecast.DueIn(groups, plan.Window{From: c.Now, To: c.Now.Add(time.Hour)})
 	slices.SortStableFunc(due, func(x, y forecast.Due) int { return cmp.Or(x.Count-y.Count, x.First.Compare(y.First)) })
@@ -94,13 +95,13 @@ func (b *overviewBody) addForecast(ahead *forecast.Forecast, pending *forecast.P
 
 // problemJob is a job that needs attention.
 type problemJob struct {
-	Name  string
-	Muted bool
-	Since view.Moment
-	Why   string
-	Runs  string              // the address of the runs in question
-	Last  *summary.DeadLetter // the last run of a failing job that was given up
-	Strip charts.Strip
+	Name                string
+	Muted, Paused, Held bool
+	Since               view.Moment
+	Why                 string
+	Runs                string              // the address of the runs in question
+	Last                *summary.DeadLetter // the last run of a failing job that was given up
+	Strip               charts.Strip
 }
 
 // slotRow shows the slots of a cluster.
@@ -142,7 +143,7 @@ func (s Pages) Overview(ctx context.Context, _ *http.Request, rd site.Reader) (s
 	}
 	b.addForecast(ahead, &pending, rd.Clock)
 	b.addSlots(ahead, rd)
-	return site.Frame{Page: "overview", Title: "Overview", Nav: "/", Live: "all=1&members=" + members, Body: b}, nil
+	return site.Frame{Page: "overview", Title: "Overview", Nav: "/", Live: "all=1&members=" + members, Poll: site.PollForLateness, Body: b}, nil
 }
 
 func (b *overviewBody) addSlots(ahead *forecast.Forecast, rd site.Reader) {
@@ -170,9 +171,7 @@ func (s Pages) addStatus(ctx context.Context, rd site.Reader, b *overviewBody) e
 	level, sentence := status.Headline()
 	b.Tone = map[admin.Level]view.Tone{admin.LevelEmpty: view.Neutral, admin.LevelOK: view.Good, admin.LevelWarning: view.Late, admin.LevelError: view.Bad}[level]
 	b.Sentence, b.Locks, b.Retrying = sentence, status.Locks, status.Counts.Retrying
-	lines := s.problemLines(&status, rd)
-	shown := min(len(lines), shownProblems)
-	b.Problems, b.MoreProblems = lines[:shown], lines[shown:]
+	b.Problems, b.MoreProblems = foldProblems(s.problemLines(&status, rd))
 	b.MoreCount = countProblems(b.MoreProblems)
 	var errs [4]error
 	b.Failing, errs[0] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionFailing)
@@ -193,6 +192,7 @@ func (s Pages) problemJobs(ctx context.Context, rd site.Reader, troubles []admin
 			return nil, fmt.Errorf("reading job %s: %w", trouble.Job, err)
 		}
 		t := problemJob{Name: trouble.Job, Muted: j.Adjustments.Muted(), Why: trouble.Why, Strip: charts.StripOf(j.Strip, rd.Clock), Runs: view.RunQuery{Job: trouble.Job, State: "unstarted"}.Address()}
+		t.Paused, t.Held = j.Paused, len(j.NamedHolds) > 0
 		if trouble.Run != "" {
 			t.Runs = "/runs/" + string(trouble.Run)
 		}
@@ -209,6 +209,9 @@ func (s Pages) addCause(ctx context.Context, rd site.Reader, t *problemJob, j *h
 	if c == admin.ConditionUnmet {
 		t.Why, err = summary.WhyNotInTime(ctx, s.Env, rd, t.Name, j.Deadline)
 	}
+	if c == admin.ConditionBlocked && j.Blocked != nil && j.Blocked.Run != "" {
+		return s.addDependency(ctx, t, j.Blocked.Run)
+	}
 	if c != admin.ConditionFailing {
 		return err
 	}
@@ -221,6 +224,21 @@ func (s Pages) addCause(ctx context.Context, rd site.Reader, t *problemJob, j *h
 		t.Last = new(summary.DeadLetterOf(&letters.Letters[0], rd.Clock))
 	}
 	return nil
+}
+
+// addDependency names the job that a blocked or skipped run has waited for, if the reader may see it.
+func (s Pages) addDependency(ctx context.Context, t *problemJob, id run.ID) error {
+	r, err := s.RunIfKept(ctx, id)
+	upstream, _ := ledger.NeedIn(r.Reason)
+	for _, need := range r.Needs {
+		if need.Verdict != run.VerdictMet {
+			upstream = cmp.Or(upstream, need.Job)
+		}
+	}
+	if upstream != "" {
+		t.Why += ": " + upstream
+	}
+	return err
 }
 
 func failingWhy(j *history.JobRow) string {

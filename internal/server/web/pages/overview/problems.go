@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	adminstatus "github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
@@ -25,6 +26,8 @@ type problemLine struct {
 	Remedy  forms.Advice
 	// count is the number of problems that the line stands for.
 	count int
+	// stalled lines are never folded, because no other list of the overview names their jobs.
+	stalled bool
 }
 
 func countProblems(lines []problemLine) (n int) {
@@ -32,6 +35,18 @@ func countProblems(lines []problemLine) (n int) {
 		n += lines[i].count
 	}
 	return n
+}
+
+// foldProblems returns the lines to show, and those to fold.
+func foldProblems(lines []problemLine) (shown, folded []problemLine) {
+	for i := range lines {
+		if i < shownProblems || lines[i].stalled {
+			shown = append(shown, lines[i])
+		} else {
+			folded = append(folded, lines[i])
+		}
+	}
+	return shown, folded
 }
 
 // problemList gathers the lines of a page.
@@ -64,6 +79,7 @@ func (s Pages) problemLines(status *admin.Status, rd site.Reader) []problemLine 
 	l := problemList{ofKind: map[string]int{}}
 	for i, p := range forms.ProblemRows(s.Env, status, rd, "/") {
 		l.add(status.Problems[i].Check, view.Bad, p.Problem, p.Remedy)
+		l.lines[i].stalled = status.Problems[i].Check == adminstatus.StalledCheck
 	}
 	if e := status.RetryError; e != nil {
 		line := view.Counted(status.Counts.Retrying, "job") + " failed and will be retried"

@@ -42,7 +42,11 @@ func (s Pages) DeadLetters(ctx context.Context, r *http.Request, rd site.Reader)
 	f := listing.DeadFilterOf(r.URL.Query())
 	b := deadBody{Job: f.Job, Cluster: f.Cluster, Reason: f.Reason, TimerKey: f.TimerKey, Label: r.URL.Query().Get("label"), All: !f.Waiting, List: listing.Of(r, "-failed")}
 	b.Choices = b.List.Choices("all", listing.Option{Value: "", Word: "open"}, listing.Option{Value: "1", Word: "all"})
-	err := s.listDead(ctx, rd, &b, f)
+	var err error
+	f.Job, f.JobPart, err = s.JobName(ctx, f.Job)
+	if err == nil {
+		err = s.listDead(ctx, rd, &b, f)
+	}
 	if err == nil {
 		err = s.addDeadFilters(ctx, &b)
 	}

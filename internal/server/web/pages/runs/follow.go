@@ -25,7 +25,8 @@ const (
 
 // Follow streams the output of a run as lines of HTML: first the kept output, then
 // new output, and the event "end" after the run has ended. Each connection starts
-// from the beginning, and the event "reset" tells the page to clear the log.
+// from the beginning, and the event "reset" tells the page to clear the log. The event
+// "unfinished" has the lines without a line break, which the next event replaces.
 func (s Pages) Follow(w http.ResponseWriter, r *http.Request) {
 	d, err := s.RunDetail(r.Context(), r.PathValue("id"))
 	if err == nil {
@@ -53,7 +54,7 @@ func (s Pages) Follow(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if live.Before() > 0 {
-		f.pending = append(f.pending, earlierLine())
+		f.pending, f.lines.midway = append(f.pending, earlierLine()), true
 	}
 	// The run may have ended before we began to listen, so ask again.
 	if again, err := s.History.RunDetail(r.Context(), string(d.Row.ID)); err == nil && again.Row.State.Final() {
@@ -67,6 +68,7 @@ type follower struct {
 	stream  *site.Stream
 	lines   *logRenderer
 	pending []logLine
+	shown   string           // the unfinished lines that the page has
 	check   func() error     // whether the reader may see another attempt
 	due     <-chan time.Time // when to send what is pending
 	ended   <-chan time.Time // when to stop waiting for output
@@ -117,19 +119,26 @@ func (f *follower) run(ctx context.Context, live *ingest.Live, ends *ingest.List
 
 func (f *follower) send() error {
 	f.due = nil
-	if len(f.pending) == 0 {
+	if len(f.pending) > 0 {
+		text := markup(f.pending)
+		f.pending, f.shown = nil, ""
+		if err := f.stream.Send("lines", "", text); err != nil {
+			return err
+		}
+	}
+	unfinished := markup(f.lines.unfinished())
+	if unfinished == f.shown {
 		return nil
 	}
-	text := markup(f.pending)
-	f.pending = nil
-	return f.stream.Send("lines", "", text)
+	f.shown = unfinished
+	return f.stream.Send("unfinished", "", unfinished)
 }
 
 // errGone stops reading output after the client has gone.
 var errGone = errors.New("the reader is gone")
 
 // Download writes the whole output of a run, byte for byte. With the parameter notes, which the page sets,
-// it adds a note wherever a part is missing.
+// it adds a note wherever a part is missing, and between attempts.
 func (s Pages) Download(w http.ResponseWriter, r *http.Request) {
 	d, err := s.RunDetail(r.Context(), r.PathValue("id"))
 	if err != nil {
@@ -163,18 +172,19 @@ func (s Pages) Download(w http.ResponseWriter, r *http.Request) {
 
 // logFile is a download. notes says that it marks the missing parts.
 type logFile struct {
-	w     io.Writer
-	notes bool
+	w       io.Writer
+	notes   bool
+	attempt int // of the last chunk
 }
 
-func (out logFile) noteGap(text string) {
+func (out *logFile) noteGap(text string) {
 	if out.notes {
 		writeNote(out.w, text)
 	}
 }
 
 // writeTail writes what the history has of an output that is not in Kafka.
-func (out logFile) writeTail(d *history.RunDetail) {
+func (out *logFile) writeTail(d *history.RunDetail) {
 	switch {
 	case d.Tail.Before > 0:
 		out.noteGap(admin.StartExpired)
@@ -186,7 +196,11 @@ func (out logFile) writeTail(d *history.RunDetail) {
 	}
 }
 
-func (out logFile) writeChunk(o *run.Output) error {
+func (out *logFile) writeChunk(o *run.Output) error {
+	if out.attempt != 0 && o.Attempt != out.attempt {
+		out.noteGap(fmt.Sprintf("attempt %d", o.Attempt))
+	}
+	out.attempt = o.Attempt
 	if o.CutBytes > 0 {
 		out.noteGap(fmt.Sprintf("%d bytes are missing here", o.CutBytes))
 	}

@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"bytes"
 	"fmt"
 	"html/template"
 	"strings"
@@ -24,6 +25,8 @@ const noteLine = "note-line"
 type logRenderer struct {
 	attempt int
 	streams map[string]*terminal.Renderer
+	// midway says that the output before the next chunk is missing.
+	midway bool
 }
 
 func newLogRenderer() *logRenderer {
@@ -45,11 +48,32 @@ func (l *logRenderer) add(o run.Output) []logLine {
 		out = append(out, l.flush()...)
 		out = append(out, cutLine(o.CutBytes))
 	}
+	if l.midway && len(o.Data) > 0 {
+		o.Data, l.midway = fromLineStart(o.Data), false
+	}
 	if len(o.Data) > 0 {
 		out = append(out, linesOf(o.Stream, l.stream(o.Stream).Write(o.Data))...)
 	}
 	if o.Last {
 		out = append(out, l.flush()...)
+	}
+	return out
+}
+
+// fromLineStart drops the rest of a line, which may begin inside a colour code or a character.
+func fromLineStart(data []byte) []byte {
+	if _, rest, found := bytes.Cut(data, []byte("\n")); found {
+		return rest
+	}
+	return data[max(0, bytes.IndexAny(data, "\r\x1b")):]
+}
+
+// unfinished returns the lines that have no line break yet, such as a progress bar. They may still change.
+func (l *logRenderer) unfinished() (out []logLine) {
+	for _, name := range []string{"stdout", "stderr"} {
+		if line, ok := l.stream(name).Unfinished(); ok {
+			out = append(out, linesOf(name, []terminal.Line{line})...)
+		}
 	}
 	return out
 }
@@ -112,6 +136,7 @@ func earlierLine() logLine {
 // renderTail renders the output that history keeps of a run.
 func renderTail(t history.Tail) []logLine {
 	r := newLogRenderer()
+	r.midway = t.Before > 0
 	var out []logLine
 	for _, chunk := range t.Chunks {
 		out = append(out, r.add(chunk)...)

@@ -40,7 +40,7 @@ func (s Pages) deleteOutputForm(ctx context.Context, rd site.Reader, id string) 
 }
 
 func (f *deleteOutputForm) frame() site.Frame {
-	return site.Frame{Page: "ask-delete-output", Title: "Delete the output of a run of " + f.Run.Job, Nav: "/runs", Body: f}
+	return site.Frame{Page: "ask-delete-output", Timeless: true, Title: "Delete the output of a run of " + f.Run.Job, Nav: "/runs", Body: f}
 }
 
 // AskDeleteOutput asks whether to delete the output of a run.

@@ -31,6 +31,7 @@ type logPage struct {
 	text   string // in lower case
 	stderr bool
 	before int
+	after  int // unless it is zero, the page has the first lines after this position instead
 
 	position, number int
 	lines            []placedLine
@@ -49,11 +50,15 @@ type placedLine struct {
 
 func newLogPage(v url.Values) (*logPage, error) {
 	p := &logPage{text: strings.ToLower(v.Get("text")), stderr: v.Get("stderr") != "", before: math.MaxInt}
-	if text := v.Get("before"); text != "" {
-		var err error
-		if p.before, err = strconv.Atoi(text); err != nil || p.before < 1 {
-			return nil, site.BadRequest("The parameter before must be a number from 1 on.")
+	for name, position := range map[string]*int{"before": &p.before, "after": &p.after} {
+		if v.Get(name) == "" {
+			continue
 		}
+		n, err := strconv.Atoi(v.Get(name))
+		if err != nil || n < 1 {
+			return nil, site.BadRequest("The parameter " + name + " must be a number from 1 on.")
+		}
+		*position = n
 	}
 	return p, nil
 }
@@ -67,7 +72,12 @@ func (p *logPage) add(lines []logLine) {
 		if !p.selects(line) {
 			continue
 		}
-		if p.matches++; p.position >= p.before {
+		p.matches++
+		if p.position <= p.after {
+			continue
+		}
+		isFull := len(p.lines) == LogPageLines || len(p.lines) > 0 && p.bytes+len(line.HTML) > logPageBytes
+		if p.position >= p.before || p.after > 0 && (isFull || p.later) {
 			p.later = true
 			continue
 		}
@@ -96,7 +106,7 @@ func (l logLine) text() string {
 	return html.UnescapeString(text.String())
 }
 
-// markup returns the lines, after a button for the earlier ones if there are any.
+// markup returns the lines, between buttons for the earlier and the later ones if there are any.
 func (p *logPage) markup() []byte {
 	var b []byte
 	if p.earlier {
@@ -104,6 +114,10 @@ func (p *logPage) markup() []byte {
 	}
 	for _, line := range p.lines {
 		b = fmt.Appendf(b, `<div class="%s" data-pos="%d" data-n="%d"><span>%s</span></div>`, line.Class, line.position, line.number, line.HTML)
+	}
+	if p.later && len(p.lines) > 0 {
+		last := p.lines[len(p.lines)-1].position
+		b = fmt.Appendf(b, `<div class="%s"><span><button type="button" data-after="%d">Load later lines</button></span></div>`, noteLine, last)
 	}
 	return b
 }
@@ -175,5 +189,8 @@ func (s Pages) readLog(ctx context.Context, d *history.RunDetail, page *logPage)
 		page.add([]logLine{said("the first " + view.Size(d.Tail.Before) + " are no longer kept")})
 	}
 	page.add(renderTail(d.Tail))
+	if page.position == 0 && admin.WroteOutput(&d.Run) {
+		page.add([]logLine{said(admin.OutputExpired)})
+	}
 	return nil
 }

@@ -137,5 +137,5 @@ func reportMonths(now time.Time) (options []listing.Option) {
 
 // RunsOf returns the address of a job's runs in the period.
 func (b reportBody) RunsOf(name string) string {
-	return view.RunQuery{Job: name, From: b.Period.From.Format(time.RFC3339), To: b.Period.To.Add(-time.Second).Format(time.RFC3339)}.Address()
+	return view.RunsIn(name, "", b.Period.From, b.Period.To)
 }

@@ -35,5 +35,5 @@ func (s Pages) requestedRun(ctx context.Context, r *http.Request, missing error)
 	if !slices.ContainsFunc(roster.Members, func(m member.Listed) bool { return m.Role == member.RoleScheduler && m.Status == member.StatusLive }) {
 		b.Wait = "Waiting for a scheduler: none is running."
 	}
-	return site.Frame{Page: "run", Title: name, Nav: "/runs", Body: b}, nil
+	return site.Frame{Page: "run", Timeless: true, Title: name, Nav: "/runs", Body: b}, nil
 }

@@ -213,9 +213,8 @@ func runBodyOf(d *history.RunDetail, c view.Clock) runBody {
 		b.Wait, b.Until = view.Capital(w.Text)+".", c.Moment(w.Until)
 		b.Busy = w.Until.IsZero() && !w.Unknown() && w.For != run.WaitNeeds && w.For != run.WaitEarlierRun && !run.Reason(row.Reason).AwaitsTurn()
 	}
-	if b.Running = row.State == run.StateStarted && row.Wait == nil; b.Running {
-		b.Took = view.Lasting(max(0, c.Now.Sub(row.StartedAt)))
-	} else if row.Duration > 0 {
+	b.Running = row.State == run.StateStarted && row.Wait == nil
+	if row.Duration > 0 {
 		b.Took = view.Lasting(row.Duration)
 	}
 	var written int64

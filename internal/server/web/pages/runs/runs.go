@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -43,16 +44,11 @@ func searchOf(q view.RunQuery, c view.Clock) (history.RunSearch, error) {
 	if q.Exit != "" {
 		code, err := strconv.Atoi(q.Exit)
 		if err != nil {
-			return f, site.BadRequest(fmt.Sprintf("The exit code must be a number, not %q.", q.Exit))
+			return f, site.BadField("exit", fmt.Sprintf("The exit code must be a number, not %q.", q.Exit))
 		}
 		f.ExitCode = &code
 	}
-	from, err := site.ParseBound(q.From, c)
-	if err != nil {
-		return f, err
-	}
-	to, err := site.ParseBound(q.To, c)
-	f.From, f.To = from.First, to.Before
+	f.From, f.To, err = site.ParsePeriod(q.From, q.To, c)
 	return f, err
 }
 
@@ -76,40 +72,27 @@ func (s Pages) List(ctx context.Context, r *http.Request, rd site.Reader) (site.
 	b := runsBody{Filter: q, List: listing.Of(r, "-due"), Wide: q.Worker+q.Host+q.TimerKey+q.Exit+q.Trigger+q.From+q.To+q.Cluster != ""}
 	filter, err := searchOf(q, rd.Clock)
 	if err == nil {
-		err = s.matchJob(ctx, &filter)
+		filter.Job, filter.JobPart, err = s.JobName(ctx, q.Job)
 	}
 	if err == nil {
 		err = s.listRuns(ctx, rd, &b, filter)
 	}
-	if err == nil {
-		err = s.addRunFilters(ctx, &b)
-	}
+	err = cmp.Or(s.addRunFilters(ctx, &b), err) // after a mistake, the form is shown again
 	if q.Text != "" {
 		b.Limits = history.TextSearchLimits()
 	}
-	if q.From+q.To != "" {
-		b.Period = admin.NewPeriod(filter.From, filter.To, rd.Clock.Zone).String()
+	if q.From+q.To != "" && err == nil {
+		last := filter.To
+		if !last.IsZero() {
+			last = last.Add(-time.Millisecond)
+		}
+		b.Period = admin.NewPeriod(filter.From, last, rd.Clock.Zone).String()
 	}
 	f := site.Frame{Page: "runs", Title: "Runs", Nav: "/runs", Body: b}
 	if q.After == "" && !b.List.Reordered() {
 		f.Live = "all=1"
 	}
 	return f, err
-}
-
-// matchJob makes the filter's job a part of a name, unless the reader knows a job with that name.
-func (s Pages) matchJob(ctx context.Context, f *history.RunSearch) error {
-	if f.Job == "" {
-		return nil
-	}
-	known, err := s.History.Definitions(ctx, f.Job)
-	if err != nil {
-		return fmt.Errorf("reading the definitions of %.60s: %w", f.Job, err)
-	}
-	if len(known) == 0 {
-		f.Job, f.JobPart = "", strings.TrimSpace(f.Job)
-	}
-	return nil
 }
 
 func (s Pages) listRuns(ctx context.Context, rd site.Reader, b *runsBody, f history.RunSearch) error {

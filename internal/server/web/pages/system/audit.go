@@ -30,6 +30,7 @@ type auditRow struct {
 	By, Role, Via, From string
 	Commit              string
 	Did, Job, Run       string
+	Subject             string // the token or the host
 	Lines               []view.DiffLine
 	Unreadable          bool
 }
@@ -38,7 +39,11 @@ type auditRow struct {
 func (s Pages) Audit(ctx context.Context, r *http.Request, rd site.Reader) (site.Frame, error) {
 	v := r.URL.Query()
 	b := auditBody{Job: v.Get("job"), By: v.Get("by"), List: listing.Of(r, "-time")}
-	f := admin.EntryFilter{Job: b.Job, By: b.By, Page: admin.Page{After: v.Get("after"), Limit: listing.PageRows}}
+	name, part, err := s.JobName(ctx, b.Job)
+	if err != nil {
+		return site.Frame{}, err
+	}
+	f := admin.EntryFilter{Job: name, JobPart: part, ByPart: b.By, Page: admin.Page{After: v.Get("after"), Limit: listing.PageRows}}
 	if b.List.Reordered() {
 		f.Limit = listing.SortedRows
 	}
@@ -73,7 +78,7 @@ func auditRowOf(e *admin.Entry, c view.Clock) auditRow {
 		return row
 	}
 	row.By, row.Role, row.Via, row.From = r.By, string(r.Role), string(r.Via), r.From
-	row.Commit = r.Commit
+	row.Commit, row.Subject = r.Commit, admin.AuditSubject(&r)
 	row.Did, row.Job, row.Run = admin.AuditWords(&r), r.Job, string(r.Run)
 	if len(r.Before)+len(r.After) > 0 {
 		row.Lines = changedLines(view.Diff(indented(r.Before), indented(r.After)))

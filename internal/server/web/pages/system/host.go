@@ -72,7 +72,7 @@ func (s Pages) Host(ctx context.Context, r *http.Request, rd site.Reader) (site.
 	}
 	page, err := s.SearchRuns(ctx, history.RunSearch{Worker: b.Name, Limit: hostPageRuns})
 	b.Runs = summary.Runs(s.Env, page.Runs, rd)
-	return site.Frame{Page: "host", Title: b.Name, Nav: "/members", Live: "all=1", Body: b}, err
+	return site.Frame{Page: "host", Title: b.Name, Nav: "/members", Live: "all=1&members=" + s.MembersDigest(ctx), Poll: 10, Body: b}, err
 }
 
 func (b *hostBody) addJob(j *history.JobRow, failing bool, members []member.Listed, c view.Clock) {

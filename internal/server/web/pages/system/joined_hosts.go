@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -52,7 +53,7 @@ func (s Pages) JoinedHosts(ctx context.Context, _ *http.Request, rd site.Reader)
 
 func (s Pages) joinedPage(ctx context.Context, rd site.Reader, form url.Values, problem string) (site.Frame, error) {
 	b := joinedBody{Lasts: joinFileLasts, Form: form, Problem: problem}
-	page := site.Frame{Page: "hosts", Title: "Hosts", Nav: "/hosts", Body: &b}
+	page := site.Frame{Page: "hosts", Title: "Hosts", Nav: "/hosts", Live: "kind=audit&members=" + s.MembersDigest(ctx), Poll: 10, Body: &b}
 	if err := rd.Who.MayAll(access.Admin); err != nil || s.Topics == nil {
 		return page, err
 	}
@@ -82,7 +83,7 @@ func joinedRowOf(h *host.Host, worker *member.Listed, c view.Clock) joinedRow {
 	if h.Expired(c.Now) {
 		row.Mark = view.Mark{Tone: view.Bad, Word: "expired"}
 	} else if worker != nil && worker.Status == member.StatusLive {
-		row.Mark = view.Mark{Tone: view.Good, Word: "live"}
+		row.Mark = view.WorkerMark(worker)
 	}
 	return row
 }
@@ -92,17 +93,17 @@ func newHostOf(form url.Values, c view.Clock) (o mutate.NewHost, err error) {
 	f := &o.File
 	f.Name, f.Cluster = strings.TrimSpace(form.Get("host")), strings.TrimSpace(form.Get("cluster"))
 	if f.Labels, err = site.ParseLabels(form.Get("labels")); err != nil {
-		return o, err
+		return o, site.BadField("labels", err.Error())
 	}
 	if len(f.Labels) > job.MaxWorkerLabels {
-		return o, site.BadRequest(fmt.Sprintf("A host can have at most %d labels.", job.MaxWorkerLabels))
+		return o, site.BadField("labels", fmt.Sprintf("A host can have at most %d labels.", job.MaxWorkerLabels))
 	}
 	for name, value := range f.Labels {
 		if name == host.Label && value != f.Name {
-			return o, site.BadRequest("The label host is the name of the host. Choose another label.")
+			return o, site.BadField("labels", "The label host is the name of the host. Choose another label.")
 		}
 		if err := job.CheckWorkerLabel(name, value); err != nil {
-			return o, site.BadRequest(fmt.Sprintf("Label %.60q: %v.", name, err))
+			return o, site.BadField("labels", fmt.Sprintf("Label %.60q: %v.", name, err))
 		}
 	}
 	o.EndsAt, err = expiryOf(form.Get("expires"), c.Now)
@@ -123,6 +124,9 @@ func (s Pages) AddHost(w http.ResponseWriter, r *http.Request) {
 		err = site.BadRequest("Hosts can only be added here if belfry up was started with --hosts-listen.")
 	}
 	if earlier, taken := hosts.Registry.Hosts[o.File.Name]; taken && err == nil {
+		if !r.PostForm.Has("labels") { // "New join file…" only replaces the credential
+			o.File.Labels = s.labelsOf(ctx, &earlier)
+		}
 		if q := replaceQuestion(&o.File); !q.Confirmed(r) {
 			s.askToRevoke(w, r, q, &hosts.Registry, o.File.Name)
 			return
@@ -139,7 +143,7 @@ func (s Pages) AddHost(w http.ResponseWriter, r *http.Request) {
 	}
 	if err != nil {
 		page, errPage := s.joinedPage(ctx, rd, r.PostForm, forms.ProblemOf(err))
-		forms.ShowAgain(s.Env, w, r, rd, cmp.Or(errPage, err), page)
+		forms.ShowAgain(s.Env, w, r, rd, cmp.Or(errPage, atHostField(err)), page, "host", "cluster", "labels", "expires")
 		return
 	}
 	b := secretBody{Secret: string(text), File: file.Name + ".join", Back: "/hosts"}
@@ -148,7 +152,37 @@ func (s Pages) AddHost(w http.ResponseWriter, r *http.Request) {
 	if !slices.Contains(hosts.Registry.Listener.Clusters, file.Cluster) {
 		b.Notes = append(b.Notes, "Jobs of "+file.Cluster+" now run only on its hosts.")
 	}
+	roster, _ := s.Reader.Members(ctx, admin.MemberFilter{All: true}) // the file matters more than the note
+	if member.FindDrain(roster.Drained, file.Name) != nil {
+		b.Notes = append(b.Notes, file.Name+" is still drained, so it will not start runs. Undrain it on the page Workers.")
+	}
 	s.Show(w, r, rd, http.StatusOK, site.Frame{Page: "secret", Title: "Join file for " + file.Name, Nav: "/hosts", Body: b})
+}
+
+// atHostField assigns the refusal of a new host to the field that it names. The command has no fields, so the error has none.
+func atHostField(err error) error {
+	invalid, ok := errors.AsType[*admin.InvalidError](err)
+	switch {
+	case !ok:
+		return err
+	case strings.Contains(invalid.Error(), "host name"):
+		return site.BadField("host", invalid.Error())
+	case strings.Contains(invalid.Error(), "cluster"):
+		return site.BadField("cluster", invalid.Error())
+	}
+	return err
+}
+
+// labelsOf returns the labels of a host's join file. If its record has none, its worker may know them.
+func (s Pages) labelsOf(ctx context.Context, h *host.Host) map[string]string {
+	roster, _ := s.Reader.Members(ctx, admin.MemberFilter{All: true}) // the question shows which labels were found
+	worker := admin.FindWorker(h.Name, roster.Members)
+	if len(h.Labels) > 0 || worker == nil {
+		return h.Labels
+	}
+	labels := maps.Clone(worker.Labels)
+	delete(labels, host.Label)
+	return labels
 }
 
 // askToRevoke asks a question about the join file of a host, and names the runs that need that file.

@@ -23,5 +23,5 @@ func (s Pages) Login(w http.ResponseWriter, r *http.Request) {
 	if s.Auth != nil {
 		b.Logins, b.Problem = s.Auth.Logins(), view.Capital(s.Auth.Failure(r))
 	}
-	s.Show(w, r, s.ReaderOf(r), http.StatusOK, site.Frame{Page: "login", Title: "Log in", Body: b})
+	s.Show(w, r, s.ReaderOf(r), http.StatusOK, site.Frame{Page: "login", Timeless: true, Title: "Log in", Body: b})
 }

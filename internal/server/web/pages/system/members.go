@@ -7,13 +7,17 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/explain"
+	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/web/charts"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
+	"github.com/belfry-cron/belfry/internal/server/web/listing"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
@@ -57,6 +61,10 @@ func (s Pages) Members(ctx context.Context, _ *http.Request, rd site.Reader) (si
 	all, err := s.Reader.Members(ctx, admin.MemberFilter{All: true})
 	if err != nil {
 		return site.Frame{}, fmt.Errorf("reading the members: %w", err)
+	}
+	all.Members, err = s.withoutRemoved(ctx, all.Members)
+	if err != nil {
+		return site.Frame{}, err
 	}
 	b := membersBody{Drained: forms.DrainNotes(s.Env, all.Drained, rd, "/members")}
 	for i := range all.Members {
@@ -102,7 +110,29 @@ func (s Pages) Members(ctx context.Context, _ *http.Request, rd site.Reader) (si
 	if len(all.Zones) > 1 {
 		b.Warnings = append(b.Warnings, "Schedulers and workers use different time zone data ("+strings.Join(all.Zones, ", ")+"). Jobs may run at different times after a failover. Upgrade all of them to the same release.")
 	}
-	return site.Frame{Page: "members", Title: "Workers and schedulers", Nav: "/members", Live: "kind=member", Body: b}, nil
+	return site.Frame{Page: "members", Title: "Workers and schedulers", Nav: "/members", Live: "kind=member", Poll: 10, Body: b}, nil
+}
+
+// withoutRemoved leaves out the hosts that were removed, and have not joined again. Their heartbeats are kept for a while.
+func (s Pages) withoutRemoved(ctx context.Context, members []member.Listed) ([]member.Listed, error) {
+	isDown := func(m member.Listed) bool { return m.Role == member.RoleWorker && m.Status != member.StatusLive }
+	if !slices.ContainsFunc(members, isDown) {
+		return members, nil
+	}
+	page, err := s.Reader.Audit(ctx, admin.EntryFilter{Actions: []audit.Action{audit.HostAdd, audit.HostRemove}, Page: admin.Page{Limit: listing.SortedRows}})
+	if err != nil {
+		return nil, fmt.Errorf("reading which hosts were removed: %w", err)
+	}
+	removedAt := map[string]time.Time{}
+	for _, e := range slices.Backward(page.Entries) {
+		r, _ := topic.DecodeAudit(e.Record) // an unreadable record names no host
+		if r.Action == audit.HostRemove {
+			removedAt[admin.NameIn(r.Before)] = r.At
+		} else {
+			delete(removedAt, admin.NameIn(r.After))
+		}
+	}
+	return slices.DeleteFunc(members, func(m member.Listed) bool { return isDown(m) && removedAt[m.ID].After(m.StartedAt) }), nil
 }
 
 // foldIdle moves the workers that have nothing to do out of the way, unless that would leave none.

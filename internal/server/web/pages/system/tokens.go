@@ -49,7 +49,7 @@ func (s Pages) Tokens(ctx context.Context, r *http.Request, rd site.Reader) (sit
 
 func (s Pages) tokensPage(ctx context.Context, r *http.Request, rd site.Reader, form url.Values, problem string) (site.Frame, error) {
 	b := tokensBody{List: listing.Of(r, "name"), Roles: append(access.Roles(), access.Timers), Form: form, Problem: problem}
-	page := site.Frame{Page: "tokens", Title: "Tokens", Nav: "/tokens", Body: &b}
+	page := site.Frame{Page: "tokens", Title: "Tokens", Nav: "/tokens", Live: "kind=audit", Body: &b}
 	if err := rd.Who.MayAll(access.Admin); err != nil || s.Topics == nil {
 		return page, err
 	}
