@@ -1,7 +1,7 @@
 ##@ Test with other programs
 
 .PHONY: test-web
-test-web: ## Test the web interface in a headless browser (apt: chromium).
+test-web: ## Test the web interface in a headless browser, also on real Kafka (apt: chromium).
 	BELFRY_TEST_WEB=1 $(GO) test -count=1 -timeout 30m -v ./internal/server/web/ | grep -vE '^(=== |\s+[a-z_]+_test.go.*INFO)'
 
 .PHONY: test-web-short
