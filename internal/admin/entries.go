@@ -8,7 +8,6 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -56,8 +55,8 @@ type EntryFilter struct {
 	// JobPart and ByPart are searches, as in HasWords. They are not sent to a server.
 	JobPart, ByPart string
 	Since           time.Time
-	// Actions selects audit records that are about no job. Only the history applies it.
-	Actions []audit.Action
+	// HostChanges selects the audit records that add or remove a host. Only the history applies it.
+	HostChanges bool
 	Page
 }
 

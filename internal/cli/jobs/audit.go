@@ -91,7 +91,7 @@ func auditTable(entries []admin.Entry) *render.Table {
 			what += " in commit " + r.Commit
 		}
 		details := auditDetails(&r)
-		cell := render.Wording{Piped: withDetails(what, details), Shown: withDetails(what, forPeople(details))}
+		cell := render.Wording{Piped: withDetails(what, details), Shown: withDetails(strings.TrimSpace(what+" "+admin.AuditSubject(&r)), forPeople(details))}
 		t.Add(e.At, render.OrDash(r.By), render.OrDash(string(r.Via)), render.OrDash(r.Job), cell)
 	}
 	return t

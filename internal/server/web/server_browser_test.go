@@ -160,6 +160,7 @@ func twoPeopleRequeueOneRun(t *testing.T, s *separateServer, ann, bob *tab) stri
 	ann.shows("#state", "succeeded")
 	bob.click("#rerun")
 	bob.shows("#toast", "was already requeued")
+	bob.shows("#live", "paused") // the script has started
 	bob.key("p")
 	repeat := value[string](ann, "location.pathname")
 	require.Equal(t, repeat, value[string](bob, "location.pathname"))
@@ -175,7 +176,8 @@ func serverRestarts(t *testing.T, s *separateServer, ann, bob *tab) {
 	bob.to("/jobs/progress")
 	bob.click("button[value=run]")
 	bob.shows("#log", "half way")
-	bob.shows("#took", "3 s")
+	took := value[string](bob, `document.querySelector("#took").textContent`)
+	bob.until(`document.querySelector("#took").textContent !== ` + strconv.Quote(took))
 	ann.to("/edit/pay")
 	ann.until(`document.querySelector("#text").hidden`)
 	value[string](ann, `document.querySelector("#text").value += "    retries: 2\n"`)

@@ -6,8 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -52,4 +54,17 @@ func TestEachRestoreShowsItsOwnChange(t *testing.T) {
 		}
 	}
 	require.Equal(t, []string{"sayC", "sayA", "sayB", "sayA"}, replaced)
+}
+
+func TestWorkersLeavesOutARemovedHost(t *testing.T) {
+	w := newTown(t, noon())
+	w.now = w.now.Add(-2 * time.Minute)
+	w.alive()
+	w.now = noon()
+	w.audited(audit.Record{ID: "1", At: w.now, By: "ann", Action: audit.HostRemove, Before: jsontext.Value(`{"name":"worker-a1"}`)})
+	w.audited(audit.Record{ID: "2", At: w.now, By: "ann", Action: audit.TokenRevoke, Before: jsontext.Value(`{"name":"deploy"}`)})
+	w.fold()
+	h := as(root(), w.site(Options{}))
+	require.Equal(t, []string{"worker-a2", "worker-b1"}, texts(get(t, h, "/members").all("[data-row]")))
+	require.Contains(t, words(get(t, h, "/audit").one("tbody")), "revoked a token deploy")
 }

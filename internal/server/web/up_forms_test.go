@@ -185,7 +185,9 @@ func TestHostForms(t *testing.T) {
 	require.Regexp(t, `^web1 down web .* in 36[45] d`, words(u.post("/hosts/renew", url.Values{"host": {"web1"}}).one("#host-web1")))
 
 	require.Contains(t, words(u.post("/hosts", form).one("#confirm")), "--replace --grace 24h")
+	form.Del("labels") // as with "New join file…"
 	second := joinFile(u.agree(u.post("/hosts", form)))
+	require.Equal(t, first.Labels, second.Labels)
 	require.NotEqual(t, first.Key, second.Key)
 
 	asked := u.post("/hosts/remove", url.Values{"host": {"web1"}})

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
 )
 
@@ -27,8 +28,8 @@ func (d *Reader) entries(ctx context.Context, kind model.Kind, f *admin.EntryFil
 	where.equal("by", f.By)
 	where.hasWords("lower(job)", f.JobPart)
 	where.hasWords("lower(by)", f.ByPart)
-	if f.Actions != nil {
-		where.and("job = '' AND CAST(body AS TEXT) ->> '$.action' IN (SELECT value FROM json_each(?))", model.JSONText(f.Actions))
+	if f.HostChanges {
+		where.and("job = '' AND CAST(body AS TEXT) ->> '$.action' IN (?, ?)", string(audit.HostAdd), string(audit.HostRemove))
 	}
 	entries, err := view(ctx, d, func(q *snapshot) (entries []admin.Entry) {
 		q.everVisible(where, "job")

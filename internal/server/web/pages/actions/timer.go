@@ -131,6 +131,8 @@ func timerText(r *admin.TimerResult, c view.Clock) string {
 	switch {
 	case r.Result == admin.TimerAccepted:
 		return fmt.Sprintf("The request for timer %s is stored. No scheduler has answered yet.", r.Key)
+	case r.State == timer.StateCancelled && r.Result != timer.Cancelled:
+		return fmt.Sprintf("Timer %s was already cancelled.", r.Key)
 	case r.State == timer.StateCancelled:
 		return fmt.Sprintf("Cancelled timer %s.", r.Key)
 	case r.State == timer.StateFired:

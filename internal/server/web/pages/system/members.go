@@ -119,7 +119,7 @@ func (s Pages) withoutRemoved(ctx context.Context, members []member.Listed) ([]m
 	if !slices.ContainsFunc(members, isDown) {
 		return members, nil
 	}
-	page, err := s.Reader.Audit(ctx, admin.EntryFilter{Actions: []audit.Action{audit.HostAdd, audit.HostRemove}, Page: admin.Page{Limit: listing.SortedRows}})
+	page, err := s.Reader.Audit(ctx, admin.EntryFilter{HostChanges: true, Page: admin.Page{Limit: listing.SortedRows}})
 	if err != nil {
 		return nil, fmt.Errorf("reading which hosts were removed: %w", err)
 	}
