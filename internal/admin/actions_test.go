@@ -237,7 +237,7 @@ func TestDateAsEndIncludesDay(t *testing.T) {
 	require.Contains(t, html.UnescapeString(page), "from 2025-10-26 00:00:00 +02:00 to 2025-10-26 23:59:59 +01:00 (Europe/Berlin)")
 	require.Contains(t, page, "<b>1 due time</b>")
 	_, page = b.send(http.MethodGet, "/runs"+day, "")
-	require.Contains(t, html.UnescapeString(page), "from 2025-10-26 00:00:00 +00:00 to 2025-10-27 00:00:00 +00:00 (UTC)")
+	require.Contains(t, html.UnescapeString(page), "from 2025-10-26 00:00:00 +00:00 to 2025-10-26 23:59:59 +00:00 (UTC)")
 	require.Contains(t, page, string(runs[1].ID))
 	require.NotContains(t, page, string(runs[2].ID))
 }
