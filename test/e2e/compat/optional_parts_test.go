@@ -55,7 +55,7 @@ func TestUpgradeWithOrphanedRun(t *testing.T) {
 		c.start(old)
 		c.belfry("apply", "-f", c.jobFile(deleted))
 		orphan := c.belfry("run", "reused")
-		c.awaitState("reused", orphan, "running")
+		c.awaitState("reused", orphan, "started")
 		c.belfry("delete", "reused", "--yes")
 		c.belfry("apply", "-f", c.jobFile("  - {name: reused, command: NOTE}\n"))
 		c.awaitState("reused", c.belfry("run", "reused"), "succeeded")
@@ -66,7 +66,7 @@ func TestUpgradeWithOrphanedRun(t *testing.T) {
 		c.start(current())
 		c.write("finish", "")
 		c.await("the end of the orphaned run", func() bool {
-			return !slices.ContainsFunc(c.runs("reused"), func(r runInfo) bool { return r.State == "running" })
+			return !slices.ContainsFunc(c.runs("reused"), func(r runInfo) bool { return r.State == "started" })
 		})
 		require.NotContains(t, c.belfry("jobs"), "failing")
 		require.Len(t, c.journal("reused"), 2)
