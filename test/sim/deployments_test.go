@@ -35,7 +35,7 @@ func TestDeploymentBugsAreFound(t *testing.T) {
 		{"a hold disables replace", "admission/decide.go", "p.replaceAfterHold(r)", "", check.RuleNotReplaced},
 		{"a full queue skips due times", "shard/runs/needs_wait.go", "return rs.queueRoom(j)", "return MaxBurst", check.RuleLostDue},
 		{"the incident of a hold stays open", "notice/job.go", "s.closeHoldIncident()", "", check.RuleNotices},
-		{"a new job inherits runs", "shard/edit.go", "j.State.Orphan()", "", check.RuleInherited},
+		{"a new job inherits runs", "jobstate/creation.go", "= !st.Active[i].Phase.InShard()", "= false", check.RuleInherited},
 	} {
 		t.Run(bug.name, func(t *testing.T) {
 			requireBugFound(t, "-deployments", bug.file, bug.right, bug.wrong, bug.breaks, 1)

@@ -129,6 +129,8 @@ type writer struct {
 	who access.Principal
 	// jobs has definitions as they were read once for many requests. That of a missing job is zero.
 	jobs map[string]topic.Job
+	// creations is like jobs, for creationOf.
+	creations map[string]run.Creation
 }
 
 // find returns a job from s.jobs, or else from read.
@@ -172,17 +174,23 @@ func outOfScope(who access.Principal, needed access.Role, j *job.Job) error {
 
 // allowed returns the job with the name if the principal may operate it.
 func (s *writer) allowed(ctx context.Context, name string) (job.Job, error) {
+	j, err := s.allowedRecord(ctx, name)
+	return j.Job, err
+}
+
+// allowedRecord is like allowed, and returns the job's whole record.
+func (s *writer) allowedRecord(ctx context.Context, name string) (topic.Job, error) {
 	if err := s.who.May(access.Operator); err != nil {
-		return job.Job{}, err
+		return topic.Job{}, err
 	}
 	j, err := s.find(ctx, s.job, name)
 	if err != nil {
-		return job.Job{}, err
+		return topic.Job{}, err
 	}
 	if !s.who.Scope.Covers(j.Job.Cluster, j.Job.Labels) {
-		return job.Job{}, outOfScope(s.who, access.Operator, &j.Job)
+		return topic.Job{}, outOfScope(s.who, access.Operator, &j.Job)
 	}
-	return j.Job, nil
+	return j, nil
 }
 
 // completeWithin is how long a write goes on after Ctrl-C or the shutdown of a role. A server gives its requests longer.

@@ -243,9 +243,14 @@ func refusalOf(r *run.Request, problems error) error {
 // that a new run has.
 func (s *writer) prepare(ctx context.Context, q *draft) (job.Job, error) {
 	r := &q.request
-	j, err := s.allowed(ctx, r.Job)
+	stored, err := s.allowedRecord(ctx, r.Job)
 	if errors.As(err, new(*admin.NoJobError)) && s.mayEndOrphan(ctx, r) {
 		err = nil
+	}
+	j := stored.Job
+	r.JobAppliedAt = stored.AppliedAt
+	if _, repeats := r.Repeats(); err == nil && repeats && r.Run != "" {
+		err = s.refuseRunOfDeletedJob(ctx, q)
 	}
 	switch {
 	case err != nil:

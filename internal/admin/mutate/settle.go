@@ -224,7 +224,7 @@ func (b *settling) flush(ctx context.Context) error {
 
 // readJobs reads the jobs of all letters at once.
 func (b *settling) readJobs(ctx context.Context, letters []admin.DeadLetter) error {
-	b.jobs = map[string]topic.Job{}
+	b.jobs, b.creations = map[string]topic.Job{}, map[string]run.Creation{}
 	for i := range letters {
 		b.jobs[letters[i].Job] = topic.Job{}
 	}

@@ -124,9 +124,7 @@ func (s *jobScan) emit(j *topic.Job, st *jobstate.JobState) {
 	one := &s.current
 	*one = scannedJob{JobState: s.builder.State(*j, st), work: unfinishedWork{health.Unfinished(st), st.Timers.WhyDueWait()}}
 	one.Active = st.ActiveByDue()
-	if n := len(st.Recent); n > 0 {
-		one.Last = new(st.Recent[n-1]) // a copy, so that the others are freed
-	}
+	one.Last = st.LastResult() // a copy, so that the others are freed
 	one.CountUnlisted(st)
 	s.visit(one)
 }

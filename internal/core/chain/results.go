@@ -154,6 +154,9 @@ func (f *Facts) resultsOf(name string) *results {
 		if e.Skip != nil && f.HiddenSkip != nil && f.HiddenSkip(e.Skip) {
 			continue
 		}
+		if e.Run != nil && !e.Run.BelongsTo(f.States[name].Created) {
+			continue
+		}
 		if e.Run == nil || e.Run.Trigger != run.TriggerManual {
 			rs.first = instant.Earliest(rs.first, e.Due)
 		}

@@ -71,7 +71,7 @@ func (c *check) checkFailing() {
 func (j Job) lastFailure() Condition {
 	n := run.Notice{When: job.WhenFailing, Count: j.State.Watch.Failures, State: run.StateDead}
 	for _, r := range slices.Backward(j.State.Recent) {
-		if r.State != run.StateDead || r.Orphaned {
+		if !r.Failed() {
 			continue
 		}
 		n.Run, n.Due, n.Attempt = r.ID, r.Due.UTC(), r.Attempts

@@ -18,7 +18,7 @@ const longSlack = 30 * time.Second
 func (st *JobState) durations() []time.Duration {
 	var all []time.Duration
 	for i := range st.Recent {
-		if r := &st.Recent[i]; r.State == run.StateSucceeded && r.Took > 0 {
+		if r := &st.Recent[i]; r.State == run.StateSucceeded && !r.Orphaned && r.Took > 0 {
 			all = append(all, r.Took)
 		}
 	}

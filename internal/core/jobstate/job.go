@@ -23,6 +23,9 @@ type JobState struct {
 	// (job.Job.Version).
 	Version string `json:"version,omitempty" bound:"word" reset:"keep" delete:"clear" pack:"hex"`
 
+	// Created tells the job apart from the deleted ones that had its name.
+	Created run.Creation `json:"created,omitzero" reset:"keep" clock:"fields" delete:"keep"`
+
 	// Through is the newest decided due time. All earlier ones are decided as
 	// well.
 	Through time.Time `json:"through,omitzero" reset:"now" clock:"keep" delete:"keep"`
@@ -139,7 +142,7 @@ type Summary struct {
 	OtherParams bool `json:"other_params,omitzero"`
 	// Repeat marks a requeue, a replay or the run of a backfill. Releases up to 0.8 drop it.
 	Repeat bool `json:"repeat,omitzero"`
-	// Orphaned is as in Active. A failure then does not make the job failing.
+	// Orphaned is as in Active. Such a result only keeps its due time from running twice.
 	Orphaned bool `json:"orphaned,omitzero"`
 }
 
@@ -276,10 +279,10 @@ func (st *JobState) KnownRuns(yield func(run.ID, time.Time) bool) {
 func (st *JobState) Remember(sum Summary, reason string) {
 	a := st.Find(sum.ID)
 	sum.Orphaned = a != nil && a.Orphaned
-	if a != nil && !a.Orphaned {
+	if a != nil && !sum.Orphaned {
 		st.noteHealth(a, sum, reason)
 	}
-	if a != nil && !a.Orphaned && sum.Succeeded() {
+	if a != nil && sum.Succeeded() {
 		st.learnFrom(a, &sum)
 	}
 	if a != nil && a.IsChild() {
@@ -309,17 +312,6 @@ func (st *JobState) Remember(sum Summary, reason string) {
 		return true
 	})
 	st.forgetSettled()
-}
-
-// Orphan is called when a job is created. The unfinished runs in its state belong to a deleted job of the same name,
-// perhaps one of another team.
-func (st *JobState) Orphan() {
-	for i := range st.Active {
-		st.Active[i].Orphaned = !st.Active[i].Phase.InShard() // the deletion has ended all others
-	}
-	for i := range st.LostCommands {
-		st.LostCommands[i].Orphaned = true
-	}
 }
 
 // Succeed ends a according to the worker's report of its success.

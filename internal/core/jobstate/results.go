@@ -10,7 +10,9 @@ import (
 )
 
 // Succeeded reports whether r is a success that does the work of its due time.
-func (r *Summary) Succeeded() bool { return r.State == run.StateSucceeded && !r.OtherParams }
+func (r *Summary) Succeeded() bool {
+	return r.State == run.StateSucceeded && !r.OtherParams && !r.Orphaned
+}
 
 // Failed reports whether r is a failure. A reader also sees runs whose attempt has just failed.
 func (r *Summary) Failed() bool {

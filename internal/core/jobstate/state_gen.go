@@ -195,6 +195,7 @@ func resetInJobState(v *JobState, now time.Time) {
 }
 
 func clockInJobState(v *JobState, now time.Time) {
+	clockInRunCreation(&v.Created, now)
 	clockInClock(&v.Clock, now)
 	for i := range v.Held {
 		clockInNamedHold(&v.Held[i], now)
@@ -292,6 +293,10 @@ func resetInLinks(v *Links, now time.Time) {
 
 func resetInTimerState(v *TimerState, now time.Time) {
 	v.Doubt = now
+}
+
+func clockInRunCreation(v *run.Creation, now time.Time) {
+	v.At = instant.Earliest(v.At, now)
 }
 
 func clockInClock(v *Clock, now time.Time) {

@@ -38,7 +38,7 @@ type Run struct {
 	Params map[string]string `json:"params,omitempty"`
 	// OtherParams says that the run repeats a due time with other parameters, so that its end is not the result of that.
 	OtherParams bool `json:"other_params,omitzero"`
-	// Orphaned and MissedBy are as in run.Event.
+	// Orphaned says that the run belongs to a deleted job, and that another has taken the name. MissedBy is as in run.Event.
 	Orphaned bool         `json:"orphaned,omitzero"`
 	MissedBy run.MissedBy `json:"missed_by,omitempty"`
 	// TimerKey is the key of the timer that has made the run, or its original.
@@ -228,3 +228,6 @@ func (r *Run) LastToWrite() int {
 	}
 	return 0
 }
+
+// BelongsTo reports whether r is a run of this job, and not of a deleted one of the same name.
+func (r *Run) BelongsTo(c run.Creation) bool { return !r.Orphaned && c.Owns(r.Fence, r.EndedAt) }

@@ -121,6 +121,16 @@ func (u *Upstream) ForgetFuture(now time.Time) {
 	u.Results = append(u.Results, Entry{Due: now.Add(1).UTC(), Result: run.ResultUnknown, At: now.UTC()})
 }
 
+// ForgetResults removes the results and the outputs of a deleted job when another takes its name. Those due times become unknown, so
+// a dependant waits for a backfill and is not skipped. With depends_on_past they are removed, or the new job would wait for itself.
+func (u *Upstream) ForgetResults(dependsOnPast bool, now time.Time) {
+	old := u.Results
+	u.Results, u.Chained = nil, nil
+	if len(old) > 0 && !dependsOnPast {
+		u.Results = Results{{Due: old[0].Due, Result: run.ResultUnknown, At: now.UTC()}}
+	}
+}
+
 // Reset ends all queries and chains, and makes the unfinished results unknown, because records are lost.
 func (u *Upstream) Reset(now time.Time) {
 	u.Chained = nil

@@ -93,7 +93,7 @@ func (j Job) Edited(old *job.Job, was health.Pause, now time.Time) Result {
 	}
 	changed := j.Changed(old, was, now)
 	s.StateChanged = s.StateChanged || changed
-	isNewJob := old == nil && j.State.Unfinished()+len(j.State.Recent) == 0
+	isNewJob := old == nil && j.State.Unfinished() == 0 && j.State.LastResult() == nil
 	if !j.Watched() || isNewJob {
 		return s.Result
 	}

@@ -86,6 +86,11 @@ type Request struct {
 	Run ID        `json:"run,omitempty"`
 	Due time.Time `json:"due,omitzero"`
 
+	// JobAppliedAt is that of the definition which the sender has seen, and Fence that of the run to repeat or to mark.
+	// They say which job of this name is meant (IsFor). Either may be zero.
+	JobAppliedAt time.Time `json:"job_applied_at,omitzero"`
+	Fence        int64     `json:"fence,omitzero" bound:"count"`
+
 	// Hold is the name of a hold. Note says why a job is paused or held.
 	Hold string    `json:"hold,omitempty" bound:"run.MaxHoldName"`
 	Note PauseNote `json:"note,omitzero"`
@@ -185,6 +190,16 @@ func (r *Request) Repeats() (dues Range, repeats bool) {
 		return Range{From: r.From, To: r.To}, true
 	}
 	return Range{From: r.Due, To: r.Due}, r.Type == RequestRequeue || r.Type == RequestReplay || r.Type == RequestMarkSucceeded
+}
+
+// IsFor reports whether r is meant for this job, and not for a deleted one of the same name. One clock that is behind
+// must not cost a request, so both the request and the definition that its sender has seen must be older than the job.
+func (r *Request) IsFor(c Creation) bool {
+	seen := r.JobAppliedAt
+	if !seen.IsZero() && r.At.After(seen) {
+		seen = r.At
+	}
+	return c.Owns(r.Fence, seen)
 }
 
 // IsAdjustment reports whether JobState.Adjust stores r.

@@ -30,6 +30,9 @@ func (dt *dueTimes) reconsider(j *store.Job, a *jobstate.Active, reason string, 
 		}
 		dt.store.Write(j)
 		a.Orphaned = false
+		if j.State.Links != nil {
+			j.Track(&jobstate.Deferred{ID: a.ID, Due: a.Due, Trigger: a.Trigger}, now)
+		}
 	}
 	if dt.withdrawable(j, a, now) {
 		dt.withdrawEarly(j, a, now)

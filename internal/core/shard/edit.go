@@ -7,6 +7,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard/runs"
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // changeJob handles a new definition or the deletion of a job. The old
@@ -39,7 +40,7 @@ func (s *Shard) applyJob(in JobChanged, d store.Definition, now time.Time) {
 	changed, since := j.State.Version != version, s.due.appliesFrom(in.AppliedAt, now)
 	before, created := runs.CaptureBeforeEdit(j), j.State.Version == ""
 	if created {
-		j.State.Orphan()
+		j.State.Create(in.Job, instant.Sooner(in.AppliedAt, now))
 	}
 	if changed {
 		s.store.Write(j)
@@ -61,9 +62,6 @@ func (s *Shard) applyJob(in JobChanged, d store.Definition, now time.Time) {
 	}
 	s.runs.Link(j, now)
 	s.store.Notify(j, s.store.Notices(j).Edited(before.Def, oldPause, now))
-	if w := j.State.Watch; created && w != nil { // its targets must not hear of the failures of a deleted job of that name
-		w.Failures, w.FailuresBeforeResume = 0, 0
-	}
 	if _, listed := s.unsettled[in.Name]; !s.store.Loaded && !listed && s.store.Notices(j).Unsettled() {
 		s.unsettled[in.Name] = ""
 	}

@@ -240,7 +240,7 @@ func (rp *reports) takeLateSuccess(j *store.Job, ev *run.Event, now time.Time) {
 		return
 	}
 	for _, r := range j.State.Recent {
-		if lost := r.State == run.StateDead && r.Took == 0; lost && r.ID == ev.Run && r.Attempts == ev.Attempt && !r.Orphaned {
+		if lost := r.Failed() && r.Took == 0; lost && r.ID == ev.Run && r.Attempts == ev.Attempt {
 			rp.store.Write(j)
 			rp.runs.MarkSucceeded(j, run.Request{Job: j.Name, Run: r.ID, Due: r.Due, By: ev.By, Outputs: ev.Outcome.Outputs}, now)
 		}

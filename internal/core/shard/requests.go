@@ -44,6 +44,9 @@ func (rq *requests) take(r run.Request, now time.Time) {
 	case j == nil || j.Def == nil && r.Type != run.RequestCancel:
 		rq.store.RefuseRequest(r, run.ReasonUnknownJob, now)
 		return
+	case r.Type != run.RequestCancel && !r.IsFor(j.State.Created):
+		rq.store.RefuseRequest(r, run.ReasonDeleted, now)
+		return
 	case rq.timers.RequeueAsTimer(j, &r, now):
 		return
 	}

@@ -414,6 +414,12 @@ func (p *player) request() {
 		req.Env = map[string]string{name: value}
 	}
 	req.Params = p.givenParams()
+	if p.d.HasArg("fenced") {
+		req.Fence = p.queue[p.runID(p.subject())].Fence
+	}
+	if p.d.HasArg("seen") {
+		req.JobAppliedAt = p.clock(p.arg("seen", ""))
+	}
 	p.requestNeeds(&req)
 	switch req.Type {
 	case run.RequestRun:

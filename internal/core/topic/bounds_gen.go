@@ -63,6 +63,10 @@ func (b *bounds) checkTopicShardRecord(v *ShardRecord) {
 func (b *bounds) checkJobState(v *jobstate.JobState) {
 	b.text("job", string(v.Job), job.MaxName)
 	b.word("version", v.Version)
+	if b.err == nil {
+		b.checkRunCreation(&v.Created)
+		b.inside("created")
+	}
 	b.instant("through", v.Through)
 	b.instant("floor", v.Floor)
 	if b.err == nil {
@@ -513,6 +517,8 @@ func (b *bounds) checkRunRequest(v *run.Request) {
 	b.text("by", string(v.By), maxWho)
 	b.id("run", string(v.Run))
 	b.instant("due", v.Due)
+	b.instant("job_applied_at", v.JobAppliedAt)
+	b.count("fence", v.Fence)
 	b.text("hold", string(v.Hold), run.MaxHoldName)
 	if b.err == nil {
 		b.checkRunPauseNote(&v.Note)
@@ -724,6 +730,11 @@ func (b *bounds) checkRunGap(v *run.Gap) {
 func (b *bounds) checkRunRange(v *run.Range) {
 	b.instant("from", v.From)
 	b.instant("to", v.To)
+}
+
+func (b *bounds) checkRunCreation(v *run.Creation) {
+	b.count("fence", v.Fence)
+	b.instant("at", v.At)
 }
 
 func (b *bounds) checkClock(v *jobstate.Clock) {

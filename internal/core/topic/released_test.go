@@ -21,7 +21,7 @@ import (
 // TestRecordsOfTheReleaseKeepTheirBytes compares versions, signatures and records with those
 // that release b836665 made of the same jobs. Only the order of a run's keys is free, and
 // runs have gained due_offset_ms, unsigned_labels and uses_reserve, which that release ignores. So it does with the start of
-// a deadline that no rule asks for, and with a state's clock.
+// a deadline that no rule asks for, and with a state's clock and creation.
 func TestRecordsOfTheReleaseKeepTheirBytes(t *testing.T) {
 	set, err := jobfile.Parse([]jobfile.File{{Name: "jobs.yaml", Data: read(t, "testdata/released/jobs.yaml")}})
 	require.NoError(t, err)
@@ -80,6 +80,8 @@ func recordsOf(t *testing.T, j job.Job, now time.Time) string {
 		require.Zero(t, beforeCreation[0].From)
 		require.Equal(t, now, beforeCreation[len(beforeCreation)-1].To)
 		effects.States[0].Clock.Unstarted = nil
+		require.Equal(t, run.Creation{Fence: now.UnixMicro(), At: now}, effects.States[0].Created)
+		effects.States[0].Created = run.Creation{}
 		value, err = topic.EncodeState(effects.States[0])
 		add("state", value, err)
 	}

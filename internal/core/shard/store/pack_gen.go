@@ -70,11 +70,15 @@ func (p *packer) packJobState(v *jobstate.JobState) {
 	if v.Version != "" {
 		set |= 1 << 1
 	}
-	if !v.Through.IsZero() {
+	if v.Created.Fence != 0 ||
+		!v.Created.At.IsZero() {
 		set |= 1 << 2
 	}
-	if !v.Floor.IsZero() {
+	if !v.Through.IsZero() {
 		set |= 1 << 3
+	}
+	if !v.Floor.IsZero() {
+		set |= 1 << 4
 	}
 	if !v.Clock.CaughtUp.IsZero() ||
 		!v.Clock.Jump.From.IsZero() ||
@@ -82,52 +86,52 @@ func (p *packer) packJobState(v *jobstate.JobState) {
 		len(v.Clock.Unstarted) > 0 ||
 		!v.Clock.Reached.IsZero() ||
 		len(v.Clock.Reopened) > 0 {
-		set |= 1 << 4
-	}
-	if !v.Rescheduled.IsZero() {
 		set |= 1 << 5
 	}
-	if v.Paused != false {
+	if !v.Rescheduled.IsZero() {
 		set |= 1 << 6
 	}
-	if v.Pause != nil {
+	if v.Paused != false {
 		set |= 1 << 7
 	}
-	if !v.Released.IsZero() {
+	if v.Pause != nil {
 		set |= 1 << 8
 	}
-	if v.Fence != 0 {
+	if !v.Released.IsZero() {
 		set |= 1 << 9
 	}
-	if len(v.Recent) > 0 {
+	if v.Fence != 0 {
 		set |= 1 << 10
 	}
-	if v.Usual != nil {
+	if len(v.Recent) > 0 {
 		set |= 1 << 11
 	}
-	if !v.Continued.IsZero() {
+	if v.Usual != nil {
 		set |= 1 << 12
 	}
-	if v.Owed != nil {
+	if !v.Continued.IsZero() {
 		set |= 1 << 13
 	}
-	if v.Stall != nil {
+	if v.Owed != nil {
 		set |= 1 << 14
 	}
-	if v.Watch != nil {
+	if v.Stall != nil {
 		set |= 1 << 15
 	}
-	if len(v.Seen) > 0 {
+	if v.Watch != nil {
 		set |= 1 << 16
 	}
-	if len(v.Requests) > 0 {
+	if len(v.Seen) > 0 {
 		set |= 1 << 17
 	}
-	if v.Step != 0 {
+	if len(v.Requests) > 0 {
 		set |= 1 << 18
 	}
-	if v.Read != 0 {
+	if v.Step != 0 {
 		set |= 1 << 19
+	}
+	if v.Read != 0 {
+		set |= 1 << 20
 	}
 	p.bits(set)
 	if set&(1<<0) != 0 {
@@ -137,63 +141,66 @@ func (p *packer) packJobState(v *jobstate.JobState) {
 		p.hex(string(v.Version))
 	}
 	if set&(1<<2) != 0 {
-		p.time(time.Time(v.Through))
+		p.packRunCreation(&v.Created)
 	}
 	if set&(1<<3) != 0 {
-		p.time(time.Time(v.Floor))
+		p.time(time.Time(v.Through))
 	}
 	if set&(1<<4) != 0 {
-		p.packClock(&v.Clock)
+		p.time(time.Time(v.Floor))
 	}
 	if set&(1<<5) != 0 {
+		p.packClock(&v.Clock)
+	}
+	if set&(1<<6) != 0 {
 		p.time(time.Time(v.Rescheduled))
 	}
-	if set&(1<<7) != 0 {
+	if set&(1<<8) != 0 {
 		p.packPause(v.Pause)
 	}
-	if set&(1<<8) != 0 {
+	if set&(1<<9) != 0 {
 		p.time(time.Time(v.Released))
 	}
-	if set&(1<<9) != 0 {
+	if set&(1<<10) != 0 {
 		p.int(int64(v.Fence))
 	}
-	if set&(1<<10) != 0 {
+	if set&(1<<11) != 0 {
 		p.int(int64(len(v.Recent)))
 		for i := range v.Recent {
 			p.packSummary(&v.Recent[i])
 		}
 	}
-	if set&(1<<11) != 0 {
+	if set&(1<<12) != 0 {
 		p.packUsual(v.Usual)
 	}
-	if set&(1<<12) != 0 {
+	if set&(1<<13) != 0 {
 		p.time(time.Time(v.Continued))
 	}
-	if set&(1<<13) != 0 {
+	if set&(1<<14) != 0 {
 		p.packOwed(v.Owed)
 	}
-	if set&(1<<14) != 0 {
+	if set&(1<<15) != 0 {
 		p.packStall(v.Stall)
 	}
-	if set&(1<<15) != 0 {
+	if set&(1<<16) != 0 {
 		p.packWatch(v.Watch)
 	}
-	if set&(1<<16) != 0 {
+	if set&(1<<17) != 0 {
 		p.int(int64(len(v.Seen)))
 		for i := range v.Seen {
 			p.packSeen(&v.Seen[i])
 		}
 	}
-	if set&(1<<17) != 0 {
+	if set&(1<<18) != 0 {
 		p.int(int64(len(v.Requests)))
 		for i := range v.Requests {
 			p.text(string(v.Requests[i]))
 		}
 	}
-	if set&(1<<18) != 0 {
+	if set&(1<<19) != 0 {
 		p.int(int64(v.Step))
 	}
-	if set&(1<<19) != 0 {
+	if set&(1<<20) != 0 {
 		p.int(int64(v.Read))
 	}
 }
@@ -207,71 +214,74 @@ func (u *unpacker) unpackJobState(v *jobstate.JobState) {
 		v.Version = string(u.hex())
 	}
 	if set&(1<<2) != 0 {
-		v.Through = time.Time(u.time())
+		u.unpackRunCreation(&v.Created)
 	}
 	if set&(1<<3) != 0 {
-		v.Floor = time.Time(u.time())
+		v.Through = time.Time(u.time())
 	}
 	if set&(1<<4) != 0 {
-		u.unpackClock(&v.Clock)
+		v.Floor = time.Time(u.time())
 	}
 	if set&(1<<5) != 0 {
-		v.Rescheduled = time.Time(u.time())
+		u.unpackClock(&v.Clock)
 	}
 	if set&(1<<6) != 0 {
-		v.Paused = true
+		v.Rescheduled = time.Time(u.time())
 	}
 	if set&(1<<7) != 0 {
+		v.Paused = true
+	}
+	if set&(1<<8) != 0 {
 		v.Pause = new(jobstate.Pause)
 		u.unpackPause(v.Pause)
 	}
-	if set&(1<<8) != 0 {
+	if set&(1<<9) != 0 {
 		v.Released = time.Time(u.time())
 	}
-	if set&(1<<9) != 0 {
+	if set&(1<<10) != 0 {
 		v.Fence = int64(u.int())
 	}
-	if set&(1<<10) != 0 {
+	if set&(1<<11) != 0 {
 		v.Recent = unpackList[jobstate.Summary](u)
 		for i := range v.Recent {
 			u.unpackSummary(&v.Recent[i])
 		}
 	}
-	if set&(1<<11) != 0 {
+	if set&(1<<12) != 0 {
 		v.Usual = new(jobstate.Usual)
 		u.unpackUsual(v.Usual)
 	}
-	if set&(1<<12) != 0 {
+	if set&(1<<13) != 0 {
 		v.Continued = time.Time(u.time())
 	}
-	if set&(1<<13) != 0 {
+	if set&(1<<14) != 0 {
 		v.Owed = new(jobstate.Owed)
 		u.unpackOwed(v.Owed)
 	}
-	if set&(1<<14) != 0 {
+	if set&(1<<15) != 0 {
 		v.Stall = new(jobstate.Stall)
 		u.unpackStall(v.Stall)
 	}
-	if set&(1<<15) != 0 {
+	if set&(1<<16) != 0 {
 		v.Watch = new(jobstate.Watch)
 		u.unpackWatch(v.Watch)
 	}
-	if set&(1<<16) != 0 {
+	if set&(1<<17) != 0 {
 		v.Seen = unpackList[jobstate.Seen](u)
 		for i := range v.Seen {
 			u.unpackSeen(&v.Seen[i])
 		}
 	}
-	if set&(1<<17) != 0 {
+	if set&(1<<18) != 0 {
 		v.Requests = unpackList[string](u)
 		for i := range v.Requests {
 			v.Requests[i] = string(u.text())
 		}
 	}
-	if set&(1<<18) != 0 {
+	if set&(1<<19) != 0 {
 		v.Step = int64(u.int())
 	}
-	if set&(1<<19) != 0 {
+	if set&(1<<20) != 0 {
 		v.Read = int64(u.int())
 	}
 }
@@ -287,6 +297,23 @@ func busyWatch(v *jobstate.Watch) bool {
 		return true
 	}
 	return false
+}
+
+func (p *packer) packRunCreation(v *run.Creation) {
+	var set uint64
+	if v.Fence != 0 {
+		set |= 1 << 0
+	}
+	if !v.At.IsZero() {
+		set |= 1 << 1
+	}
+	p.bits(set)
+	if set&(1<<0) != 0 {
+		p.int(int64(v.Fence))
+	}
+	if set&(1<<1) != 0 {
+		p.time(time.Time(v.At))
+	}
 }
 
 func (p *packer) packClock(v *jobstate.Clock) {
@@ -683,6 +710,16 @@ func (p *packer) packSeen(v *jobstate.Seen) {
 	}
 	if set&(1<<1) != 0 {
 		p.int(int64(v.At))
+	}
+}
+
+func (u *unpacker) unpackRunCreation(v *run.Creation) {
+	set := u.bits()
+	if set&(1<<0) != 0 {
+		v.Fence = int64(u.int())
+	}
+	if set&(1<<1) != 0 {
+		v.At = time.Time(u.time())
 	}
 }
 

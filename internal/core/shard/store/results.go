@@ -115,9 +115,6 @@ func (j *Job) entryFor(ev *run.Event, state run.State) needs.Entry {
 		e.Result = run.ResultSucceeded
 	case run.StateDead, run.StateFailed, run.StateTimedOut, run.StateLost:
 		told := notice.Job{Job: health.Job{Def: j.Def, State: j.State}}.TargetsOfNextFailure(ev.Trigger, ev.At)
-		if a := j.State.Find(ev.Run); a != nil && a.Orphaned {
-			told = nil
-		}
 		e.Result, e.Failure = run.ResultFailed, &run.Failure{Job: j.Name, Run: ev.Run, Due: e.Due, At: e.At, Notified: len(told) > 0, Told: told}
 	case run.StateSkipped, run.StateCancelled:
 		if e.Result, e.Reason = run.ResultSkipped, run.BareReason(ev.Reason); jobstate.Excluded(ev.Reason) {
@@ -162,6 +159,9 @@ func (s *Store) UpdateResults(ev *run.Event, now time.Time) {
 		return
 	}
 	s.Write(j)
+	if a := j.State.Find(ev.Run); a != nil && a.Orphaned { // its result and its outputs are not those of this job
+		return
+	}
 	j.recordLost(ev)
 	state, ended := ev.Final()
 	if ev.Type == run.EventSkipped || ev.Type == run.EventMarked {
@@ -178,7 +178,6 @@ func (s *Store) UpdateResults(ev *run.Event, now time.Time) {
 	case pending != nil:
 		entry.Chain = pending.Chain
 		*pending = entry
-	case ev.Orphaned: // with depends_on_past, the failure of a deleted job would block the new one
 	case ev.Type == run.EventSkipped && ev.Run == "" && ev.Count == 0: // the schedule of the period is not known
 		j.putResult(needs.Entry{Due: entry.Due, Result: run.ResultUnknown, At: entry.At})
 	case ev.Type == run.EventSkipped && ev.Trigger == "":

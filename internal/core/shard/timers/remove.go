@@ -37,8 +37,7 @@ func (ts *Timers) removeOld(j *store.Job, now time.Time) {
 	}
 }
 
-// forgetResults drops the results of a deleted job whose state only stays for its timers. A job that
-// gets the same name hours later would otherwise start as failing.
+// forgetResults drops the results of a deleted job whose state only stays for its timers.
 func (ts *Timers) forgetResults(j *store.Job, now time.Time) {
 	deleted := j.Def == nil && !j.Unreadable
 	unused := len(j.State.Active) == 0 && j.State.Links == nil

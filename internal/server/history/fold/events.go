@@ -50,15 +50,23 @@ type jobFold struct {
 	ledger  *ledger.Ledger
 	runs    map[run.ID]*touched
 	order   []*touched
+	created run.Creation
+	// quiet says that listeners are not told of each run.
+	quiet bool
+}
+
+// newJobFold returns a fold with room for so many runs.
+func (b *batch) newJobFold(name string, runs int) *jobFold {
+	id := b.w.ensureJob(name)
+	return &jobFold{
+		batch: b, job: id, name: name, summary: b.w.DirtySummary(id), created: b.w.creation(name),
+		ledger: ledger.New(ledger.Options{}), runs: make(map[run.ID]*touched, runs),
+	}
 }
 
 func (b *batch) writeEvents() {
 	for _, j := range b.order {
-		id := b.w.ensureJob(j.name)
-		f := &jobFold{
-			batch: b, job: id, name: j.name, summary: b.w.DirtySummary(id),
-			ledger: ledger.New(ledger.Options{}), runs: make(map[run.ID]*touched, len(j.events)/3+1),
-		}
+		f := b.newJobFold(j.name, len(j.events)/3+1)
 		for i := range j.events {
 			f.fold(&j.events[i])
 		}
@@ -111,6 +119,7 @@ func (f *jobFold) load(id run.ID) *touched {
 // store writes the current state of a run from the ledger.
 func (f *jobFold) store(t *touched) {
 	r, _ := f.ledger.Run(t.id)
+	r.Orphaned = r.Ended() && !r.BelongsTo(f.created) // the new job may still take over a run that has not started
 	c := model.ColumnsOf(&r)
 	f.storeRow(t, &c, f.w.Pack(&r))
 	if r.Original != "" && r.Ended() && r.State != run.StateSkipped {
@@ -122,6 +131,9 @@ func (f *jobFold) store(t *touched) {
 		f.summary.Marked = nil
 	}
 	f.counts.run(f.job, &r, &c, 1)
+	if f.quiet {
+		return
+	}
 	row := model.RowOf(&r)
 	f.publish(model.Change{Kind: model.KindRun, Job: f.name, Cluster: r.Cluster, Run: r.ID, Row: &row}, t.last)
 }

@@ -14,6 +14,7 @@ import (
 // state was removed.
 type stateRecord struct {
 	details stateDetails
+	created run.Creation
 	lock    *jobstate.LockState
 	through time.Time // the newest decided due time
 	rewound bool      // through was moved back
@@ -53,7 +54,7 @@ func (b *batch) jobState(r *model.Record, name string) error {
 		return err
 	}
 	s, err := topic.DecodeState(r.Value)
-	record := stateRecord{details: stateDetailsOf(&s), lock: s.Lock, through: s.Through, rewound: s.Rewound()}
+	record := stateRecord{details: stateDetailsOf(&s), created: s.Created, lock: s.Lock, through: s.Through, rewound: s.Rewound()}
 	record.details.unreadable = err != nil
 	b.states = append(b.states, logged[stateRecord]{record, r})
 	return err
@@ -82,6 +83,7 @@ func (b *batch) writeState(s *stateRecord, at *model.Record) {
 	}
 	id := b.w.ensureJob(key)
 	b.w.decided(id, s.through, s.rewound)
+	b.storeCreation(id, s.created, at)
 	b.storeDetails(id, &s.details, at)
 }
 

@@ -53,8 +53,7 @@ func ColumnsOf(r *ledger.Run) Columns {
 	}
 	c.Begun = c.Begun || r.Ended() && ClassOf(r.State) != ClassSkipped
 	didOtherWork := r.OtherParams && r.State == run.StateSucceeded
-	failedForOtherJob := r.Orphaned && r.State != run.StateSucceeded
-	if didOtherWork || failedForOtherJob || r.RanEarly() { // an early run would stay the newest, and hide later failures
+	if didOtherWork || r.Orphaned || r.RanEarly() { // an early run would stay the newest, and hide later failures
 		c.Begun, c.Aside = false, true
 	}
 	a, _ := r.Last()
@@ -109,7 +108,7 @@ func RowOf(r *ledger.Run) RunRow {
 	row := RunRow{
 		ID: r.ID, Job: r.Job, Cluster: r.Cluster, Due: r.Due, Trigger: r.Trigger, State: r.State, Reason: r.Reason, MissedBy: r.MissedBy,
 		NotBefore: r.NotBefore, EndedAt: r.EndedAt, Duration: c.Duration, Lateness: c.Lateness,
-		Attempts: len(r.Attempts), ExitCode: c.Exit, Worker: c.Worker, Params: r.Params, TimerKey: r.TimerKey, Marked: r.Marked != nil,
+		Attempts: len(r.Attempts), ExitCode: c.Exit, Worker: c.Worker, Params: r.Params, TimerKey: r.TimerKey, Marked: r.Marked != nil, Orphaned: r.Orphaned,
 		Parent: r.Parent, Host: r.Host, Hosts: len(r.Hosts), HostResults: r.HostResults,
 	}
 	if r.AwaitsNeeds() {

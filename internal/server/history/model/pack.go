@@ -305,7 +305,7 @@ func (p *Packer) Unpack(body []byte, r *ledger.Run) error {
 	}
 	r.NotesCut, r.Original, r.Params = int(d.number()), "", nil
 	r.Needs, r.NeedsUntil, r.Marked, r.OtherParams = nil, time.Time{}, nil, false
-	r.MissedBy = ""
+	r.MissedBy, r.Orphaned = "", false
 	if len(d.b) > 0 {
 		d.extras(r)
 	}

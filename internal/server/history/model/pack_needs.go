@@ -15,6 +15,7 @@ type packedNeeds struct {
 	Marked *ledger.Mark     `json:"marked,omitempty"`
 
 	OtherParams bool         `json:"other_params,omitzero"`
+	Orphaned    bool         `json:"orphaned,omitzero"`
 	MissedBy    run.MissedBy `json:"missed_by,omitempty"`
 	// Outputs and Killed are by the index of their attempt.
 	Outputs map[int]map[string]string `json:"outputs,omitempty"`
@@ -32,7 +33,7 @@ type packedNeeds struct {
 func packNeeds(r *ledger.Run) string {
 	p := packedNeeds{
 		Needs: r.Needs, Until: r.NeedsUntil, Marked: r.Marked, OtherParams: r.OtherParams, MissedBy: r.MissedBy, TimerKey: r.TimerKey,
-		Parent: r.Parent, Host: r.Host, Hosts: r.Hosts, HostResults: r.HostResults,
+		Parent: r.Parent, Host: r.Host, Hosts: r.Hosts, HostResults: r.HostResults, Orphaned: r.Orphaned,
 	}
 	for i := range r.Attempts {
 		if o := r.Attempts[i].Outcome; o != nil && len(o.Outputs) > 0 {
@@ -47,7 +48,7 @@ func packNeeds(r *ledger.Run) string {
 		}
 	}
 	hasLists := len(p.Needs)+len(p.Outputs)+len(p.Killed)+len(p.Daemons) > 0
-	hasValues := p.TimerKey != "" || !p.Until.IsZero() || p.Marked != nil || p.OtherParams || p.MissedBy != ""
+	hasValues := p.TimerKey != "" || !p.Until.IsZero() || p.Marked != nil || p.OtherParams || p.Orphaned || p.MissedBy != ""
 	if !hasLists && !hasValues && !r.IsChild() && !r.IsParent() {
 		return ""
 	}
@@ -74,7 +75,7 @@ func unpackNeeds(text string, into *ledger.Run) bool {
 		return false
 	}
 	into.Needs, into.NeedsUntil, into.Marked, into.TimerKey = p.Needs, p.Until, p.Marked, p.TimerKey
-	into.OtherParams, into.MissedBy = p.OtherParams, p.MissedBy
+	into.OtherParams, into.Orphaned, into.MissedBy = p.OtherParams, p.Orphaned, p.MissedBy
 	into.Parent, into.Host, into.Hosts, into.HostResults = p.Parent, p.Host, p.Hosts, p.HostResults
 	for i, outputs := range p.Outputs {
 		if i < 0 || i >= len(into.Attempts) || into.Attempts[i].Outcome == nil {

@@ -120,6 +120,8 @@ type RunRow struct {
 	// the run as succeeded.
 	WaitsFor []string `json:"waits_for,omitempty"`
 	Marked   bool     `json:"marked,omitzero"`
+	// Orphaned says that the run belongs to a deleted job of the same name.
+	Orphaned bool `json:"orphaned,omitzero"`
 
 	// Wait says what the run waits for, unless it has started. Rows in changes do not have it.
 	Wait *admin.Wait `json:"wait,omitempty"`

@@ -68,3 +68,6 @@ CREATE TABLE IF NOT EXISTS ends (
   PRIMARY KEY (job, kind)
 ) WITHOUT ROWID;
 CREATE INDEX IF NOT EXISTS ends_at ON ends (at);
+
+-- The run.Creation of each job, by which the runs of deleted jobs of the same name are marked.
+CREATE TABLE IF NOT EXISTS creations (name TEXT PRIMARY KEY, fence INTEGER NOT NULL, at INTEGER NOT NULL) WITHOUT ROWID;

@@ -79,6 +79,9 @@ func RunOf(r *history.RunRow, c view.Clock) Run {
 	if r.Marked {
 		row.Why = strings.TrimSuffix("marked as succeeded; "+row.Why, "; ")
 	}
+	if r.Orphaned {
+		row.Why = strings.TrimSuffix("run of a deleted job with this name; "+row.Why, "; ")
+	}
 	return row
 }
 

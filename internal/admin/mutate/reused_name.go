@@ -1,0 +1,48 @@
+package mutate
+
+import (
+	"context"
+	"errors"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// refuseRunOfDeletedJob fails if q repeats or marks a run of a deleted job, whose name another job has taken. That job's command would
+// otherwise get the old parameters. The shard checks the fence in the request again, so a state that cannot be read is no error.
+func (s *writer) refuseRunOfDeletedJob(ctx context.Context, q *draft) error {
+	r := &q.request
+	created := s.creationOf(ctx, r.Job)
+	var owned bool
+	switch {
+	case q.dead != nil && q.dead.Fence != 0:
+		r.Fence = q.dead.Fence
+		owned = created.Owns(r.Fence, q.dead.Due)
+	case r.Due.After(created.At.Add(jobstate.ClockTolerance)): // no run is made that early, which saves reading the ledger
+		owned = true
+	default:
+		was, err := s.findRun(ctx, refOf(r))
+		if err != nil && !errors.As(err, new(*admin.NoRunError)) {
+			return err
+		}
+		r.Fence, owned = was.Fence, was.BelongsTo(created)
+	}
+	if owned {
+		return nil
+	}
+	return &admin.RerunError{Run: r.Run, Reason: `its job was deleted, and the present job with this name is another one. To start that job, use "belfry run"`}
+}
+
+// creationOf returns the creation of a job, or zero if it is not known in time. It reads each state once for many dead letters.
+func (s *writer) creationOf(ctx context.Context, name string) run.Creation {
+	created, known := s.creations[name]
+	if known {
+		return created
+	}
+	st, _ := s.stateInTime(ctx, name)
+	if s.creations != nil {
+		s.creations[name] = st.Created
+	}
+	return st.Created
+}

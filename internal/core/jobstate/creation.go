@@ -1,0 +1,38 @@
+package jobstate
+
+import (
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Create is called when a job is created, with the time at which it was applied. All that the state has by then belongs to
+// a deleted job of the same name, perhaps one of another team. Create marks the runs that must stay, and removes the rest.
+func (st *JobState) Create(def *job.Job, at time.Time) {
+	st.Created = run.Creation{Fence: st.Fence, At: at.UTC()}
+	for i := range st.Active {
+		st.Active[i].Orphaned = !st.Active[i].Phase.InShard() // the deletion has ended all others
+	}
+	for i := range st.LostCommands {
+		st.LostCommands[i].Orphaned = true
+	}
+	for i := range st.Recent {
+		st.Recent[i].Orphaned = true
+	}
+	st.Usual = nil
+	if l := st.Links; l != nil { // the dependants stay, because they need whichever job has the name
+		l.Lost = nil
+		l.ForgetResults(def.DependsOnPast, at)
+	}
+}
+
+// LastResult returns a copy of the result of the job's run that has ended last, or nil.
+func (st *JobState) LastResult() *Summary {
+	for i := len(st.Recent) - 1; i >= 0; i-- {
+		if !st.Recent[i].Orphaned {
+			return new(st.Recent[i])
+		}
+	}
+	return nil
+}
