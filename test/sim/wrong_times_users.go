@@ -54,9 +54,6 @@ func (f *timeFaults) create(def job.Job, facts check.TimedJob) {
 	for _, s := range f.w.schedulers {
 		j.Created = instant.Earliest(j.Created, s.wall())
 	}
-	if !f.wrongSince.IsZero() { // a wrong clock may be the one that reads it
-		j.Created = time.Time{}
-	}
 	f.jobs, f.w.users.jobs[j.Name] = append(f.jobs, j), def.WithDefaults()
 	f.beginLife(j)
 }
@@ -65,8 +62,8 @@ func (f *timeFaults) create(def job.Job, facts check.TimedJob) {
 func (f *timeFaults) beginLife(j *timedJob) {
 	const takes = 2 * time.Minute
 	life := run.Range{From: f.now().Add(takes), To: forever()}
-	if !f.wrongSince.IsZero() {
-		life.From = forever()
+	if !f.wrongSince.IsZero() { // a wrong clock may be the one that reads it
+		life.From, j.Created = forever(), time.Time{}
 	}
 	j.Lives = append(j.Lives, life)
 	f.w.users.apply(j.Name)

@@ -17,6 +17,8 @@ type Clock struct {
 	// Unstarted has the periods that were passed over then, by an edit, or before the job was created. Lost
 	// records may have reopened them.
 	Unstarted []Period `json:"unstarted,omitempty" bound:"jobstate.MaxUnstartedPeriods" reset:"clear" clock:"keep"`
+	// Dropped covers the periods for which there was no room, in order. They cannot be reopened, and the user is told if that matters.
+	Dropped []run.Range `json:"dropped,omitempty" bound:"jobstate.MaxDroppedRanges" reset:"clear" clock:"keep"`
 
 	// Reached is where Through was before it was moved back. Up to there, only the due times in Reopened are undecided.
 	Reached  time.Time `json:"reached,omitzero" reset:"keep" clock:"keep"`
@@ -58,6 +60,8 @@ const (
 const (
 	MaxUnstartedPeriods = 16
 	MaxReopenedPeriods  = 200
+	// MaxDroppedRanges only affects how exactly the user is told.
+	MaxDroppedRanges = 16
 )
 
 const (
@@ -82,7 +86,7 @@ func (p Period) Length() time.Duration { return p.To.Sub(p.From) }
 
 // IsZero reports whether there is nothing to write.
 func (c Clock) IsZero() bool {
-	return c.CaughtUp.IsZero() && c.Jump.To.IsZero() && c.Reached.IsZero() && len(c.Unstarted)+len(c.Reopened) == 0
+	return c.CaughtUp.IsZero() && c.Jump.To.IsZero() && c.Reached.IsZero() && len(c.Unstarted)+len(c.Dropped)+len(c.Reopened) == 0
 }
 
 // Rewound reports whether due times after Through may be decided already.
@@ -151,6 +155,9 @@ func (st *JobState) TidyClock() {
 	justNoted := slices.ContainsFunc(c.Unstarted, func(p Period) bool { return st.Through.Sub(p.At) < ClockSettles })
 	if !justNoted { // or a jump ahead would make all earlier periods look old
 		st.ForgetUnstarted(func(p Period) bool { return st.Through.Sub(p.At) > max(ClockTrusted, p.Length()) })
+	}
+	if len(c.Unstarted) == 0 {
+		c.Dropped = nil
 	}
 	if st.Through.Sub(c.CaughtUp) > ClockTrusted {
 		c.CaughtUp = time.Time{}

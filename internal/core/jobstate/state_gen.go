@@ -281,6 +281,7 @@ func unshareLinks(v *Links) {
 
 func resetInClock(v *Clock, now time.Time) {
 	v.Unstarted = nil
+	v.Dropped = nil
 }
 
 func resetInLinks(v *Links, now time.Time) {

@@ -47,7 +47,7 @@ const (
 	// a success for the jobs that need it.
 	EventMarked EventType = "marked"
 	// EventClockSetBack: the due times from Due through Through were decided by a clock that was ahead. It has no
-	// Run. Its reason is ClockReopened, ClockRanEarly or ClockWasBehind.
+	// Run. Its reason is ClockReopened, ClockRanEarly, ClockWasBehind or ClockStaysSkipped.
 	EventClockSetBack EventType = "clock_set_back"
 	// EventSignal carries a Signal to Job from the shard of another job. It is no part of the ledger.
 	EventSignal EventType = "signal"
@@ -61,6 +61,8 @@ const (
 	ClockRanEarly = "ran_early"
 	// ClockWasBehind takes back a ClockRanEarly from before Due, because it was the earlier time that was wrong.
 	ClockWasBehind = "was_behind"
+	// ClockStaysSkipped says that the skips among them are not taken back, because the job's state had no room to remember them.
+	ClockStaysSkipped = "stays_skipped"
 )
 
 // Events written by workers.

@@ -76,6 +76,13 @@ func (dt *dueTimes) followClock(j *store.Job, now time.Time) {
 	}
 }
 
+// reopenForNewJob keeps the wrong time of a deleted job from blocking the one that takes its name.
+func (dt *dueTimes) reopenForNewJob(j *store.Job, since, now time.Time) {
+	for _, p := range dt.store.Clock(j).OpenForNewJob(since, now) {
+		dt.reopenPeriod(j, p, now)
+	}
+}
+
 // skipPassedOver records the due times of a new job that its deleted predecessor has passed over.
 func (dt *dueTimes) skipPassedOver(j *store.Job, since, now time.Time) {
 	for _, r := range dt.store.Clock(j).NoteRecreated(since, now) {
@@ -100,15 +107,34 @@ func (dt *dueTimes) correct(j *store.Job, now time.Time) {
 	if j.State.Clock.Reached.After(now) {
 		dt.store.Event(setBackEvent(j, run.ClockRanEarly, now, j.State.Clock.Reached), now)
 	}
+	dt.reportDropped(j, now)
 	dt.shortenWaits(j, now)
+}
+
+// reportDropped tells the ledger and the job's targets of the due times that a correction could not reopen. They need a backfill.
+func (dt *dueTimes) reportDropped(j *store.Job, now time.Time) {
+	ahead := dt.store.Clock(j).TakeDropped(now)
+	for _, r := range ahead {
+		dt.store.Event(setBackEvent(j, run.ClockStaysSkipped, r.From, r.To), now)
+	}
+	if len(ahead) == 0 {
+		return
+	}
+	last := ahead[len(ahead)-1].To.Format(time.RFC3339)
+	why := run.Detailed(run.ReasonMissed, "a clock was ahead, and some due times up to "+last+" stay skipped")
+	dt.store.Notify(j, dt.store.Notices(j).Skipped(&run.Event{Due: ahead[0].From, State: run.StateSkipped, Reason: why}, now))
 }
 
 func (dt *dueTimes) reopenPeriod(j *store.Job, p jobstate.Period, now time.Time) {
 	clock := dt.store.Clock(j)
-	if !clock.CanReopen() || p.To.Before(p.From) {
+	if p.To.Before(p.From) {
 		return
 	}
 	dt.store.Write(j)
+	if !clock.CanReopen() {
+		clock.NoteDropped(p)
+		return
+	}
 	clock.Reopen(p)
 	if !p.Skipped {
 		return

@@ -58,6 +58,10 @@ func (s *Shard) applyJob(in JobChanged, d store.Definition, now time.Time) {
 		s.due.noteNewDueTimes(j, before.Definition, since)
 	}
 	if created {
+		s.due.reopenForNewJob(j, since, now)
+	}
+	if before.Def == nil { // the job is new, or compaction has removed its last definition and perhaps a deletion after that
+		s.store.Write(j)
 		s.due.skipPassedOver(j, since, now)
 	}
 	s.runs.Link(j, now)

@@ -750,6 +750,13 @@ func (b *bounds) checkClock(v *jobstate.Clock) {
 			b.inside("unstarted")
 		}
 	}
+	b.length("dropped", len(v.Dropped), jobstate.MaxDroppedRanges)
+	for i := range v.Dropped {
+		if b.err == nil {
+			b.checkRunRange(&v.Dropped[i])
+			b.inside("dropped")
+		}
+	}
 	b.instant("reached", v.Reached)
 	b.length("reopened", len(v.Reopened), jobstate.MaxReopenedPeriods)
 	for i := range v.Reopened {

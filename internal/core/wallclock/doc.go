@@ -12,6 +12,7 @@
 //  2. The due time still lies ahead by the corrected clock.
 //  3. It was only missed. Nobody chose to skip it, and no backfill or requeue has run it.
 //  4. It is not from before the job was applied, unless the jump ahead was seen too. The job may have run it under another name.
+//     A job that takes the name of a deleted one is another job, so only its own creation counts.
 //
 // A clock that is merely behind at a start proves nothing, because the earlier time may have been the right one.
 // The job then waits (WaitsUntil), and nothing in its state changes.
@@ -19,6 +20,7 @@
 //	gate.go      when a scheduler doubts its clock
 //	evidence.go  what a scheduler has seen of its clock
 //	note.go      which periods may be reopened
+//	dropped.go   which of them the state has no room for
 //	correct.go   the rule, and what it does to the due times
 //	times.go     what it does to the other times in a state
 //

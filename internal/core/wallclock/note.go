@@ -1,7 +1,6 @@
 package wallclock
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -106,8 +105,24 @@ func (j Job) NoteSkip(ev *run.Event, now time.Time) (noted bool) {
 	return true
 }
 
-// NoteRecreated is called when a deleted job is created again. If a clock was ahead, its predecessor has passed over
-// future periods without a record, because it did not exist in them. They now have due times, which the caller must record as skipped.
+// OpenForNewJob is called when a job is created. If a clock was ahead, a deleted job of the same name has passed over future periods
+// in which it did not exist. That says nothing about this job, so they need no evidence. OpenForNewJob returns the periods to Reopen.
+func (j Job) OpenForNewJob(since, now time.Time) (open []jobstate.Period) {
+	notes := slices.Clone(j.State.Clock.Unstarted)
+	for i, p := range notes {
+		if !beforeJob(p) || p.Skipped || !p.To.After(Horizon(now)) {
+			continue
+		}
+		p.From = instant.Latest(p.From, tickAfter(since))
+		open = append(open, p)
+		notes[i].To, notes[i].At = since.UTC(), now.UTC()
+	}
+	j.State.Clock.Unstarted = without(notes, func(p jobstate.Period) bool { return p.To.Before(p.From) })
+	return open
+}
+
+// NoteRecreated is called when a deleted job is created again, or may have been. If a clock was ahead, its predecessor has passed over future
+// periods without a record, because it had no due times in them. It returns those that have some now, which the caller must record as skipped.
 func (j Job) NoteRecreated(since, now time.Time) (skipped []run.Range) {
 	reopened := slices.Clone(j.State.Clock.Reopened)
 	for i := range reopened { // the job exists in them now, so Undo must not pass over them
@@ -138,13 +153,7 @@ func (j Job) NoteStepBack(now time.Time) (noted bool) {
 	if !seen || len(j.State.Clock.Unstarted) == 0 || j.returned(now) || !j.NeedsCorrection(now) {
 		return false
 	}
-	all := slices.Clone(j.State.Clock.Unstarted)
-	for i := range all {
-		if beforeJob(all[i]) { // the note below would count as a jump ahead that was seen
-			all[i].Cause = jobstate.CauseOther
-		}
-	}
-	j.State.Clock.Unstarted, j.State.Clock.Jump = all, jobstate.Jump{From: now.UTC(), To: j.Seen.BackFrom}
+	j.State.Clock.Jump = jobstate.Jump{From: now.UTC(), To: j.Seen.BackFrom}
 	return true
 }
 
@@ -185,21 +194,10 @@ func (j Job) NoteRepeat(dues run.Range) {
 		after.From = instant.Latest(p.From, tickAfter(dues.To))
 		kept = append(kept, before, after)
 	}
-	j.State.Clock.Unstarted = bounded(without(kept, func(p jobstate.Period) bool { return p.To.Before(p.From) }))
+	j.keep(without(kept, func(p jobstate.Period) bool { return p.To.Before(p.From) }))
 }
 
-func (j Job) note(p jobstate.Period) {
-	j.State.Clock.Unstarted = bounded(j.joined(j.State.Clock.Unstarted, p))
-}
-
-// bounded drops the shortest period if there is one too many.
-func bounded(all []jobstate.Period) []jobstate.Period {
-	if len(all) <= jobstate.MaxUnstartedPeriods {
-		return all
-	}
-	shortest := slices.MinFunc(all[:len(all)-1], func(a, b jobstate.Period) int { return cmp.Compare(a.Length(), b.Length()) })
-	return without(all, func(p jobstate.Period) bool { return p == shortest })
-}
+func (j Job) note(p jobstate.Period) { j.keep(j.joined(j.State.Clock.Unstarted, p)) }
 
 // joined returns a copy of all that ends with p, joined with its neighbours.
 func (j Job) joined(all []jobstate.Period, p jobstate.Period) (joined []jobstate.Period) {

@@ -41,6 +41,9 @@ func reportCommitted(p *process.Process, x *transaction, effects *shard.Effects)
 		if ev.Type == run.EventDeferred && run.Reason(ev.Reason).IsObstacle() {
 			p.Queues.Ensure(p.Names.Runs(ev.Cluster), ev.Cluster)
 		}
+		if ev.Type == run.EventClockSetBack && ev.Reason == run.ClockStaysSkipped {
+			p.Log.Warn("some due times stay skipped after a clock was ahead. Run them with belfry backfill once they have passed", "job", ev.Job, "from", ev.Due, "to", ev.Through)
+		}
 		if ev.Type == run.EventLate {
 			p.Status.LateStarts.Note(ev, time.Now())
 		}

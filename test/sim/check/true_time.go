@@ -39,7 +39,7 @@ type TimedJob struct {
 	Every time.Duration
 	// Needs is the name of the job that it depends on, or "".
 	Needs string
-	// Created is when it was first applied, or zero if a clock was wrong then.
+	// Created is when the name was first applied, or zero if a clock was wrong when a job of that name was created.
 	Created time.Time
 	// Lives has the periods in which it certainly existed.
 	Lives  []run.Range
@@ -297,10 +297,20 @@ func (j *timeJudge) judgeRecords(job *TimedJob) {
 // judgeCalm requires that a job runs again after all faults. A due time may have run early.
 func (j *timeJudge) judgeCalm(job *TimedJob) {
 	for _, due := range job.dueTimes(j.Calm) {
-		if !j.ranOrChosen(job, due) {
+		if !j.ranOrChosen(job, due) && !j.staysSkipped(job, due) {
 			j.fail(RuleStopped, job.Name, due, due, "it has not run, although all clocks are right")
 		}
 	}
+}
+
+// staysSkipped reports whether the ledger has a skip for a due time, and the shard has said that it cannot take that back.
+func (j *timeJudge) staysSkipped(job *TimedJob, due time.Time) bool {
+	told := slices.ContainsFunc(j.Events, func(ev run.Event) bool {
+		dropped := ev.Type == run.EventClockSetBack && ev.Reason == run.ClockStaysSkipped
+		return dropped && ev.Job == job.Name && run.Range{From: ev.Due, To: ev.Through}.Contains(due)
+	})
+	skipped := func(e ledger.Entry) bool { return e.Run == nil || e.Run.State == run.StateSkipped }
+	return told && slices.ContainsFunc(j.entriesOf(job.Name, due), skipped)
 }
 
 func (j *timeJudge) ranOrChosen(job *TimedJob, due time.Time) bool {

@@ -84,6 +84,7 @@ func (p *packer) packJobState(v *jobstate.JobState) {
 		!v.Clock.Jump.From.IsZero() ||
 		!v.Clock.Jump.To.IsZero() ||
 		len(v.Clock.Unstarted) > 0 ||
+		len(v.Clock.Dropped) > 0 ||
 		!v.Clock.Reached.IsZero() ||
 		len(v.Clock.Reopened) > 0 {
 		set |= 1 << 5
@@ -328,11 +329,14 @@ func (p *packer) packClock(v *jobstate.Clock) {
 	if len(v.Unstarted) > 0 {
 		set |= 1 << 2
 	}
-	if !v.Reached.IsZero() {
+	if len(v.Dropped) > 0 {
 		set |= 1 << 3
 	}
-	if len(v.Reopened) > 0 {
+	if !v.Reached.IsZero() {
 		set |= 1 << 4
+	}
+	if len(v.Reopened) > 0 {
+		set |= 1 << 5
 	}
 	p.bits(set)
 	if set&(1<<0) != 0 {
@@ -348,9 +352,15 @@ func (p *packer) packClock(v *jobstate.Clock) {
 		}
 	}
 	if set&(1<<3) != 0 {
-		p.time(time.Time(v.Reached))
+		p.int(int64(len(v.Dropped)))
+		for i := range v.Dropped {
+			p.packRunRange(&v.Dropped[i])
+		}
 	}
 	if set&(1<<4) != 0 {
+		p.time(time.Time(v.Reached))
+	}
+	if set&(1<<5) != 0 {
 		p.int(int64(len(v.Reopened)))
 		for i := range v.Reopened {
 			p.packPeriod(&v.Reopened[i])
@@ -738,9 +748,15 @@ func (u *unpacker) unpackClock(v *jobstate.Clock) {
 		}
 	}
 	if set&(1<<3) != 0 {
-		v.Reached = time.Time(u.time())
+		v.Dropped = unpackList[run.Range](u)
+		for i := range v.Dropped {
+			u.unpackRunRange(&v.Dropped[i])
+		}
 	}
 	if set&(1<<4) != 0 {
+		v.Reached = time.Time(u.time())
+	}
+	if set&(1<<5) != 0 {
 		v.Reopened = unpackList[jobstate.Period](u)
 		for i := range v.Reopened {
 			u.unpackPeriod(&v.Reopened[i])
@@ -1005,6 +1021,23 @@ func (p *packer) packPeriod(v *jobstate.Period) {
 	}
 }
 
+func (p *packer) packRunRange(v *run.Range) {
+	var set uint64
+	if !v.From.IsZero() {
+		set |= 1 << 0
+	}
+	if !v.To.IsZero() {
+		set |= 1 << 1
+	}
+	p.bits(set)
+	if set&(1<<0) != 0 {
+		p.time(time.Time(v.From))
+	}
+	if set&(1<<1) != 0 {
+		p.time(time.Time(v.To))
+	}
+}
+
 func (p *packer) packRunPauseNote(v *run.PauseNote) {
 	var set uint64
 	if v.By != "" {
@@ -1071,23 +1104,6 @@ func (p *packer) packStop(v *jobstate.Stop) {
 	}
 	if set&(1<<3) != 0 {
 		p.time(time.Time(v.Grace))
-	}
-}
-
-func (p *packer) packRunRange(v *run.Range) {
-	var set uint64
-	if !v.From.IsZero() {
-		set |= 1 << 0
-	}
-	if !v.To.IsZero() {
-		set |= 1 << 1
-	}
-	p.bits(set)
-	if set&(1<<0) != 0 {
-		p.time(time.Time(v.From))
-	}
-	if set&(1<<1) != 0 {
-		p.time(time.Time(v.To))
 	}
 }
 
@@ -1231,6 +1247,16 @@ func (u *unpacker) unpackPeriod(v *jobstate.Period) {
 	}
 }
 
+func (u *unpacker) unpackRunRange(v *run.Range) {
+	set := u.bits()
+	if set&(1<<0) != 0 {
+		v.From = time.Time(u.time())
+	}
+	if set&(1<<1) != 0 {
+		v.To = time.Time(u.time())
+	}
+}
+
 func (u *unpacker) unpackRunPauseNote(v *run.PauseNote) {
 	set := u.bits()
 	if set&(1<<0) != 0 {
@@ -1267,16 +1293,6 @@ func (u *unpacker) unpackStop(v *jobstate.Stop) {
 	}
 	if set&(1<<3) != 0 {
 		v.Grace = time.Time(u.time())
-	}
-}
-
-func (u *unpacker) unpackRunRange(v *run.Range) {
-	set := u.bits()
-	if set&(1<<0) != 0 {
-		v.From = time.Time(u.time())
-	}
-	if set&(1<<1) != 0 {
-		v.To = time.Time(u.time())
 	}
 }
 
