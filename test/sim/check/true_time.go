@@ -317,7 +317,9 @@ func (j *timeJudge) ranOrChosen(job *TimedJob, due time.Time) bool {
 	if j.first[dueKey{job.Name, due.UnixNano()}] != nil || job.pausedAt(due, j.Calm.To) {
 		return true
 	}
-	backfilled := func(e ledger.Entry) bool { return e.Run != nil && e.Run.Trigger == run.TriggerBackfill }
+	backfilled := func(e ledger.Entry) bool { // a backfill also adopts a run of the schedule that waits for its needs
+		return e.Run != nil && (e.Run.Trigger == run.TriggerBackfill || e.Run.Backfill != "")
+	}
 	if slices.ContainsFunc(j.ledger.Entries(job.Name, due, due), backfilled) {
 		return true // the backfill answers for it, even if its run was skipped
 	}
