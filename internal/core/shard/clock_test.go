@@ -84,6 +84,9 @@ func (p *player) jump(to time.Time) {
 
 // waitForClock lets the shard wait for its clock between two instants, and loads it again, as its owner does.
 func (p *player) waitForClock(from, to time.Time) {
+	if p.d.HasArg("back") {
+		p.watch.BackFrom = p.now
+	}
 	p.now = to
 	p.watch.Waited = run.Range{From: from, To: to}
 	p.takeOver()

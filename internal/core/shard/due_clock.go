@@ -81,15 +81,19 @@ func (dt *dueTimes) reopenForNewJob(j *store.Job, since, now time.Time) {
 	for _, p := range dt.store.Clock(j).OpenForNewJob(since, now) {
 		dt.reopenPeriod(j, p, now)
 	}
+	dt.store.Clock(j).NoteCreated()
 }
 
 // skipPassedOver records the due times of a new job that its deleted predecessor has passed over.
 func (dt *dueTimes) skipPassedOver(j *store.Job, since, now time.Time) {
-	for _, r := range dt.store.Clock(j).NoteRecreated(since, now) {
+	passedOver := dt.store.Clock(j).NoteRecreated(since, now)
+	noted := j.State.Clock
+	for _, r := range passedOver {
 		dt.store.ApplyResult(run.Event{
 			Type: run.EventSkipped, Job: j.Name, Cluster: j.Def.Cluster, Due: r.From, Through: r.To, Reason: run.ReasonDeleted, State: run.StateSkipped,
 		}, now)
 	}
+	j.State.Clock = noted // ApplyResult may note them again as missed, and a step back alone would then reopen the time before the job
 }
 
 // queuedAhead reports whether a clock that was ahead has left a on its queue, from which a worker would start it at once.

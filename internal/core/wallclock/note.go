@@ -121,14 +121,18 @@ func (j Job) OpenForNewJob(since, now time.Time) (open []jobstate.Period) {
 	return open
 }
 
-// NoteRecreated is called when a deleted job is created again, or may have been. If a clock was ahead, its predecessor has passed over future
-// periods without a record, because it had no due times in them. It returns those that have some now, which the caller must record as skipped.
-func (j Job) NoteRecreated(since, now time.Time) (skipped []run.Range) {
+// NoteCreated is called after OpenForNewJob, when its periods are reopened.
+func (j Job) NoteCreated() {
 	reopened := slices.Clone(j.State.Clock.Reopened)
 	for i := range reopened { // the job exists in them now, so Undo must not pass over them
 		reopened[i].Skipped = true
 	}
 	j.State.Clock.Reopened = reopened
+}
+
+// NoteRecreated is called when a deleted job is created again, or may have been. If a clock was ahead, its predecessor has passed over future
+// periods without a record, because it had no due times in them. It returns those that have some now, which the caller must record as skipped.
+func (j Job) NoteRecreated(since, now time.Time) (skipped []run.Range) {
 	for _, p := range j.State.Clock.Unstarted {
 		passedOver := p.Cause == jobstate.CauseMissed || p.Cause == jobstate.CauseNotApplied
 		unrecorded := !p.Skipped && passedOver && p.To.After(Horizon(now))
