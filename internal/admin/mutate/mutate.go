@@ -173,13 +173,7 @@ func outOfScope(who access.Principal, needed access.Role, j *job.Job) error {
 }
 
 // allowed returns the job with the name if the principal may operate it.
-func (s *writer) allowed(ctx context.Context, name string) (job.Job, error) {
-	j, err := s.allowedRecord(ctx, name)
-	return j.Job, err
-}
-
-// allowedRecord is like allowed, and returns the job's whole record.
-func (s *writer) allowedRecord(ctx context.Context, name string) (topic.Job, error) {
+func (s *writer) allowed(ctx context.Context, name string) (topic.Job, error) {
 	if err := s.who.May(access.Operator); err != nil {
 		return topic.Job{}, err
 	}

@@ -243,7 +243,7 @@ func refusalOf(r *run.Request, problems error) error {
 // that a new run has.
 func (s *writer) prepare(ctx context.Context, q *draft) (job.Job, error) {
 	r := &q.request
-	stored, err := s.allowedRecord(ctx, r.Job)
+	stored, err := s.allowed(ctx, r.Job)
 	if errors.As(err, new(*admin.NoJobError)) && s.mayEndOrphan(ctx, r) {
 		err = nil
 	}

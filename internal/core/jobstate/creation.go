@@ -1,6 +1,7 @@
 package jobstate
 
 import (
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -29,9 +30,9 @@ func (st *JobState) Create(def *job.Job, at time.Time) {
 
 // LastResult returns a copy of the result of the job's run that has ended last, or nil.
 func (st *JobState) LastResult() *Summary {
-	for i := len(st.Recent) - 1; i >= 0; i-- {
-		if !st.Recent[i].Orphaned {
-			return new(st.Recent[i])
+	for _, r := range slices.Backward(st.Recent) {
+		if !r.Orphaned {
+			return new(r)
 		}
 	}
 	return nil

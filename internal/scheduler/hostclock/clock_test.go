@@ -1,4 +1,4 @@
-package hostclock_test
+package hostclock
 
 import (
 	"context"
@@ -12,7 +12,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/wallclock"
-	"github.com/belfry-cron/belfry/internal/scheduler/hostclock"
 )
 
 func noon(plus time.Duration) time.Time {
@@ -21,7 +20,7 @@ func noon(plus time.Duration) time.Time {
 
 // host is a machine whose clocks the test sets, with the clock of its scheduler.
 type host struct {
-	*hostclock.Clock
+	*Clock
 	wall                     time.Time
 	awake, suspended, uptime time.Duration
 	unsynchronised           bool
@@ -36,7 +35,7 @@ func newHost() *host {
 // start begins a new process, which reads these heartbeats.
 func (h *host) start(last ...member.Member) {
 	h.awake = 0
-	h.Clock = hostclock.New("s1", "here", hostclock.Machine{
+	h.Clock = New("s1", "here", Machine{
 		Now:            func() (time.Time, time.Duration) { return h.wall, h.awake },
 		Suspended:      func() time.Duration { return h.suspended },
 		Uptime:         func() time.Duration { return h.uptime },
