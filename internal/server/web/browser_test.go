@@ -24,6 +24,8 @@ import (
 const (
 	submitButton = "button:not([type=button])"
 	dialogSubmit = "#dialog " + submitButton
+	// notRefused is the message after an action. Without a scheduler, it says that the request is pending.
+	notRefused = "#toast .note:not(.bad)"
 )
 
 // browser is a headless Chromium.
@@ -332,7 +334,7 @@ func TestManyAreAskedBack(t *testing.T) {
 	p.click("button[value=pause]")
 	p.until(`document.querySelector("#dialog").open`)
 	p.click(dialogSubmit)
-	p.waitFor("#toast .ok")
+	p.waitFor(notRefused)
 	asked := live.requests(t)
 	require.Len(t, asked, 2)
 	require.Equal(t, "alice@example.org", asked[0].By)

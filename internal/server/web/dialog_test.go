@@ -56,6 +56,6 @@ func TestMistakeKeepsTheDialogInABrowser(t *testing.T) {
 
 	value[string](p, `document.activeElement.value = "in 2h"`)
 	p.click(dialogSubmit)
-	p.waitFor("#toast .ok")
+	p.waitFor(notRefused)
 	require.Equal(t, []string{"crm/sync"}, l.requestsOf(t, run.RequestPause))
 }

@@ -100,7 +100,7 @@ func TestEverydayTasksInABrowser(t *testing.T) {
 
 	paused := func(teams ...string) func(*testing.T, *tab) {
 		return func(t *testing.T, p *tab) {
-			p.waitFor("#toast .ok")
+			p.waitFor(notRefused)
 			var want []string
 			for _, name := range teams {
 				want = append(want, team(name)...)
@@ -112,7 +112,7 @@ func TestEverydayTasksInABrowser(t *testing.T) {
 	task("pause a team by folder", paused("team07", "team02"), `#pages a[href="/jobs"]`, `[form=do-pause-all][value="team02/"]`, dialogSubmit)
 
 	task("run again from the failed job", func(t *testing.T, p *tab) {
-		p.waitFor("#toast .ok")
+		p.waitFor(notRefused)
 		require.Equal(t, []string{"extract"}, l.requestsOf(t, run.RequestRequeue))
 		for _, r := range l.requests(t) {
 			require.True(t, r.Job != "extract" || r.Due.Equal(pipe.last), "the due time for which its dependants wait")
@@ -134,7 +134,7 @@ func TestListsInABrowser(t *testing.T) {
 	p.click(`[id="job-crm/sync"] summary`)
 	require.Empty(t, p.axe())
 	p.click(`[form=do-run][value="crm/sync"]`)
-	p.waitFor("#toast .ok")
+	p.waitFor(notRefused)
 	require.Equal(t, []string{"crm/sync"}, l.requestsOf(t, run.RequestRun))
 
 	p.to("/runs")
