@@ -180,12 +180,8 @@ func warnOfRefusals(ctx context.Context, to admin.Writer, verb string, requests 
 	return accepted
 }
 
-const (
-	// decisionWait is how long to wait for a shard's decision. It covers a take-over.
-	decisionWait = 10 * time.Second
-	// undecided is printed about a request when that time is up.
-	undecided = outcome.Undecided
-)
+// decisionWait is how long to wait for a shard's decision. It covers a take-over.
+const decisionWait = 10 * time.Second
 
 // deadResult is what a command has done with a dead run.
 type deadResult struct {

@@ -121,7 +121,7 @@ func (c pageCase) check(t *testing.T, l *liveTown) {
 	}
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, l.url+stream, nil)
 	require.NoError(t, err)
-	answer, err := http.DefaultClient.Do(r)
+	answer, err := new(http.Client).Do(r)
 	require.NoError(t, err)
 	require.NoError(t, answer.Body.Close())
 	require.Equal(t, "text/event-stream", answer.Header.Get("Content-Type"))

@@ -94,9 +94,13 @@ func TestEverydayTasksInABrowser(t *testing.T) {
 		require.Contains(t, p.text("#wait"), "for a slot: all 8 on worker-b1 are busy with billing/invoices")
 	}, `[aria-labelledby=h-late] li:has(a[href="/jobs/ml/train"]) a[href^="/runs"]`, `[data-page=runs] tbody a[href^="/runs/"]`)
 
+	tomorrow, toCalendar := time.Now().UTC().AddDate(0, 0, 1), []string{`#pages a[href="/calendar"]`}
+	if tomorrow.Day() == 1 {
+		toCalendar = append(toCalendar, "[data-page=calendar] [rel=next]")
+	}
 	task("what runs at 02:00", func(t *testing.T, p *tab) {
 		require.Regexp(t, `(?s)^\d{4} jobs due.*02:00\s+backup/postgres.*1–50 of \d{4}`, p.text("[data-page=hour] [aria-labelledby=h-agenda]"))
-	}, `#pages a[href="/calendar"]`, fmt.Sprintf(`rect[data-href*="%sT02%%3A00"]`, time.Now().UTC().Format(time.DateOnly)))
+	}, append(toCalendar, fmt.Sprintf(`rect[data-href*="%sT02%%3A00"]`, tomorrow.Format(time.DateOnly)))...)
 
 	paused := func(teams ...string) func(*testing.T, *tab) {
 		return func(t *testing.T, p *tab) {

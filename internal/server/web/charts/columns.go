@@ -2,12 +2,12 @@ package charts
 
 import (
 	"fmt"
-	"github.com/belfry-cron/belfry/internal/core/time/instant"
 	"math"
 	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/plan"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/web/forecast"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
