@@ -437,6 +437,8 @@ func (p *player) parseRun(line string) run.Run {
 			r.Job = value
 		case "retry":
 			r.Attempt = 2
+		case "delay_costs_runs":
+			r.DelayCostsRuns = true
 		case "trigger":
 			r.Trigger = run.Trigger(value)
 		case "class":

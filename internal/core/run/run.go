@@ -137,6 +137,10 @@ type Run struct {
 	// It must not have that name: signatures cover the fields that jobs and runs have in common.
 	UsesReserve bool `json:"uses_reserve,omitzero" required:"false"`
 
+	// DelayCostsRuns says that the job skips or replaces runs while earlier ones are unfinished. So a worker does
+	// not delay this one by choice.
+	DelayCostsRuns bool `json:"delay_costs_runs,omitzero" required:"false"`
+
 	// FromCrontab says that the job runs as under cron. Linger and OnWorkerExit cannot say so, because the
 	// job's signature covers them. See TreatAsCronDoes.
 	FromCrontab bool `json:"from_crontab,omitzero" required:"false"`

@@ -79,7 +79,7 @@ func (r *Capacity) admit(taken, need use) bool {
 // holdsBack reports whether memory pressure delays h now. That must not cost a due time, so it ends before the
 // run's deadline.
 func (p *Pools) holdsBack(h *held.Run, now held.Now) bool {
-	if !p.underPressure || p.isCall(&h.Record) {
+	if !p.underPressure || p.isCall(&h.Record) || h.Record.DelayCostsRuns {
 		return false
 	}
 	left, hasDeadline := h.UntilDeadline(now)

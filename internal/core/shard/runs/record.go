@@ -23,6 +23,7 @@ func (rs *Runs) recordFor(j *store.Job, a *jobstate.Active, now time.Time) (r ru
 		OnLost: def.OnLost, OnWorkerExit: def.OnWorkerExit, Signature: def.Signature, Labels: def.Labels,
 	}
 	r.UsesReserve = def.MaxParallel > 0 && def.Each == "" // with each, it counts hosts
+	r.DelayCostsRuns = def.Overlap == job.OverlapSkip || def.Overlap == job.OverlapReplace || def.MaxUnfinished > 0
 	r.FromCrontab = j.RunsAsUnderCron(root)
 	r.Action, envNames = actionFor(j, root)
 	if def.Signature == "" {
