@@ -82,7 +82,6 @@ func (r *Renderer) Flush() (Line, bool) {
 	return l, true
 }
 
-// character handles a character outside of any sequence.
 // Unfinished returns the line that has no line break yet, if there is one. Unlike Flush, it lets that line continue.
 func (r *Renderer) Unfinished() (Line, bool) {
 	l := Line{HTML: r.line.String(), Continues: r.continues}
@@ -92,6 +91,7 @@ func (r *Renderer) Unfinished() (Line, bool) {
 	return l, r.size > 0
 }
 
+// character handles a character outside of any sequence.
 func (r *Renderer) character(lines []Line, c rune, raw []byte) []Line {
 	switch {
 	case needsNoEscape(c):
