@@ -219,6 +219,21 @@ func TestRunDownstream(t *testing.T) {
 	})
 }
 
+func TestASharedKeyCountsForAllUsers(t *testing.T) {
+	b := newBroker(t)
+	b.diamond()
+	due, other := b.ago(120).Truncate(time.Hour), ann()
+	other.Name = "bob"
+	o := admin.BackfillOptions{From: due, To: due, Key: "k", KeyIsShared: true, NeedsOptions: admin.NeedsOptions{Downstream: true}}
+	for i, who := range []access.Principal{ann(), other} {
+		sent, err := b.steer.As(who).Backfill(t.Context(), "a", o)
+		require.NoError(t, err)
+		require.Equal(t, i > 0, sent.Again)
+		require.Len(t, b.requests("a"), 1)
+		require.Len(t, b.requests("d"), 1)
+	}
+}
+
 func TestDownstreamIsRefusedWhole(t *testing.T) {
 	b := newBroker(t)
 	b.diamond()

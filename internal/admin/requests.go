@@ -102,6 +102,8 @@ type BackfillOptions struct {
 	Params map[string]string `json:"params,omitempty"`
 	// Key is an idempotency key, as in RunOptions.
 	Key string `json:"-"`
+	// KeyIsShared makes the key count for all users, so that two people who repeat one dead run do so once.
+	KeyIsShared bool `json:"-"`
 	NeedsOptions
 }
 

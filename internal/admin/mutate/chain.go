@@ -244,6 +244,8 @@ func (s *writer) checkMembers(f *chain.Facts, spec *chain.Spec) error {
 // chainID is the same for two repairs that have found the same to do, and shards carry out each ID once.
 func (s *writer) chainID(o *admin.ChainOptions, plan *chain.Plan) string {
 	switch {
+	case o.KeyIsShared:
+		return keyed("", &run.Request{Job: strings.Join(o.Jobs, " "), Type: run.RequestType(o.Kind)}, o.Key)
 	case o.Key != "":
 		return keyed(s.who.Name, &run.Request{Job: strings.Join(o.Jobs, " "), Type: run.RequestType(o.Kind)}, o.Key)
 	case o.Kind == chain.Repair:

@@ -145,9 +145,12 @@ func (c *call) replay(ctx context.Context, t *target) (forms.Report, error) {
 
 func (c *call) rerunDownstream(ctx context.Context, t *target) (forms.Report, error) {
 	o := admin.BackfillOptions{From: t.find.Due, To: t.find.Due, Key: c.seen, NeedsOptions: admin.NeedsOptions{Downstream: true}}
+	closesLetter := t.letter.ID != "" && t.letter.Open()
+	if closesLetter { // it stays open until the scheduler has queued the first person's request
+		o.Key, o.KeyIsShared = run.RequeueID(t.find.ID, t.letter.SkippedRequeues), true
+	}
 	sent, err := c.to.Backfill(ctx, t.job, o)
 	report := forms.Report{Outcome: outcome.Chain(sent.DueTimes+len(sent.Downstream), sent.Again), Warnings: sent.Warnings}
-	closesLetter := t.letter.ID != "" && t.letter.Open()
 	if report.Result != outcome.Requested || !closesLetter {
 		return report, err
 	}
