@@ -78,6 +78,21 @@ func firstPart(s *syntax.Stmt) *syntax.Stmt {
 	return firstPart(list[0])
 }
 
+// givesUp reports whether s ends with an exit that is not "exit 0", also in a function such as die.
+func (m *marker) givesUp(s *syntax.Stmt) bool {
+	if f := m.functions[commandName(s)]; f != nil {
+		s = f.bodies[0]
+	}
+	if block, ok := s.Cmd.(*syntax.Block); ok && len(block.Stmts) > 0 {
+		s = block.Stmts[len(block.Stmts)-1]
+	}
+	return commandName(s) == "exit" && m.handlingBy(s) != excused
+}
+
+func (m *marker) listGivesUp(list []*syntax.Stmt) bool {
+	return len(list) > 0 && m.givesUp(list[len(list)-1])
+}
+
 // mayAnswerNo reports whether s can end with an exit code that is no failure, because its last command is a
 // question or is handled. A function that ends with "test -e x && rm x" is an example.
 func (m *marker) mayAnswerNo(s *syntax.Stmt) bool {

@@ -14,6 +14,7 @@ type marker struct {
 	*Script
 
 	functions map[string]*function
+	feedsPipe map[*syntax.Stmt]bool
 	// stale has the functions whose handling has changed since their bodies were walked.
 	stale []*function
 
@@ -63,7 +64,7 @@ func findSteps(s *Script) []markedStep {
 }
 
 func newMarker(s *Script) *marker {
-	m := &marker{Script: s, functions: map[string]*function{}}
+	m := &marker{Script: s, functions: map[string]*function{}, feedsPipe: map[*syntax.Stmt]bool{}}
 	each(s.file, func(d *syntax.FuncDecl) {
 		if d.Name == nil {
 			return
@@ -186,11 +187,25 @@ func (m *marker) binary(c *syntax.BinaryCmd, h handling) {
 		if and, ok := c.X.Cmd.(*syntax.BinaryCmd); ok && and.Op == syntax.AndStmt {
 			m.statement(and.X, checked)
 			m.skip(and.Y)
+		} else if m.givesUp(c.Y) {
+			m.tested(c.X)
 		} else {
 			m.skip(c.X)
 		}
 	}
 	m.statement(c.Y, h)
+}
+
+// tested walks a statement after whose failure the script gives up, as in "dump | gzip || exit 1". That test only
+// sees the last stage of a pipe, so the others count. They do not if the pipe asks a question, which they help to answer.
+func (m *marker) tested(s *syntax.Stmt) {
+	c, ok := s.Cmd.(*syntax.BinaryCmd)
+	isPipe := ok && (c.Op == syntax.Pipe || c.Op == syntax.PipeAll)
+	if isPipe && !m.mayAnswerNo(s) {
+		m.statement(s, checked)
+		return
+	}
+	m.skip(s)
 }
 
 func stagesOf(c *syntax.BinaryCmd) (stages []*syntax.Stmt) {
@@ -226,6 +241,7 @@ func (m *marker) pipe(stages []*syntax.Stmt, h handling) {
 		case isLast:
 			m.command(s, h, !m.lastpipe)
 		default:
+			m.feedsPipe[s] = true
 			m.command(s, earlier, true)
 		}
 	}
@@ -248,6 +264,11 @@ func (m *marker) compound(s *syntax.Stmt, h handling, alone bool) {
 	switch c := s.Cmd.(type) {
 	case *syntax.IfClause:
 		for branch := c; branch != nil; branch = branch.Else {
+			givesUpOtherwise := branch.Else != nil && len(branch.Else.Cond) == 0 && m.listGivesUp(branch.Else.Then)
+			if givesUpOtherwise && len(branch.Cond) == 1 {
+				m.tested(branch.Cond[0])
+				continue
+			}
 			m.list(branch.Cond, handled)
 		}
 	case *syntax.WhileClause:
@@ -299,6 +320,7 @@ func (m *marker) call(s *syntax.Stmt, c *syntax.CallExpr, h handling, alone bool
 	case !isNoStep(name) && !printsOnly:
 		p := m.programOf(c)
 		p.isSilenced = discardsErrors(s)
+		p.onlyPrints = !m.feedsPipe[s] && len(s.Redirs) == 1
 		m.add(s, p.label(), alone, p.answers())
 	}
 }

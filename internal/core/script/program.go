@@ -18,8 +18,8 @@ type program struct {
 	args []string
 	// byXargs says that xargs starts it, and so turns its exit codes 1 to 125 into 123.
 	byXargs bool
-	// isSilenced says that its stderr goes to /dev/null.
-	isSilenced bool
+	// isSilenced says that its stderr goes to /dev/null. onlyPrints says that its stdout goes to no pipe or file.
+	isSilenced, onlyPrints bool
 }
 
 // wrapper is a program that runs another one, and passes its exit code on.
@@ -143,6 +143,20 @@ func (p program) ownAnswers() []int {
 	case "ls": // asks which files there are, as in: ls -t *.sql 2>/dev/null | tail -n +6 | xargs rm -f
 		if p.isSilenced {
 			return []int{1, 2}
+		}
+	case "rm", "rmdir", "mkdir": // the script does not mind that there is nothing to do
+		if p.isSilenced {
+			return no
+		}
+	case "cat": // as in: last=$(cat state 2>/dev/null)
+		if p.isSilenced && p.onlyPrints {
+			return no
+		}
+	case "pg_isready":
+		return []int{1, 2}
+	case "find":
+		if p.has("grep") {
+			return no
 		}
 	case "getent":
 		return []int{2}

@@ -149,6 +149,10 @@ func TestHiddenFailures(t *testing.T) {
 			"sudo -u postgres nice -n 1 fail 3 | cat":                  "1 fail 3",
 			"P=fail; \"$P\" 2; ok":                                     "1 $P 2",
 			"grep x missing | wc -l":                                   "1 grep 2",
+			"fail 2 | cat || exit 1":                                   "1 fail 2",
+			"die() { echo no; exit 1; }; fail 2 | cat || die":          "1 fail 2",
+			"if fail 2 | cat; then ok; else echo no; exit 1; fi":       "1 fail 2",
+			"cat missing 2>/dev/null | wc -l":                          "1 cat 1",
 			"fail 22 | head -n 1":                                      "1 fail 22",
 			"cd missing; ok 2>/dev/null":                               map[string]string{"dash": "1 cd 2", "bash": "1 cd 1"}[shell],
 			"no-such-program; ok":                                      "1 no-such-program 127",
@@ -178,6 +182,8 @@ func TestHandledFailures(t *testing.T) {
 			"grep x /dev/null | wc -l", "test -e x; [ a = b ]; ok", "echo a >a; diff a /dev/null; cmp a /dev/null; ok",
 			"GREP=grep; $GREP x /dev/null; ok", "echo /dev/null | xargs grep x | wc -l", "command -v missing; ok",
 			"ls -t *.none 2>/dev/null | tail -n +6", "ls missing >/dev/null 2>&1; ok",
+			"rm missing 2>/dev/null; mkdir . 2>/dev/null; x=$(cat missing 2>/dev/null); ok",
+			"fail | cat || exit 0", "fail | cat || echo no", "{ fail; ok; } | grep -q '' || exit 1", "(fail | cat || exit 1) || true",
 			"fail & ok", "fail & wait $!; ok",
 		} {
 			scripts[text] = ""
