@@ -150,6 +150,27 @@ func TestHungJobsStopNobody(t *testing.T) {
 	}
 }
 
+func TestJobsDoNotShareTheOneSlotThatIsNotHung(t *testing.T) {
+	c := newCrowd(t, defaults())
+	c.queue(7, run.Run{Job: "hangs"})
+	c.pass(20)
+	for i := range 4 {
+		c.queue(1, run.Run{Job: fmt.Sprint("healthy-", i)})
+	}
+	require.Equal(t, 7+4, c.total())
+}
+
+func TestJobsThatComputeTakeTurnsWhileOneIsNotMeasuredYet(t *testing.T) {
+	c := newCrowd(t, defaults())
+	c.cpus, c.computing["computes"] = 64, true
+	c.queue(7, run.Run{Job: "computes"})
+	c.pass(20)
+	for i := range 4 {
+		c.queue(1, run.Run{Job: fmt.Sprint("next-", i)})
+	}
+	require.Equal(t, 8, c.total())
+}
+
 func TestSpareSlotsAreLimitedForAllPoolsTogether(t *testing.T) {
 	c := newCrowd(t, defaults())
 	for i := range 100 {

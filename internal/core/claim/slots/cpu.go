@@ -24,6 +24,7 @@ type cpuReading struct {
 	from time.Duration
 	// foundIdle is when it arrived, and is not set unless the CPUs were mostly idle.
 	foundIdle held.Mark
+	computing int
 }
 
 // idle reports whether the worker's commands are known to leave its CPUs mostly idle.
@@ -39,7 +40,7 @@ func (c *cpuReading) includes(h *held.Run) bool { return h.Slot.GrantedAt <= c.f
 func (p *Pools) NoteCPUUse(u CPUUse, now held.Now) {
 	commands := p.runs.fair.running + p.retries.fair.running + p.heavy.fair.running
 	idle := u.Used < u.Available/2 && u.Computing < commands
-	p.cpu = cpuReading{from: u.From, foundIdle: held.Mark{At: now.Mono, Set: idle}}
+	p.cpu = cpuReading{from: u.From, foundIdle: held.Mark{At: now.Mono, Set: idle}, computing: u.Computing}
 }
 
 // NeedsCPUUse reports whether some slots or the CPUs may be stuck, or will be by the end of a measurement.
@@ -47,7 +48,9 @@ func (p *Pools) NeedsCPUUse(now held.Now) bool {
 	const measuringTakes = 2 * time.Second
 	soon := held.Now{Wall: now.Wall, Mono: now.Mono + measuringTakes}
 	for _, q := range p.commandPools() {
-		if oldRunsFill(q, q.limits.open, soon) {
+		isWanted := q.fair.running+len(q.fair.turns) >= q.limits.slots
+		mostMayHang := q.limits.soft && isWanted && oldRunsFill(q, q.limits.most(), soon)
+		if mostMayHang || oldRunsFill(q, q.limits.open, soon) {
 			return true
 		}
 	}

@@ -23,9 +23,13 @@ type Turn struct {
 func (p *Pools) Grant(q *Pool, t Turn) []*held.Run {
 	now, inUse := t.Now, q.slotUse()
 	g := grants{q: q, turn: t, room: admission{pools: p}, spare: p.hasSpare(q, now), lookahead: q.lookahead(now)}
+	if p.mostHang(q, now) { // runs in spare slots could keep one that is announced ahead from ever starting
+		g.lookahead = 0
+	}
 	free := toAnnounce(q.limits.slots-inUse.taken, g.lookahead)
 	if g.spare {
 		free = p.spareSlots(q)
+		q.admitAnnounced()
 	}
 	free = min(free, inUse.mayAnnounce())
 	if t.Scans || free > 0 {
@@ -40,6 +44,15 @@ func (p *Pools) Grant(q *Pool, t Turn) []*held.Run {
 	}
 	q.full = len(granted) >= free || g.withheld
 	return granted
+}
+
+// admitAnnounced gives spare slots to the runs that were announced ahead before q was stuck, if their jobs have no others.
+func (q *Pool) admitAnnounced() {
+	for _, h := range q.taken {
+		if q.fair.ofJob[h.Record.Job] == 1 {
+			h.Slot.Limit = noLimit
+		}
+	}
 }
 
 // grants is one call of Grant.

@@ -15,7 +15,7 @@ import (
 //	a number that is set  the number less a reserve  the number
 //
 // Slots exist to protect the machine, and a command that hangs does not use it. So slots are stuck if all
-// have been held for StuckAfter, and the worker's commands leave its CPUs mostly idle (cpu.go).
+// are taken, most have been held for StuckAfter, and the worker's commands leave its CPUs mostly idle (cpu.go).
 const (
 	// StuckAfter is how long a run holds its slot before it may count as stuck.
 	StuckAfter = 10 * time.Second
@@ -50,6 +50,9 @@ type limits struct {
 	// soft says that there are spare slots beyond them.
 	soft bool
 }
+
+// most returns more than half of the slots.
+func (l limits) most() int { return l.slots/2 + 1 }
 
 // A run is short if it ends within StuckAfter. For lendFor after that, its job borrows reserved slots.
 const lendFor = 2 * time.Second
@@ -102,12 +105,25 @@ func oldRunsFill(q *Pool, n int, now held.Now) bool {
 // idleFor reports whether the CPUs would allow a spare slot in q. Calls do not use them.
 func (p *Pools) idleFor(q *Pool, now held.Now) bool { return q == &p.calls || p.cpu.idle(now) }
 
+// mostHang reports whether q has spare slots once all of its own are taken. It does not wait until each run hangs:
+// with seven of eight, all other jobs would have to share the last slot.
+func (p *Pools) mostHang(q *Pool, now held.Now) bool {
+	if !q.limits.soft || !p.idleFor(q, now) {
+		return false
+	}
+	enough := q.limits.most()
+	if q != &p.calls { // on a large machine, commands may compute although the CPUs are mostly idle
+		enough = min(enough+p.cpu.computing, q.limits.slots)
+	}
+	return oldRunsFill(q, enough, now)
+}
+
 // hasSpare reports whether q is stuck and may grow beyond its slots. A run that ends in a spare slot does not
 // change that, or a healthy job would start only once in each StuckAfter.
 //
 // Heavy runs may take much memory without computing. So they only get spare slots if one job has all of theirs.
 func (p *Pools) hasSpare(q *Pool, now held.Now) bool {
-	stuck := q.limits.soft && p.idleFor(q, now) && oldRunsFill(q, q.limits.slots, now)
+	stuck := q.fair.running >= q.limits.slots && p.mostHang(q, now)
 	if !stuck {
 		return false
 	}
