@@ -28,7 +28,7 @@ const (
 func partKinds() []partKind {
 	return []partKind{
 		{partLog, "the log", "Log lines are dropped once the queue is full"},
-		{partDisk, "the storage of output", "Jobs go on for some hours, but their output is lost"},
+		{partDisk, "the storage of output", "The output of jobs is lost, and within hours no job can start"},
 		{partMetrics, "the metrics address", "/metrics and the health checks do not answer there"},
 		{partProfiles, "the address for profiles", "Profiles are not served"},
 		{partJobFiles, "a path of --jobs", "The stored jobs run, but changes to job files are not applied"},

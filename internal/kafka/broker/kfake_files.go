@@ -54,6 +54,9 @@ func (c checkedFS) change(do func() error) error {
 		if err == nil {
 			return nil
 		}
+		if lacksSpace(err) && b.space.releaseForWrite() {
+			continue
+		}
 		if lacksSpace(err) && b.space.confirmFull() {
 			giveUpAt = time.Now().Add(shortageWait)
 		}

@@ -8,8 +8,10 @@ import (
 const (
 	// maxSetAside is enough for the heartbeats and events of an ordinary installation for some hours.
 	maxSetAside = 128 << 20
-	// releaseStep is the least that is released at a time.
-	releaseStep = 256 << 10
+	// releaseStep is the least that is released at a time. A program that goes on writing takes what is left of it.
+	releaseStep = 16 << 10
+	// refillStep is the least that is added at a time.
+	refillStep = 256 << 10
 )
 
 // setAside is disk space that the broker has allocated for the time when another program has filled the disk. Its
@@ -31,7 +33,7 @@ func (a *setAside) refill(available uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	want := min((available+a.size)/4, maxSetAside)
-	if a.file == nil || want < a.size+releaseStep {
+	if a.file == nil || want < a.size+refillStep {
 		return
 	}
 	err := allocate(a.file, int64(want))
@@ -52,6 +54,15 @@ func (a *setAside) release(n uint64) bool {
 	}
 	a.size -= min(n+releaseStep, a.size)
 	return a.file.Truncate(int64(a.size)) == nil
+}
+
+func (a *setAside) left() uint64 {
+	if a == nil {
+		return 0
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.size
 }
 
 func (a *setAside) close() {

@@ -17,7 +17,7 @@ import (
 // Another program takes every free block, again and again. The broker only refuses output.
 func TestFullDiskStopsOnlyDispensableTopics(t *testing.T) {
 	repo.Slow(t, "it fills a disk")
-	dir, _ := platform.SmallDisk(t, "64m")
+	dir, _ := platform.SmallDisk(t, "24m")
 	b := start(t, Options{Dir: dir, Reserve: 4 << 20, Dispensable: func(topic string) bool { return topic == "output" }})
 	cl := client(t, b)
 	create(t, cl, "events", 1, nil)
@@ -27,7 +27,7 @@ func TestFullDiskStopsOnlyDispensableTopics(t *testing.T) {
 
 	other, err := os.Create(filepath.Join(dir, "other.log"))
 	require.NoError(t, err)
-	for range 5 {
+	for range 20 { // with the floor released each time, there would be nothing left after 16
 		for err = nil; err == nil; {
 			_, err = other.Write(make([]byte, 64<<10))
 		}

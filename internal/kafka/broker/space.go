@@ -18,13 +18,15 @@ import (
 // is more space. Only the broker's goroutine uses it.
 //
 // With dispensable topics there are two limits. Below reserve it refuses those, and below floor all others too.
-// It keeps floor free for as long as it has space set aside.
+// Space that it has set aside counts for the second limit.
 type space struct {
 	failure *diskFailure
 	dir     string
 	log     *slog.Logger
 	reserve uint64
 	aside   *setAside // nil without dispensable topics
+
+	toppedUp time.Time // when free was last raised to the floor
 
 	checked time.Time // when free was measured
 	free    uint64
@@ -46,6 +48,8 @@ const (
 	spaceEvery = 100 * time.Millisecond
 	spaceBytes = 1 << 20
 	sayEvery   = time.Minute
+	// topUpEvery is about how long an ordinary installation takes to write as much as the floor.
+	topUpEvery = 5 * time.Minute
 )
 
 func newSpace(o *Options, failure *diskFailure) (*space, error) {
@@ -78,6 +82,17 @@ func (s *space) freeAtLeast(n uint64) (uint64, error) {
 	return free, err
 }
 
+// measure returns the free bytes. Now and then it raises them to the floor, for the files that the broker does not
+// write itself. It does not do so each time, because a runaway log would then get all that is set aside within minutes.
+func (s *space) measure(now time.Time) (uint64, error) {
+	free, err := freeSpace(s.dir)
+	if err != nil || free >= s.floor() || now.Sub(s.toppedUp) < topUpEvery {
+		return free, err
+	}
+	s.toppedUp = now
+	return s.freeAtLeast(s.floor())
+}
+
 // noteFree is called with each measurement. The shortage ends well above the reserve, so that it does not come and go.
 func (s *space) noteFree(now time.Time) {
 	switch {
@@ -86,6 +101,7 @@ func (s *space) noteFree(now time.Time) {
 		s.low.begin(now)
 	case s.free >= s.reserve+s.reserve/2:
 		s.low.end()
+		s.toppedUp = time.Time{}
 		s.aside.refill(s.free - s.reserve)
 	}
 }
@@ -100,9 +116,8 @@ func freeSpace(dir string) (uint64, error) {
 // hasRoom reports whether n more bytes can be written.
 func (s *space) hasRoom(n uint64) bool {
 	now := time.Now()
-	isTight := s.aside != nil && s.free < s.floor()+s.since+n
-	if now.Sub(s.checked) > spaceEvery || s.since > spaceBytes || isTight {
-		free, err := s.freeAtLeast(s.floor() + n)
+	if now.Sub(s.checked) > spaceEvery || s.since > spaceBytes {
+		free, err := s.measure(now)
 		if errors.Is(err, unix.ENOENT) { // writes to the open files would still succeed
 			s.failure.set(fmt.Errorf("%s was deleted or moved. Put it back, or restore a backup", s.dir))
 			return false
@@ -115,7 +130,7 @@ func (s *space) hasRoom(n uint64) bool {
 		s.noteFree(now)
 	}
 	s.since += n
-	if s.free >= s.floor()+s.since {
+	if s.free+s.aside.left() >= s.floor()+s.since {
 		s.full.end()
 		return true
 	}
@@ -199,9 +214,17 @@ func (s *space) coordinate(req kmsg.Request) kmsg.Response {
 	return coordinatorUnavailable(req)
 }
 
+// releaseForWrite frees a little of what is set aside, after a write has lacked space. It returns false if that cannot
+// help, as with a quota or without inodes. Any goroutine may call it.
+func (s *space) releaseForWrite() bool {
+	free, err := freeSpace(s.dir)
+	lacksBlocks := err == nil && free < s.reserve && !outOfInodes(s.dir)
+	return lacksBlocks && s.aside.release(0)
+}
+
 // confirmFull reports whether the disk is full, after a write has said so. Any goroutine may call it.
 func (s *space) confirmFull() bool {
-	free, err := s.freeAtLeast(s.floor())
+	free, err := freeSpace(s.dir)
 	full := err == nil && free < s.floor() || outOfInodes(s.dir)
 	if full && s.full.get().IsZero() {
 		s.full.begin(time.Now())

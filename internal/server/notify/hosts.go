@@ -67,7 +67,7 @@ func (f *hostFacts) problems() (all []run.Notice) {
 	if since := f.diskFullSince.UTC(); !since.IsZero() {
 		all = append(all, run.Notice{
 			When: run.WhenDiskFull, Host: f.ownHost, Since: since,
-			Reason: "has had a full disk since " + since.Format("2006-01-02 15:04:05 UTC") + ". Jobs go on for some hours without their output. Delete other files there",
+			Reason: "has had a full disk since " + since.Format("2006-01-02 15:04:05 UTC") + ". The output of jobs is lost, and within hours no job can start. Delete other files there",
 		})
 	}
 	for _, h := range f.joined.Sorted() {
