@@ -337,11 +337,13 @@ func checkOnceMore(t *testing.T, a *actors) {
 func checkOlderPause(t *testing.T, a *actors) {
 	a.job = "team/a"
 	a.act("pause", "reason", "corrupts data")
+	require.Contains(t, a.other.submit("/act", url.Values{"action": {"pause"}, "job": {a.job}, "next": {"/jobs"}}), "was already paused")
 	all := url.Values{"action": {"pause"}, "all": {"1"}, "folder": {"team/"}, "next": {"/jobs"}}
 	a.agree(a.post("/act", all))
 	all.Set("action", "resume")
 	asked := a.post("/act", all)
 	require.Regexp(t, "team/a, paused by .*: corrupts data", words(asked.one("#overrides")))
+	require.NotContains(t, words(asked.one("#overrides")), "bob")
 	require.Regexp(t, "Resumed 2 of 3 jobs.*team/a was left out", words(a.agree(asked).one("#toast")))
 	require.Contains(t, words(a.other.agree(asked).one("#toast")), "Nothing has changed.")
 	require.True(t, jobPageHas("corrupts data", true)(a))

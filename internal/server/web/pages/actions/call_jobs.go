@@ -18,6 +18,8 @@ func adjust(verb admin.AdjustVerb) func(*call, context.Context, *target) (forms.
 	return func(c *call, ctx context.Context, t *target) (forms.Report, error) {
 		h := admin.AdjustRequest{Verb: verb, Job: t.job, Name: c.hold, Reason: c.reason, Until: c.until, Bulk: len(c.targets) > 1, SendOptions: c.sending}
 		if verb == admin.AdjustPause && !h.Bulk && t.status.Pause != nil {
+			changesNothing := h.Reason == "" && h.Until.IsZero() && t.status.Adjustments.PausedUntil.IsZero()
+			h.Bulk = changesNothing // a bulk pause keeps who has paused the job, and when
 			h.Reason = cmp.Or(h.Reason, t.status.Pause.Reason)
 		}
 		sent, err := c.to.Adjust(ctx, h)

@@ -85,6 +85,7 @@ type runBody struct {
 	// RequeuedAs is the run that repeats it. Closed says that running it again needs a confirmation.
 	RequeuedAs        run.ID
 	Closed, Discarded bool
+	Orphaned          bool // its job was deleted, and another has the name
 	Unsigned          bool // the job is signed, and the definition of a replay is not
 }
 
@@ -142,6 +143,10 @@ func (s Pages) Run(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 	s.addHosts(&d, rd, &b)
 	if err := s.addRepeat(ctx, &d.Run, &b); err != nil {
 		return site.Frame{}, err
+	}
+	if d.Row.Orphaned {
+		b.Orphaned, b.Remedy = true, ""
+		b.Rerun, b.Replay, b.Marks, b.Closed = nil, false, false, false
 	}
 	if operates {
 		row, _ := s.History.JobRow(ctx, d.Row.Job, rd.Clock.Now) // zero if the job was deleted
