@@ -59,7 +59,7 @@ func (b *Broker) idleSinceCheckpoint() bool {
 
 // checkpoint writes a checkpoint. If that fails, the last one remains true.
 func (b *Broker) checkpoint() {
-	err := b.failure.check(b.writeCheckpoint())
+	err := b.failure.check(b.space.write(b.writeCheckpoint))
 	if err != nil && b.Err() == nil {
 		b.o.Log.Warn("cannot sync the data folder to disk, so a power failure may lose recent data. Check the disk", "error", err)
 	}

@@ -39,7 +39,7 @@ func (b *Broker) logCommit(e repair.CommitEntry) error {
 	if err := b.Err(); err != nil {
 		return err
 	}
-	err := b.failure.check(b.commits.Append(e))
+	err := b.failure.check(b.space.write(func() error { return b.commits.Append(e) }))
 	switch {
 	case err == nil:
 		b.unlogged.end()

@@ -50,12 +50,9 @@ type checkedFS struct {
 func (c checkedFS) change(do func() error) error {
 	b, giveUpAt := c.b, time.Now().Add(shortageWait)
 	for b.Err() == nil {
-		err := do()
+		err := b.space.write(do)
 		if err == nil {
 			return nil
-		}
-		if lacksSpace(err) && b.space.releaseForWrite() {
-			continue
 		}
 		if lacksSpace(err) && b.space.confirmFull() {
 			giveUpAt = time.Now().Add(shortageWait)

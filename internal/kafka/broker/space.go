@@ -214,12 +214,24 @@ func (s *space) coordinate(req kmsg.Request) kmsg.Response {
 	return coordinatorUnavailable(req)
 }
 
-// releaseForWrite frees a little of what is set aside, after a write has lacked space. It returns false if that cannot
-// help, as with a quota or without inodes. Any goroutine may call it.
-func (s *space) releaseForWrite() bool {
-	free, err := freeSpace(s.dir)
-	lacksBlocks := err == nil && free < s.reserve && !outOfInodes(s.dir)
-	return lacksBlocks && s.aside.release(0)
+// write calls do. While that lacks space, it releases a little of what is set aside and calls it again. That does not
+// help with a quota or without inodes. Any goroutine may call it.
+func (s *space) write(do func() error) error {
+	for {
+		err := do()
+		if !lacksSpace(err) {
+			return err
+		}
+		free, unknown := freeSpace(s.dir)
+		lacksBlocks := unknown == nil && free < s.reserve && !outOfInodes(s.dir)
+		if !lacksBlocks {
+			return err
+		}
+		released := s.aside.release(0)
+		if !released {
+			return err
+		}
+	}
 }
 
 // confirmFull reports whether the disk is full, after a write has said so. Any goroutine may call it.
