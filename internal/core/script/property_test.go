@@ -57,7 +57,7 @@ func (g *generator) command(depth int) string {
 		return g.simple()
 	}
 	g.logs++
-	form := g.oneOf("", "", "", "{ %s}", "( %s)", "if "+g.simple()+"; then %sfi", "for i in 1 2; do %sdone", "case $v in *) %sesac", "v=$( %s)", fmt.Sprint("{ %s} >>log", g.logs))
+	form := g.oneOf("", "", "", "{ %s}", "( %s)", "if "+g.simple()+"; then %sfi", "for i in 1 2; do %sdone", "case $v in *) %sesac", "v=$( %s)", "{ %s} >>log"+fmt.Sprint(g.logs))
 	if form == "" {
 		return g.simple()
 	}

@@ -59,7 +59,7 @@ func (b bench) run(t require.TestingT, args []string, env ...string) result {
 	require.NoError(t, os.RemoveAll(dir))
 	require.NoError(t, os.Mkdir(dir, 0o700))
 	var stdout, stderr strings.Builder
-	cmd := exec.Command(args[0], args[1:]...) //nolint:noctx // a rapid test has no context
+	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &stdout, &stderr
 	cmd.Env = append([]string{"PATH=" + filepath.Join(b.root, "bin") + ":" + os.Getenv("PATH"), "HOME=" + dir}, env...)
 	if err := cmd.Run(); err != nil {

@@ -38,7 +38,7 @@ func newMachine(t *testing.T, text string, programs ...string) *machine {
 	}
 	t.Parallel()
 	m := &machine{t: t, srv: site.TempDir(t)}
-	for dir := m.srv; dir != os.TempDir(); dir = filepath.Dir(dir) { // Postgres runs as a user of its own
+	for _, dir := range []string{m.srv, m.srv + "/..", m.srv + "/../.."} { // the test's own folders, for the user postgres
 		require.NoError(t, os.Chmod(dir, 0o755))
 	}
 	bin, err := site.Binary(t.Context(), m.srv)
@@ -81,7 +81,7 @@ func (m *machine) write(name, content string) {
 // sh runs a script in the folder, and returns its output.
 func (m *machine) sh(script string) string {
 	m.t.Helper()
-	cmd := exec.Command("bash", "-ec", m.local(script)) //nolint:noctx // cleanups call it after the test's context has ended
+	cmd := exec.Command("bash", "-ec", m.local(script)) // cleanups call it after the test's context has ended
 	cmd.Dir, cmd.Env = m.srv, m.site.Env
 	out, err := cmd.CombinedOutput()
 	require.NoError(m.t, err, "%s\n%s", script, out)

@@ -95,7 +95,7 @@ func takeReport(path string) ([]byte, error) {
 	defer func() { _ = os.RemoveAll(path) }()
 	file, err := os.OpenFile(path, os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK|unix.O_NOCTTY, 0)
 	if err != nil {
-		return nil, nil //nolint:nilerr // its existence proves the failure
+		return nil, nil // its existence proves the failure
 	}
 	defer func() { _ = file.Close() }() // only read from
 	report := make([]byte, script.MaxReport)
