@@ -49,7 +49,7 @@ func (p *Pools) NeedsCPUUse(now held.Now) bool {
 	soon := held.Now{Wall: now.Wall, Mono: now.Mono + measuringTakes}
 	for _, q := range p.commandPools() {
 		isWanted := q.fair.running+len(q.fair.turns) >= q.limits.slots
-		mostMayHang := q.limits.soft && isWanted && oldRunsFill(q, q.limits.most(), soon)
+		mostMayHang := isWanted && oldRunsFill(q, q.limits.most(), soon)
 		if mostMayHang || oldRunsFill(q, q.limits.open, soon) {
 			return true
 		}
