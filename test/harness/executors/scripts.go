@@ -37,7 +37,7 @@ func (s *commands) interpreters(t *testing.T) {
 	for text, want := range map[string]string{
 		"echo first; false; echo last":                     "first\n",
 		"#!/bin/sh -\necho first; ! true; cd /; echo last": "first\nlast\n",
-		"#!/usr/bin/env cat\nany 'text":                    "#!/usr/bin/env cat\nany 'text",
+		"#!/bin/cat\nany 'text":                            "#!/bin/cat\nany 'text",
 	} {
 		c := s.base
 		c.Command, c.Shell, c.User = []string{"/bin/sh", "-c", text}, "sh -e", s.user
