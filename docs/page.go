@@ -1,7 +1,6 @@
 package docs
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"io/fs"
@@ -50,7 +49,7 @@ func Read(address string) (string, error) {
 	name, anchor, _ := strings.Cut(address, "#")
 	name = strings.TrimPrefix(strings.TrimLeft(name, "./"), "docs/")
 	name = strings.TrimSuffix(name, ".md") + ".md"
-	page, err := Files.ReadFile(cmp.Or(find(name), Moved(name)))
+	page, err := Files.ReadFile(find(name))
 	if err != nil {
 		return "", fmt.Errorf("the manual has no page %q", name)
 	}

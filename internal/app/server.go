@@ -247,7 +247,7 @@ func (s *server) startAuthenticator(ctx context.Context) (err error) {
 	_, port, _ := net.SplitHostPort(s.bound) // cannot fail
 	s.authn, err = auth.New(auth.Options{
 		Key: s.key, Local: s.local, Tokens: s.tokens, Hosts: s.names(), Proxies: s.Proxies, Encrypted: s.encrypted(), Log: s.Log,
-		Port: s.publicPort(port), ListenPort: port, OIDC: s.provider,
+		Port: s.publicPort(port), OIDC: s.provider,
 		Kafka: s.writer, Names: s.Names, UnderPath: s.basePath() != "", Rate: s.Rate,
 	})
 	return err

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/scheduler"
@@ -31,7 +32,7 @@ func TestASchedulerOwnsNoShardsWhileItsClockIsOutvoted(t *testing.T) {
 			require.Eventually(w.t, func() bool {
 				seq++
 				for id, role := range map[string]member.Role{"s2": member.RoleScheduler, "w1": member.RoleWorker} {
-					value, err := topic.EncodeHeartbeat(member.Heartbeat{ID: id, Host: id, Role: role, Incarnation: 1, Seq: seq, At: time.Now().Add(off)})
+					value, err := topic.EncodeHeartbeat(member.Heartbeat{ID: id, Host: id, Role: role, Incarnation: 1, Seq: seq, At: time.Now().Add(off), Reads: job.NewestVersion})
 					if err == nil {
 						w.cl.Produce(ctx, &kgo.Record{Topic: w.names.Members(), Key: []byte(id), Value: value}, nil)
 					}

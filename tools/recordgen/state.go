@@ -16,13 +16,16 @@ func writeState(f *file) {
 	f.visitor("clock", f.lookup("jobstate.Host"))
 }
 
-// activeRecord writes the form that an Active has in records. A tag "record" has the field that takes the place of another.
+// activeRecord writes the form that an Active has in records. A tag "record" has the fields that take the place of another.
 func (f *file) activeRecord() {
 	var same strings.Builder
 	f.line("// ActiveRecord is an Active as records and the API have it.\ntype ActiveRecord struct {")
 	for _, d := range fieldsOf(f.lookup("jobstate.Active")) {
-		if other := strings.Fields(d.Get("record")); len(other) > 0 {
-			f.line("%s %s `json:%q`", other[0], other[1], other[2])
+		if replacements := d.Get("record"); replacements != "" {
+			for replacement := range strings.SplitSeq(replacements, ";") {
+				words := strings.Fields(replacement)
+				f.line("%s %s `json:%q`", words[0], words[1], words[2])
+			}
 		} else if d.key() != "-" {
 			f.line("%s %s `json:%q`", d.Name(), f.source(d.Type()), d.Get("json"))
 			fmt.Fprintf(&same, "%[1]s: v.%[1]s,\n", d.Name())

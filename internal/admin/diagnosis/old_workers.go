@@ -18,5 +18,5 @@ func (f *Facts) UncheckedStarts() string {
 	if len(names) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("workers of release 0.7 or earlier can start an attempt twice if their machine is paused or suspended. Upgrade %s", firstNames(names))
+	return fmt.Sprintf("workers that do not read control after they announce a start can start an attempt twice if their machine is paused or suspended. Upgrade %s", firstNames(names))
 }

@@ -308,10 +308,7 @@ func (s *writer) checkLimits(ctx context.Context, f *chain.Facts, drafts []draft
 			return asInvalid(err)
 		}
 	}
-	if len(drafts) == 0 {
-		return nil
-	}
-	return s.refuseOldSchedulers(ctx, &drafts[0].request)
+	return nil
 }
 
 // ChangeChain implements admin.Writer.

@@ -18,8 +18,8 @@ func (s *writer) DeleteOutput(ctx context.Context, ref admin.RunRef) (admin.Outp
 	if err != nil {
 		return admin.OutputDeleted{}, err
 	}
-	if err := s.refuseDeletion(ctx); err != nil {
-		return admin.OutputDeleted{}, err
+	if s.moved != nil && s.moved(ctx) {
+		return admin.OutputDeleted{}, admin.ErrMoved
 	}
 	scope, err := topic.Marshal(admin.ScopeOfDeletion(&r))
 	if err != nil {
@@ -66,22 +66,4 @@ func (s *writer) deletableRun(ctx context.Context, ref admin.RunRef) (ledger.Run
 		}}}
 	}
 	return r, nil
-}
-
-// refuseDeletion returns an error if readers would not see or not understand a deletion that is written here.
-func (s *writer) refuseDeletion(ctx context.Context) error {
-	if s.moved != nil && s.moved(ctx) {
-		return admin.ErrMoved
-	}
-	roster, err := s.liveMembers(ctx)
-	if err != nil {
-		return fmt.Errorf("checking that the installation is upgraded: %w", err)
-	}
-	// Servers send no heartbeats. An old scheduler is the sign that the upgrade is not complete.
-	if old := oldMembers(&roster, "", job.Version8); old != "" {
-		return oldMembersError{&admin.InvalidError{Problems: job.Problems{{
-			Message: "older releases would still show the output; first upgrade all servers and " + old,
-		}}}}
-	}
-	return nil
 }

@@ -71,8 +71,5 @@ func (s *writer) sendDrain(ctx context.Context, action audit.Action, worker, clu
 		Type: run.RequestDrain, ID: uuid.NewString(), Job: run.WorkerKey(worker), At: s.instant(), By: s.who.Name,
 		Cluster: cluster, Undo: action == audit.WorkerUndrain,
 	}
-	if err := s.refuseOldSchedulers(ctx, &q.request); err != nil {
-		return err
-	}
 	return s.writeRequests(ctx, q)
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
-	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // ErrOldMembers is wrapped, with an *admin.InvalidError, by the error about jobs that live
@@ -92,44 +91,6 @@ func (s *Mutator) liveMembersAt(ctx context.Context) (rosterAt, error) {
 		})
 		return rosterAt{roster, at}, err
 	})
-}
-
-// refuseOldSchedulers returns an error if a live scheduler cannot read r. It would make a dead letter of the request.
-func (s *Mutator) refuseOldSchedulers(ctx context.Context, r *run.Request) error {
-	version, lacks := versionFor(r)
-	if lacks == "" {
-		return nil
-	}
-	roster, err := s.liveMembers(ctx)
-	if err != nil {
-		return fmt.Errorf("checking that all schedulers can read the request: %w", err)
-	}
-	if old := oldMembers(&roster, "", version); old != "" {
-		return oldMembersError{&admin.InvalidError{Problems: job.Problems{{Message: "older schedulers " + lacks + "; first upgrade " + old}}}}
-	}
-	return nil
-}
-
-// versionFor returns the version of jobs that a scheduler must read to carry out r, and what older ones
-// cannot do. lacks is empty if there is nothing to check.
-func versionFor(r *run.Request) (version int, lacks string) {
-	needsChains := r.Type == run.RequestMarkSucceeded || r.Chain != nil || r.IgnoreNeeds
-	repairs := r.Repair != "" || r.Chain != nil && r.OnlyMissed
-	switch {
-	case r.Hold != "":
-		return job.Version10, "do not support holds"
-	case r.Type == run.RequestPause && r.NeedsVersion8():
-		return job.Version8, "do not support a pause with an end time"
-	case r.NeedsVersion8():
-		return job.Version8, "do not know the request \"" + string(r.Type) + "\""
-	case r.Type == run.RequestTimer:
-		return job.Version5, "do not support timers"
-	case needsChains && repairs:
-		return job.Version5, "cannot repair a chain"
-	case needsChains:
-		return job.Version4, "do not support dependencies (needs)"
-	}
-	return 0, ""
 }
 
 // oldMembers lists the schedulers, and the workers of a cluster, that cannot read a version.

@@ -268,7 +268,7 @@ func (s *writer) prepare(ctx context.Context, q *draft) (job.Job, error) {
 	if r.Definition != nil {
 		j = *r.Definition
 	}
-	return j, s.refuseOldSchedulers(ctx, r)
+	return j, nil
 }
 
 // writeRequests writes requests, and an audit record for each that has an action.

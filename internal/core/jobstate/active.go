@@ -20,7 +20,7 @@ type Active struct {
 	Hops      int         `json:"hops,omitzero" bound:"small"`
 
 	// Phase says how far the run has come. Only the methods in transitions.go change it, and Reason.
-	Phase phase.Phase `json:"-" record:"State run.State state"`
+	Phase phase.Phase `json:"-" record:"State run.State state; Yields bool yields,omitzero"`
 
 	// Cluster is the cluster of the run's queue, and Staged the time when the run was put there.
 	Cluster string    `json:"cluster" bound:"job.MaxCluster"`
@@ -50,9 +50,6 @@ type Active struct {
 	Incarnation int64  `json:"incarnation,omitzero" bound:"count"`
 	Heartbeat   int64  `json:"beat,omitzero" bound:"count"`
 	Claim       int64  `json:"claim,omitzero" bound:"count"`
-
-	// Legacy is only written for older releases.
-	Legacy Legacy `json:"-" record:"Yields bool yields,omitzero"`
 
 	// Recall is the reason for a recall that has no answer yet. Cancel is the
 	// reason why the run must end, even if it has started.

@@ -10,19 +10,6 @@ import (
 
 // In place of the phase, an ActiveRecord has State and Yields, which all releases read.
 
-// Legacy is what older releases need to know of a run, and this one does not.
-type Legacy struct {
-	// Yields says that a Waiting run has no place. They would count it as in progress.
-	Yields bool
-}
-
-// LegacyOf returns the Legacy of a, which is about to wait for a reason. limited says that its job
-// bounds the runs in progress.
-func (st *JobState) LegacyOf(a *Active, reason run.Reason, limited bool) Legacy {
-	contended := limited && len(st.Active) > 1
-	return Legacy{Yields: contended && !a.IsRetry() && !reason.AwaitsTurn()}
-}
-
 // State returns the word that records and events have for the phase of a.
 func (a *Active) State() run.State {
 	switch {
@@ -40,7 +27,7 @@ func (a *Active) State() run.State {
 func (a *Active) MarshalJSONTo(out *jsontext.Encoder) error {
 	r := a.plainFields()
 	r.State = a.State()
-	r.Yields = a.Phase == phase.Displaced || a.Legacy.Yields
+	r.Yields = a.Phase == phase.Displaced
 	if a.Phase == phase.Undecided {
 		r.Reason = ""
 	}
@@ -65,7 +52,6 @@ func (a *Active) UnmarshalJSONFrom(in *jsontext.Decoder) error {
 		a.Phase = phase.Displaced
 	default:
 		a.Phase = a.phaseOfWait(r.Reason)
-		a.Legacy.Yields = r.Yields
 	}
 	return nil
 }

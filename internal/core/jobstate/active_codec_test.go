@@ -14,15 +14,14 @@ import (
 
 func TestStoredFieldsGiveOnePhase(t *testing.T) {
 	for fields, want := range map[string]phase.Phase{
-		`"attempt":1,"state":"waiting"`:                                   phase.Admitted,
-		`"attempt":1,"state":"waiting","waits":"lock: db"`:                phase.Admitted,
-		`"attempt":2,"state":"waiting"`:                                   phase.Backoff,
-		`"attempt":1,"state":"waiting","yields":true`:                     phase.Displaced,
-		`"attempt":1,"state":"waiting","waits":"no_worker"`:               phase.Waiting,
-		`"attempt":1,"state":"waiting","waits":"no_worker","yields":true`: phase.Waiting,
-		`"attempt":1,"state":"queued"`:                                    phase.Dispatched,
-		`"attempt":1,"state":"claimed"`:                                   phase.Claimed,
-		`"attempt":1,"state":"started"`:                                   phase.Running,
+		`"attempt":1,"state":"waiting"`:                     phase.Admitted,
+		`"attempt":1,"state":"waiting","waits":"lock: db"`:  phase.Admitted,
+		`"attempt":2,"state":"waiting"`:                     phase.Backoff,
+		`"attempt":1,"state":"waiting","yields":true`:       phase.Displaced,
+		`"attempt":1,"state":"waiting","waits":"no_worker"`: phase.Waiting,
+		`"attempt":1,"state":"queued"`:                      phase.Dispatched,
+		`"attempt":1,"state":"claimed"`:                     phase.Claimed,
+		`"attempt":1,"state":"started"`:                     phase.Running,
 	} {
 		stored := `{"run":"r","due":"2027-01-01T00:00:00Z","not_before":"2027-01-01T00:00:00Z","trigger":"schedule","cluster":"c",` + fields + "}"
 		var a Active
@@ -34,11 +33,18 @@ func TestStoredFieldsGiveOnePhase(t *testing.T) {
 	}
 }
 
+// Releases up to 0.11 also set yields for a run that waits for a reason.
+func TestYieldsWithAReasonIsWaiting(t *testing.T) {
+	var a Active
+	require.NoError(t, json.Unmarshal([]byte(`{"run":"r","attempt":1,"state":"waiting","waits":"no_worker","yields":true}`), &a))
+	require.Equal(t, phase.Waiting, a.Phase)
+}
+
 func TestEveryFieldOfARunIsStored(t *testing.T) {
 	var a Active
 	for field, value := range reflect.ValueOf(&a).Elem().Fields() {
 		switch {
-		case slices.Contains([]string{"Phase", "Reason", "Legacy", "Placed"}, field.Name):
+		case slices.Contains([]string{"Phase", "Reason", "Placed"}, field.Name):
 		case value.CanInt():
 			value.SetInt(int64(field.Index[0]))
 		case value.Kind() == reflect.String:

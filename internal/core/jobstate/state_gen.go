@@ -21,6 +21,7 @@ type ActiveRecord struct {
 	Fence            int64         `json:"fence,omitzero"`
 	Hops             int           `json:"hops,omitzero"`
 	State            run.State     `json:"state"`
+	Yields           bool          `json:"yields,omitzero"`
 	Cluster          string        `json:"cluster"`
 	Staged           time.Time     `json:"staged,omitzero"`
 	Reason           run.Reason    `json:"waits,omitempty"`
@@ -32,7 +33,6 @@ type ActiveRecord struct {
 	Incarnation      int64         `json:"incarnation,omitzero"`
 	Heartbeat        int64         `json:"beat,omitzero"`
 	Claim            int64         `json:"claim,omitzero"`
-	Yields           bool          `json:"yields,omitzero"`
 	Recall           string        `json:"recall,omitempty"`
 	Cancel           string        `json:"cancel,omitempty"`
 	Started          time.Time     `json:"started,omitzero"`

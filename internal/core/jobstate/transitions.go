@@ -16,9 +16,6 @@ func (a *Active) Wait(reason run.Reason) {
 	if a.Takeovers == 0 && !reason.Is(run.ReasonLock) {
 		a.Permit = nil
 	}
-	if reason == "" {
-		a.Legacy = Legacy{}
-	}
 	a.Phase, a.Reason = a.phaseOfWait(reason), reason
 	a.release()
 }
@@ -42,7 +39,7 @@ func (a *Active) Displace() {
 
 // Dispatch records that a is on a queue, and that no worker holds it.
 func (a *Active) Dispatch(at time.Time) {
-	a.Phase, a.Reason, a.Legacy = phase.Dispatched, "", Legacy{}
+	a.Phase, a.Reason = phase.Dispatched, ""
 	a.Staged = at.UTC()
 	a.Started, a.Long = time.Time{}, false
 	a.Suspended, a.SuspendedUntil = 0, time.Time{}
@@ -67,7 +64,7 @@ func (a *Active) TakeBack(why run.Reason) {
 
 // AwaitRetry lets a wait for its next attempt.
 func (a *Active) AwaitRetry(attempt int, at time.Time) {
-	a.Phase, a.Reason, a.Legacy = phase.Backoff, "", Legacy{}
+	a.Phase, a.Reason = phase.Backoff, ""
 	a.Attempt, a.NotBefore = attempt, at.UTC()
 	a.Hops, a.Takeovers, a.Waited = 0, 0, 0
 	a.Permit, a.Silent = nil, time.Time{}

@@ -163,7 +163,7 @@ type Inherited struct {
 	job.Timing
 	Via []string `json:"via,omitempty" bound:"2*jobstate.MaxVia,job.MaxName"`
 	// Excluded has the calendars and blackouts of these jobs, beginning with the one that has the schedule.
-	// Complete is false if one of them is with a scheduler of release 0.7 or older, which does not send them.
+	// Complete is false while one of them has the timing that release 0.7 or older has stored, which lacks them.
 	Excluded []job.Excluded `json:"excluded,omitempty" bound:"2*jobstate.MaxVia"`
 	Complete bool           `json:"complete,omitzero"`
 }

@@ -48,6 +48,9 @@ func Run(ctx context.Context, p *process.Process, owners *owner.Group) error {
 	if err != nil {
 		return failed(fmt.Errorf("reading the members: %w", err))
 	}
+	if err := refuseOlder(ctx, p, w); err != nil {
+		return failed(err)
+	}
 	if p.ControlPartitions, err = p.Queues.Count(ctx, p.Names.Control()); err != nil {
 		return failed(err)
 	}

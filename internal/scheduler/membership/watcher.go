@@ -59,7 +59,7 @@ func newWatcher(p *process.Process, owners *owner.Group, sent *sentHeartbeats, l
 	}
 }
 
-// catchUp reads the recent heartbeats into the view. Run calls it once, before this scheduler sends its own first heartbeat or takes
+// catchUp reads the recent heartbeats into the view. It runs before this scheduler sends its own first heartbeat or takes
 // a shard. It returns the next offset of each lane that it could read, from which watch continues.
 func (w *watcher) catchUp(ctx context.Context) (map[int32]int64, error) {
 	window := fetch.Window{Since: time.Now().Add(-heartbeatsSince), MinRecords: heartbeatsLeast, MaxRecords: heartbeatsMost}

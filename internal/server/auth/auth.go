@@ -65,9 +65,6 @@ type Options struct {
 	// Port is the port in people's URLs, or "". It distinguishes the cookies of several
 	// installations on the same host.
 	Port string
-	// ListenPort is the port on which the server listens. Releases up to 0.10 named their
-	// cookies after it, and their sessions stay valid.
-	ListenPort string
 	// UnderPath says that the server is mounted under a path, to which package
 	// basepath limits its cookies.
 	UnderPath bool

@@ -404,8 +404,8 @@ func TestAProxysOwnLoginDoesNotHideTheSession(t *testing.T) {
 }
 
 func TestSessionsAreSharedBetweenPorts(t *testing.T) {
-	server := func(port, listenPort string) *sessions {
-		return newSessions(Options{Key: make([]byte, keyBytes), Port: port, ListenPort: listenPort})
+	server := func(port string) *sessions {
+		return newSessions(Options{Key: make([]byte, keyBytes), Port: port})
 	}
 	knows := func(reader, writer *sessions) bool {
 		now, answer := time.Now(), httptest.NewRecorder()
@@ -413,7 +413,6 @@ func TestSessionsAreSharedBetweenPorts(t *testing.T) {
 		_, ok := reader.read(&http.Request{Header: http.Header{"Cookie": answer.Header()["Set-Cookie"]}}, now)
 		return ok
 	}
-	require.True(t, knows(server("", "8081"), server("", "8082")))
-	require.True(t, knows(server("", "8081"), server("8081", "8081")), "a session of release 0.10")
-	require.False(t, knows(server("8081", "8081"), server("8082", "8082")), "two installations on one host")
+	require.True(t, knows(server(""), server("")))
+	require.False(t, knows(server("8081"), server("8082")), "two installations on one host")
 }

@@ -1,7 +1,6 @@
 package auth
 
 import (
-	"cmp"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
@@ -33,13 +32,12 @@ type session struct {
 	Name  string       `json:"n"`
 	Role  access.Role  `json:"r"`
 	Scope access.Scope `json:"s,omitzero"`
-	// Grants replaces Role and Scope, which are what a server of an earlier release applies.
+	// Grants replaces Role and Scope if the login matches several grants.
 	Grants []access.Grant `json:"g,omitempty"`
 	// Token is the ID of the token that was used to log in. The session ends
 	// with it.
 	Token string    `json:"t,omitempty"`
 	Ends  time.Time `json:"e"`
-	// Began and Nonce are missing in the cookies of earlier releases.
 	Began time.Time `json:"b,omitzero"`
 	Nonce string    `json:"x,omitempty"`
 
@@ -51,7 +49,6 @@ type session struct {
 type sessions struct {
 	key       []byte
 	name      string
-	oldName   string // see Options.ListenPort
 	encrypted bool
 	tokens    *Tokens
 }
@@ -59,15 +56,15 @@ type sessions struct {
 func newSessions(o Options) *sessions {
 	return &sessions{
 		key: deriveKey(o.Key, "session"), encrypted: o.Encrypted, tokens: o.Tokens,
-		name: o.cookieName(o.Port), oldName: o.cookieName(cmp.Or(o.ListenPort, o.Port)),
+		name: o.cookieName(),
 	}
 }
 
-// cookieName returns the name of the session cookie for a port, which may be "".
-func (o *Options) cookieName(port string) string {
+// cookieName returns the name of the session cookie.
+func (o *Options) cookieName() string {
 	name := "belfry"
-	if port != "" {
-		name += "-" + port
+	if o.Port != "" {
+		name += "-" + o.Port
 	}
 	switch {
 	case o.Encrypted && o.UnderPath: // browsers accept __Host- only for the path "/"
@@ -102,12 +99,7 @@ func (s *sessions) begin(w http.ResponseWriter, one session, now time.Time) erro
 
 // end removes the cookie.
 func (s *sessions) end(w http.ResponseWriter) {
-	c := s.cookie("", -1)
-	http.SetCookie(w, c)
-	if s.oldName != s.name {
-		c.Name = s.oldName
-		http.SetCookie(w, c)
-	}
+	http.SetCookie(w, s.cookie("", -1))
 }
 
 func (s *sessions) cookie(value string, age int) *http.Cookie {
@@ -120,9 +112,6 @@ func (s *sessions) cookie(value string, age int) *http.Cookie {
 // read returns the request's session, or false if it has none that is still valid.
 func (s *sessions) read(r *http.Request, now time.Time) (session, bool) {
 	c, err := r.Cookie(s.name)
-	if err != nil {
-		c, err = r.Cookie(s.oldName)
-	}
 	if err != nil {
 		return session{}, false
 	}

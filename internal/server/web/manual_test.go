@@ -2,7 +2,6 @@ package web
 
 import (
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -39,21 +38,6 @@ func TestManualHasNoBrokenLink(t *testing.T) {
 	require.Contains(t, pages["/docs/runbooks/NoScheduler.md"].text, "<title>NoScheduler")
 	require.Contains(t, pages[manual.Path].text, "Architecture (ARCHITECTURE.md)")
 	require.Equal(t, http.StatusNotFound, get(t, h, "/docs/doc.go").status)
-}
-
-func TestOldAddressesOfTheManualRedirect(t *testing.T) {
-	h := as(root(), village(t, noon()).site(Options{}))
-	for old, current := range map[string]string{
-		"reference/chains.md": "reference/needs.md",
-		"kafka.md":            "operating/kafka.md",
-		"limits.md":           "jobs/resources.md",
-		"reference-limits.md": "reference/limits.md",
-	} {
-		answer := httptest.NewRecorder()
-		h.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, manual.Path+old, nil))
-		require.Equal(t, http.StatusMovedPermanently, answer.Code, old)
-		require.Equal(t, manual.Path+current, answer.Header().Get("Location"))
-	}
 }
 
 func TestManualIsSearched(t *testing.T) {

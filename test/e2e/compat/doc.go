@@ -1,6 +1,6 @@
 // Package compat tests that what a release has stored opens in this tree's
-// binary, that its job files keep their meaning, that old and new members work
-// side by side, and that a rollback repeats no run. docs/operating/upgrade.md describes
+// binary, that its job files keep their meaning, that members of the last release work
+// beside new ones, and that a rollback to it repeats no run. docs/operating/upgrade.md describes
 // these promises.
 //
 // The tests run binaries and read their JSON, as a user's program does. They

@@ -4,7 +4,6 @@ import (
 	"database/sql"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -173,51 +172,22 @@ func TestUpgradeBeforeInheritedHolidays(t *testing.T) {
 
 		c.write("finish", "")
 		c.start(current())
-		c.requireHolidaysLeftOut("")
+		c.requireHolidaysLeftOut()
 	})
 }
 
-// TestBackfillOfFollowersBesideARelease is like TestUpgradeBeforeInheritedHolidays, but a scheduler of the release keeps
-// half of the shards. It sends no calendars. The pipelines differ in which of their jobs it has.
-func TestBackfillOfFollowersBesideARelease(t *testing.T) {
-	eachReleaseWithHolds(t, func(_ *testing.T, c *cluster) {
-		pipeline, calendars, _ := strings.Cut(holidayJobs, "calendars:")
-		names := regexp.MustCompile(`\b(extract|clean|load|report)\b`)
-		suffixes := []string{"-a", "-b", "-c", "-d"}
-		var jobs string
-		for _, suffix := range suffixes {
-			jobs += names.ReplaceAllString(pipeline, "${1}"+suffix)
-		}
-		c.belfry("apply", "-f", c.jobFile(jobs+"calendars:"+calendars))
-		for _, suffix := range suffixes {
-			c.await("load to inherit its schedule", func() bool {
-				return strings.Contains(string(c.lastValue("state", "load"+suffix)), "0 3 24-27 12 *")
-			})
-			c.belfry("backfill", "extract"+suffix, "--from", "2024-12-24", "--to", "2024-12-27", "--downstream", "--parallel", "1")
-			c.awaitYear("load"+suffix, 2024, "waiting")
-		}
-
-		c.startScheduler(current(), "new-scheduler")
-		c.awaitOwners("new-scheduler", "scheduler")
-		c.write("finish", "")
-		for _, suffix := range suffixes {
-			c.requireHolidaysLeftOut(suffix)
-		}
-	})
-}
-
-// requireHolidaysLeftOut waits for the backfills of holidayJobs, whose names have a suffix, and checks what they have run.
-func (c *cluster) requireHolidaysLeftOut(suffix string) {
+// requireHolidaysLeftOut waits for the backfills of holidayJobs, and checks what they have run.
+func (c *cluster) requireHolidaysLeftOut() {
 	c.t.Helper()
 	c.await("the end of the backfills", func() bool { return len(query[[]backfillInfo](c, "backfill", "list")) == 0 })
 	for job, days := range map[string][]int{"extract": {24, 27}, "clean": {24, 27}, "load": {24, 27}, "report": {24, 25, 26, 27}} {
 		var ran []int
-		for _, e := range c.journal(job + suffix) {
+		for _, e := range c.journal(job) {
 			if e.due.Year() == 2024 {
 				ran = append(ran, e.due.Day())
 			}
 		}
-		require.ElementsMatch(c.t, days, ran, job+suffix)
+		require.ElementsMatch(c.t, days, ran, job)
 	}
 	c.requireAllReadable()
 }

@@ -9,65 +9,81 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestRollingUpgrade replaces the members of a release one after the other,
-// while jobs in all shards are due every second. Schedulers without Rollback are
-// stopped first, as docs/operating/upgrade.md demands.
+// TestRollingUpgrade replaces the members of the last release one after the other,
+// while jobs in all shards are due every second.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	for _, r := range sampledReleases() {
+	old, c := released(t, Latest()), newTopics(t)
+	c.version = old
+	c.lead = "6s" // workers hold runs for more heartbeats than a shard waits for them to be listed
+	jobs := c.applyEverySecond(4)
+	oldScheduler, oldWorker := c.startScheduler(old, "old-scheduler"), c.startWorker(old, "old-worker")
+	c.awaitRunning(jobs...)
+	require.Len(t, c.lastRecords("state", "~shard"), shards, "each shard has jobs")
+
+	c.version = current()
+	scheduler := c.startScheduler(current(), "new-scheduler")
+	c.awaitOwners("new-scheduler", "old-scheduler")
+	c.awaitRunning(jobs...)
+	c.startWorker(current(), "new-worker")
+	c.awaitWorkers("new-worker", "old-worker")
+
+	scheduler.Kill()
+	c.awaitOwners("old-scheduler")
+	c.awaitRunning(jobs...)
+	c.startScheduler(current(), "new-scheduler")
+	c.awaitOwners("new-scheduler", "old-scheduler")
+	require.NoError(t, oldScheduler.Leave(patience))
+	c.awaitOwners("new-scheduler")
+	c.awaitWorkers("new-worker", "old-worker")
+
+	require.NoError(t, oldWorker.Leave(patience))
+	c.requireEverySecond(jobs...)
+	c.requireAllReadable()
+}
+
+// TestOlderSchedulerIsRefused starts a scheduler beside one of an older release. The older one must keep
+// its shards. When it has been killed, the new one starts, although no heartbeat says that the other has left.
+func TestOlderSchedulerIsRefused(t *testing.T) {
+	t.Parallel()
+	all := Releases()
+	for _, r := range []Release{all[0], all[len(all)-2]} {
 		t.Run(r.Commit, func(t *testing.T) {
 			t.Parallel()
 			old, c := released(t, r), newTopics(t)
 			c.version = old
-			c.lead = "6s" // workers hold runs for more heartbeats than a shard waits for them to be listed
-			jobs := c.applyEverySecond(4)
+			jobs := c.applyEverySecond(1)
 			oldScheduler, oldWorker := c.startScheduler(old, "old-scheduler"), c.startWorker(old, "old-worker")
 			c.awaitRunning(jobs...)
-			require.Len(t, c.lastRecords("state", "~shard"), shards, "each shard has jobs")
 
-			owners := []string{"new-scheduler", "old-scheduler"}
-			if !r.Rollback {
-				require.NoError(t, oldScheduler.Leave(patience))
-				owners = owners[:1]
-			}
+			_, err := c.site(current()).Run(t.Context(), "scheduler", "--name", "new-scheduler")
+			require.ErrorContains(t, err, "exit status 1")
+			require.ErrorContains(t, err, "cannot run beside scheduler old-scheduler, which is older than release 0.11")
 			c.version = current()
-			scheduler := c.startScheduler(current(), "new-scheduler")
-			c.awaitOwners(owners...)
+			require.NotContains(t, c.belfry("members"), "new-scheduler")
 			c.awaitRunning(jobs...)
-			c.startWorker(current(), "new-worker")
-			c.awaitWorkers("new-worker", "old-worker")
-
-			if r.Rollback {
-				scheduler.Kill()
-				c.awaitOwners("old-scheduler")
-				c.awaitRunning(jobs...)
-				c.startScheduler(current(), "new-scheduler")
-				c.awaitOwners(owners...)
-				require.NoError(t, oldScheduler.Leave(patience))
-				c.awaitOwners("new-scheduler")
-				c.awaitWorkers("new-worker", "old-worker")
-			}
 
 			require.NoError(t, oldWorker.Leave(patience))
-			c.requireEverySecond(jobs...)
-			c.requireAllReadable()
+			oldScheduler.Kill()
+			c.startScheduler(current(), "new-scheduler")
+			c.startWorker(current(), "new-worker")
+			c.awaitWorkers("new-worker")
+			c.requireNoRepeat(jobs[0])
 		})
 	}
 }
 
-// TestReleasedWorkersOnGrownQueues runs a worker of each release beside a new one. They are more than
-// a queue has partitions at first. The latest release then takes over the grown queues.
+// TestReleasedWorkersOnGrownQueues runs workers of the last release beside a new one. They are more than
+// a queue has partitions at first. The release then takes over the grown queues.
 func TestReleasedWorkersOnGrownQueues(t *testing.T) {
 	t.Parallel()
-	c := newTopics(t)
+	old, c := released(t, Latest()), newTopics(t)
 	c.version = current()
 	jobs := c.applyEverySecond(4)
 	scheduler := c.startScheduler(current(), "new-scheduler")
-	workers := []string{"new-worker"}
-	var latest version
-	for _, r := range Releases() {
-		latest, workers = released(t, r), append(workers, r.Commit)
-		c.startWorker(latest, r.Commit)
+	workers := []string{"new-worker", "old-1", "old-2", "old-3", "old-4"}
+	for _, name := range workers[1:] {
+		c.startWorker(old, name)
 	}
 	c.startWorker(current(), workers[0])
 	type slots struct{ Partitions []int }
@@ -81,7 +97,7 @@ func TestReleasedWorkersOnGrownQueues(t *testing.T) {
 	c.awaitWorkers(workers...)
 
 	require.NoError(t, scheduler.Leave(patience))
-	c.startScheduler(latest, "old-scheduler")
+	c.startScheduler(old, "old-scheduler")
 	c.awaitDueAfter(jobs[0], time.Now().Add(stagedAhead))
 	c.requireEverySecond(jobs...)
 	c.requireAllReadable()

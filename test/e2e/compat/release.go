@@ -29,8 +29,6 @@ type Release struct {
 	// Server says that it has a server, and with it tokens, the audit log,
 	// notices, backfills, signatures and `dead discard`.
 	Server bool
-	// Rollback says that it may be started on what later releases have written.
-	Rollback bool
 	// Needs says that it has needs, and with them outputs, parameters, messages and backups.
 	Needs bool
 	// Hosts says that it has join files, and with them each, locks, timers and repairs.
@@ -55,16 +53,16 @@ type Release struct {
 func Releases() []Release {
 	return []Release{
 		{Commit: "5e224d9"},
-		{Commit: "b836665", Server: true, Rollback: true},
-		{Commit: "f42e4ee", Server: true, Rollback: true, Needs: true},
-		{Commit: "1ed7b45", Server: true, Rollback: true, Needs: true, Hosts: true},
-		{Commit: "18a2ff0", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true},
-		{Commit: "207085a3", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true},
-		{Commit: "011813e8", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true},
-		{Commit: "9735c4ed", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true},
-		{Commit: "144f89ca", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true, Stalls: true},
-		{Commit: "6b867fc8", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true, Stalls: true, NamedHolds: true},
-		{Commit: "4e0ceb03", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true, Stalls: true, NamedHolds: true, OptionalParts: true},
+		{Commit: "b836665", Server: true},
+		{Commit: "f42e4ee", Server: true, Needs: true},
+		{Commit: "1ed7b45", Server: true, Needs: true, Hosts: true},
+		{Commit: "18a2ff0", Server: true, Needs: true, Hosts: true, Hooks: true},
+		{Commit: "207085a3", Server: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true},
+		{Commit: "011813e8", Server: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true},
+		{Commit: "9735c4ed", Server: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true},
+		{Commit: "144f89ca", Server: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true, Stalls: true},
+		{Commit: "6b867fc8", Server: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true, Stalls: true, NamedHolds: true},
+		{Commit: "4e0ceb03", Server: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true, Stalls: true, NamedHolds: true, OptionalParts: true},
 	}
 }
 

@@ -26,7 +26,7 @@ import (
 
 const laterVersion = 99
 
-// eachReader runs a test for this tree and for each release that allows a rollback.
+// eachReader runs a test for this tree and for the last release.
 func eachReader(t *testing.T, test func(t *testing.T, reader version)) {
 	t.Helper()
 	t.Parallel()
@@ -34,14 +34,10 @@ func eachReader(t *testing.T, test func(t *testing.T, reader version)) {
 		t.Parallel()
 		test(t, current())
 	})
-	for _, r := range sampledReleases() {
-		if r.Rollback {
-			t.Run(r.Commit, func(t *testing.T) {
-				t.Parallel()
-				test(t, released(t, r))
-			})
-		}
-	}
+	t.Run(Latest().Commit, func(t *testing.T) {
+		t.Parallel()
+		test(t, released(t, Latest()))
+	})
 }
 
 // newStopped returns topics on which two jobs have run. The worker still runs,

@@ -125,12 +125,11 @@ func (rs *Runs) lastHeardFor(q placement.Target) (at time.Time) {
 
 // recordWait tells the state and the ledger why a waits. until is the end of a blackout, or zero.
 func (rs *Runs) recordWait(j *store.Job, a *jobstate.Active, reason run.Reason, until, now time.Time) {
-	legacy := j.State.LegacyOf(a, reason, j.Def.AtOnce() > 0)
-	if !a.ReplaysWait(reason) || legacy != a.Legacy || a.Phase == phase.Displaced {
+	if !a.ReplaysWait(reason) || a.Phase == phase.Displaced {
 		rs.store.Write(j)
 	}
 	a.Wait(reason)
-	a.Legacy, a.BlackoutEnd = legacy, until
+	a.BlackoutEnd = until
 	a.Cluster = j.RulesFor(a).Cluster
 	rs.store.Event(rs.deferredEvent(j, a, reason), now)
 }

@@ -7,11 +7,10 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Schedulers up to release 0.7 send a timing without calendars, and drop them from the states that they write.
-// During an upgrade, a follower asks for them each minute. Until they come, it takes the holidays for due times,
-// and learns of each one when it asks about it.
+// A state that release 0.7 has stored has a timing without calendars, so the follower asks for them when it is loaded.
+// Until they come, it takes the holidays for due times, and learns of each one when it asks about it.
 
-// LacksCalendars reports whether j has a schedule from such a scheduler.
+// LacksCalendars reports whether j still has such a timing.
 func (j *Job) LacksCalendars() bool { return j.Inherits() && !j.State.Links.Timing.Complete }
 
 // holidaysOfOldBackfills returns the holidays that the planner of release 0.7 has named in the backfills of j.

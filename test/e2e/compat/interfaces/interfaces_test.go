@@ -33,7 +33,7 @@ const recordings = 3
 // kinds maps the name of a file in testdata/COMMIT to its facts.
 type kinds map[string]facts
 
-// TestInterfaces compares the present interfaces with those of every release.
+// TestInterfaces compares the present interfaces with those of the last release.
 func TestInterfaces(t *testing.T) {
 	repo.Slow(t, "it runs every command")
 	binary, err := site.Binary(t.Context(), t.TempDir())

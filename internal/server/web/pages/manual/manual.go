@@ -35,10 +35,6 @@ func (s Pages) Manual(w http.ResponseWriter, r *http.Request) {
 	}
 	name := cmp.Or(r.PathValue("name"), "README.md")
 	source, err := docs.Files.ReadFile(name)
-	if moved := docs.Moved(name); err != nil && moved != "" {
-		http.Redirect(w, r, Path+moved, http.StatusMovedPermanently) //nolint:gosec // Moved only returns pages of the manual
-		return
-	}
 	if err != nil {
 		s.Show(w, r, s.ReaderOf(r), http.StatusNotFound, site.Frame{Page: "trouble", Title: "Not Found", Body: site.ErrorPage{Title: "Not Found", Text: "The manual has no such page."}})
 		return
