@@ -2,7 +2,7 @@ package admin
 
 import "time"
 
-// AdjustVerb is what an AdjustRequest does. It is also the end of its route.
+// AdjustVerb is what an AdjustRequest does.
 type AdjustVerb string
 
 // The verbs.
@@ -43,7 +43,7 @@ type AdjustRequest struct {
 // MaxHoldAll is how many jobs a request to the API may hold or release.
 const MaxHoldAll = 1000
 
-// The values of the header Prefer. Older servers ignore them.
+// The values of the header Prefer.
 const (
 	// PreferKeepLonger stands for AdjustRequest.Bulk.
 	PreferKeepLonger = "keep-longer"

@@ -42,10 +42,7 @@ func AtLeast(n, limit int) string {
 
 // Failing reports whether the job's last run failed.
 func (j *JobState) Failing() bool {
-	if j.Failed == nil { // from a server of an earlier release
-		return j.Last != nil && j.Last.Failed()
-	}
-	return *j.Failed
+	return j.Failed != nil && *j.Failed
 }
 
 // Judge sets Failed, Blocked, Hosts, Starved, Late, NotInTime and Stall from the job's state in its shard. c is the compiler

@@ -2,12 +2,12 @@ package client
 
 import (
 	"context"
-	"net/http"
-	"net/url"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 )
 
 // adjustBody is the body of a pause, a hold or a mute.
@@ -20,12 +20,16 @@ type adjustBody struct {
 
 // Adjust implements admin.Writer.
 func (c *Client) Adjust(ctx context.Context, h admin.AdjustRequest) (admin.Receipt, error) {
-	p := post{path: "/" + string(h.Verb), key: h.Key, keepLonger: h.Bulk, SendOptions: h.SendOptions}
+	route, known := routeOfVerb(h.Verb)
+	if !known {
+		return admin.Receipt{}, fmt.Errorf("unknown verb %q", h.Verb)
+	}
+	p := post{call: callTo(route, h.Job), key: h.Key, keepLonger: h.Bulk, SendOptions: h.SendOptions}
 	switch {
-	case h.Verb == admin.AdjustResume && h.Reason != "": // an older server refuses the query, but may ignore a body
-		p.path += "?reason=" + url.QueryEscape(h.Reason)
-	case h.Name != "", h.Reason != "", !h.Until.IsZero(), h.Verb == admin.AdjustMute: // the first releases take no body
-		p.body = adjustBody{Name: h.Name, Reason: h.Reason, Until: h.Until.UTC()}
+	case h.Verb == admin.AdjustResume && h.Reason != "":
+		p.call.query = given("reason", h.Reason)
+	case h.Name != "", h.Reason != "", !h.Until.IsZero(), h.Verb == admin.AdjustMute:
+		p.call.body = adjustBody{Name: h.Name, Reason: h.Reason, Until: h.Until.UTC()}
 	}
 	sent, err := c.postJob(ctx, h.Job, p)
 	switch {
@@ -40,14 +44,25 @@ func (c *Client) Adjust(ctx context.Context, h admin.AdjustRequest) (admin.Recei
 	return sent, err
 }
 
-// HoldAll implements admin.Writer. Servers up to 0.10 lack the routes, and then no job has a receipt.
+// routeOfVerb returns the route of a pause, a hold, a skip or a mute, or of its end.
+func routeOfVerb(verb admin.AdjustVerb) (route routes.Route, known bool) {
+	route, known = map[admin.AdjustVerb]routes.Route{
+		admin.AdjustPause: routes.PauseJob, admin.AdjustResume: routes.ResumeJob,
+		admin.AdjustHold: routes.HoldJob, admin.AdjustRelease: routes.ReleaseJob,
+		admin.AdjustSkip: routes.SkipJob, admin.AdjustUnskip: routes.UnskipJob,
+		admin.AdjustMute: routes.MuteJob, admin.AdjustUnmute: routes.UnmuteJob,
+	}[verb]
+	return route, known
+}
+
+// HoldAll implements admin.Writer.
 func (c *Client) HoldAll(ctx context.Context, h admin.AdjustRequest, jobs []string) (receipts []admin.Receipt) {
-	p := post{path: "/holds", keepLonger: h.Bulk, SendOptions: h.SendOptions}
+	p := post{call: callTo(routes.HoldJobs), keepLonger: h.Bulk, SendOptions: h.SendOptions}
 	if h.Verb == admin.AdjustRelease {
-		p.path = "/holds/release"
+		p.call = callTo(routes.ReleaseJobs)
 	}
 	for some := range slices.Chunk(jobs, admin.MaxHoldAll) {
-		p.body = adjustBody{Name: h.Name, Reason: h.Reason, Until: h.Until.UTC(), Jobs: some}
+		p.call.body = adjustBody{Name: h.Name, Reason: h.Reason, Until: h.Until.UTC(), Jobs: some}
 		var answer struct {
 			Receipts []admin.Receipt `json:"receipts"`
 		}
@@ -66,21 +81,21 @@ func (c *Client) HoldAll(ctx context.Context, h admin.AdjustRequest, jobs []stri
 
 // Drain implements admin.Writer.
 func (c *Client) Drain(ctx context.Context, worker string) error {
-	return c.postWorker(ctx, worker, "/drain")
+	return c.postWorker(ctx, routes.DrainWorker, worker)
 }
 
 // Undrain implements admin.Writer.
 func (c *Client) Undrain(ctx context.Context, worker string) error {
-	return c.postWorker(ctx, worker, "/undrain")
+	return c.postWorker(ctx, routes.UndrainWorker, worker)
 }
 
 // AcceptClock implements admin.Writer.
 func (c *Client) AcceptClock(ctx context.Context) (accepted admin.AcceptedClock, err error) {
-	err = c.do(ctx, http.MethodPost, "/clock/accept", nil, nil, &accepted)
+	err = c.do(ctx, callTo(routes.AcceptClock), &accepted)
 	return accepted, err
 }
 
-func (c *Client) postWorker(ctx context.Context, worker, action string) error {
-	err := c.do(ctx, http.MethodPost, "/workers/"+url.PathEscape(worker)+action, nil, nil, nil)
+func (c *Client) postWorker(ctx context.Context, route routes.Route, worker string) error {
+	err := c.do(ctx, callTo(route, worker), nil)
 	return ifMissing(err, &admin.NoWorkerError{Worker: worker})
 }

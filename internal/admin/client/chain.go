@@ -2,13 +2,12 @@ package client
 
 import (
 	"context"
-	"errors"
 	"net/http"
-	"net/url"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 )
 
@@ -22,11 +21,16 @@ type chainBody struct {
 // StartChain implements admin.Writer.
 func (c *Client) StartChain(ctx context.Context, o admin.ChainOptions) (admin.ChainPlan, error) {
 	var plan admin.ChainPlan
-	err := c.do(ctx, http.MethodPost, "/chains", keyed(o.Key), chainBody{o.From, o.To, o}, &plan)
-	for _, name := range o.Jobs {
-		if missing := (&admin.NoJobError{Job: name}); err != nil && strings.HasSuffix(err.Error(), missing.Error()) {
-			return plan, missing
-		}
+	r := callTo(routes.StartChain).withHeader(keyed(o.Key)).withBody(chainBody{o.From, o.To, o})
+	r.dryRun = o.DryRun
+	err := c.do(ctx, r, &plan)
+	missing := problemWith(err, http.StatusNotFound)
+	switch {
+	case missing == nil:
+	case missing.Code == routes.CodeNoJob && slices.Contains(o.Jobs, missing.Job):
+		err = &admin.NoJobError{Job: missing.Job}
+	case missing.Code == "" && len(o.Jobs) == 1: // release 0.11 only names the job in its text
+		err = &admin.NoJobError{Job: o.Jobs[0]}
 	}
 	return plan, err
 }
@@ -34,23 +38,13 @@ func (c *Client) StartChain(ctx context.Context, o admin.ChainOptions) (admin.Ch
 // Chain implements admin.Inspector.
 func (c *Client) Chain(ctx context.Context, prefix string) (chain.Status, error) {
 	var status chain.Status
-	err := c.get(ctx, "/chains/"+url.PathEscape(prefix), nil, &status)
-	return status, ifNoChain(err, prefix)
+	err := c.do(ctx, callTo(routes.GetChain, prefix), &status)
+	return status, ifMissing(err, &admin.NoChainError{Prefix: prefix})
 }
 
 // ChangeChain implements admin.Writer.
 func (c *Client) ChangeChain(ctx context.Context, prefix string, step admin.BackfillStep) (chain.Status, error) {
 	var status chain.Status
-	err := c.do(ctx, http.MethodPost, "/chains/"+url.PathEscape(prefix)+"/"+string(step), nil, nil, &status)
-	return status, ifNoChain(err, prefix)
-}
-
-// ifNoChain returns an *admin.NoChainError if the server does not have the chain, and otherwise err.
-// A server that lacks the routes has none, and "belfry cancel" then looks for a run.
-func ifNoChain(err error, prefix string) error {
-	missing := &admin.NoChainError{Prefix: prefix}
-	if route, ok := errors.AsType[*RouteError](err); ok && !route.fromProxy {
-		return missing
-	}
-	return ifMissing(err, missing)
+	err := c.do(ctx, callTo(routes.ChangeChain, prefix, string(step)), &status)
+	return status, ifMissing(err, &admin.NoChainError{Prefix: prefix})
 }

@@ -19,13 +19,13 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/jsonlimit"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 	"github.com/belfry-cron/belfry/internal/core/text/textfile"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 const (
-	prefix = "/api/v1"
 	// maxAnswer is the maximum size of a response in bytes.
 	// maxRow is that of one row in it, and maxValues the number of its values.
 	maxAnswer = 64 << 20
@@ -108,7 +108,7 @@ func New(o Options) (*Client, error) {
 	}
 	patient := transport.Clone()
 	patient.ResponseHeaderTimeout *= allJobsFactor
-	return &Client{base: strings.TrimSuffix(o.URL, "/") + prefix, o: o, http: withoutRedirects(transport), allJobs: withoutRedirects(patient)}, nil
+	return &Client{base: strings.TrimSuffix(o.URL, "/") + routes.Prefix, o: o, http: withoutRedirects(transport), allJobs: withoutRedirects(patient)}, nil
 }
 
 func withoutRedirects(transport *http.Transport) *http.Client {
@@ -126,51 +126,31 @@ func (c *Client) Close() {
 	c.allJobs.CloseIdleConnections()
 }
 
-// get sends a GET request and decodes the response.
-func (c *Client) get(ctx context.Context, path string, query url.Values, into any) error {
-	if len(query) > 0 {
-		path += "?" + query.Encode()
-	}
-	return c.do(ctx, http.MethodGet, path, nil, nil, into)
-}
-
-// do sends a request with optional headers and body, and decodes the response unless
-// into is nil.
-func (c *Client) do(ctx context.Context, method, path string, header http.Header, body, into any) error {
-	err := c.doOnce(ctx, method, path, header, body, into)
-	if method != http.MethodGet && !isDryRun(path, body) {
-		return ifUnconfirmed(err, path)
+// do sends a call, and decodes the response unless into is nil. It repeats a read through an outage if the
+// context is one of Following. The error of a change says so if the server may have made it anyway.
+func (c *Client) do(ctx context.Context, r call, into any) error {
+	err := c.doOnce(ctx, r, into)
+	if !r.changesNothing() {
+		return ifUnconfirmed(err, r.route)
 	}
 	var down outage
 	for c.waitsOut(ctx, err) {
 		if err := down.wait(ctx, err); err != nil {
 			return err
 		}
-		err = c.doOnce(ctx, method, path, header, body, into)
+		err = c.doOnce(ctx, r, into)
 	}
 	return err
 }
 
-// isDryRun reports whether a POST changes nothing.
-func isDryRun(path string, body any) bool {
-	switch b := body.(type) {
-	case setBody:
-		return b.DryRun || path == "/plan"
-	case chainBody:
-		return b.DryRun
-	case admin.BackfillOptions:
-		return b.DryRun
-	}
-	return strings.HasSuffix(path, "dry_run=true")
-}
-
-func (c *Client) doOnce(ctx context.Context, method, path string, header http.Header, body, into any) error {
-	answer, err := c.sendPatiently(ctx, method, path, header, body)
+// doOnce sends a call, reads the response within its limits, and decodes it unless into is nil.
+func (c *Client) doOnce(ctx context.Context, r call, into any) error {
+	answer, err := c.sendPatiently(ctx, r)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = answer.Body.Close() }() // everything needed has been read
-	chunks, err := jsonlimit.Read(answer.Body, limitsOf(path))
+	chunks, err := jsonlimit.Read(answer.Body, r.limits())
 	if errors.As(err, new(*jsonlimit.Error)) {
 		return fmt.Errorf("the response of %s %w; ask for less, for example with --cluster or --limit", c.o.URL, err)
 	}
@@ -202,20 +182,19 @@ func (p *ProblemError) asksToRepeat(method string) bool {
 }
 
 // sendPatiently sends a request, and repeats it while the server asks for that.
-func (c *Client) sendPatiently(ctx context.Context, method, path string, header http.Header, body any) (*http.Response, error) {
+func (c *Client) sendPatiently(ctx context.Context, r call) (*http.Response, error) {
 	via := c.http
-	if listsAllJobs(path) {
+	if r.listsAllJobs() {
 		via = c.allJobs
 	}
 	for try := 1; ; try++ {
-		r, err := c.request(ctx, method, path, body)
+		request, err := c.request(ctx, r)
 		if err != nil {
 			return nil, err
 		}
-		maps.Copy(r.Header, header)
-		answer, err := c.send(via, r)
+		answer, err := c.send(via, request)
 		p, ok := errors.AsType[*ProblemError](err)
-		if !ok || !p.asksToRepeat(method) || try == maxTries {
+		if !ok || !p.asksToRepeat(request.Method) || try == maxTries {
 			return answer, err
 		}
 		select {
@@ -226,27 +205,29 @@ func (c *Client) sendPatiently(ctx context.Context, method, path string, header 
 	}
 }
 
-func (c *Client) request(ctx context.Context, method, path string, body any) (*http.Request, error) {
+// request returns the HTTP request of a call, with the token.
+func (c *Client) request(ctx context.Context, r call) (*http.Request, error) {
 	var content io.Reader
-	if body != nil {
-		value, err := topic.Marshal(body)
+	if r.body != nil {
+		value, err := topic.Marshal(r.body)
 		if err != nil {
 			return nil, fmt.Errorf("encoding the request: %w", err)
 		}
 		content = bytes.NewReader(value)
 	}
-	r, err := http.NewRequestWithContext(ctx, method, c.base+path, content)
+	request, err := http.NewRequestWithContext(ctx, r.route.Method(), c.base+r.target(), content)
 	if err != nil {
 		return nil, err
 	}
-	if body != nil {
-		r.Header.Set("Content-Type", "application/json")
+	if r.body != nil {
+		request.Header.Set("Content-Type", "application/json")
 	}
-	r.Header.Set("User-Agent", c.o.Agent)
+	request.Header.Set("User-Agent", c.o.Agent)
 	if c.o.Token != "" {
-		r.Header.Set("Authorization", "Bearer "+c.o.Token)
+		request.Header.Set("Authorization", "Bearer "+c.o.Token)
 	}
-	return r, nil
+	maps.Copy(request.Header, r.header)
+	return request, nil
 }
 
 // send returns a successful response. For all others it returns an error.
@@ -273,20 +254,5 @@ func (c *Client) send(via *http.Client, r *http.Request) (*http.Response, error)
 	if err != nil || p.Status == 0 || p.Title+p.Detail == "" {
 		return nil, c.proxyError(answer, p.retryAfter)
 	}
-	return nil, ifUnknownRoute(p, r)
-}
-
-// listsAllJobs reports whether the response of a route can have a row for each job.
-func listsAllJobs(path string) bool {
-	route, _, _ := strings.Cut(path, "?")
-	return route == "/states" || route == "/report" || route == "/plan" || route == "/apply"
-}
-
-// limitsOf returns the limits of the response of a route.
-func limitsOf(path string) jsonlimit.Limits {
-	n := 1
-	if listsAllJobs(path) {
-		n = allJobsFactor
-	}
-	return jsonlimit.Limits{Bytes: n * maxAnswer, ItemBytes: maxRow, Items: n * maxRows, Values: n * maxValues}
+	return nil, c.ifUnknownRoute(p, r)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/jsonlimit"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -34,7 +35,7 @@ const (
 // Output implements admin.Inspector.
 func (c *Client) Output(ctx context.Context, ref admin.RunRef, attempt int, each func(run.Output) error) error {
 	q := given("format", "chunks", "attempt", strconv.Itoa(attempt))
-	answer, err := c.sendPatiently(ctx, http.MethodGet, runPath(ref.ID)+"/logs?"+q.Encode(), nil, nil)
+	answer, err := c.sendPatiently(ctx, callTo(routes.GetLogs, string(ref.ID)).withQuery(q))
 	if err != nil {
 		return err
 	}
@@ -115,7 +116,7 @@ func (f *following) once(ctx context.Context) error {
 	q := given("follow", "true", "attempt", strconv.Itoa(f.attempt))
 	stream, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
-	r, err := f.c.request(stream, http.MethodGet, runPath(f.id)+"/logs?"+q.Encode(), nil)
+	r, err := f.c.request(stream, callTo(routes.GetLogs, string(f.id)).withQuery(q))
 	if err != nil {
 		return err
 	}

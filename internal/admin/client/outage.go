@@ -5,14 +5,12 @@ import (
 	"errors"
 	"net/http"
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 )
 
-const (
-	// followPause is the wait before a request of a following command is repeated.
-	followPause = time.Second
-	// statusClientGone is what a server answers to the requests that its shutdown interrupts.
-	statusClientGone = 499
-)
+// followPause is the wait before a request of a following command is repeated.
+const followPause = time.Second
 
 // followingKey is the key of the function that Following was given.
 type followingKey struct{}
@@ -54,7 +52,7 @@ func isOutage(err error) bool {
 		return route.fromProxy // Traefik, for one, forgets the routes of a server that is down
 	}
 	if p, ok := errors.AsType[*ProblemError](err); ok {
-		return p.Status >= statusClientGone || p.Status == http.StatusTooManyRequests || p.Status == http.StatusRequestTimeout
+		return p.Status >= routes.StatusInterrupted || p.Status == http.StatusTooManyRequests || p.Status == http.StatusRequestTimeout
 	}
 	return errors.As(err, new(*UnreachableError))
 }

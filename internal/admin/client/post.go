@@ -8,18 +8,18 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 )
 
 // post is a request to change something.
 type post struct {
-	// path follows that of the job or the run, for postJob and postRun.
-	path       string
-	body       any
+	call       call
 	key        string
 	keepLonger bool
 	admin.SendOptions
 }
 
+// header returns the fields that carry the options of the request. A dry run has no idempotency key.
 func (p *post) header() http.Header {
 	header := http.Header{}
 	if !p.DryRun {
@@ -41,24 +41,24 @@ func (p *post) header() http.Header {
 	return header
 }
 
-// postOrCheck posts a change, or in a dry run asks only for its checks. Servers up to 0.7 refuse
-// the unknown parameter, so they send nothing either.
+// postOrCheck posts a change, or in a dry run asks only for its checks. The routes for dead letters and for
+// the holds of many jobs do not take the parameter dry_run. They refuse it once they have checked the role, and
+// the result is then admin.ErrWouldSend.
 func (c *Client) postOrCheck(ctx context.Context, p post, answer any) error {
+	r := p.call.withHeader(p.header())
 	if !p.DryRun {
-		return c.do(ctx, http.MethodPost, p.path, p.header(), p.body, answer)
+		return c.do(ctx, r, answer)
 	}
-	separator := "?"
-	if strings.Contains(p.path, "?") {
-		separator = "&"
-	}
-	err := c.do(ctx, http.MethodPost, p.path+separator+"dry_run=true", p.header(), p.body, answer)
-	if err != nil && strings.Contains(err.Error(), "unknown query parameter") {
+	r.dryRun, r.query = true, given("dry_run", "true")
+	maps.Copy(r.query, p.call.query)
+	err := c.do(ctx, r, answer)
+	if refused := problemWith(err, http.StatusUnprocessableEntity); refused != nil && refused.concerns("query.dry_run") {
 		return admin.ErrWouldSend
 	}
 	return err
 }
 
-// postRequest sends a request whose answer is a receipt.
+// postRequest sends a request whose answer is a receipt. A dry run that passes returns admin.ErrWouldSend with it.
 func (c *Client) postRequest(ctx context.Context, p post) (sent admin.Receipt, err error) {
 	err = c.postOrCheck(ctx, p, &sent)
 	if err == nil && p.DryRun {
@@ -67,19 +67,25 @@ func (c *Client) postRequest(ctx context.Context, p post) (sent admin.Receipt, e
 	return sent, err
 }
 
-// postJob sends a request about a job.
+// postJob sends a request about the named job, and turns a 404 into an *admin.NoJobError.
 func (c *Client) postJob(ctx context.Context, name string, p post) (admin.Receipt, error) {
-	p.path = jobPath(name) + p.path
 	sent, err := c.postRequest(ctx, p)
 	return sent, ifMissing(err, &admin.NoJobError{Job: name})
 }
 
-// postRun sends a request about a run.
+// postRun sends a request about a run. It tells a missing run from one whose job was deleted, which both get a 404.
 func (c *Client) postRun(ctx context.Context, r admin.RunRef, p post) (admin.Receipt, error) {
-	p.path = runPath(r.ID) + p.path
 	sent, err := c.postRequest(ctx, p)
-	if noJob := (&admin.NoJobError{Job: r.Job}); err != nil && strings.HasSuffix(err.Error(), noJob.Error()) {
-		return sent, noJob
+	missing := problemWith(err, http.StatusNotFound)
+	if missing == nil {
+		return sent, ifNotRepeated(err, p.call.route, r.ID)
 	}
-	return sent, ifMissing(ifNotRepeated(err, r.ID), &admin.NoRunError{Prefix: string(r.ID)})
+	jobIsGone := missing.Code == routes.CodeNoJob
+	if missing.Code == "" { // release 0.11 does not say which is missing, so ask whether it has the run
+		jobIsGone = c.do(ctx, callTo(routes.GetRun, string(r.ID)), nil) == nil
+	}
+	if jobIsGone {
+		return sent, &admin.NoJobError{Job: r.Job}
+	}
+	return sent, &admin.NoRunError{Prefix: string(r.ID)}
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 )
 
 // ProblemError is a problem document (RFC 9457) from the server.
@@ -17,6 +19,10 @@ type ProblemError struct {
 	Title  string `json:"title"`
 	Status int    `json:"status"`
 	Detail string `json:"detail"`
+	// Code is empty if the server is of release 0.11. Job and Reason only come with some codes.
+	Code   routes.Code `json:"code"`
+	Job    string      `json:"job"`
+	Reason string      `json:"reason"`
 	Errors []struct {
 		Message  string         `json:"message"`
 		Location string         `json:"location"`
@@ -50,6 +56,24 @@ func (p *ProblemError) Error() string {
 		return strings.TrimPrefix(text, "the request is not valid\n")
 	}
 	return "server: " + text
+}
+
+// concerns reports whether the document lists an error at a location, such as "query.after".
+func (p *ProblemError) concerns(location string) bool {
+	for _, e := range p.Errors {
+		if e.Location == location {
+			return true
+		}
+	}
+	return false
+}
+
+// problemWith returns the problem document in err if it has the HTTP status, and otherwise nil.
+func problemWith(err error, status int) *ProblemError {
+	if p, ok := errors.AsType[*ProblemError](err); ok && p.Status == status {
+		return p
+	}
+	return nil
 }
 
 // UnreachableError means that the server did not respond.
@@ -91,7 +115,7 @@ func (c *Client) proxyError(answer *http.Response, retryAfter time.Duration) err
 	case status == http.StatusBadGateway, status == http.StatusServiceUnavailable:
 		text += ". The server behind it may be down or restarting"
 	case status == http.StatusUnauthorized, status == http.StatusForbidden:
-		text += ". It must pass requests for " + prefix + "/ on without a login of its own"
+		text += ". It must pass requests for " + routes.Prefix + "/ on without a login of its own"
 	case status == http.StatusNotFound, status == http.StatusMethodNotAllowed:
 		return &RouteError{c.o.URL + " responded with " + answer.Status + notBelfry + " Check the URL, and the routes of a proxy in front of the server", true}
 	case status < http.StatusBadRequest:
@@ -100,32 +124,57 @@ func (c *Client) proxyError(answer *http.Response, retryAfter time.Duration) err
 	return &ProblemError{Status: answer.StatusCode, Title: answer.Status, Detail: text, retryAfter: retryAfter, fromProxy: true}
 }
 
-// ifUnknownRoute returns a *RouteError if the server has no operation for the request, and otherwise p.
-// It goes by the text, which all releases have in common.
-func ifUnknownRoute(p *ProblemError, r *http.Request) error {
+// ifUnknownRoute returns a *RouteError if the request has reached no operation of the server, and otherwise p.
+// A script must not take such a 404 for "the job does not exist".
+func (c *Client) ifUnknownRoute(p *ProblemError, r *http.Request) error {
 	path := r.URL.EscapedPath()
-	unknown := strings.HasPrefix(p.Detail, "there is no resource at ") || p.Status == http.StatusMethodNotAllowed
 	emptyName := strings.HasSuffix(path, "/") || strings.Contains(path, "//")
-	switch {
-	case !unknown, emptyName:
+	if emptyName {
 		return p
-	case strings.Contains(path, "%2F") && strings.Contains(p.Detail, "as %2F"): // the server saw plain slashes
+	}
+	hasSlash := strings.Contains(path, "%2F")
+	code := p.Code
+	if code == "" && hasSlash && c.proxyDecodesSlash(p, r) {
+		code = routes.CodeUnescapedSlash
+	}
+	switch {
+	case code == routes.CodeUnescapedSlash && hasSlash:
 		return &RouteError{text: fmt.Sprintf("the server does not know the route %s %s. A proxy has probably decoded %%2F in it, "+
 			"as nginx does if proxy_pass has a path (docs/operating/server.md). Otherwise, the server is too old", r.Method, path)}
+	case code == routes.CodeUnescapedSlash, code == routes.CodeUnknownRoute, p.Status == http.StatusMethodNotAllowed:
+		return &RouteError{text: fmt.Sprintf("the server is too old for this command: it does not know the route %s %s. Upgrade the server", r.Method, path)}
 	}
-	return &RouteError{text: fmt.Sprintf("the server is too old for this command: it does not know the route %s %s. Upgrade the server", r.Method, path)}
+	return p
+}
+
+// proxyDecodesSlash reports whether a request with %2F in its path has reached no operation of a server of release 0.11.
+// That release sends no code, and answers 404 for an unknown path as for an unknown job. So this sends the same path
+// with a method that no operation has, to which the server answers 405 if it knows the path.
+func (c *Client) proxyDecodesSlash(p *ProblemError, r *http.Request) bool {
+	if p.Status != http.StatusNotFound {
+		return p.Status == http.StatusMethodNotAllowed
+	}
+	probe := r.Clone(r.Context())
+	probe.Method = http.MethodOptions
+	probe.Body, probe.GetBody, probe.ContentLength = nil, nil, 0
+	answer, err := c.http.Do(probe)
+	if err != nil {
+		return false
+	}
+	_ = answer.Body.Close() // only the status counts
+	return answer.StatusCode == http.StatusNotFound
 }
 
 // ifMissing returns missing if an operation responded with 404, and otherwise err.
 func ifMissing(err, missing error) error {
-	if p, ok := errors.AsType[*ProblemError](err); ok && p.Status == http.StatusNotFound {
+	if problemWith(err, http.StatusNotFound) != nil {
 		return missing
 	}
 	return err
 }
 
 // ifUnconfirmed adds to the error of a change that the server may have made it anyway, if that is so.
-func ifUnconfirmed(err error, path string) error {
+func ifUnconfirmed(err error, route routes.Route) error {
 	p, answered := errors.AsType[*ProblemError](err)
 	gaveUp := answered && p.fromProxy && p.Status >= http.StatusInternalServerError
 	cutOff := errors.As(err, new(*UnreachableError)) && !neverSent(err)
@@ -133,7 +182,7 @@ func ifUnconfirmed(err error, path string) error {
 		return err
 	}
 	check := "belfry audit"
-	if strings.HasSuffix(path, "/timers") { // the audit log does not have them
+	if route == routes.ChangeTimers { // the audit log does not have them
 		check = "belfry timer list JOB"
 	}
 	return fmt.Errorf("%w\nThe change may have been made, or may still wait for Kafka. Once \"belfry status\" reports no problem with Kafka, check with %q before you repeat it", err, check)

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -27,6 +28,53 @@ func answer(status int, body string) http.HandlerFunc {
 
 func problem(status int, detail string) http.HandlerFunc {
 	return answer(status, fmt.Sprintf(`{"status": %d, "detail": %q}`, status, detail))
+}
+
+// codedProblem answers with a code, and with a text from which nothing can be learned.
+func codedProblem(status int, code routes.Code) http.HandlerFunc {
+	return answer(status, fmt.Sprintf(`{"status": %d, "code": %q, "detail": "?", "job": "b", "reason": "why"}`, status, code))
+}
+
+func TestErrorsAreKnownByTheirCodes(t *testing.T) {
+	requeue := func(h http.HandlerFunc) error {
+		_, err := serve(t, h).Requeue(t.Context(), admin.RunRef{ID: "abcd", Job: "shop/b"}, admin.RerunOptions{})
+		return err
+	}
+	require.Equal(t, &admin.NoJobError{Job: "shop/b"}, requeue(codedProblem(404, routes.CodeNoJob)))
+	require.Equal(t, &admin.NoRunError{Prefix: "abcd"}, requeue(codedProblem(404, routes.CodeNoRun)))
+	require.Equal(t, &admin.RerunError{Run: "abcd", Reason: "why", Denied: true}, requeue(codedProblem(403, routes.CodeCannotRepeat)))
+	require.ErrorAs(t, requeue(codedProblem(409, "conflict")), new(*ProblemError))
+
+	_, err := serve(t, codedProblem(404, routes.CodeAmbiguousRun)).Run(t.Context(), "abcd")
+	require.ErrorAs(t, err, new(*admin.AmbiguousError))
+	_, err = serve(t, codedProblem(404, routes.CodeNoJob)).StartChain(t.Context(), admin.ChainOptions{Jobs: []string{"a", "b"}})
+	require.Equal(t, &admin.NoJobError{Job: "b"}, err)
+	_, err = serve(t, codedProblem(404, routes.CodeUnescapedSlash)).Job(t.Context(), "shop/b")
+	require.ErrorContains(t, err, "A proxy has probably decoded")
+}
+
+func TestErrorsOfAServerWithoutCodes(t *testing.T) {
+	var s script
+	c := s.client(t)
+	requeue := func() error {
+		_, err := c.Requeue(t.Context(), admin.RunRef{ID: "abcd", Job: "b"}, admin.RerunOptions{})
+		return err
+	}
+	s.add(1, problem(404, "?"))
+	s.add(1, answer(200, `{"ledger": {}}`))
+	require.Equal(t, &admin.NoJobError{Job: "b"}, requeue(), "the run exists")
+	s.add(2, problem(404, "?"))
+	require.Equal(t, &admin.NoRunError{Prefix: "abcd"}, requeue())
+	s.add(1, problem(409, "run abcd cannot be repeated: why"))
+	require.Equal(t, &admin.RerunError{Run: "abcd", Reason: "why"}, requeue())
+
+	s.add(1, problem(404, "?"))
+	s.add(1, problem(405, "?"))
+	_, err := c.Job(t.Context(), "shop/b")
+	require.Equal(t, &admin.NoJobError{Job: "shop/b"}, err, "the path exists")
+	s.add(1, answer(404, `{"status": 404, "detail": "?", "errors": [{"location": "path.run", "value": {"run": "abcd1"}}]}`))
+	_, err = c.Run(t.Context(), "abcd")
+	require.Equal(t, &admin.AmbiguousError{Prefix: "abcd", Runs: []admin.RunRef{{ID: "abcd1"}}}, err)
 }
 
 func TestErrorsOfAProxyNameIt(t *testing.T) {
@@ -48,7 +96,7 @@ func TestErrorsOfAProxyNameIt(t *testing.T) {
 
 func TestAnUnknownRouteIsNoUnknownJob(t *testing.T) {
 	for want, h := range map[string]http.HandlerFunc{
-		"the server is too old":        problem(404, "there is no resource at /api/v1/jobs/shop/invoices/hold; /api/v1/ lists all operations"),
+		"the server is too old":        codedProblem(404, routes.CodeUnknownRoute),
 		"A proxy has probably decoded": problem(404, "there is no resource at /api/v1/jobs/shop/invoices/run; write each / in a job's name as %2F: …"),
 		"the routes of a proxy":        answer(404, "404 page not found"),
 	} {

@@ -9,12 +9,12 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -26,7 +26,7 @@ import (
 // Job implements admin.Reader.
 func (c *Client) Job(ctx context.Context, name string) (topic.Job, error) {
 	var row jobRow
-	err := c.get(ctx, jobPath(name), nil, &row)
+	err := c.do(ctx, callTo(routes.GetJob, name), &row)
 	return row.Definition, ifMissing(err, &admin.NoJobError{Job: name})
 }
 
@@ -75,7 +75,7 @@ func (c *Client) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus
 			q.Add("label", name+"="+value)
 		}
 	}
-	_, err := pages(ctx, c, "/jobs", q, "", math.MaxInt, func(p *struct {
+	_, err := pages(ctx, c, routes.ListJobs, q, "", math.MaxInt, func(p *struct {
 		Jobs []jobRow `json:"jobs"`
 		Next string   `json:"next"`
 	},
@@ -105,7 +105,7 @@ func (c *Client) namedJobs(ctx context.Context, f admin.JobFilter) ([]admin.JobS
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(f.Names))) {
 		var row jobRow
 		missing := &admin.NoJobError{Job: name}
-		err := ifMissing(c.get(ctx, jobPath(name), nil, &row), missing)
+		err := ifMissing(c.do(ctx, callTo(routes.GetJob, name), &row), missing)
 		switch {
 		case errors.Is(err, missing):
 		case err != nil:
@@ -128,8 +128,8 @@ func (c *Client) Run(ctx context.Context, prefix string) (ledger.Run, error) {
 	if len(prefix) < minPrefix {
 		return ledger.Run{}, &ProblemError{Status: http.StatusNotFound, Detail: "use at least four characters of the run's ID"}
 	}
-	err := c.get(ctx, runPath(run.ID(prefix)), nil, &detail)
-	if p, ok := errors.AsType[*ProblemError](err); ok && strings.Contains(p.Detail, "runs begin with") {
+	err := c.do(ctx, callTo(routes.GetRun, prefix), &detail)
+	if p := problemWith(err, http.StatusNotFound); p != nil && p.isAmbiguous() {
 		several := &admin.AmbiguousError{Prefix: prefix}
 		for _, e := range p.Errors {
 			var r admin.RunRef
@@ -142,12 +142,17 @@ func (c *Client) Run(ctx context.Context, prefix string) (ledger.Run, error) {
 	return detail.Ledger, ifMissing(err, &admin.NoRunError{Prefix: prefix})
 }
 
+// isAmbiguous reports whether a 404 means that several runs have the prefix. Release 0.11 only shows that by listing them.
+func (p *ProblemError) isAmbiguous() bool {
+	return p.Code == routes.CodeAmbiguousRun || p.concerns("path.run")
+}
+
 // DeadLetters implements admin.Reader.
 func (c *Client) DeadLetters(ctx context.Context, f admin.DeadFilter) (all admin.DeadPage, err error) {
 	all.Letters = []admin.DeadLetter{}
 	q := given("job", f.Job, "run", string(f.Run), "cluster", f.Cluster, "reason", f.Reason, "timer_key", f.TimerKey,
 		"since", instant(f.Since), "waiting", strconv.FormatBool(f.Waiting))
-	all.Next, err = pages(ctx, c, "/dead", q, f.After, f.Rows(), func(p *admin.DeadPage) (int, string) {
+	all.Next, err = pages(ctx, c, routes.ListDead, q, f.After, f.Rows(), func(p *admin.DeadPage) (int, string) {
 		all.Letters, all.Total = append(all.Letters, p.Letters...), p.Total
 		return len(p.Letters), p.Next
 	})
@@ -157,7 +162,7 @@ func (c *Client) DeadLetters(ctx context.Context, f admin.DeadFilter) (all admin
 // Members implements admin.Reader.
 func (c *Client) Members(ctx context.Context, f admin.MemberFilter) (member.Roster, error) {
 	var m member.Roster
-	err := c.get(ctx, "/members", given("all", strconv.FormatBool(f.All)), &m)
+	err := c.do(ctx, callTo(routes.ListMembers).withQuery(given("all", strconv.FormatBool(f.All))), &m)
 	for i := range m.Closed {
 		m.Closed[i].Why = run.Words(m.Closed[i].Reason)
 	}
@@ -166,18 +171,18 @@ func (c *Client) Members(ctx context.Context, f admin.MemberFilter) (member.Rost
 
 // Notices implements admin.Reader.
 func (c *Client) Notices(ctx context.Context, f admin.EntryFilter) (admin.EntryPage, error) {
-	return c.entries(ctx, "/notices", &f)
+	return c.entries(ctx, routes.ListNotices, &f)
 }
 
 // Audit implements admin.Reader.
 func (c *Client) Audit(ctx context.Context, f admin.EntryFilter) (admin.EntryPage, error) {
-	return c.entries(ctx, "/audit", &f)
+	return c.entries(ctx, routes.ListAudit, &f)
 }
 
-func (c *Client) entries(ctx context.Context, path string, f *admin.EntryFilter) (all admin.EntryPage, err error) {
+func (c *Client) entries(ctx context.Context, route routes.Route, f *admin.EntryFilter) (all admin.EntryPage, err error) {
 	all.Entries = []admin.Entry{}
 	q := given("job", f.Job, "by", f.By, "since", instant(f.Since))
-	all.Next, err = pages(ctx, c, path, q, f.After, f.Rows(), func(p *admin.EntryPage) (int, string) {
+	all.Next, err = pages(ctx, c, route, q, f.After, f.Rows(), func(p *admin.EntryPage) (int, string) {
 		all.Entries = append(all.Entries, p.Entries...)
 		return len(p.Entries), p.Next
 	})
@@ -201,7 +206,7 @@ func (c *Client) JobStates(ctx context.Context, f admin.JobFilter) (admin.JobSta
 		q := given("cluster", f.Cluster)
 		q["job"] = f.Names
 		named, err := c.states(ctx, q)
-		if !isInvalid(err) { // a server of release 0.9 or earlier refuses the parameter
+		if !isInvalid(err) { // the API refuses a name that no job can have
 			return named, err
 		}
 	}
@@ -218,7 +223,7 @@ func (c *Client) states(ctx context.Context, q url.Values) (admin.JobStates, err
 		Jobs     []jsontext.Value `json:"jobs"`
 		Unlisted int              `json:"unlisted"`
 	}
-	if err := c.get(ctx, "/states", q, &encoded); err != nil {
+	if err := c.do(ctx, callTo(routes.ListStates).withQuery(q), &encoded); err != nil {
 		return admin.JobStates{}, err
 	}
 	all := admin.JobStates{Jobs: make([]admin.JobState, len(encoded.Jobs)), Unlisted: encoded.Unlisted}
@@ -234,14 +239,15 @@ func (c *Client) states(ctx context.Context, q url.Values) (admin.JobStates, err
 // Explain implements admin.Inspector.
 func (c *Client) Explain(ctx context.Context, name string, s admin.Span) (admin.Explained, error) {
 	var x admin.Explained
-	err := c.get(ctx, jobPath(name)+"/explain", given("from", instant(s.From), "to", instant(s.To), "limit", strconv.Itoa(s.Limit)), &x)
+	q := given("from", instant(s.From), "to", instant(s.To), "limit", strconv.Itoa(s.Limit))
+	err := c.do(ctx, callTo(routes.ExplainJob, name).withQuery(q), &x)
 	return x, ifMissing(err, &admin.NoJobError{Job: name, Since: s.From})
 }
 
 // Backfills implements admin.Inspector.
 func (c *Client) Backfills(ctx context.Context, name string) ([]admin.Backfill, error) {
 	var all []admin.Backfill
-	err := c.get(ctx, "/backfills", given("job", name), &all)
+	err := c.do(ctx, callTo(routes.ListBackfills).withQuery(given("job", name)), &all)
 	return all, err
 }
 
@@ -250,7 +256,7 @@ func (c *Client) Tokens(ctx context.Context) ([]admin.Token, error) {
 	var all struct {
 		Tokens []admin.Token `json:"tokens"`
 	}
-	err := c.get(ctx, "/tokens", nil, &all)
+	err := c.do(ctx, callTo(routes.ListTokens), &all)
 	for i := range all.Tokens {
 		all.Tokens[i].V = topic.Version // the API leaves out the version of the record
 	}
@@ -262,7 +268,7 @@ func (c *Client) ListTopics(ctx context.Context) ([]admin.Topic, error) {
 	var all struct {
 		Topics []admin.Topic `json:"topics"`
 	}
-	err := c.get(ctx, "/topics", nil, &all)
+	err := c.do(ctx, callTo(routes.ListTopics), &all)
 	return all.Topics, err
 }
 
@@ -272,15 +278,15 @@ const maxPage, maxPages = 500, 2000
 
 // pages reads a list from a cursor until it has that many rows or ends, and returns the
 // cursor after them. take gets each page and returns its rows and its cursor.
-func pages[P any](ctx context.Context, c *Client, path string, q url.Values, after string, rows int, take func(*P) (int, string)) (string, error) {
+func pages[P any](ctx context.Context, c *Client, route routes.Route, q url.Values, after string, rows int, take func(*P) (int, string)) (string, error) {
 	for range maxPages {
 		q.Set("limit", strconv.Itoa(min(rows, maxPage)))
 		if after != "" {
 			q.Set("after", after)
 		}
 		var page P
-		err := c.get(ctx, path, q, &page)
-		if p, ok := errors.AsType[*ProblemError](err); ok && len(p.Errors) > 0 && p.Errors[0].Location == "query.after" {
+		err := c.do(ctx, callTo(route).withQuery(q), &page)
+		if p, ok := errors.AsType[*ProblemError](err); ok && p.concerns("query.after") {
 			err = &admin.CursorError{Cursor: after}
 		}
 		if err != nil {
@@ -294,22 +300,5 @@ func pages[P any](ctx context.Context, c *Client, path string, q url.Values, aft
 			return after, nil
 		}
 	}
-	return "", fmt.Errorf("the list %s of %s does not end within %d pages of %d rows", path, c.o.URL, maxPages, maxPage)
+	return "", fmt.Errorf("the list %s of %s does not end within %d pages of %d rows", route.Pattern(), c.o.URL, maxPages, maxPage)
 }
-
-func jobPath(name string) string { return "/jobs/" + url.PathEscape(name) }
-
-func runPath(id run.ID) string { return "/runs/" + url.PathEscape(string(id)) }
-
-// given returns the pairs whose value is not empty.
-func given(pairs ...string) url.Values {
-	q := url.Values{}
-	for i := 0; i+1 < len(pairs); i += 2 {
-		if pairs[i+1] != "" {
-			q.Set(pairs[i], pairs[i+1])
-		}
-	}
-	return q
-}
-
-func instant(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }

@@ -2,10 +2,10 @@ package client
 
 import (
 	"context"
-	"errors"
 	"net/url"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 )
 
 // Report returns a report from the server's history.
@@ -20,6 +20,6 @@ func (c *Client) Report(ctx context.Context, r admin.ReportRequest) (admin.Repor
 		query.Add("label", key+"="+value)
 	}
 	var report admin.Report
-	err := c.get(ctx, "/report", query, &report)
-	return report, ifMissing(err, errors.New("the server is too old for reports; upgrade it"))
+	err := c.do(ctx, callTo(routes.GetReport).withQuery(query), &report)
+	return report, err
 }

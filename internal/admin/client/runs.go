@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"net/http"
 	"net/url"
@@ -10,36 +9,32 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 )
 
 // Runs implements admin.Reader.
 func (c *Client) Runs(ctx context.Context, f admin.RunFilter) (admin.RunList, error) {
 	q := ledgerQuery(&f)
-	maps.Copy(q, laterFilters(&f))
+	maps.Copy(q, narrowingQuery(&f))
 	if f.Brief {
 		q.Set("brief", "true")
 	}
 	var all admin.RunList
-	err := c.get(ctx, "/ledger", q, &all)
+	err := c.do(ctx, callTo(routes.ListLedger).withQuery(q), &all)
 	if isInvalid(err) {
 		return c.selectRuns(ctx, f)
 	}
 	return all, err
 }
 
-// selectRuns is Runs for a server of release 0.7 or earlier, which refuses laterFilters. It also
-// serves for a filter that is longer than the API allows.
+// selectRuns is Runs for a filter that is longer than the API allows. It asks for more runs, and applies the filter itself.
 func (c *Client) selectRuns(ctx context.Context, f admin.RunFilter) (admin.RunList, error) {
 	q := ledgerQuery(&f)
-	if len(laterFilters(&f)) > 0 {
+	if len(narrowingQuery(&f)) > 0 {
 		q.Set("limit", "0")
 	}
 	var all admin.RunList
-	err := c.get(ctx, "/ledger", q, &all)
-	if isInvalid(err) && f.Host == admin.AllHosts { // a server of an even earlier release knows no hosts
-		q.Del("host")
-		err = c.get(ctx, "/ledger", q, &all)
-	}
+	err := c.do(ctx, callTo(routes.ListLedger).withQuery(q), &all)
 	if err != nil {
 		return all, err
 	}
@@ -51,12 +46,10 @@ func (c *Client) selectRuns(ctx context.Context, f admin.RunFilter) (admin.RunLi
 	return all, err
 }
 
-func isInvalid(err error) bool {
-	p, ok := errors.AsType[*ProblemError](err)
-	return ok && p.Status == http.StatusUnprocessableEntity
-}
+// isInvalid reports whether the server has refused the parameters or the body of a request.
+func isInvalid(err error) bool { return problemWith(err, http.StatusUnprocessableEntity) != nil }
 
-// ledgerQuery returns the parameters that a server of release 0.7 knows.
+// ledgerQuery returns the parameters for the job, the host, the states, the period and the limit of a filter.
 func ledgerQuery(f *admin.RunFilter) url.Values {
 	q := given("job", f.Job, "host", f.Host, "since", instant(f.Since), "limit", strconv.Itoa(f.Limit))
 	for _, s := range f.States {
@@ -65,8 +58,8 @@ func ledgerQuery(f *admin.RunFilter) url.Values {
 	return q
 }
 
-// laterFilters returns the other parameters that select runs.
-func laterFilters(f *admin.RunFilter) url.Values {
+// narrowingQuery returns the parameters for the rest of a filter, which selectRuns can also apply itself.
+func narrowingQuery(f *admin.RunFilter) url.Values {
 	q := given("cluster", f.Cluster, "worker", f.Worker, "timer_key", f.TimerKey, "trigger", string(f.Trigger))
 	for _, name := range f.Jobs.Names {
 		q.Add("jobs", name)

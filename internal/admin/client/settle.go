@@ -2,27 +2,22 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // SettleDead implements admin.Writer.
 func (c *Client) SettleDead(ctx context.Context, letters []admin.DeadLetter, o admin.SettleOptions) (all []admin.Settled, err error) {
 	for chunk := range slices.Chunk(letters, admin.MaxSettled) {
-		byRuns := o.To == "" && !slices.ContainsFunc(chunk, func(l admin.DeadLetter) bool { return l.Run == nil })
 		settle := c.settleLetters
-		if byRuns && len(chunk) == 1 { // it may come from admin.LetterOf, without an ID
+		if len(chunk) == 1 && chunk[0].Run != nil && o.To == "" { // it may come from admin.LetterOf, without an ID
 			settle = c.settleRuns
 		}
 		results, err := settle(ctx, chunk, o)
-		if p, ok := errors.AsType[*ProblemError](err); ok && p.Status == http.StatusUnprocessableEntity && byRuns {
-			results, err = c.settleRuns(ctx, chunk, o) // a server of an earlier release takes no IDs of letters
-		}
 		if err != nil {
 			return nil, err
 		}
@@ -32,12 +27,12 @@ func (c *Client) SettleDead(ctx context.Context, letters []admin.DeadLetter, o a
 }
 
 func (c *Client) settleLetters(ctx context.Context, letters []admin.DeadLetter, o admin.SettleOptions) ([]admin.Settled, error) {
-	ids, path := make([]string, len(letters)), "/dead/requeue"
+	ids, route := make([]string, len(letters)), routes.RequeueDead
 	for i := range letters {
 		ids[i] = letters[i].ID
 	}
 	if o.Discard {
-		path = "/dead/discard"
+		route = routes.DiscardDead
 	}
 	var answer struct {
 		Asked   []admin.Receipt `json:"asked"`
@@ -47,7 +42,7 @@ func (c *Client) settleLetters(ctx context.Context, letters []admin.DeadLetter, 
 			NoJob  bool   `json:"no_job"`
 		} `json:"refused"`
 	}
-	p := post{path: path, body: map[string]any{"letters": ids, "to": o.To, "ignore_needs": o.IgnoreNeeds}}
+	p := post{call: callTo(route).withBody(map[string]any{"letters": ids, "to": o.To, "ignore_needs": o.IgnoreNeeds})}
 	p.DryRun = o.DryRun
 	if err := c.postOrCheck(ctx, p, &answer); err != nil {
 		return nil, err
@@ -73,7 +68,8 @@ func (c *Client) settleRuns(ctx context.Context, letters []admin.DeadLetter, o a
 	results := make([]admin.Settled, len(letters))
 	for i := range letters {
 		r := &results[i]
-		if r.Receipt, r.Err = c.settleRun(ctx, &letters[i], o); r.Err != nil && !admin.ConcernsOneLetter(r.Err) {
+		r.Receipt, r.Err = c.settleRun(ctx, &letters[i], o)
+		if r.Err != nil && !admin.ConcernsOneLetter(r.Err) {
 			return nil, r.Err
 		}
 	}
@@ -95,8 +91,8 @@ func (c *Client) settleRun(ctx context.Context, l *admin.DeadLetter, o admin.Set
 		Runs        []run.ID `json:"runs"`
 		IgnoreNeeds bool     `json:"ignore_needs,omitzero"`
 	}{[]run.ID{l.Run.ID}, o.IgnoreNeeds}
-	if err := c.postOrCheck(ctx, post{path: "/dead/requeue", body: body, SendOptions: sending}, &bulk); err != nil {
-		return admin.Receipt{}, ifNotRepeated(err, l.Run.ID)
+	if err := c.postOrCheck(ctx, post{call: callTo(routes.RequeueDead).withBody(body), SendOptions: sending}, &bulk); err != nil {
+		return admin.Receipt{}, ifNotRepeated(err, routes.RequeueDead, l.Run.ID)
 	}
 	if len(bulk.Asked) == 0 {
 		return admin.Receipt{}, &admin.NoJobError{Job: l.Run.Job}

@@ -3,18 +3,18 @@ package client
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"strconv"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // Timers implements admin.Inspector.
 func (c *Client) Timers(ctx context.Context, f admin.TimerFilter) (list admin.TimerList, err error) {
 	query := given("key", f.Key, "prefix", f.Prefix, "state", string(f.State), "after", f.After, "limit", strconv.Itoa(f.Limit))
-	err = c.get(ctx, jobPath(f.Job)+"/timers", query, &list)
+	err = c.do(ctx, callTo(routes.ListTimers, f.Job).withQuery(query), &list)
 	return list, ifMissing(err, &admin.NoJobError{Job: f.Job})
 }
 
@@ -34,7 +34,7 @@ func (c *Client) ChangeTimers(ctx context.Context, name string, requests []run.T
 	var answer struct {
 		Results []admin.TimerResult `json:"results"`
 	}
-	err := c.do(ctx, http.MethodPost, jobPath(name)+"/timers", nil, map[string]any{"requests": all}, &answer)
+	err := c.do(ctx, callTo(routes.ChangeTimers, name).withBody(map[string]any{"requests": all}), &answer)
 	if err == nil && len(answer.Results) != len(all) {
 		err = fmt.Errorf("%s answered only %d of %d requests%s", c.o.URL, len(answer.Results), len(all), notBelfry)
 	}

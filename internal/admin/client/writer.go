@@ -1,15 +1,16 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/plan"
@@ -19,7 +20,7 @@ import (
 // PutJob implements admin.Writer.
 func (c *Client) PutJob(ctx context.Context, j job.Job, seen string) (admin.Put, error) {
 	var put admin.Put
-	err := c.do(ctx, http.MethodPut, jobPath(j.Name), precondition(seen), j, &put)
+	err := c.do(ctx, callTo(routes.PutJob, j.Name).withHeader(precondition(seen)).withBody(j), &put)
 	return put, ifStale(err, j.Name, seen)
 }
 
@@ -27,7 +28,7 @@ func (c *Client) PutJob(ctx context.Context, j job.Job, seen string) (admin.Put,
 func (c *Client) DeleteJob(ctx context.Context, name, seen string, recalls *admin.Recalls) error {
 	header := precondition(seen)
 	header.Set("Prefer", admin.PreferAsync)
-	err := c.do(ctx, http.MethodDelete, jobPath(name), header, nil, nil)
+	err := c.do(ctx, callTo(routes.DeleteJob, name).withHeader(header), nil)
 	if err == nil {
 		recalls.Add(c.dispatchedRuns, admin.Recall{Job: name, Cause: admin.ByDeletion})
 	}
@@ -66,14 +67,18 @@ func (c *Client) Apply(ctx context.Context, s admin.JobSet, dryRun bool) ([]admi
 	var made struct {
 		Changes []admin.Change `json:"changes"`
 	}
-	err := c.do(ctx, http.MethodPost, "/apply", nil, setBody{JobSet: s, DryRun: dryRun}, &made)
+	r := callTo(routes.ApplyJobs).withBody(setBody{JobSet: s, DryRun: dryRun})
+	r.dryRun = dryRun
+	err := c.do(ctx, r, &made)
 	return made.Changes, err
 }
 
 // Plan implements admin.Writer, for windows of whole hours.
 func (c *Client) Plan(ctx context.Context, s admin.JobSet, w plan.Window) (admin.Forecast, error) {
 	var f admin.Forecast
-	err := c.do(ctx, http.MethodPost, "/plan", nil, setBody{JobSet: s, From: w.From.UTC(), Hours: int(w.To.Sub(w.From) / time.Hour)}, &f)
+	r := callTo(routes.PlanJobs).withBody(setBody{JobSet: s, From: w.From.UTC(), Hours: int(w.To.Sub(w.From) / time.Hour)})
+	r.dryRun = true
+	err := c.do(ctx, r, &f)
 	return f, err
 }
 
@@ -89,66 +94,71 @@ func (c *Client) Trigger(ctx context.Context, name string, o admin.RunOptions) (
 			admin.NeedsOptions
 		}{o.Env, o.Params, o.Hosts, o.At, o.NeedsOptions}
 	}
-	sent, err := c.postJob(ctx, name, post{path: "/run", key: o.Key, body: body, SendOptions: o.SendOptions})
+	sent, err := c.postJob(ctx, name, post{call: callTo(routes.RunJob, name).withBody(body), key: o.Key, SendOptions: o.SendOptions})
 	return sent, ifSkipped(err, name)
 }
 
 // Cancel implements admin.Writer. The server waits for the recall, so its warning is in the receipt.
 func (c *Client) Cancel(ctx context.Context, r admin.RunRef, _ *admin.Recalls) (admin.Receipt, error) {
-	return c.postRun(ctx, r, post{path: "/cancel"})
+	return c.postRun(ctx, r, post{call: callTo(routes.CancelRun, string(r.ID))})
 }
 
 // CancelBacklog implements admin.Writer, like Cancel.
 func (c *Client) CancelBacklog(ctx context.Context, name string, _ *admin.Recalls) (admin.Receipt, error) {
-	return c.postJob(ctx, name, post{path: "/cancel"})
+	return c.postJob(ctx, name, post{call: callTo(routes.CancelBacklog, name)})
 }
 
 // Requeue implements admin.Writer.
 func (c *Client) Requeue(ctx context.Context, r admin.RunRef, o admin.RerunOptions) (admin.Receipt, error) {
-	return c.postRun(ctx, r, post{path: "/requeue" + rerunQuery(o), key: o.Key, SendOptions: o.SendOptions})
+	return c.postRun(ctx, r, rerunPost(routes.RequeueRun, r.ID, o))
 }
 
 // Replay implements admin.Writer.
 func (c *Client) Replay(ctx context.Context, r admin.RunRef, _ job.Job, o admin.RerunOptions) (admin.Receipt, error) {
-	return c.postRun(ctx, r, post{path: "/replay" + rerunQuery(o), key: o.Key, SendOptions: o.SendOptions})
+	return c.postRun(ctx, r, rerunPost(routes.ReplayRun, r.ID, o))
 }
 
-func rerunQuery(o admin.RerunOptions) string {
+// rerunPost returns the request for a requeue or a replay.
+func rerunPost(route routes.Route, id run.ID, o admin.RerunOptions) post {
+	p := post{call: callTo(route, string(id)), key: o.Key, SendOptions: o.SendOptions}
 	if o.IgnoreNeeds {
-		return "?ignore_needs=true"
+		p.call.query = given("ignore_needs", "true")
 	}
-	return ""
+	return p
 }
 
 // MarkSucceeded implements admin.Writer.
 func (c *Client) MarkSucceeded(ctx context.Context, r admin.RunRef, outputs map[string]string) (admin.Receipt, error) {
-	return c.postRun(ctx, r, post{path: "/mark-succeeded", body: struct {
+	body := struct {
 		Outputs map[string]string `json:"outputs,omitempty"`
-	}{outputs}})
+	}{outputs}
+	return c.postRun(ctx, r, post{call: callTo(routes.MarkRunSucceeded, string(r.ID)).withBody(body)})
 }
 
 // DeleteOutput implements admin.Writer.
 func (c *Client) DeleteOutput(ctx context.Context, r admin.RunRef) (admin.OutputDeleted, error) {
 	var deleted admin.OutputDeleted
-	err := c.do(ctx, http.MethodDelete, runPath(r.ID)+"/logs", nil, nil, &deleted)
+	err := c.do(ctx, callTo(routes.DeleteLogs, string(r.ID)), &deleted)
 	return deleted, ifMissing(err, &admin.NoRunError{Prefix: string(r.ID)})
 }
 
 // Discard implements admin.Writer.
 func (c *Client) Discard(ctx context.Context, r admin.RunRef, o admin.SendOptions) (admin.Receipt, error) {
-	return c.postRun(ctx, r, post{path: "/discard", SendOptions: o})
+	return c.postRun(ctx, r, post{call: callTo(routes.DiscardRun, string(r.ID)), SendOptions: o})
 }
 
 // Backfill implements admin.Writer.
 func (c *Client) Backfill(ctx context.Context, name string, o admin.BackfillOptions) (admin.BackfillResult, error) {
 	var result admin.BackfillResult
-	err := c.do(ctx, http.MethodPost, jobPath(name)+"/backfills", keyed(o.Key), o, &result)
+	r := callTo(routes.BackfillJob, name).withHeader(keyed(o.Key)).withBody(o)
+	r.dryRun = o.DryRun
+	err := c.do(ctx, r, &result)
 	return result, ifMissing(err, &admin.NoJobError{Job: name})
 }
 
 // ChangeBackfill implements admin.Writer.
 func (c *Client) ChangeBackfill(ctx context.Context, name, id string, step admin.BackfillStep) (admin.Receipt, error) {
-	return c.postJob(ctx, name, post{path: "/backfills/" + url.PathEscape(id) + "/" + string(step)})
+	return c.postJob(ctx, name, post{call: callTo(routes.ChangeBackfill, name, id, string(step))})
 }
 
 // CreateToken implements admin.Writer.
@@ -157,53 +167,57 @@ func (c *Client) CreateToken(ctx context.Context, t access.Token) (access.Token,
 		access.Token
 		Text string `json:"token"`
 	}
-	err := c.do(ctx, http.MethodPost, "/tokens", nil, struct {
+	body := struct {
 		Name   string       `json:"name"`
 		Role   access.Role  `json:"role"`
 		Scope  access.Scope `json:"scope,omitzero"`
 		EndsAt time.Time    `json:"ends_at,omitzero"`
-	}{t.Name, t.Role, t.Scope, t.EndsAt}, &made)
+	}{t.Name, t.Role, t.Scope, t.EndsAt}
+	err := c.do(ctx, callTo(routes.CreateToken).withBody(body), &made)
 	return made.Token, made.Text, err
 }
 
 // RotateToken implements admin.Writer.
 func (c *Client) RotateToken(ctx context.Context, id string, r admin.Rotation) (admin.Rotated, error) {
 	var rotated admin.Rotated
-	err := c.do(ctx, http.MethodPost, "/tokens/"+url.PathEscape(id)+"/rotate", nil, struct {
+	body := struct {
 		Grace  string    `json:"grace"`
 		EndsAt time.Time `json:"ends_at,omitzero"`
-	}{r.Grace.String(), r.EndsAt}, &rotated)
+	}{r.Grace.String(), r.EndsAt}
+	err := c.do(ctx, callTo(routes.RotateToken, id).withBody(body), &rotated)
 	return rotated, ifMissing(err, &access.NoTokenError{ID: id})
 }
 
 // RevokeToken implements admin.Writer.
 func (c *Client) RevokeToken(ctx context.Context, id string) error {
-	return ifMissing(c.do(ctx, http.MethodDelete, "/tokens/"+url.PathEscape(id), nil, nil, nil), &access.NoTokenError{ID: id})
+	return ifMissing(c.do(ctx, callTo(routes.RevokeToken, id), nil), &access.NoTokenError{ID: id})
 }
 
-// ifNotRepeated returns an *admin.RerunError if the server answered with one about the
-// run, and otherwise err.
-func ifNotRepeated(err error, id run.ID) error {
-	if p, ok := errors.AsType[*ProblemError](err); ok {
-		if reason, found := strings.CutPrefix(p.Detail, (&admin.RerunError{Run: id}).Error()); found {
-			return &admin.RerunError{Run: id, Reason: reason, Denied: p.Status == http.StatusForbidden}
-		}
+// ifNotRepeated returns an *admin.RerunError if the server has refused to repeat a run, and otherwise err.
+// From release 0.11, which sends no code, any conflict about a requeue or a replay counts as that.
+func ifNotRepeated(err error, route routes.Route, id run.ID) error {
+	p, ok := errors.AsType[*ProblemError](err)
+	repeats := route == routes.RequeueRun || route == routes.ReplayRun || route == routes.RequeueDead
+	switch {
+	case !ok:
+	case p.Code == routes.CodeCannotRepeat:
+		return &admin.RerunError{Run: id, Reason: p.Reason, Denied: p.Status == http.StatusForbidden}
+	case p.Code == "" && p.Status == http.StatusConflict && repeats:
+		return &admin.RerunError{Run: id, Reason: p.reasonAfter(&admin.RerunError{Run: id})}
 	}
 	return err
 }
 
-// ifSkipped returns an *admin.SkippedError if the server answered a request for a run with one, and otherwise err.
+// ifSkipped returns an *admin.SkippedError if the server has answered a request for a run with a conflict, and otherwise err.
 func ifSkipped(err error, name string) error {
-	if p, ok := errors.AsType[*ProblemError](err); ok && p.Status == http.StatusConflict {
-		return &admin.SkippedError{Job: name, Reason: strings.TrimPrefix(p.Detail, (&admin.SkippedError{Job: name}).Error())}
+	if p := problemWith(err, http.StatusConflict); p != nil {
+		return &admin.SkippedError{Job: name, Reason: p.reasonAfter(&admin.SkippedError{Job: name})}
 	}
 	return err
 }
 
-// keyed returns the header for an idempotency key, if there is one.
-func keyed(key string) http.Header {
-	if key == "" {
-		return nil
-	}
-	return http.Header{"Idempotency-Key": {key}}
+// reasonAfter returns the reason in a problem document. Release 0.11 has no such field, so its whole text is
+// shown, without the words with which the error begins anyway.
+func (p *ProblemError) reasonAfter(withoutReason error) string {
+	return cmp.Or(p.Reason, strings.TrimPrefix(p.Detail, withoutReason.Error()))
 }

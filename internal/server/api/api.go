@@ -21,6 +21,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -29,7 +30,7 @@ import (
 )
 
 // Prefix is the prefix of all paths.
-const Prefix = "/api/v1"
+const Prefix = routes.Prefix
 
 // Options are the dependencies of the API.
 type Options struct {
@@ -146,7 +147,7 @@ func config(version string) huma.Config {
 		Formats:                      map[string]huma.Format{"application/json": format, "json": format},
 		DefaultFormat:                "application/json",
 		RejectUnknownQueryParameters: true,
-		Transformers:                 []huma.Transformer{shortenProblem},
+		Transformers:                 []huma.Transformer{shortenProblem, addCode},
 	}
 }
 
@@ -189,8 +190,7 @@ const roleExtension = "x-belfry-role"
 // operation describes an operation.
 type operation struct {
 	id      string
-	method  string
-	path    string
+	route   routes.Route
 	tag     string
 	role    access.Role
 	summary string
@@ -215,15 +215,15 @@ func (o operation) huma() huma.Operation {
 		about = o.about + "\n\n" + about
 	}
 	return huma.Operation{
-		OperationID: o.id, Method: o.method, Path: o.path, Tags: []string{o.tag}, Summary: o.summary, Description: about,
+		OperationID: o.id, Method: o.route.Method(), Path: o.route.Pattern(), Tags: []string{o.tag}, Summary: o.summary, Description: about,
 		DefaultStatus: o.status, MaxBodyBytes: -1, BodyReadTimeout: -1, // see readBody
 		Errors:     append([]int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusUnprocessableEntity, http.StatusTooManyRequests, http.StatusInternalServerError, http.StatusServiceUnavailable}, o.errors...),
 		Extensions: map[string]any{roleExtension: string(o.role)},
 	}
 }
 
-// route adds an operation.
-func route[I, O any](s *server, o operation, handle func(context.Context, access.Principal, *I) (*O, error)) {
+// register adds an operation to the API.
+func register[I, O any](s *server, o operation, handle func(context.Context, access.Principal, *I) (*O, error)) {
 	op := o.huma()
 	op.SkipValidateBody = o.raw
 	op.Middlewares = huma.Middlewares{func(ctx huma.Context, next func(huma.Context)) {
@@ -287,7 +287,7 @@ func (s *server) admit(o *operation, described *huma.Operation, w http.ResponseW
 // readsChanges reports whether the answer must reflect the changes that this server has acknowledged.
 // Timers are read from Kafka, but a run with `at` sets one by a request.
 func (o operation) readsChanges() bool {
-	readsTimers := o.timers && o.method == http.MethodGet
+	readsTimers := o.timers && o.route.Method() == http.MethodGet
 	return !o.noHistory || readsTimers
 }
 
@@ -319,13 +319,17 @@ func (s *server) known() http.Handler {
 				allowed = append(allowed, m)
 			}
 		}
+		code := routes.CodeUnknownRoute
+		if s.slashHint(r) != "" {
+			code = routes.CodeUnescapedSlash
+		}
 		if len(allowed) > 0 {
 			w.Header().Set("Allow", strings.Join(allowed, ", "))
-			write(w, huma.NewError(http.StatusMethodNotAllowed, fmt.Sprintf("%s only supports %s", s.BasePath+r.URL.Path, strings.Join(allowed, ", "))+s.slashHint(r)))
+			write(w, newProblem(http.StatusMethodNotAllowed, code, fmt.Sprintf("%s only supports %s", s.BasePath+r.URL.Path, strings.Join(allowed, ", "))+s.slashHint(r)))
 			return
 		}
 		hint := cmp.Or(s.slashHint(r), "; "+s.BasePath+Prefix+"/ lists all operations")
-		write(w, huma.NewError(http.StatusNotFound, "there is no resource at "+s.BasePath+r.URL.Path+hint))
+		write(w, newProblem(http.StatusNotFound, code, "there is no resource at "+s.BasePath+r.URL.Path+hint))
 	})
 }
 
@@ -358,7 +362,7 @@ func (s *server) slashHint(r *http.Request) string {
 
 // write sends a problem document.
 func write(w http.ResponseWriter, e huma.StatusError) {
-	body, err := topic.Marshal(e)
+	body, err := topic.Marshal(documentOf(e))
 	if err != nil {
 		body = []byte("{}")
 	}

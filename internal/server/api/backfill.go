@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
 
@@ -43,12 +44,12 @@ type stepInput struct {
 
 func (s *server) backfills() {
 	const tag = "Backfill"
-	route(s, operation{
-		id: "backfill-job", method: http.MethodPost, path: "/jobs/{job}/backfills", tag: tag, role: access.Operator, status: http.StatusAccepted,
+	register(s, operation{
+		id: "backfill-job", route: routes.BackfillJob, tag: tag, role: access.Operator, status: http.StatusAccepted,
 		summary: "Run past due times", errors: []int{http.StatusNotFound},
 	}, s.backfill)
-	route(s, operation{
-		id: "list-backfills", method: http.MethodGet, path: "/backfills", tag: tag, role: access.Viewer,
+	register(s, operation{
+		id: "list-backfills", route: routes.ListBackfills, tag: tag, role: access.Viewer,
 		summary: "List the backfills in progress", about: "Each request reads from Kafka.",
 	}, func(ctx context.Context, _ access.Principal, in *backfillsInput) (*backfillsOutput, error) {
 		all, err := s.Kafka.Backfills(ctx, in.Job)
@@ -65,8 +66,8 @@ func (s *server) backfills() {
 		}
 		return &backfillsOutput{slices.DeleteFunc(all, func(b admin.Backfill) bool { return !v.Job(b.Job) || !v.At(b.Job, b.At) })}, nil
 	})
-	route(s, operation{
-		id: "steer-backfill", method: http.MethodPost, path: "/jobs/{job}/backfills/{backfill}/{step}", tag: tag, role: access.Operator, status: http.StatusAccepted,
+	register(s, operation{
+		id: "steer-backfill", route: routes.ChangeBackfill, tag: tag, role: access.Operator, status: http.StatusAccepted,
 		summary: "Pause, resume or cancel a backfill", errors: []int{http.StatusNotFound},
 	}, func(ctx context.Context, who access.Principal, in *stepInput) (*receiptOutput, error) {
 		return receiptResponse(s.Writer(who).ChangeBackfill(ctx, in.Job, in.Backfill, admin.BackfillStep(in.Step)))

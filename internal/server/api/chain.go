@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/explain"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
 
@@ -30,13 +31,13 @@ type markBody struct {
 func (s *server) chains() {
 	const tag = "Runs"
 	missing := []int{http.StatusNotFound}
-	route(s, operation{
-		id: "explain-run", method: http.MethodGet, path: "/runs/{run}/chain", tag: tag, role: access.Viewer, errors: missing,
+	register(s, operation{
+		id: "explain-run", route: routes.ExplainRun, tag: tag, role: access.Viewer, errors: missing,
 		summary: "Find the dependency that blocks a run",
 		about:   "The list of blockers is empty unless the run is waiting for a dependency or was skipped because of one.",
 	}, s.chain)
-	route(s, operation{
-		id: "mark-run-succeeded", method: http.MethodPost, path: "/runs/{run}/mark-succeeded", tag: tag, role: access.Operator, status: http.StatusAccepted,
+	register(s, operation{
+		id: "mark-run-succeeded", route: routes.MarkRunSucceeded, tag: tag, role: access.Operator, status: http.StatusAccepted,
 		summary: "Mark a run as succeeded, to unblock the jobs that depend on it", errors: missing,
 		about: "The run must have ended without success. It keeps its state, and its dead letter is closed.",
 	}, func(ctx context.Context, who access.Principal, in *markInput) (*receiptOutput, error) {

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 )
@@ -44,19 +45,19 @@ type chainStatusOutput struct{ Body chain.Status }
 func (s *server) chainRequests() {
 	const tag = "Chains"
 	missing := []int{http.StatusNotFound}
-	route(s, operation{
-		id: "start-chain", method: http.MethodPost, path: "/chains", tag: tag, role: access.Operator, status: http.StatusAccepted,
+	register(s, operation{
+		id: "start-chain", route: routes.StartChain, tag: tag, role: access.Operator, status: http.StatusAccepted,
 		summary: "Run, backfill or repair jobs as one chain", errors: []int{http.StatusNotFound, http.StatusConflict},
 		about: "A chain is a group of runs that start in the order of their dependencies. If nothing is started, as in a dry run, the status is 200.",
 	}, s.startChain)
-	route(s, operation{
-		id: "get-chain", method: http.MethodGet, path: "/chains/{chain}", tag: tag, role: access.Viewer, errors: missing,
+	register(s, operation{
+		id: "get-chain", route: routes.GetChain, tag: tag, role: access.Viewer, errors: missing,
 		summary: "Get the progress of a chain", about: "Each request reads from Kafka. The token needs access to all jobs of the chain.",
 	}, func(ctx context.Context, _ access.Principal, in *ChainNamed) (*chainStatusOutput, error) {
 		return s.visibleChain(ctx, in.Chain)
 	})
-	route(s, operation{
-		id: "change-chain", method: http.MethodPost, path: "/chains/{chain}/{step}", tag: tag, role: access.Operator, status: http.StatusAccepted,
+	register(s, operation{
+		id: "change-chain", route: routes.ChangeChain, tag: tag, role: access.Operator, status: http.StatusAccepted,
 		summary: "Pause, resume or cancel all steps of a chain", errors: missing, about: "A chain is a group of runs that were started together. The response shows its state before this request.",
 	}, func(ctx context.Context, who access.Principal, in *chainStepInput) (*chainStatusOutput, error) {
 		before, err := s.visibleChain(ctx, in.Chain)

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
 
@@ -12,8 +13,8 @@ type acceptedClockOutput struct{ Body admin.AcceptedClock }
 
 // clock adds the route that continues the jobs that wait for a clock.
 func (s *server) clock() {
-	route(s, operation{
-		id: "accept-clock", method: http.MethodPost, path: "/clock/accept", tag: "System", role: access.Operator, status: http.StatusAccepted, noHistory: true,
+	register(s, operation{
+		id: "accept-clock", route: routes.AcceptClock, tag: "System", role: access.Operator, status: http.StatusAccepted, noHistory: true,
 		summary: "Confirm that the schedulers' time is right",
 		about: "Jobs that wait because a scheduler's clock is behind their last decision continue. Nothing changes if no job waits. " +
 			"The token must not have a scope.",

@@ -12,6 +12,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -75,13 +76,13 @@ type refusedRun struct {
 
 func (s *server) dead() {
 	const tag = "Dead letters"
-	route(s, operation{
-		id: "list-dead", method: http.MethodGet, path: "/dead", tag: tag, role: access.Viewer,
+	register(s, operation{
+		id: "list-dead", route: routes.ListDead, tag: tag, role: access.Viewer,
 		summary: "List runs that failed with no retries left, and unreadable Kafka records, newest first",
 	}, s.listDead)
 	conflict := []int{http.StatusConflict, http.StatusNotFound}
-	route(s, operation{
-		id: "requeue-dead", method: http.MethodPost, path: "/dead/requeue", tag: tag, role: access.Operator, status: http.StatusAccepted,
+	register(s, operation{
+		id: "requeue-dead", route: routes.RequeueDead, tag: tag, role: access.Operator, status: http.StatusAccepted,
 		summary: "Requeue failed runs", errors: conflict,
 		about: "A filter selects at most 1,000 runs that were neither requeued nor discarded yet. If the scheduler skips a new run, " +
 			"the dead letter stays open. POST /runs/{run}/requeue repeats a run that was requeued or discarded before. " + keepsEnv +
@@ -89,8 +90,8 @@ func (s *server) dead() {
 	}, func(ctx context.Context, who access.Principal, in *bulkInput) (*bulkOutput, error) {
 		return s.bulk(ctx, who, in, admin.SettleOptions{IgnoreNeeds: in.Body.IgnoreNeeds, To: in.Body.To})
 	})
-	route(s, operation{
-		id: "discard-dead", method: http.MethodPost, path: "/dead/discard", tag: tag, role: access.Operator, status: http.StatusAccepted,
+	register(s, operation{
+		id: "discard-dead", route: routes.DiscardDead, tag: tag, role: access.Operator, status: http.StatusAccepted,
 		summary: "Remove failed runs from the list of dead letters", errors: conflict,
 		about: "A filter selects at most 1,000 runs that were neither requeued nor discarded yet.",
 	}, func(ctx context.Context, who access.Principal, in *bulkInput) (*bulkOutput, error) {

@@ -7,13 +7,13 @@
 // read from Kafka, within the budget of query.Topics. Both answer through the
 // interfaces of package admin, and changes go through its Writer.
 //
-// Each operation requires a role (route). What is outside the scope of the principal
+// Each operation requires a role (register). What is outside the scope of the principal
 // is omitted from lists and otherwise not found. The history does that by itself;
 // handlers that read Kafka apply its Visibility (visibility.go).
 // Principals who cannot edit jobs see the names of their environment variables,
 // but not the values.
 //
-// Errors are problem documents (RFC 9457) that name the invalid field and say
+// Errors are problem documents (RFC 9457) with a routes.Code. They name the invalid field and say
 // what is valid. Each job has an ETag, and changing it requires If-Match or
 // If-None-Match.
 //

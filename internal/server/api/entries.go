@@ -2,9 +2,9 @@ package api
 
 import (
 	"context"
-	"net/http"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
 
@@ -30,8 +30,8 @@ type noticesOutput struct{ Body noticePage }
 type noticePage admin.EntryPage
 
 func (s *server) entries() {
-	route(s, operation{
-		id: "list-audit", method: http.MethodGet, path: "/audit", tag: "Audit", role: access.Viewer,
+	register(s, operation{
+		id: "list-audit", route: routes.ListAudit, tag: "Audit", role: access.Viewer,
 		summary: "List changes by users, newest first",
 	}, func(ctx context.Context, _ access.Principal, in *auditInput) (*auditOutput, error) {
 		since, err := parseTime(in.Since, "query.since")
@@ -41,8 +41,8 @@ func (s *server) entries() {
 		all, err := s.Reader.Audit(ctx, admin.EntryFilter{Job: in.Job, By: in.By, Since: since, Page: admin.Page(in.Page)})
 		return &auditOutput{all}, err
 	})
-	route(s, operation{
-		id: "list-notices", method: http.MethodGet, path: "/notices", tag: "Notices", role: access.Viewer,
+	register(s, operation{
+		id: "list-notices", route: routes.ListNotices, tag: "Notices", role: access.Viewer,
 		summary: "List notices, newest first",
 	}, func(ctx context.Context, _ access.Principal, in *noticesInput) (*noticesOutput, error) {
 		since, err := parseTime(in.Since, "query.since")

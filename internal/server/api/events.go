@@ -2,11 +2,11 @@ package api
 
 import (
 	"context"
-	"net/http"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/auth"
@@ -23,8 +23,8 @@ type eventsInput struct {
 }
 
 func (s *server) events() {
-	route(s, operation{
-		id: "follow-events", method: http.MethodGet, path: "/events", tag: "Events", role: access.Viewer,
+	register(s, operation{
+		id: "follow-events", route: routes.FollowEvents, tag: "Events", role: access.Viewer,
 		summary: "Follow changes as server-sent events",
 		about: "The event's name says what has changed, and its data has the details. After the event \"anew\", changes may have been missed, so " +
 			"reload your lists. A client that reads too slowly gets the event \"behind\" and is disconnected. It can reconnect with Last-Event-ID.",

@@ -38,8 +38,10 @@ func annotate(doc *huma.OpenAPI) {
 			}
 		}
 	}
-	doc.Components.Schemas.Map()["ErrorModel"].Examples = []any{object{
-		"title": "Unprocessable Entity", "status": 422, "detail": "validation failed",
+	problem := doc.Components.Schemas.Map()["ErrorModel"]
+	describeProblem(problem)
+	problem.Examples = []any{object{
+		"title": "Unprocessable Entity", "status": 422, "code": "invalid", "detail": "validation failed",
 		"errors": []object{{"location": "query.limit", "message": "expected number <= 500", "value": 1000}},
 	}}
 	definition := describeFields(doc.Components.Schemas, new(job.Job))

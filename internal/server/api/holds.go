@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 )
@@ -97,10 +98,10 @@ type muteInput struct {
 	Body   HoldEnd
 }
 
-// adjustOperation returns the operation of POST /jobs/{job}/VERB.
-func adjustOperation(verb, summary, about string) operation {
+// adjustOperation describes an operation that pauses, holds, skips or mutes jobs, or undoes that.
+func adjustOperation(id string, route routes.Route, summary, about string) operation {
 	return operation{
-		id: verb + "-job", method: http.MethodPost, path: "/jobs/{job}/" + verb, tag: "Jobs", role: access.Operator, status: http.StatusAccepted, noHistory: true,
+		id: id, route: route, tag: "Jobs", role: access.Operator, status: http.StatusAccepted, noHistory: true,
 		summary: summary, about: about, errors: []int{http.StatusNotFound},
 	}
 }
@@ -110,16 +111,16 @@ func (s *server) adjustments() {
 	request := func(verb admin.AdjustVerb, name, key string, c Checked) admin.AdjustRequest {
 		return admin.AdjustRequest{Verb: verb, Job: name, Key: key, SendOptions: s.sendOptions(c)}
 	}
-	withoutBody := func(verb admin.AdjustVerb, summary string) {
-		route(s, adjustOperation(string(verb), summary, ""), func(ctx context.Context, who access.Principal, in *undoInput) (*receiptOutput, error) {
+	withoutBody := func(verb admin.AdjustVerb, route routes.Route, summary string) {
+		register(s, adjustOperation(string(verb)+"-job", route, summary, ""), func(ctx context.Context, who access.Principal, in *undoInput) (*receiptOutput, error) {
 			return receiptResponse(s.Writer(who).Adjust(ctx, request(verb, in.Job, in.Key, in.Checked)))
 		})
 	}
 
-	pause := adjustOperation("pause", "Pause a job: skip its due times until it is resumed",
+	pause := adjustOperation("pause-job", routes.PauseJob, "Pause a job: skip its due times until it is resumed",
 		"Scheduled runs that wait to start are skipped too. Started runs, their retries, requested runs and backfills continue. "+
 			"With the header Prefer: keep-longer, an existing pause keeps its reason, and is not shortened.")
-	route(s, pause, func(ctx context.Context, who access.Principal, in *pauseInput) (*receiptOutput, error) {
+	register(s, pause, func(ctx context.Context, who access.Principal, in *pauseInput) (*receiptOutput, error) {
 		body := cmp.Or(in.Body, &pauseBody{})
 		until, err := body.at(s.Now())
 		if err != nil {
@@ -130,24 +131,24 @@ func (s *server) adjustments() {
 		h.Bulk = strings.Contains(in.Prefer, admin.PreferKeepLonger)
 		return receiptResponse(s.Writer(who).Adjust(ctx, h))
 	})
-	route(s, adjustOperation("resume", "Resume a paused job", ""), func(ctx context.Context, who access.Principal, in *resumeInput) (*receiptOutput, error) {
+	register(s, adjustOperation("resume-job", routes.ResumeJob, "Resume a paused job", ""), func(ctx context.Context, who access.Principal, in *resumeInput) (*receiptOutput, error) {
 		h := request(admin.AdjustResume, in.Job, in.Key, in.Checked)
 		h.Reason = in.Reason
 		return receiptResponse(s.Writer(who).Adjust(ctx, h))
 	})
 
-	skip := adjustOperation("skip", "Skip the next due time of a job",
+	skip := adjustOperation("skip-job", routes.SkipJob, "Skip the next due time of a job",
 		"The response has that time. Until it has passed, repeating the request does not skip another run.")
-	route(s, skip, func(ctx context.Context, who access.Principal, in *skipInput) (*receiptOutput, error) {
+	register(s, skip, func(ctx context.Context, who access.Principal, in *skipInput) (*receiptOutput, error) {
 		h := request(admin.AdjustSkip, in.Job, in.Key, in.Checked)
 		h.Recalls = in.recalls()
 		return receiptResponse(s.Writer(who).Adjust(ctx, h))
 	})
-	withoutBody(admin.AdjustUnskip, "Undo the skip of a job's next run")
+	withoutBody(admin.AdjustUnskip, routes.UnskipJob, "Undo the skip of a job's next run")
 
-	mute := adjustOperation("mute", "Mute the notices of a job",
+	mute := adjustOperation("mute-job", routes.MuteJob, "Mute the notices of a job",
 		"The notices are recorded as muted. What is still wrong when the mute ends is sent then.")
-	route(s, mute, func(ctx context.Context, who access.Principal, in *muteInput) (*receiptOutput, error) {
+	register(s, mute, func(ctx context.Context, who access.Principal, in *muteInput) (*receiptOutput, error) {
 		until, err := in.Body.at(s.Now())
 		if err != nil {
 			return nil, err
@@ -156,6 +157,6 @@ func (s *server) adjustments() {
 		h.Until, h.Bulk = until, strings.Contains(in.Prefer, admin.PreferKeepLonger)
 		return receiptResponse(s.Writer(who).Adjust(ctx, h))
 	})
-	withoutBody(admin.AdjustUnmute, "Unmute a job")
+	withoutBody(admin.AdjustUnmute, routes.UnmuteJob, "Unmute a job")
 	s.namedHolds()
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
@@ -108,29 +109,29 @@ type deleteInput struct {
 
 func (s *server) jobs() {
 	const tag = "Jobs"
-	route(s, operation{
-		id: "list-jobs", method: http.MethodGet, path: "/jobs", tag: tag, role: access.Viewer,
+	register(s, operation{
+		id: "list-jobs", route: routes.ListJobs, tag: tag, role: access.Viewer,
 		summary: "List jobs and their state",
 	}, s.listJobs)
-	route(s, operation{
-		id: "get-job", method: http.MethodGet, path: "/jobs/{job}", tag: tag, role: access.Viewer,
+	register(s, operation{
+		id: "get-job", route: routes.GetJob, tag: tag, role: access.Viewer,
 		summary: "Get a job", errors: []int{http.StatusNotFound},
 		about: "The ETag is the version to send with PUT and DELETE.",
 	}, s.getJob)
-	route(s, operation{
-		id: "list-definitions", method: http.MethodGet, path: "/jobs/{job}/definitions", tag: tag, role: access.Viewer,
+	register(s, operation{
+		id: "list-definitions", route: routes.ListDefinitions, tag: tag, role: access.Viewer,
 		summary: "List the versions of a job, newest first", errors: []int{http.StatusNotFound},
 	}, s.listDefinitions)
 	put := operation{
-		id: "put-job", method: http.MethodPut, path: "/jobs/{job}", tag: tag, role: access.Editor, raw: true, noHistory: true,
+		id: "put-job", route: routes.PutJob, tag: tag, role: access.Editor, raw: true, noHistory: true,
 		summary: "Create or replace a job", errors: []int{http.StatusBadRequest, http.StatusPreconditionFailed, http.StatusPreconditionRequired, http.StatusRequestEntityTooLarge},
 		about: "Send the job's definition, in the form that GET on this path returns under definition.job. Missing fields get their defaults. " +
 			"To replace a job, set If-Match to the ETag from that GET. To create one, set If-None-Match: *. " +
 			"A change removes the signature of a signed job, unless the body has a new one.",
 	}
-	route(s, put, s.putJob)
-	route(s, operation{
-		id: "delete-job", method: http.MethodDelete, path: "/jobs/{job}", tag: tag, role: access.Editor, status: http.StatusNoContent, noHistory: true,
+	register(s, put, s.putJob)
+	register(s, operation{
+		id: "delete-job", route: routes.DeleteJob, tag: tag, role: access.Editor, status: http.StatusNoContent, noHistory: true,
 		summary: "Delete a job", errors: []int{http.StatusBadRequest, http.StatusNotFound, http.StatusPreconditionFailed, http.StatusPreconditionRequired},
 		about: "A command that has started runs to its end, without retries, unless POST /runs/{run}/cancel ends it. The job's other runs do not start.",
 	}, s.deleteJob)

@@ -14,6 +14,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -39,12 +40,12 @@ type logsInput struct {
 }
 
 func (s *server) logs() {
-	route(s, operation{
-		id: "get-logs", method: http.MethodGet, path: "/runs/{run}/logs", tag: "Runs", role: access.Viewer, errors: []int{http.StatusNotFound, http.StatusConflict},
+	register(s, operation{
+		id: "get-logs", route: routes.GetLogs, tag: "Runs", role: access.Viewer, errors: []int{http.StatusNotFound, http.StatusConflict},
 		summary: "Get or follow the output of a run",
 	}, s.log)
-	route(s, operation{
-		id: "delete-logs", method: http.MethodDelete, path: "/runs/{run}/logs", tag: "Runs", role: access.Operator, errors: []int{http.StatusNotFound},
+	register(s, operation{
+		id: "delete-logs", route: routes.DeleteLogs, tag: "Runs", role: access.Operator, errors: []int{http.StatusNotFound},
 		summary: "Delete the output of a run",
 		about:   "The run must have ended. Its output and all excerpts are no longer shown or sent. The response says what remains.",
 	}, s.deleteLog)

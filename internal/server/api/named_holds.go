@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
 
@@ -65,11 +66,11 @@ type receiptsBody struct {
 	Receipts []admin.Receipt `json:"receipts" doc:"One for each job."`
 }
 
-// namedHolds adds routes of their own, because an older server could take a field of a pause for an ordinary one.
+// namedHolds adds the routes that begin and end a named hold.
 func (s *server) namedHolds() {
-	hold := adjustOperation("hold", "Hold a job: start none of its commands until the hold ends",
+	hold := adjustOperation("hold-job", routes.HoldJob, "Hold a job: start none of its commands until the hold ends",
 		"Running commands finish. Afterwards, the job's work continues as after an outage. A job can have ten holds.")
-	route(s, hold, func(ctx context.Context, who access.Principal, in *holdInput) (*receiptOutput, error) {
+	register(s, hold, func(ctx context.Context, who access.Principal, in *holdInput) (*receiptOutput, error) {
 		until, err := in.Body.at(s.Now())
 		if err != nil {
 			return nil, err
@@ -79,7 +80,7 @@ func (s *server) namedHolds() {
 		h.Bulk = strings.Contains(in.Prefer, admin.PreferKeepLonger)
 		return receiptResponse(s.Writer(who).Adjust(ctx, h))
 	})
-	route(s, adjustOperation("release", "End a hold of a job", ""), func(ctx context.Context, who access.Principal, in *releaseInput) (*receiptOutput, error) {
+	register(s, adjustOperation("release-job", routes.ReleaseJob, "End a hold of a job", ""), func(ctx context.Context, who access.Principal, in *releaseInput) (*receiptOutput, error) {
 		h := admin.AdjustRequest{Verb: admin.AdjustRelease, Job: in.Job, Name: in.Body.Name, Key: in.Key, SendOptions: s.sendOptions(in.Checked)}
 		return receiptResponse(s.Writer(who).Adjust(ctx, h))
 	})
@@ -108,9 +109,8 @@ func (s *server) holdsOfMany() {
 		}
 		return &receiptsOutput{receiptsBody{receipts}}, nil
 	}
-	hold := adjustOperation("hold", "Hold many jobs", "It does not wait until workers have given back the runs that they already have. After an error, some of the jobs may be held.")
-	hold.id, hold.path = "hold-jobs", "/holds"
-	route(s, hold, func(ctx context.Context, who access.Principal, in *holdAllInput) (*receiptsOutput, error) {
+	hold := adjustOperation("hold-jobs", routes.HoldJobs, "Hold many jobs", "It does not wait until workers have given back the runs that they already have. After an error, some of the jobs may be held.")
+	register(s, hold, func(ctx context.Context, who access.Principal, in *holdAllInput) (*receiptsOutput, error) {
 		until, err := in.Body.at(s.Now())
 		if err != nil {
 			return nil, err
@@ -119,9 +119,8 @@ func (s *server) holdsOfMany() {
 		h.Bulk = strings.Contains(in.Prefer, admin.PreferKeepLonger)
 		return send(ctx, who, h, in.Body.Jobs)
 	})
-	release := adjustOperation("release", "End a hold of many jobs", "")
-	release.id, release.path = "release-jobs", "/holds/release"
-	route(s, release, func(ctx context.Context, who access.Principal, in *releaseAllInput) (*receiptsOutput, error) {
+	release := adjustOperation("release-jobs", routes.ReleaseJobs, "End a hold of many jobs", "")
+	register(s, release, func(ctx context.Context, who access.Principal, in *releaseAllInput) (*receiptsOutput, error) {
 		return send(ctx, who, admin.AdjustRequest{Verb: admin.AdjustRelease, Name: in.Body.Name}, in.Body.Jobs)
 	})
 }

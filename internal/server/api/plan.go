@@ -15,6 +15,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/jsonlimit"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
@@ -89,20 +90,20 @@ type changesOutput struct {
 func (s *server) plans() {
 	const tag = "Jobs"
 	bad := []int{http.StatusBadRequest, http.StatusRequestEntityTooLarge}
-	route(s, operation{
-		id: "plan-jobs", method: http.MethodPost, path: "/plan", tag: tag, role: access.Viewer, set: true, noHistory: true, errors: bad,
+	register(s, operation{
+		id: "plan-jobs", route: routes.PlanJobs, tag: tag, role: access.Viewer, set: true, noHistory: true, errors: bad,
 		summary: "Show which due times a set of jobs would add, move or remove", about: "This changes nothing.",
 	}, s.plan)
-	route(s, operation{
-		id: "apply-jobs", method: http.MethodPost, path: "/apply", tag: tag, role: access.Editor, set: true, noHistory: true, errors: bad,
+	register(s, operation{
+		id: "apply-jobs", route: routes.ApplyJobs, tag: tag, role: access.Editor, set: true, noHistory: true, errors: bad,
 		summary: "Apply a set of jobs", about: "Only changed jobs are written. This overwrites changes that others have made to those jobs, without a conflict check.",
 	}, s.apply)
-	route(s, operation{
-		id: "next-due", method: http.MethodGet, path: "/jobs/{job}/next", tag: tag, role: access.Viewer, errors: []int{http.StatusNotFound},
+	register(s, operation{
+		id: "next-due", route: routes.GetNextDue, tag: tag, role: access.Viewer, errors: []int{http.StatusNotFound},
 		summary: "List the next due times of a job",
 	}, s.next)
-	route(s, operation{
-		id: "load", method: http.MethodGet, path: "/load", tag: "System", role: access.Viewer,
+	register(s, operation{
+		id: "load", route: routes.GetLoad, tag: "System", role: access.Viewer,
 		summary: "Count the due times in each of the next minutes",
 	}, s.load)
 }

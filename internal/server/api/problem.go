@@ -9,6 +9,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -27,52 +28,89 @@ func (s *server) problem(err error) error {
 	var stale *admin.VersionError
 	var invalid *admin.InvalidError
 	var unsure *admin.UnsureError
-	var several *admin.AmbiguousError
 	var rerun *admin.RerunError
+	var skipped *admin.SkippedError
 	switch {
 	case errors.As(err, &known):
 		return err
-	case errors.As(err, &rerun) && rerun.Denied:
-		return huma.Error403Forbidden(rerun.Error())
-	case rerun != nil:
-		return huma.Error409Conflict(rerun.Error())
-	case errors.As(err, new(*admin.SkippedError)):
-		return huma.Error409Conflict(err.Error())
+	case errors.As(err, &rerun):
+		return cannotRepeat(rerun)
+	case errors.As(err, &skipped):
+		p := newProblem(http.StatusConflict, routes.CodeRunSkipped, err.Error())
+		p.Reason = skipped.Reason
+		return p
 	case errors.As(err, &denied):
 		return huma.Error403Forbidden(denied.Error())
 	case errors.As(err, &stale):
-		return huma.ErrorWithHeaders(huma.NewError(http.StatusPreconditionFailed, stale.Error()), etagOf(stale.Current))
+		return huma.ErrorWithHeaders(newProblem(http.StatusPreconditionFailed, routes.CodeJobChanged, stale.Error()), etagOf(stale.Current))
 	case errors.As(err, &invalid):
 		return unprocessable(invalid.Problems)
 	case errors.As(err, &unsure):
-		return huma.Error503ServiceUnavailable(unsure.Error())
-	case errors.As(err, new(*admin.NoJobError)), errors.As(err, new(*admin.NoRunError)), errors.As(err, new(*access.NoTokenError)), errors.As(err, new(*admin.NoWorkerError)),
-		errors.As(err, new(*admin.NoChainError)), errors.As(err, new(*admin.NoTimerError)):
-		return huma.Error404NotFound(err.Error())
-	case errors.As(err, &several):
-		var details []error
-		for _, r := range several.Runs {
-			details = append(details, &huma.ErrorDetail{Message: "matches " + string(r.ID), Location: "path.run", Value: r})
-		}
-		return huma.Error404NotFound(err.Error(), details...)
+		return newProblem(http.StatusServiceUnavailable, routes.CodeResultUnknown, unsure.Error())
 	case errors.As(err, new(*admin.SettledError)):
-		return huma.Error409Conflict(err.Error() + "; POST /runs/{run}/requeue repeats it anyway")
+		return newProblem(http.StatusConflict, routes.CodeLetterClosed, err.Error()+"; POST /runs/{run}/requeue repeats it anyway")
 	case errors.As(err, new(*auth.TooManyStreamsError)):
 		return huma.ErrorWithHeaders(huma.Error429TooManyRequests(err.Error()), http.Header{"Connection": {"close"}})
 	case errors.Is(err, admin.ErrBusy):
-		return huma.ErrorWithHeaders(huma.Error503ServiceUnavailable(admin.ErrBusy.Error()), http.Header{"Retry-After": {busyRetrySeconds}})
-	case errors.Is(err, ingest.ErrBehind), errors.Is(err, admin.ErrMoved):
+		busy := newProblem(http.StatusServiceUnavailable, routes.CodeBusy, admin.ErrBusy.Error())
+		return huma.ErrorWithHeaders(busy, http.Header{"Retry-After": {busyRetrySeconds}})
+	case errors.Is(err, admin.ErrMoved):
+		return newProblem(http.StatusServiceUnavailable, routes.CodeMoved, err.Error())
+	case errors.Is(err, ingest.ErrBehind):
 		return huma.Error503ServiceUnavailable(err.Error())
 	case errors.As(err, new(*admin.CursorError)):
 		return field("query.after", "is not a cursor of this list; use the field next of the previous page, with the same filter", "")
 	}
+	if p := notFound(err); p != nil {
+		return p
+	}
 	return s.failed(err)
+}
+
+// cannotRepeat returns the problem document of a refused requeue or replay. Its status is 403 if a higher role could do it.
+func cannotRepeat(e *admin.RerunError) *problemDocument {
+	status := http.StatusConflict
+	if e.Denied {
+		status = http.StatusForbidden
+	}
+	p := newProblem(status, routes.CodeCannotRepeat, e.Error())
+	p.Reason = e.Reason
+	return p
+}
+
+// notFound returns the problem document if an error says that something does not exist, and otherwise nil.
+func notFound(err error) *problemDocument {
+	p := newProblem(http.StatusNotFound, "", err.Error())
+	var noJob *admin.NoJobError
+	var several *admin.AmbiguousError
+	switch {
+	case errors.As(err, &noJob):
+		p.Code, p.Job = routes.CodeNoJob, noJob.Job
+	case errors.As(err, new(*admin.NoRunError)):
+		p.Code = routes.CodeNoRun
+	case errors.As(err, new(*access.NoTokenError)):
+		p.Code = routes.CodeNoToken
+	case errors.As(err, new(*admin.NoWorkerError)):
+		p.Code = routes.CodeNoWorker
+	case errors.As(err, new(*admin.NoChainError)):
+		p.Code = routes.CodeNoChain
+	case errors.As(err, new(*admin.NoTimerError)):
+		p.Code = routes.CodeNoTimer
+	case errors.As(err, &several):
+		p.Code = routes.CodeAmbiguousRun
+		for _, r := range several.Runs {
+			p.Errors = append(p.Errors, &huma.ErrorDetail{Message: "matches " + string(r.ID), Location: "path.run", Value: r})
+		}
+	default:
+		return nil
+	}
+	return p
 }
 
 // failed returns the problem document for errors that the client did not cause.
 func (s *server) failed(err error) error {
 	if errors.Is(err, context.Canceled) {
-		return huma.NewError(499, "the request was interrupted, because the server is stopping or the client has disconnected. Try again")
+		return huma.NewError(routes.StatusInterrupted, "the request was interrupted, because the server is stopping or the client has disconnected. Try again")
 	}
 	s.Log.Error("a request failed", "error", err)
 	if stall, ok := errors.AsType[*topicadmin.StallError](err); ok {

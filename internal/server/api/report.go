@@ -2,11 +2,11 @@ package api
 
 import (
 	"context"
-	"net/http"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
 
@@ -21,8 +21,8 @@ type reportInput struct {
 type reportOutput struct{ Body admin.Report }
 
 func (s *server) report() {
-	route(s, operation{
-		id: "get-report", method: http.MethodGet, path: "/report", tag: "Figures", role: access.Viewer,
+	register(s, operation{
+		id: "get-report", route: routes.GetReport, tag: "Figures", role: access.Viewer,
 		summary: "Report how reliable jobs were, by job, cluster or label",
 		about:   "A report covers whole days in UTC, up to 400 days back. It has the field incomplete if counts may be too low.",
 	}, func(ctx context.Context, _ access.Principal, in *reportInput) (*reportOutput, error) {

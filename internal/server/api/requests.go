@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -59,15 +60,15 @@ func (s *server) requests() {
 	const tag = "Jobs"
 	missing := []int{http.StatusNotFound}
 	s.adjustments()
-	route(s, operation{
-		id: "cancel-backlog", method: http.MethodPost, path: "/jobs/{job}/cancel", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
+	register(s, operation{
+		id: "cancel-backlog", route: routes.CancelBacklog, tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
 		summary: "Cancel the waiting runs of a job", errors: missing,
 		about: "This includes requested runs and retries. Running commands, backfills and later runs are not affected.",
 	}, func(ctx context.Context, who access.Principal, in *Named) (*receiptOutput, error) {
 		return receiptResponse(s.Writer(who).CancelBacklog(ctx, in.Job, nil))
 	})
-	route(s, operation{
-		id: "run-job", method: http.MethodPost, path: "/jobs/{job}/run", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
+	register(s, operation{
+		id: "run-job", route: routes.RunJob, tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
 		summary: "Run a job now", errors: []int{http.StatusNotFound, http.StatusConflict},
 		about: "The job's overlap policy, retries and cluster apply as for any other run. If the run is skipped because of that policy or a full queue, the status is 409.",
 	}, func(ctx context.Context, who access.Principal, in *runInput) (*receiptOutput, error) {

@@ -8,6 +8,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -72,17 +73,17 @@ const keepsEnv = "The new run reuses any environment variables that were set for
 func (s *server) runs() {
 	const tag = "Runs"
 	missing := []int{http.StatusNotFound}
-	route(s, operation{
-		id: "list-runs", method: http.MethodGet, path: "/runs", tag: tag, role: access.Viewer,
+	register(s, operation{
+		id: "list-runs", route: routes.ListRuns, tag: tag, role: access.Viewer,
 		summary: "List runs, newest due time first",
 		about:   "The number of searched runs is limited, so a page can contain fewer runs than requested and still have a next page.",
 	}, s.listRuns)
-	route(s, operation{
-		id: "get-run", method: http.MethodGet, path: "/runs/{run}", tag: tag, role: access.Viewer, errors: missing,
+	register(s, operation{
+		id: "get-run", route: routes.GetRun, tag: tag, role: access.Viewer, errors: missing,
 		summary: "Get a run with its attempts and history",
 	}, s.getRun)
-	route(s, operation{
-		id: "cancel-run", method: http.MethodPost, path: "/runs/{run}/cancel", tag: tag, role: access.Operator, status: http.StatusAccepted,
+	register(s, operation{
+		id: "cancel-run", route: routes.CancelRun, tag: tag, role: access.Operator, status: http.StatusAccepted,
 		summary: "Cancel a run, even if its job was deleted", errors: []int{http.StatusNotFound, http.StatusConflict},
 		about: "A run that has ended as lost can be cancelled while it is in the lost_commands of its job.",
 	}, func(ctx context.Context, who access.Principal, in *RunNamed) (*receiptOutput, error) {
@@ -96,8 +97,8 @@ func (s *server) runs() {
 		}
 		return receiptResponse(s.Writer(who).Cancel(ctx, admin.RefOf(&d.Run), nil))
 	})
-	route(s, operation{
-		id: "requeue-run", method: http.MethodPost, path: "/runs/{run}/requeue", tag: tag, role: access.Operator, status: http.StatusAccepted,
+	register(s, operation{
+		id: "requeue-run", route: routes.RequeueRun, tag: tag, role: access.Operator, status: http.StatusAccepted,
 		summary: "Repeat a run with the current definition of its job", errors: []int{http.StatusNotFound, http.StatusConflict},
 		about: "The new run has the same due time, even if the run was requeued or discarded before. A signed definition keeps its signature until the signature expires. " +
 			"A run that was itself a replay is repeated with the definition that it had. " + keepsEnv,
@@ -115,13 +116,13 @@ func (s *server) runs() {
 		}
 		return receiptResponse(s.Writer(who).Requeue(ctx, r, s.rerunOptions(in)))
 	})
-	route(s, operation{
-		id: "replay-run", method: http.MethodPost, path: "/runs/{run}/replay", tag: tag, role: access.Operator, status: http.StatusAccepted,
+	register(s, operation{
+		id: "replay-run", route: routes.ReplayRun, tag: tag, role: access.Operator, status: http.StatusAccepted,
 		summary: "Repeat a run with the same definition", errors: []int{http.StatusNotFound, http.StatusConflict},
 		about: "The new run has the same due time. " + keepsEnv,
 	}, s.replay)
-	route(s, operation{
-		id: "discard-run", method: http.MethodPost, path: "/runs/{run}/discard", tag: tag, role: access.Operator, status: http.StatusAccepted,
+	register(s, operation{
+		id: "discard-run", route: routes.DiscardRun, tag: tag, role: access.Operator, status: http.StatusAccepted,
 		summary: "Remove a failed run from the list of dead letters", errors: []int{http.StatusNotFound, http.StatusConflict},
 		about: "The run stays in the history. For a run that was skipped because of a dependency, this clears the job's warning about that run and earlier ones.",
 	}, s.discardRun)

@@ -8,6 +8,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 )
@@ -42,18 +43,18 @@ type explainOutput struct {
 // states adds the operations that read from Kafka.
 func (s *server) states() {
 	const tag = "From Kafka"
-	route(s, operation{
-		id: "list-states", method: http.MethodGet, path: "/states", tag: tag, role: access.Viewer,
+	register(s, operation{
+		id: "list-states", route: routes.ListStates, tag: tag, role: access.Viewer,
 		summary: "List jobs with their current scheduling state",
 		about:   "Each request reads from Kafka; GET /jobs uses the run history and is faster.",
 	}, s.listStates)
-	route(s, operation{
-		id: "list-ledger", method: http.MethodGet, path: "/ledger", tag: tag, role: access.Viewer,
+	register(s, operation{
+		id: "list-ledger", route: routes.ListLedger, tag: tag, role: access.Viewer,
 		summary: "List runs with their attempts, newest due time first",
 		about:   "The answer has everything that was in Kafka when the request began, and at most 10,000 runs of each job. GET /runs has pages, and does not wait for the history.",
 	}, s.ledger)
-	route(s, operation{
-		id: "explain-job", method: http.MethodGet, path: "/jobs/{job}/explain", tag: "Jobs", role: access.Viewer, errors: []int{http.StatusNotFound},
+	register(s, operation{
+		id: "explain-job", route: routes.ExplainJob, tag: "Jobs", role: access.Viewer, errors: []int{http.StatusNotFound},
 		summary: "Explain each due time of a job",
 	}, s.explain)
 }

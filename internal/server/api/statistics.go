@@ -8,6 +8,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
@@ -49,22 +50,22 @@ type statusOutput struct{ Body admin.Status }
 
 func (s *server) statistics() {
 	const tag = "Figures"
-	route(s, operation{
-		id: "overview", method: http.MethodGet, path: "/overview", tag: tag, role: access.Viewer,
+	register(s, operation{
+		id: "overview", route: routes.GetOverview, tag: tag, role: access.Viewer,
 		summary: "Get an overview in numbers",
 	}, func(ctx context.Context, _ access.Principal, _ *nothing) (*overviewOutput, error) {
 		o, err := s.History.Overview(ctx, s.Now())
 		return &overviewOutput{o}, err
 	})
-	route(s, operation{
-		id: "get-status", method: http.MethodGet, path: "/status", tag: tag, role: access.Viewer,
+	register(s, operation{
+		id: "get-status", route: routes.GetStatus, tag: tag, role: access.Viewer,
 		summary: "Get a health summary, with problems and the jobs that need attention",
 	}, func(ctx context.Context, _ access.Principal, _ *nothing) (*statusOutput, error) {
 		status, err := s.Reader.Status(ctx)
 		return &statusOutput{status}, err
 	})
-	route(s, operation{
-		id: "stats", method: http.MethodGet, path: "/stats", tag: tag, role: access.Viewer, errors: []int{http.StatusNotFound},
+	register(s, operation{
+		id: "stats", route: routes.GetStats, tag: tag, role: access.Viewer, errors: []int{http.StatusNotFound},
 		summary: "Count the results of runs over time, with quantiles of duration and lateness",
 	}, func(ctx context.Context, who access.Principal, in *statsInput) (*statsOutput, error) {
 		p, err := s.period(ctx, who, &in.Period, 24*time.Hour, func(end admin.Bound) time.Time { return end.Before })
@@ -83,8 +84,8 @@ func (s *server) statistics() {
 		}
 		return out, err
 	})
-	route(s, operation{
-		id: "calendar", method: http.MethodGet, path: "/calendar", tag: tag, role: access.Viewer, errors: []int{http.StatusNotFound},
+	register(s, operation{
+		id: "calendar", route: routes.GetCalendar, tag: tag, role: access.Viewer, errors: []int{http.StatusNotFound},
 		summary: "Count the runs in each hour of each day",
 	}, func(ctx context.Context, who access.Principal, in *calendarInput) (*calendarOutput, error) {
 		p, err := s.period(ctx, who, &in.Period, 31*24*time.Hour, func(end admin.Bound) time.Time { return end.Last })

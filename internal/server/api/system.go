@@ -2,10 +2,10 @@ package api
 
 import (
 	"context"
-	"net/http"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -54,22 +54,22 @@ type meOutput struct{ Body access.Principal }
 
 func (s *server) system() {
 	const tag = "System"
-	route(s, operation{
-		id: "list-members", method: http.MethodGet, path: "/members", tag: tag, role: access.Viewer,
+	register(s, operation{
+		id: "list-members", route: routes.ListMembers, tag: tag, role: access.Viewer,
 		summary: "List schedulers and workers",
 	}, s.members)
 	s.workers()
 	s.clock()
-	route(s, operation{
-		id: "list-shards", method: http.MethodGet, path: "/shards", tag: tag, role: access.Viewer, noHistory: true,
+	register(s, operation{
+		id: "list-shards", route: routes.ListShards, tag: tag, role: access.Viewer, noHistory: true,
 		summary: "List the groups of jobs (shards), and the scheduler that is responsible for each",
 	}, s.shards)
-	route(s, operation{
-		id: "list-topics", method: http.MethodGet, path: "/topics", tag: tag, role: access.Viewer, noHistory: true,
+	register(s, operation{
+		id: "list-topics", route: routes.ListTopics, tag: tag, role: access.Viewer, noHistory: true,
 		summary: "List Belfry's topics in Kafka",
 	}, s.topics)
-	route(s, operation{
-		id: "get-progress", method: http.MethodGet, path: "/progress", tag: tag, role: access.Viewer, noHistory: true,
+	register(s, operation{
+		id: "get-progress", route: routes.GetProgress, tag: tag, role: access.Viewer, noHistory: true,
 		summary: "Get how much of the run history has been loaded from Kafka",
 	}, func(context.Context, access.Principal, *nothing) (*progressOutput, error) {
 		p := s.Ingester.Progress()
@@ -77,8 +77,8 @@ func (s *server) system() {
 			Version: s.Version, Ready: p.Ready, Done: p.Done, Total: p.Total, Behind: p.Behind, BehindFor: p.BehindFor, Trouble: p.LastError,
 		}}, nil
 	})
-	route(s, operation{
-		id: "list-unreadable", method: http.MethodGet, path: "/unreadable", tag: tag, role: access.Viewer,
+	register(s, operation{
+		id: "list-unreadable", route: routes.ListUnreadable, tag: tag, role: access.Viewer,
 		summary: "List Kafka records that Belfry could not read",
 	}, func(ctx context.Context, who access.Principal, _ *nothing) (*unreadableOutput, error) {
 		all, err := s.History.Unreadable(ctx)
@@ -87,8 +87,8 @@ func (s *server) system() {
 		}
 		return &unreadableOutput{all}, err
 	})
-	route(s, operation{
-		id: "get-me", method: http.MethodGet, path: "/me", tag: "Access", role: access.Viewer, noHistory: true,
+	register(s, operation{
+		id: "get-me", route: routes.GetMe, tag: "Access", role: access.Viewer, noHistory: true,
 		summary: "Get the current principal and its rights",
 	}, func(_ context.Context, who access.Principal, _ *nothing) (*meOutput, error) {
 		return &meOutput{who}, nil

@@ -8,6 +8,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/server/notify"
 )
@@ -24,8 +25,8 @@ type targetInput struct {
 
 func (s *server) targets() {
 	const tag = "Notices"
-	route(s, operation{
-		id: "list-targets", method: http.MethodGet, path: "/targets", tag: tag, role: access.Viewer,
+	register(s, operation{
+		id: "list-targets", route: routes.ListTargets, tag: tag, role: access.Viewer,
 		summary: "List the targets of notices",
 	}, func(context.Context, access.Principal, *struct{}) (*targetsOutput, error) {
 		out := &targetsOutput{}
@@ -35,8 +36,8 @@ func (s *server) targets() {
 		}
 		return out, nil
 	})
-	route(s, operation{
-		id: "test-target", method: http.MethodPost, path: "/targets/{target}/test", tag: tag, role: access.Operator, status: http.StatusNoContent,
+	register(s, operation{
+		id: "test-target", route: routes.TestTarget, tag: tag, role: access.Operator, status: http.StatusNoContent,
 		summary: "Send a test notice to a target", errors: []int{http.StatusNotFound, http.StatusBadGateway},
 	}, func(ctx context.Context, who access.Principal, in *targetInput) (*struct{}, error) {
 		if s.Notices == nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
@@ -89,10 +90,10 @@ type (
 )
 
 func (s *server) timers() {
-	const tag, all, one = "Timers", "/jobs/{job}/timers", "/jobs/{job}/timers/{key}"
+	const tag = "Timers"
 	missing, conflict := []int{http.StatusNotFound}, []int{http.StatusNotFound, http.StatusConflict}
-	route(s, operation{
-		id: "set-timer", method: http.MethodPut, path: one, tag: tag, role: access.Operator, timers: true, noHistory: true, errors: conflict,
+	register(s, operation{
+		id: "set-timer", route: routes.SetTimer, tag: tag, role: access.Operator, timers: true, noHistory: true, errors: conflict,
 		summary: "Set or replace a timer", about: "The status is 409 if the job has too many pending timers.",
 	}, func(ctx context.Context, who access.Principal, in *setTimerInput) (*timerResultOutput, error) {
 		now := s.Now()
@@ -106,18 +107,18 @@ func (s *server) timers() {
 		}
 		return out, err
 	})
-	route(s, operation{
-		id: "cancel-timer", method: http.MethodDelete, path: one, tag: tag, role: access.Operator, timers: true, noHistory: true, errors: conflict,
+	register(s, operation{
+		id: "cancel-timer", route: routes.CancelTimer, tag: tag, role: access.Operator, timers: true, noHistory: true, errors: conflict,
 		summary: "Cancel a timer", about: "The status is 409 if it has already fired.", status: http.StatusOK,
 	}, func(ctx context.Context, who access.Principal, in *cancelTimerInput) (*timerResultOutput, error) {
 		return s.changeTimer(ctx, who, in.Job, run.TimerRequest{Type: run.TimerCancel, Key: in.Timer, ID: in.requestID(0)})
 	})
-	route(s, operation{
-		id: "change-timers", method: http.MethodPost, path: all, tag: tag, role: access.Operator, timers: true, noHistory: true, errors: missing,
+	register(s, operation{
+		id: "change-timers", route: routes.ChangeTimers, tag: tag, role: access.Operator, timers: true, noHistory: true, errors: missing,
 		summary: "Set and cancel several timers", about: "If one request is invalid, none is sent. Otherwise each has its own result.",
 	}, s.changeTimers)
-	route(s, operation{
-		id: "get-timer", method: http.MethodGet, path: one, tag: tag, role: access.Viewer, timers: true, noHistory: true, errors: missing,
+	register(s, operation{
+		id: "get-timer", route: routes.GetTimer, tag: tag, role: access.Viewer, timers: true, noHistory: true, errors: missing,
 		summary: "Get a timer with its recent changes",
 	}, func(ctx context.Context, who access.Principal, in *TimerNamed) (*timerOutput, error) {
 		list, err := s.readTimers(ctx, who, admin.TimerFilter{Job: in.Job, Key: in.Timer, Limit: 1})
@@ -126,8 +127,8 @@ func (s *server) timers() {
 		}
 		return &timerOutput{list.Timers[0]}, nil
 	})
-	route(s, operation{
-		id: "list-timers", method: http.MethodGet, path: all, tag: tag, role: access.Viewer, timers: true, noHistory: true, errors: missing,
+	register(s, operation{
+		id: "list-timers", route: routes.ListTimers, tag: tag, role: access.Viewer, timers: true, noHistory: true, errors: missing,
 		summary: "List the timers of a job, the earliest first",
 	}, func(ctx context.Context, who access.Principal, in *timersInput) (*timersOutput, error) {
 		list, err := s.readTimers(ctx, who, admin.TimerFilter{Job: in.Job, Key: in.Key, Prefix: in.Prefix, State: timer.State(in.State), After: in.After, Limit: in.Limit})

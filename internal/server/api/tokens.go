@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
 
@@ -101,8 +102,8 @@ func (s *server) rotateToken(ctx context.Context, who access.Principal, in *rota
 
 func (s *server) tokens() {
 	const tag = "Access"
-	route(s, operation{
-		id: "list-tokens", method: http.MethodGet, path: "/tokens", tag: tag, role: access.Admin,
+	register(s, operation{
+		id: "list-tokens", route: routes.ListTokens, tag: tag, role: access.Admin,
 		summary: "List tokens, except revoked ones",
 	}, func(ctx context.Context, who access.Principal, _ *nothing) (*tokensOutput, error) {
 		if err := who.MayAll(access.Admin); err != nil {
@@ -121,8 +122,8 @@ func (s *server) tokens() {
 		}
 		return out, nil
 	})
-	route(s, operation{
-		id: "create-token", method: http.MethodPost, path: "/tokens", tag: tag, role: access.Admin, status: http.StatusCreated,
+	register(s, operation{
+		id: "create-token", route: routes.CreateToken, tag: tag, role: access.Admin, status: http.StatusCreated,
 		summary: "Create a token",
 	}, func(ctx context.Context, who access.Principal, in *makeInput) (*madeOutput, error) {
 		scope := *cmp.Or(in.Body.Scope, &access.Scope{})
@@ -150,12 +151,12 @@ func (s *server) tokens() {
 		}
 		return out, nil
 	})
-	route(s, operation{
-		id: "rotate-token", method: http.MethodPost, path: "/tokens/{token}/rotate", tag: tag, role: access.Admin, status: http.StatusCreated,
+	register(s, operation{
+		id: "rotate-token", route: routes.RotateToken, tag: tag, role: access.Admin, status: http.StatusCreated,
 		summary: "Replace a token", errors: []int{http.StatusNotFound}, about: "The new token has the same name, role and scope. The old one expires after a grace period.",
 	}, s.rotateToken)
-	route(s, operation{
-		id: "revoke-token", method: http.MethodDelete, path: "/tokens/{token}", tag: tag, role: access.Admin, status: http.StatusNoContent,
+	register(s, operation{
+		id: "revoke-token", route: routes.RevokeToken, tag: tag, role: access.Admin, status: http.StatusNoContent,
 		summary: "Revoke a token", errors: []int{http.StatusNotFound}, about: "This also ends sessions that were started with it.",
 	}, func(ctx context.Context, who access.Principal, in *tokenInput) (*struct{}, error) {
 		return nil, s.Writer(who).RevokeToken(ctx, in.ID)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
 
@@ -15,16 +16,16 @@ type workerInput struct {
 func (s *server) workers() {
 	const tag = "System"
 	missing := []int{http.StatusNotFound}
-	route(s, operation{
-		id: "drain-worker", method: http.MethodPost, path: "/workers/{worker}/drain", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
+	register(s, operation{
+		id: "drain-worker", route: routes.DrainWorker, tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
 		summary: "Drain a worker, so that it does not start new runs", errors: missing,
 		about: "Its running commands continue. The worker stays drained through restarts. The token's scope must cover the worker's whole cluster. " +
 			"To wait until it is idle, poll /members until its entry has \"drained\": true, and the field \"unlisted\" (the number of its remaining runs) is absent.",
 	}, func(ctx context.Context, who access.Principal, in *workerInput) (*nothing, error) {
 		return nil, s.Writer(who).Drain(ctx, in.Worker)
 	})
-	route(s, operation{
-		id: "undrain-worker", method: http.MethodPost, path: "/workers/{worker}/undrain", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
+	register(s, operation{
+		id: "undrain-worker", route: routes.UndrainWorker, tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
 		summary: "Let a drained worker start runs again", errors: missing,
 	}, func(ctx context.Context, who access.Principal, in *workerInput) (*nothing, error) {
 		return nil, s.Writer(who).Undrain(ctx, in.Worker)

@@ -150,6 +150,7 @@ func (w *world) problem(a answer, status int) (detail string, fields []string) {
 	var p struct {
 		Title  string `json:"title"`
 		Status int    `json:"status"`
+		Code   string `json:"code"`
 		Detail string `json:"detail"`
 		Errors []struct {
 			Message  string `json:"message"`
@@ -159,6 +160,7 @@ func (w *world) problem(a answer, status int) (detail string, fields []string) {
 	require.NoError(w.t, json.Unmarshal([]byte(a.body), &p), a.body)
 	require.Equal(w.t, status, p.Status)
 	require.NotEmpty(w.t, p.Title)
+	require.NotEmpty(w.t, p.Code)
 	for _, e := range p.Errors {
 		require.NotEmpty(w.t, e.Message)
 		fields = append(fields, e.Location)

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json"
+
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 )
 
 // httpError is the status and the message with which a request is refused.
@@ -26,10 +28,11 @@ func (r *httpError) Error() string { return r.message }
 
 // problem is a problem document (RFC 9457).
 type problem struct {
-	Type   string `json:"type"`
-	Title  string `json:"title"`
-	Status int    `json:"status"`
-	Detail string `json:"detail"`
+	Type   string      `json:"type"`
+	Title  string      `json:"title"`
+	Status int         `json:"status"`
+	Code   routes.Code `json:"code"`
+	Detail string      `json:"detail"`
 }
 
 // refusedPage shows a problem to people. It loads nothing, because the request may
@@ -66,7 +69,7 @@ func writeError(w http.ResponseWriter, r *http.Request, err error) {
 	if status == http.StatusUnauthorized {
 		w.Header().Set("WWW-Authenticate", "Bearer")
 	}
-	doc := problem{Type: "about:blank", Title: http.StatusText(status), Status: status, Detail: why}
+	doc := problem{Type: "about:blank", Title: http.StatusText(status), Status: status, Code: routes.CodeOfStatus(status), Detail: why}
 	w.Header().Set("Cache-Control", "no-store")
 	if !api && browser {
 		doc.writePage(w)
