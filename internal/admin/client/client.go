@@ -157,17 +157,20 @@ func (c *Client) doOnce(ctx context.Context, r call, into any) error {
 	if err != nil {
 		return &UnreachableError{err}
 	}
-	if into == nil {
-		return nil
+	fromBelfry := isFromBelfry(r.route, answer.StatusCode, chunks)
+	if into != nil {
+		err = topic.UnmarshalRead(&chunks, into)
 	}
-	err = topic.UnmarshalRead(&chunks, into)
-	if errors.Is(err, io.ErrUnexpectedEOF) { // a proxy has ended the response
+	isPage := strings.HasPrefix(answer.Header.Get("Content-Type"), "text/html")
+	switch {
+	case errors.Is(err, io.ErrUnexpectedEOF): // a proxy has ended the response
 		return &UnreachableError{err}
-	}
-	if err != nil && strings.HasPrefix(answer.Header.Get("Content-Type"), "text/html") {
+	case !fromBelfry && isPage:
 		return fmt.Errorf("%s responded with a web page%s Check the URL, and whether a proxy shows its own login", c.o.URL, notBelfry)
-	}
-	if err != nil {
+	case !fromBelfry:
+		return fmt.Errorf("%s responded with %s, but not with the answer of Belfry%s Check the URL, and the routes of a proxy in front of the server",
+			c.o.URL, answer.Status, notBelfry)
+	case err != nil:
 		return fmt.Errorf("reading the response of %s: %w", c.o.URL, err)
 	}
 	return nil

@@ -15,7 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 )
 
-// answeredAfter returns a client whose server takes that long, in virtual time, to send an empty object.
+// answeredAfter returns a client whose server takes that long, in virtual time, to send an empty list of jobs.
 func answeredAfter(t *testing.T, delay time.Duration) *Client {
 	t.Helper()
 	c, err := New(Options{URL: "http://127.0.0.1:1"})
@@ -28,7 +28,7 @@ func answeredAfter(t *testing.T, delay time.Duration) *Client {
 		}
 		select {
 		case <-time.After(delay):
-			_, _ = io.WriteString(server, "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n{}") // the client may have given up
+			_, _ = io.WriteString(server, "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n{\"jobs\":[]}") // the client may have given up
 		case <-t.Context().Done():
 		}
 	}
