@@ -531,8 +531,8 @@ linters:
 
       # What is derived from a constant table.
       - linters: [gochecknoglobals]
-        text: (reasons|emptyJob) is a global
-        path: internal/core/(run/reason|job/defaults)\.go
+        text: (reasons|emptyJob|jobVersions|runVersions) is a global
+        path: internal/core/(run/reason|job/defaults|job/field_versions)\.go
 
       # As in package time, all code of a process must use the same time zone
       # data.

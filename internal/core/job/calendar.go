@@ -21,12 +21,12 @@ type Calendar struct {
 func (c *Calendar) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
 		{
-			Name: "name", Value: &c.Name, Required: true, Max: MaxCalendarName, RecordLimit: 256,
+			Name: "name", Value: &c.Name, Version: Version1, Required: true, Max: MaxCalendarName, RecordLimit: 256,
 			Help: "The reason of a skipped due time is `calendar:` and this name. If no calendar of `only_on` matches, it has all their names, with commas.",
 		},
-		{Name: "days", Value: &c.Days, Help: "Dates and ranges with both ends, in ascending order: `2026-05-01 2026-12-24..2027-01-01`."},
-		{Name: "rules", Value: &c.Rules, Max: MaxRules, RecordLimit: 400, Help: "Rules for days that recur."},
-		{Name: "final", Value: &c.Final, Help: "The calendar is meant to end, so no warning says that it runs out."},
+		{Name: "days", Value: &c.Days, Version: Version1, Help: "Dates and ranges with both ends, in ascending order: `2026-05-01 2026-12-24..2027-01-01`."},
+		{Name: "rules", Value: &c.Rules, Version: Version1, Max: MaxRules, RecordLimit: 400, Help: "Rules for days that recur."},
+		{Name: "final", Value: &c.Final, Version: Version1, Help: "The calendar is meant to end, so no warning says that it runs out."},
 	})
 }
 
@@ -41,10 +41,10 @@ type Rule struct {
 // Fields declares the fields of a rule in a record.
 func (r *Rule) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
-		{Name: "rrule", Value: &r.RRule, Required: true, Help: "A rule as in RFC 5545 for whole days, without `COUNT`."},
-		{Name: "from", Value: &r.From, RecordLimit: 256, Unset: "`1970-01-01`", Help: "Its first day."},
-		{Name: "length", Value: &r.Length, NotEmpty: true, Min: 1, Max: dates.MaxLength, Unset: "`1`", Help: "How many days each recurrence covers."},
-		{Name: "except", Value: &r.Except, Help: "The first days of recurrences that are left out, in the form of `days`."},
+		{Name: "rrule", Value: &r.RRule, Version: Version1, Required: true, Help: "A rule as in RFC 5545 for whole days, without `COUNT`."},
+		{Name: "from", Value: &r.From, Version: Version1, RecordLimit: 256, Unset: "`1970-01-01`", Help: "Its first day."},
+		{Name: "length", Value: &r.Length, Version: Version1, NotEmpty: true, Min: 1, Max: dates.MaxLength, Unset: "`1`", Help: "How many days each recurrence covers."},
+		{Name: "except", Value: &r.Except, Version: Version1, Help: "The first days of recurrences that are left out, in the form of `days`."},
 	})
 }
 
@@ -61,11 +61,11 @@ type Blackout struct {
 // Fields declares the fields of a blackout.
 func (b *Blackout) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
-		{Name: "name", Value: &b.Name, Required: true, Max: MaxCalendarName, RecordLimit: 256, Help: "The window's name, which is shown as the reason for the runs that it skips."},
-		{Name: "from", Value: &b.From, Help: "When the window begins. A job file can give a local time, such as `2026-12-31 02:00`."},
-		{Name: "to", Value: &b.To, Help: "When the window ends. A run that is due at exactly this time is not skipped."},
-		{Name: "weekly", Value: &b.Weekly, NotEmpty: true, RecordLimit: 4096, Help: "Instead of `from` and `to`: " + weeklyForm + "."},
-		{Name: "timezone", Value: &b.Timezone, NotEmpty: true, RecordLimit: 256, Unset: "the job's", Help: "The IANA time zone of the window. In a job file, it also applies to local times in the fields `from` and `to`."},
+		{Name: "name", Value: &b.Name, Version: Version1, Required: true, Max: MaxCalendarName, RecordLimit: 256, Help: "The window's name, which is shown as the reason for the runs that it skips."},
+		{Name: "from", Value: &b.From, Version: Version1, Help: "When the window begins. A job file can give a local time, such as `2026-12-31 02:00`."},
+		{Name: "to", Value: &b.To, Version: Version1, Help: "When the window ends. A run that is due at exactly this time is not skipped."},
+		{Name: "weekly", Value: &b.Weekly, Version: Version1, NotEmpty: true, RecordLimit: 4096, Help: "Instead of `from` and `to`: " + weeklyForm + "."},
+		{Name: "timezone", Value: &b.Timezone, Version: Version1, NotEmpty: true, RecordLimit: 256, Unset: "the job's", Help: "The IANA time zone of the window. In a job file, it also applies to local times in the fields `from` and `to`."},
 	})
 }
 

@@ -17,8 +17,8 @@ type ExitCodes struct {
 // Fields declares the fields of exit_codes.
 func (e *ExitCodes) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
-		{Name: "succeed", Value: &e.Succeed, RecordLimit: 1000, Help: "Exit codes that count as a success, as 0 does."},
-		{Name: "no_retry", Value: &e.NoRetry, RecordLimit: 1000, Help: "Exit codes after which the run fails without further attempts."},
+		{Name: "succeed", Value: &e.Succeed, Version: Version6, RecordLimit: 1000, Help: "Exit codes that count as a success, as 0 does."},
+		{Name: "no_retry", Value: &e.NoRetry, Version: Version6, RecordLimit: 1000, Help: "Exit codes after which the run fails without further attempts."},
 	})
 }
 

@@ -18,6 +18,12 @@ type Field struct {
 	// string, bool, int, float64, time.Duration, time.Time or Size, a list or a map of strings, a list of ints, a
 	// Group, a pointer to one, a list of groups or Params. A string that is one of a few words has a type that is an enum.
 	Value any
+	// For has the actions with which a field of Job or Action is valid. A job with another action that sets it is refused.
+	For Actions
+	// Version is that of the records in which the field is set, so that older members refuse them. A field
+	// that they may ignore has Version1. With SchedulersOnly, the version applies to the job, but not to its runs.
+	Version        int
+	SchedulersOnly bool
 	// Help says what the field means. Page is where the manual says more, relative to docs/.
 	Help, Page string
 

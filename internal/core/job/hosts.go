@@ -23,14 +23,14 @@ type hostFields Job
 func (j *hostFields) Fields(yield func(Field) bool) {
 	const each, locks = "operating/hosts.md#run-a-job-on-every-host", "jobs/locks.md#keep-jobs-apart-with-a-lock"
 	Declare(yield, []Field{
-		{Name: "each", Value: &j.Each, Unset: "one run on any worker", Page: each, Help: "Set `each: worker` to run the job on every matching worker, instead of on one."},
+		{Name: "each", Value: &j.Each, For: AllActions, Version: Version5, Unset: "one run on any worker", Page: each, Help: "Set `each: worker` to run the job on every matching worker, instead of on one."},
 		{
-			Name: "hosts", Value: &j.Hosts, Max: MaxHosts, MaxEntry: MaxName, RecordLimit: 1000, Unset: "all that match", Page: each,
+			Name: "hosts", Value: &j.Hosts, For: AllActions, Version: Version1, Max: MaxHosts, MaxEntry: MaxName, RecordLimit: 1000, Unset: "all that match", Page: each,
 			Help: "The names of the workers that run the job, if it has `each: worker`.",
 		},
-		{Name: "stop_on_failure", Value: &j.StopOnFailure, Unset: "`false`", Page: each, Help: "For a job with `each: worker`: if true, the remaining hosts are skipped after one fails."},
-		{Name: "lock", Value: &j.Lock, Max: MaxLockName, RecordLimit: MaxName, Page: locks, Help: "A lock that each attempt must hold, so that jobs take turns. Define it under `locks` in the job file."},
-		{Name: "lock_permits", Value: &j.LockPermits, RecordOnly: true, Min: 1, Max: MaxPermits, Page: locks, Help: "The permits of `lock`, as the job's files define them."},
+		{Name: "stop_on_failure", Value: &j.StopOnFailure, For: AllActions, Version: Version1, Unset: "`false`", Page: each, Help: "For a job with `each: worker`: if true, the remaining hosts are skipped after one fails."},
+		{Name: "lock", Value: &j.Lock, For: AllActions, Version: Version5, Max: MaxLockName, RecordLimit: MaxName, Page: locks, Help: "A lock that each attempt must hold, so that jobs take turns. Define it under `locks` in the job file."},
+		{Name: "lock_permits", Value: &j.LockPermits, For: AllActions, Version: Version1, RecordOnly: true, Min: 1, Max: MaxPermits, Page: locks, Help: "The permits of `lock`, as the job's files define them."},
 	})
 }
 

@@ -41,22 +41,22 @@ type HTTP struct {
 // Fields declares the fields of a request.
 func (h *HTTP) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
-		{Name: "method", Value: &h.Method, Unset: "`POST` if the job has `http.body` or `timers`, otherwise `GET`", Help: "The request's method."},
-		{Name: "url", Value: &h.URL, Sensitive: SensitiveQuery, Required: true, Max: MaxURL, Help: "The address, with `http://` or `https://`."},
-		{Name: "headers", Value: &h.Headers, Sensitive: SensitiveValue, Max: MaxHeaders, Help: "The request's headers. To use a secret as a value, write `{secret: NAME}` in a job file."},
-		{Name: "secret_headers", Value: &h.SecretHeaders, Max: MaxHeaders, RecordOnly: true, Help: "The names of secrets by the names of headers."},
-		{Name: "body", Value: &h.Body, Sensitive: SensitiveValue, Help: "The request's body."},
-		{Name: "sign", Value: &h.Sign, Secret: true, Help: "The secret with which the request is signed (Standard Webhooks). In a job file, write `{secret: NAME}`."},
-		{Name: "placeholders", Value: &h.Placeholders, Help: "If true, placeholders such as `{params.NAME}` are replaced in the path, query, headers and body."},
-		{Name: "client_cert", Value: &h.ClientCert, Secret: true, Help: "The secret that holds a TLS client certificate and its chain, as PEM. In a job file, write `{secret: NAME}`."},
-		{Name: "client_key", Value: &h.ClientKey, Secret: true, Unset: "by default, the private key is read from `client_cert`", Help: "The secret that holds the private key of the client certificate."},
-		{Name: "oauth", Value: &h.OAuth, Help: "OAuth 2 client credentials. Belfry gets a token with them, and sends it in the `Authorization` header."},
+		{Name: "method", Value: &h.Method, Version: Version3, Unset: "`POST` if the job has `http.body` or `timers`, otherwise `GET`", Help: "The request's method."},
+		{Name: "url", Value: &h.URL, Version: Version3, Sensitive: SensitiveQuery, Required: true, Max: MaxURL, Help: "The address, with `http://` or `https://`."},
+		{Name: "headers", Value: &h.Headers, Version: Version3, Sensitive: SensitiveValue, Max: MaxHeaders, Help: "The request's headers. To use a secret as a value, write `{secret: NAME}` in a job file."},
+		{Name: "secret_headers", Value: &h.SecretHeaders, Version: Version3, Max: MaxHeaders, RecordOnly: true, Help: "The names of secrets by the names of headers."},
+		{Name: "body", Value: &h.Body, Version: Version3, Sensitive: SensitiveValue, Help: "The request's body."},
+		{Name: "sign", Value: &h.Sign, Version: Version3, Secret: true, Help: "The secret with which the request is signed (Standard Webhooks). In a job file, write `{secret: NAME}`."},
+		{Name: "placeholders", Value: &h.Placeholders, Version: Version7, Help: "If true, placeholders such as `{params.NAME}` are replaced in the path, query, headers and body."},
+		{Name: "client_cert", Value: &h.ClientCert, Version: Version7, Secret: true, Help: "The secret that holds a TLS client certificate and its chain, as PEM. In a job file, write `{secret: NAME}`."},
+		{Name: "client_key", Value: &h.ClientKey, Version: Version7, Secret: true, Unset: "by default, the private key is read from `client_cert`", Help: "The secret that holds the private key of the client certificate."},
+		{Name: "oauth", Value: &h.OAuth, Version: Version7, Help: "OAuth 2 client credentials. Belfry gets a token with them, and sends it in the `Authorization` header."},
 		{
-			Name: "require_body", Value: &h.RequireBody, NotEmpty: true, Max: maxBodyPattern, Page: "jobs/http.md#check-the-response",
+			Name: "require_body", Value: &h.RequireBody, Version: Version8, NotEmpty: true, Max: maxBodyPattern, Page: "jobs/http.md#check-the-response",
 			Help: "A regular expression (RE2). The attempt fails unless the response body contains a match.",
 		},
 		{
-			Name: "forbid_body", Value: &h.ForbidBody, NotEmpty: true, Max: maxBodyPattern, Page: "jobs/http.md#check-the-response",
+			Name: "forbid_body", Value: &h.ForbidBody, Version: Version8, NotEmpty: true, Max: maxBodyPattern, Page: "jobs/http.md#check-the-response",
 			Help: "A regular expression (RE2). The attempt fails if the response body contains a match.",
 		},
 	})

@@ -8,9 +8,9 @@ import (
 // maxBodyPattern bounds require_body and forbid_body, in bytes.
 const maxBodyPattern = 500
 
-// ChecksBody reports whether the response body can fail an attempt. h may be nil.
+// ChecksBody reports whether the response body can fail an attempt.
 func (h *HTTP) ChecksBody() bool {
-	return h != nil && h.RequireBody+h.ForbidBody != ""
+	return h.RequireBody+h.ForbidBody != ""
 }
 
 // bodyPattern checks require_body or forbid_body.

@@ -17,19 +17,16 @@ type OAuth struct {
 // Fields declares the fields of client credentials.
 func (o *OAuth) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
-		{Name: "token_url", Value: &o.TokenURL, Required: true, Max: MaxURL, Help: "The token endpoint of the OAuth provider."},
-		{Name: "client_id", Value: &o.ClientID, Required: true, Help: "The client's ID."},
-		{Name: "client_secret", Value: &o.ClientSecret, Required: true, Secret: true, Help: "The OAuth client secret. In a job file, write `{secret: NAME}`."},
-		{Name: "scopes", Value: &o.Scopes, Max: maxScopes, RecordLimit: 100, Help: "The OAuth scopes to request."},
-		{Name: "audience", Value: &o.Audience, Help: "The OAuth audience to request, if the provider requires one."},
+		{Name: "token_url", Value: &o.TokenURL, Version: Version7, Required: true, Max: MaxURL, Help: "The token endpoint of the OAuth provider."},
+		{Name: "client_id", Value: &o.ClientID, Version: Version7, Required: true, Help: "The client's ID."},
+		{Name: "client_secret", Value: &o.ClientSecret, Version: Version7, Required: true, Secret: true, Help: "The OAuth client secret. In a job file, write `{secret: NAME}`."},
+		{Name: "scopes", Value: &o.Scopes, Version: Version7, Max: maxScopes, RecordLimit: 100, Help: "The OAuth scopes to request."},
+		{Name: "audience", Value: &o.Audience, Version: Version7, Help: "The OAuth audience to request, if the provider requires one."},
 	})
 }
 
-// hasCredentials reports whether h, which may be nil, has a client certificate or OAuth.
+// hasCredentials reports whether h has a client certificate or OAuth.
 func (h *HTTP) hasCredentials() bool {
-	if h == nil {
-		return false
-	}
 	return h.ClientCert != "" || h.ClientKey != "" || h.OAuth != nil
 }
 

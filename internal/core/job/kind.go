@@ -33,16 +33,14 @@ type Properties struct {
 	// WorkerNeeds is what a worker must be started with to offer the kind, or "" if each one does.
 	WorkerNeeds string
 
-	// unused lists the fields that mean nothing to the kind. A job that sets one gets unusedHint, and
-	// unusedWhy if there is more to say.
-	unused, unusedWhy, unusedHint string
+	// A job that sets a field which is not for the kind gets unusedHint, and unusedWhy if there is more to say.
+	unusedWhy, unusedHint string
 }
 
 // Properties declares the kinds. An unknown one counts as a command in some isolation.
 func (k Kind) Properties() Properties {
-	const ofCommands = "shell last_exit_code_only stop_signal stdin env_file working_dir user linger no_linger isolation image volumes network resources class on_worker_exit"
-	command := Properties{unused: "volumes network", unusedWhy: "is only for a container", unusedHint: "add isolation: container"}
-	call := Properties{Call: true, unused: ofCommands + " env secrets outputs exit_codes output_limit stop_grace", unusedHint: "remove it; it is for commands"}
+	command := Properties{unusedWhy: "is only for a container", unusedHint: "add isolation: container"}
+	call := Properties{Call: true, unusedHint: "remove it; it is for commands"}
 	switch k {
 	case KindExec:
 	case KindMicroVM:
@@ -50,7 +48,7 @@ func (k Kind) Properties() Properties {
 	case KindContainer:
 		return Properties{
 			WorkerNeeds: "--container-socket",
-			unused:      "linger no_linger on_worker_exit", unusedWhy: "a container is removed when its run ends or its worker exits", unusedHint: "remove it",
+			unusedWhy:   "a container is removed when its run ends or its worker exits", unusedHint: "remove it",
 		}
 	case KindHTTP:
 		call.DefaultTimeout = DefaultHTTPTimeout
@@ -64,7 +62,7 @@ func (k Kind) Properties() Properties {
 			StopCommand: func(a *Action, runID string) string {
 				return "kubectl delete job --namespace " + a.Kubernetes.Namespace + " --selector belfry/run=" + runID
 			},
-			unused: ofCommands, unusedHint: "remove it; the CronJob's template describes the pod",
+			unusedHint: "remove it; the CronJob's template describes the pod",
 		}
 	}
 	return command

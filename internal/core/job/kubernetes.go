@@ -23,9 +23,9 @@ const DefaultPendingTimeout = 5 * time.Minute
 // Fields declares the fields of a Kubernetes Job.
 func (k *Kubernetes) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
-		{Name: "namespace", Value: &k.Namespace, Required: true, Max: maxNamespace, Help: "The namespace of the Kubernetes Job. The worker's policy file must allow it."},
-		{Name: "from", Value: &k.From, Required: true, Max: maxCronJob, Help: "The CronJob to use as a template, as `cronjob/NAME`. Suspend it, so that Kubernetes does not also run it."},
-		{Name: "pending_timeout", Value: &k.PendingTimeout, Default: DefaultPendingTimeout, Implied: true, Help: "How long the pod may stay pending."},
+		{Name: "namespace", Value: &k.Namespace, Version: Version3, Required: true, Max: maxNamespace, Help: "The namespace of the Kubernetes Job. The worker's policy file must allow it."},
+		{Name: "from", Value: &k.From, Version: Version3, Required: true, Max: maxCronJob, Help: "The CronJob to use as a template, as `cronjob/NAME`. Suspend it, so that Kubernetes does not also run it."},
+		{Name: "pending_timeout", Value: &k.PendingTimeout, Version: Version3, Default: DefaultPendingTimeout, Implied: true, Help: "How long the pod may stay pending."},
 	})
 }
 

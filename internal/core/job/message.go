@@ -15,11 +15,11 @@ type Message struct {
 // Fields declares the fields of a message.
 func (m *Message) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
-		{Name: "topic", Value: &m.Topic, Required: true, Max: maxTopic, Help: "The topic to write to. The worker's policy file must allow it."},
-		{Name: "key", Value: &m.Key, Help: "The message's key."},
-		{Name: "value", Value: &m.Value, Sensitive: SensitiveValue, Help: "The message's value."},
-		{Name: "headers", Value: &m.Headers, Sensitive: SensitiveValue, Max: MaxHeaders, Help: "The message's headers."},
-		{Name: "placeholders", Value: &m.Placeholders, Help: "If true, placeholders such as `{params.NAME}` are replaced in the key, value and headers."},
+		{Name: "topic", Value: &m.Topic, Version: Version3, Required: true, Max: maxTopic, Help: "The topic to write to. The worker's policy file must allow it."},
+		{Name: "key", Value: &m.Key, Version: Version3, Help: "The message's key."},
+		{Name: "value", Value: &m.Value, Version: Version3, Sensitive: SensitiveValue, Help: "The message's value."},
+		{Name: "headers", Value: &m.Headers, Version: Version3, Sensitive: SensitiveValue, Max: MaxHeaders, Help: "The message's headers."},
+		{Name: "placeholders", Value: &m.Placeholders, Version: Version7, Help: "If true, placeholders such as `{params.NAME}` are replaced in the key, value and headers."},
 	})
 }
 

@@ -31,10 +31,10 @@ type Need struct {
 // Fields declares the fields of a need.
 func (n *Need) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
-		{Name: "job", Value: &n.Job, Required: true, Max: MaxName, RecordLimit: MaxName, Help: "The name of the job to wait for."},
-		{Name: "on", Value: &n.On, Default: OnSuccess, Implied: true, Help: "The result that the other job must have."},
+		{Name: "job", Value: &n.Job, Version: Version4, Required: true, Max: MaxName, RecordLimit: MaxName, Help: "The name of the job to wait for."},
+		{Name: "on", Value: &n.On, Version: Version4, Default: OnSuccess, Implied: true, Help: "The result that the other job must have."},
 		{
-			Name: "match", Value: &n.Match, Default: MatchLatest, Implied: true,
+			Name: "match", Value: &n.Match, Version: Version4, Default: MatchLatest, Implied: true,
 			Help: "Which scheduled runs of the other job to wait for: the latest one, or all since this job was last due.",
 		},
 	})

@@ -63,12 +63,12 @@ type Notify struct {
 // Fields declares the fields of a rule of notify.
 func (n *Notify) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
-		{Name: "when", Value: &n.When, Required: true, RecordLimit: 100, Help: "The events that cause a notice."},
-		{Name: "to", Value: &n.To, Required: true, Max: MaxTargets, MaxEntry: MaxTarget, RecordLimit: 100, Help: "Where to send the notices: the names of targets in the servers' `--notices` file."},
-		{Name: "every", Value: &n.Every, Help: "The minimum time between two notices of the same kind. The next notice says how many were left out."},
-		{Name: "late_after", Value: &n.LateAfter, Default: DefaultLateAfter, Implied: true, Help: "How late a run must be before a notice is sent. It applies to rules with `when: late`."},
+		{Name: "when", Value: &n.When, Version: Version1, Required: true, RecordLimit: 100, Help: "The events that cause a notice."},
+		{Name: "to", Value: &n.To, Version: Version1, Required: true, Max: MaxTargets, MaxEntry: MaxTarget, RecordLimit: 100, Help: "Where to send the notices: the names of targets in the servers' `--notices` file."},
+		{Name: "every", Value: &n.Every, Version: Version1, Help: "The minimum time between two notices of the same kind. The next notice says how many were left out."},
+		{Name: "late_after", Value: &n.LateAfter, Version: Version1, Default: DefaultLateAfter, Implied: true, Help: "How late a run must be before a notice is sent. It applies to rules with `when: late`."},
 		{
-			Name: "in_a_row", Value: &n.InARow, Default: DefaultInARow, Implied: true, NotEmpty: true, Min: 1, Max: MaxInARow,
+			Name: "in_a_row", Value: &n.InARow, Version: Version1, Default: DefaultInARow, Implied: true, NotEmpty: true, Min: 1, Max: MaxInARow,
 			Unset: "`3` for `skipped`, `1` for `failing`",
 			Help:  "Notify only after this many failures in a row (`when: failing`). If the rule has `when: skipped`, it counts runs that were skipped because of overlap instead.",
 		},

@@ -31,12 +31,12 @@ type Param struct {
 // Fields declares the fields of a parameter.
 func (p *Param) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
-		{Name: "type", Value: &p.Type, Default: ParamString, Implied: true, Help: "The parameter's type."},
-		{Name: "options", Value: &p.Options, Max: maxOptions, RecordLimit: 1000, Help: "The allowed values, for a parameter with `type: choice`."},
-		{Name: "default", Value: &p.Default, Help: "The parameter's default value."},
-		{Name: "required", Value: &p.Required, Help: "If true, each run must be given a value."},
-		{Name: "pattern", Value: &p.Pattern, Max: maxPattern, Help: "A regular expression (RE2) that the whole value must match, for strings and integers."},
-		{Name: "help", Value: &p.Help, Max: MaxLabelValue, Help: "Help text for this parameter in the web interface."},
+		{Name: "type", Value: &p.Type, Version: Version3, Default: ParamString, Implied: true, Help: "The parameter's type."},
+		{Name: "options", Value: &p.Options, Version: Version3, Max: maxOptions, RecordLimit: 1000, Help: "The allowed values, for a parameter with `type: choice`."},
+		{Name: "default", Value: &p.Default, Version: Version3, Help: "The parameter's default value."},
+		{Name: "required", Value: &p.Required, Version: Version3, Help: "If true, each run must be given a value."},
+		{Name: "pattern", Value: &p.Pattern, Version: Version3, Max: maxPattern, Help: "A regular expression (RE2) that the whole value must match, for strings and integers."},
+		{Name: "help", Value: &p.Help, Version: Version3, Max: MaxLabelValue, Help: "Help text for this parameter in the web interface."},
 	})
 }
 

@@ -22,13 +22,13 @@ type Resources struct {
 func (r *Resources) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
 		{
-			Name: "cpu", Value: &r.CPU, Min: MinCPU, Max: MaxCPU, Hint: "0.5 is half a processor",
+			Name: "cpu", Value: &r.CPU, Version: Version1, Min: MinCPU, Max: MaxCPU, Hint: "0.5 is half a processor",
 			Help: "The run's CPU share under contention, in CPUs. It may use more while CPUs are idle.",
 		},
-		{Name: "memory", Value: &r.Memory, Min: float64(MinSize), Max: float64(MaxSize), Help: "The memory limit for all the run's processes together."},
-		{Name: "pids", Value: &r.Pids, Min: 1, Max: MaxPids, Hint: "leave it out for the worker's default", Help: "The maximum number of processes and threads."},
+		{Name: "memory", Value: &r.Memory, Version: Version1, Min: float64(MinSize), Max: float64(MaxSize), Help: "The memory limit for all the run's processes together."},
+		{Name: "pids", Value: &r.Pids, Version: Version1, Min: 1, Max: MaxPids, Hint: "leave it out for the worker's default", Help: "The maximum number of processes and threads."},
 		{
-			Name: "disk", Value: &r.Disk, Min: float64(MinSize), Max: float64(MaxSize),
+			Name: "disk", Value: &r.Disk, Version: Version1, Min: float64(MinSize), Max: float64(MaxSize),
 			Help: "The size of the largest file that the run may write. In a virtual machine, the limit for all its files together.",
 		},
 	})

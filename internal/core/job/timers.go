@@ -26,10 +26,10 @@ type Timers struct {
 // Fields declares the fields of timers.
 func (t *Timers) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{{
-		Name: "max_pending", Value: &t.MaxPending, Default: DefaultMaxPending, Implied: true, NotEmpty: true, Min: 1, Max: MaxPending,
+		Name: "max_pending", Value: &t.MaxPending, Version: Version5, Default: DefaultMaxPending, Implied: true, NotEmpty: true, Min: 1, Max: MaxPending,
 		Help: "How many timers may be pending. Further ones are refused.",
 	}, {
-		Name: "rate", Value: &t.Rate, NotEmpty: true, Unset: "no limit",
+		Name: "rate", Value: &t.Rate, Version: Version6, SchedulersOnly: true, NotEmpty: true, Unset: "no limit",
 		Help: "The maximum rate at which timers start runs, including retries, such as `50/s` or `100/m`. Further ones wait.",
 	}})
 }

@@ -3,22 +3,56 @@ package job
 import (
 	"cmp"
 	"iter"
-	"slices"
-	"strings"
 )
 
 // A field may mean nothing to a job's action, as stdin does to an HTTP request. A job that sets
 // such a field is refused. If only the defaults of its file set it, the job does without.
 
+// Actions is a set of kinds of actions.
+type Actions uint8
+
+// The sets that Field.For uses.
+const (
+	CommandsButContainers Actions = 1 << iota
+	Containers
+	pods
+	httpRequests
+	kafkaMessages
+
+	Commands        = CommandsButContainers | Containers
+	CommandsAndPods = Commands | pods
+	AllActions      = CommandsAndPods | httpRequests | kafkaMessages
+)
+
+// Has reports whether the set includes a kind. An unknown one counts as a command in some isolation.
+func (set Actions) Has(k Kind) bool {
+	switch k {
+	case KindContainer:
+		return set&Containers != 0
+	case KindKubernetes:
+		return set&pods != 0
+	case KindHTTP:
+		return set&httpRequests != 0
+	case KindKafka:
+		return set&kafkaMessages != 0
+	case KindExec, KindMicroVM:
+	}
+	return set&CommandsButContainers != 0
+}
+
 // unused yields the fields of j that are set and mean nothing to its action. fields has those of j.
 func (j *Job) unused(fields Group) iter.Seq[Field] {
 	return func(yield func(Field) bool) {
-		if j.RecordVersion() < Version3 { // nearly all jobs, and none has such a field
+		kind := j.Kind()
+		// This spares nearly all jobs the loop. TestFieldsAreRefusedForOtherActions fails if a new field needs it.
+		if kind == KindExec && len(j.Volumes) == 0 && j.Network == "" {
 			return
 		}
-		names := strings.Fields(j.Kind().Properties().unused)
 		for f := range fields.Fields {
-			if slices.Contains(names, f.Name) && !f.IsZero() && !yield(f) {
+			if f.For.Has(kind) || f.IsZero() {
+				continue
+			}
+			if !yield(f) {
 				return
 			}
 		}
