@@ -126,10 +126,24 @@ linters:
             - {pkg: github.com/belfry-cron/belfry/internal/core/claim, desc: "who gets a slot and whether a start is safe are decided apart; only package claim knows both"}
         telemetry:
           list-mode: lax
-          files: ["**/internal/telemetry/**", "!$test"]
+          files: ["**/internal/telemetry/**", "!**/internal/telemetry/exporter/*.go", "!$test"]
           allow:
             - github.com/belfry-cron/belfry/internal/telemetry
           deny: *belfry
+        telemetry-exporter:
+          list-mode: lax
+          files: ["**/internal/telemetry/exporter/*.go", "!$test"]
+          allow:
+            - github.com/belfry-cron/belfry/internal/core
+            - github.com/belfry-cron/belfry/internal/telemetry
+            - github.com/belfry-cron/belfry/internal/clock
+            - github.com/belfry-cron/belfry/internal/admin
+            - github.com/belfry-cron/belfry/internal/server
+          deny: *belfry
+        telemetry-exporter-users:
+          files: ["!**/internal/app/**"]
+          deny:
+            - {pkg: github.com/belfry-cron/belfry/internal/telemetry/exporter, desc: "it imports admin and server, so only app may use it"}
         kafka:
           list-mode: lax
           files: ["**/internal/kafka/**", "!$test"]
@@ -308,7 +322,53 @@ linters:
             - github.com/belfry-cron/belfry/internal/worker
             - github.com/belfry-cron/belfry/internal/server
             - github.com/belfry-cron/belfry/internal/recovery
+            - github.com/belfry-cron/belfry/internal/app/
           deny: *belfry
+        # The layers of app, from the bottom up.
+        app-base:
+          list-mode: lax
+          files: ["**/internal/app/{lifecycle,resources}/*.go", "!$test"]
+          deny: &app-layers
+            - pkg: github.com/belfry-cron/belfry/internal/app
+              desc: "a package of app only imports those below it: see internal/app/doc.go"
+        app-files:
+          list-mode: lax
+          files: ["**/internal/app/{reload,jobsource}/*.go", "!$test"]
+          allow:
+            - github.com/belfry-cron/belfry/internal/app/lifecycle$
+          deny: *app-layers
+        app-httpserver:
+          list-mode: lax
+          files: ["**/internal/app/httpserver/*.go", "!$test"]
+          allow:
+            - github.com/belfry-cron/belfry/internal/app/lifecycle$
+            - github.com/belfry-cron/belfry/internal/app/reload$
+          deny: *app-layers
+        app-process:
+          list-mode: lax
+          files: ["**/internal/app/process/*.go", "!$test"]
+          allow:
+            - github.com/belfry-cron/belfry/internal/app/lifecycle$
+            - github.com/belfry-cron/belfry/internal/app/httpserver$
+            - github.com/belfry-cron/belfry/internal/app/jobsource$
+          deny: *app-layers
+        app-roles:
+          list-mode: lax
+          files: ["**/internal/app/{join,embedded,workers,serving}/*.go", "!$test"]
+          allow:
+            - github.com/belfry-cron/belfry/internal/app/lifecycle$
+            - github.com/belfry-cron/belfry/internal/app/reload$
+            - github.com/belfry-cron/belfry/internal/app/httpserver$
+            - github.com/belfry-cron/belfry/internal/app/process$
+          deny: *app-layers
+        app-hosts:
+          list-mode: lax
+          files: ["**/internal/app/hosts/*.go", "!$test"]
+          allow:
+            - github.com/belfry-cron/belfry/internal/app/lifecycle$
+            - github.com/belfry-cron/belfry/internal/app/process$
+            - github.com/belfry-cron/belfry/internal/app/workers$
+          deny: *app-layers
         cli:
           list-mode: lax
           files: ["**/internal/cli/**", "!$test"]
@@ -596,7 +656,7 @@ linters:
       # html/template has escaped the pages.
       - linters: [gosec]
         text: G705
-        path: internal/app/metrics\.go|internal/server/web/site/frame\.go
+        path: internal/app/httpserver/health\.go|internal/server/web/site/frame\.go
       # Package terminal escapes logs, goldmark the manual, and package chart what it draws. The cookies
       # for flash messages, labels and requested runs contain nothing secret.
       - linters: [gosec]

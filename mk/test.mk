@@ -18,7 +18,7 @@ SAMPLE ?= quick-sample
 
 # Only test-long runs these. The tests of internal/worker run there in real time, on real sockets and with real commands.
 LONG := ./test/... ./tools/... ./deploy ./examples/... ./cmd/... \
-  $(addprefix ./internal/,app server/web worker worker/executor/exec worker/executor/microvm)
+  $(addprefix ./internal/,app/... server/web worker worker/executor/exec worker/executor/microvm)
 # Of those, these judge lateness, so they run after the others.
 LONG_TIMED     := ./test/e2e/hostile
 LONG_COMPUTING := ./test/sim ./test/sim/model ./test/sim/health ./test/spec $(filter ./internal/core/%,$(SAMPLED))
@@ -87,7 +87,7 @@ race: build ## Run the quick and the slow tests with the race detector (slow; ne
 
 # The packages that start goroutines. The tests of server/ingest also cover concurrent use of the history.
 # Only `race` tests cli, server/api and the executors exec and microvm, which take minutes each.
-RACED := $(addprefix ./internal/,app recovery tokencache kafka/broker/... kafka kafka/metadata kafka/fetch kafka/txn kafka/heartbeat kafka/topicadmin scheduler/... worker $(addprefix worker/,claiming death loop output reporting) worker/keeper worker/image worker/executor) \
+RACED := $(addprefix ./internal/,app/... telemetry/exporter recovery tokencache kafka/broker/... kafka kafka/metadata kafka/fetch kafka/txn kafka/heartbeat kafka/topicadmin scheduler/... worker $(addprefix worker/,claiming death loop output reporting) worker/keeper worker/image worker/executor) \
   $(addprefix ./internal/worker/executor/,container kubernetes message shim) \
   $(addprefix ./internal/server/,auth hook ingest notify) \
   $(addprefix ./internal/admin/,mutate query)

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"github.com/belfry-cron/belfry/internal/app/process"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -82,8 +83,8 @@ func (b *diskBroker) start(t *testing.T) {
 // down, and ready again when it is back. /healthz must succeed all the time.
 func TestReadyzFollowsTheState(t *testing.T) {
 	broker := &diskBroker{dir: t.TempDir(), addr: site.FreeAddress(t)}
-	node := func(name string) Node {
-		return Node{
+	node := func(name string) process.Options {
+		return process.Options{
 			Name: name, Kafka: kafka.Options{Brokers: []string{broker.addr}}, Wait: patience,
 			Names: topic.Names{Prefix: topic.DefaultPrefix}, CreateTopics: true, Shards: 2,
 			MetricsAddr: site.FreeAddress(t), Registry: prometheus.NewRegistry(), Log: slog.New(slog.DiscardHandler),
@@ -93,14 +94,14 @@ func TestReadyzFollowsTheState(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 2)
 	go func() {
-		ended <- Scheduler(ctx, SchedulerOptions{Node: scheduler, Clusters: []string{"cluster-a"}, Lead: 5 * time.Second})
+		ended <- Scheduler(ctx, SchedulerOptions{Process: scheduler, Clusters: []string{"cluster-a"}, Lead: 5 * time.Second})
 	}()
 	go func() {
 		ended <- Worker(ctx, WorkerOptions{
-			Node: worker, Cluster: "cluster-a", Queues: []run.Queue{run.QueueRuns, run.QueueRetries}, Slots: 1, RetrySlots: 1,
+			Process: worker, Cluster: "cluster-a", Queues: []run.Queue{run.QueueRuns, run.QueueRetries}, Slots: 1, RetrySlots: 1,
 		})
 	}()
-	both := []Node{scheduler, worker}
+	both := []process.Options{scheduler, worker}
 	for _, n := range both {
 		reasons := awaitReady(t, n.MetricsAddr, http.StatusServiceUnavailable)
 		require.Equal(t, readiness.Starting, reasons[0].Code)

@@ -1,75 +1,57 @@
 package app
 
 import (
-	"context"
-	"net"
-	"net/http"
-	"sync"
-	"time"
+	"maps"
+	"slices"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"github.com/belfry-cron/belfry/internal/app/jobsource"
+	"github.com/belfry-cron/belfry/internal/app/lifecycle"
+	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/broker/front"
+	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/internal/server/notify"
+	"github.com/belfry-cron/belfry/internal/telemetry/exporter"
+	"github.com/belfry-cron/belfry/internal/telemetry/metric"
+	"github.com/belfry-cron/belfry/internal/worker"
+	"github.com/belfry-cron/belfry/internal/worker/executor"
+	"github.com/belfry-cron/belfry/internal/worker/keeper"
 )
 
-// serveMetrics opens the metrics address, if one is set. /healthz succeeds as long as the process is alive,
-// whatever the state of Kafka, and /readyz while it can do its main work.
-func (n *process) serveMetrics(ctx context.Context) {
-	mux := http.NewServeMux()
-	n.metricsMux = mux
-	if n.MetricsAddr == "" {
-		return
+// MetricGroup is the metrics of one part of a process, which are served at Path. Roles are the roles that have this part.
+type MetricGroup struct {
+	Name  string
+	Path  string
+	Roles []string
+	Descs []metric.Desc
+}
+
+// Metrics describes all metrics of Belfry, and which roles have them. The reference in the manual is generated from it,
+// and tests compare it with what real processes serve.
+func Metrics(drivers executor.Drivers) ([]MetricGroup, error) {
+	clients, err := kafka.ClientMetrics()
+	if err != nil {
+		return nil, err
 	}
-	mux.Handle("GET /metrics", metricsHandler(n.Registry))
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusOK, "ok\n") })
-	mux.Handle("GET /readyz", n.health)
-	server := &http.Server{
-		Handler: mux, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second,
-		WriteTimeout: 30 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10,
+	const path = "/metrics"
+	groups := []MetricGroup{
+		{"scheduler", path, []string{"scheduler", "up"}, scheduler.Metrics()},
+		{"worker", path, []string{"worker", "up"}, append(worker.Metrics(), keeper.Metrics()...)},
+		{"job files", path, []string{"scheduler", "up"}, jobsource.Metrics()},
+		{"embedded broker", path, []string{"up"}, front.Metrics()},
+		{"server", path, []string{"server", "up"}, append(exporter.ServerMetrics(), notify.Metrics()...)},
+		{"expiry", path, []string{"server", "up"}, exporter.ExpiryMetrics()},
+		{"jobs", exporter.JobsPath, []string{"server", "up"}, exporter.JobMetrics()},
+		{"Kafka clients", path, []string{"scheduler", "worker", "server", "up"}, clients},
+		{"process", path, []string{"scheduler", "worker", "server", "up"}, exporter.ProcessMetrics(lifecycle.PartKinds())},
 	}
-	n.parts.open(ctx, n.stack, n.sideAddress(partMetrics, "--metrics-addr", n.MetricsAddr, server, server.Shutdown, func(addr net.Addr) {
-		n.Log.Info("serving metrics", "addr", addr.String())
-	}))
-}
-
-// maxScrapes limits the concurrent scrapes. Further ones get a 503, so that
-// many slow readers do not cost more than these.
-const maxScrapes = 10
-
-// metricsHandler returns the handler of /metrics. It supports OpenMetrics, because
-// only that format has exemplars. If a collector fails, the answer still
-// contains all other metrics.
-func metricsHandler(reg *prometheus.Registry) http.Handler {
-	return promhttp.HandlerFor(reg, promhttp.HandlerOpts{
-		EnableOpenMetrics: true, ErrorHandling: promhttp.ContinueOnError,
-		MaxRequestsInFlight: maxScrapes, Timeout: 10 * time.Second,
-	})
-}
-
-func reply(w http.ResponseWriter, status int, text string) {
-	w.WriteHeader(status)
-	_, _ = w.Write([]byte(text)) // ignored: the client has gone
-}
-
-// removable is a Registerer for a part that can end before its process.
-type removable struct {
-	prometheus.Registerer
-	mu         sync.Mutex
-	collectors []prometheus.Collector
-}
-
-// MustRegister implements prometheus.Registerer.
-func (r *removable) MustRegister(all ...prometheus.Collector) {
-	r.Registerer.MustRegister(all...)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.collectors = append(r.collectors, all...)
-}
-
-// remove unregisters what MustRegister has registered.
-func (r *removable) remove() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, c := range r.collectors {
-		r.Unregister(c)
+	for _, kind := range slices.Sorted(maps.Keys(drivers)) {
+		d, roles := drivers[kind], []string{"worker", "up"}
+		if d.Flag != "" {
+			roles = []string{"workers with `" + d.Flag + "`"}
+		}
+		if d.Metrics != nil {
+			groups = append(groups, MetricGroup{"executor " + string(kind), path, roles, d.Metrics()})
+		}
 	}
+	return groups, nil
 }

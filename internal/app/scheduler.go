@@ -5,7 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/clock"
+	"github.com/belfry-cron/belfry/internal/app/jobsource"
+	"github.com/belfry-cron/belfry/internal/app/lifecycle"
+	"github.com/belfry-cron/belfry/internal/app/process"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/scheduler"
 	"github.com/belfry-cron/belfry/internal/scheduler/hostclock"
@@ -14,11 +16,11 @@ import (
 
 // SchedulerOptions are the options of a scheduler process.
 type SchedulerOptions struct {
-	Node
+	Process process.Options
 
 	// Jobs are the job files and folders whose jobs are kept current.
 	Jobs     []string
-	Depth    Depth
+	Depth    jobsource.Depth
 	Clusters []string
 	Lead     time.Duration
 	// MaxQueuePartitions is the size up to which queues grow with their workers.
@@ -27,70 +29,62 @@ type SchedulerOptions struct {
 	// OnEvent is called with every event that the scheduler commits. It must
 	// not block.
 	OnEvent func(run.Event)
-
-	// inProcess is set by Up, and reports whether it runs a worker of that name.
-	inProcess func(worker string) bool
 }
 
-// Scheduler runs a scheduler until ctx ends, and then shuts it down.
+// Scheduler runs a scheduler until ctx ends, and then shuts it down. On a Kafka that is marked passive, it first waits for
+// the mark to go. If the mark is set later, it returns process.ErrPassive.
 func Scheduler(ctx context.Context, o SchedulerOptions) (err error) {
-	st := &stack{log: o.Log}
-	defer func() { err = errors.Join(err, st.close(stopMargin)) }()
-	o.startParts(ctx, st, o.StateDir)
-	o.Kafka.Down = o.parts.down
-	o.openJobPaths(ctx, st, o.Jobs)
-	n, err := o.open(ctx, st, o.Clusters)
+	stack := lifecycle.NewStack(o.Process.Log)
+	defer func() { err = errors.Join(err, stack.Close(lifecycle.StopMargin)) }()
+	parts := process.StartParts(ctx, o.Process, stack, o.Process.StateDir)
+	jobsource.OpenPaths(ctx, parts, stack, o.Jobs)
+	p, err := process.Open(ctx, withPartsInHeartbeats(o.Process, parts), stack, parts, o.Clusters)
 	if err != nil {
-		return unlessEnded(ctx, err)
+		return lifecycle.IgnoreCanceled(ctx, err)
 	}
-	if err := n.awaitActive(ctx); err != nil {
-		return unlessEnded(ctx, err)
+	if err := p.AwaitActive(ctx); err != nil {
+		return lifecycle.IgnoreCanceled(ctx, err)
 	}
-	n.roles.start(ctx, "watching for the passive mark", n.failWhenPassive)
-	n.startScheduler(ctx, o)
-	if len(o.Jobs) > 0 {
-		n.watch(ctx, o.Jobs, o.Depth, n.ensure)
+	p.Group.Start(ctx, "watching for the passive mark", p.FailWhenPassive)
+	hasJobFiles := len(o.Jobs) > 0
+	startScheduler(ctx, p, scheduler.Options{Lead: o.Lead, MaxQueuePartitions: o.MaxQueuePartitions, OnEvent: o.OnEvent}, hasJobFiles)
+	if hasJobFiles {
+		p.WatchJobFiles(ctx, o.Jobs, o.Depth, p.EnsureTopics)
 	}
-	n.started()
-	return n.roles.wait(ctx)
+	p.Started()
+	return p.Group.Wait(ctx)
 }
 
-func (n *process) startScheduler(ctx context.Context, o SchedulerOptions) {
-	health := n.health.begin(n.Name)
-	so := scheduler.Options{
-		Machine: hostclock.ThisMachine(),
-		Name:    n.Name, Host: n.Host, Version: n.Version, Zones: n.Zones,
-		Kafka: n.Kafka, Names: n.Names, Shards: n.topics.Shards,
-		CreateTopics: n.CreateTopics, MaxQueuePartitions: o.MaxQueuePartitions, Lead: o.Lead,
-		Registry: n.Registry, Log: n.Log, OnEvent: o.OnEvent, JobFiles: n.jobFiles.Load, InProcess: o.inProcess,
-		Observe: func(state func() readiness.Scheduler) {
-			health.observe(func(now time.Time) []readiness.Reason { return state().Reasons(now) })
-		},
+// withPartsInHeartbeats returns a copy of o with which a scheduler's or a worker's heartbeats list the optional parts that are
+// down. A server and belfry up write a report instead.
+func withPartsInHeartbeats(o process.Options, parts *lifecycle.Parts) process.Options {
+	o.Kafka.Down = parts.Down
+	return o
+}
+
+// startScheduler runs a scheduler in the background until the process stops. It adds to o what comes from the process.
+//
+// With awaitJobFiles, the scheduler decides nothing until the job files are applied, at its start and after the process was
+// frozen. Otherwise a job that was paused, edited or removed meanwhile would catch up with its old definition.
+func startScheduler(ctx context.Context, p *process.Process, o scheduler.Options, awaitJobFiles bool) {
+	check := p.Health.Add(p.Name)
+	o.Machine = hostclock.ThisMachine()
+	o.Name, o.Host, o.Version, o.Zones = p.Name, p.Options.Host, p.Options.Version, p.Options.Zones
+	o.Kafka, o.Names, o.Shards = p.Kafka, p.Names, p.Topics.Shards
+	o.CreateTopics = p.Options.CreateTopics
+	o.Registry, o.Log = p.Registry, p.Log
+	o.JobFiles = p.JobFiles.Problem
+	o.Observe = func(state func() readiness.Scheduler) {
+		check.Observe(func(now time.Time) []readiness.Reason { return state().Reasons(now) })
 	}
-	if len(o.Jobs) > 0 {
-		so.AfterFreeze = func(ctx context.Context) { n.awaitJobFiles(ctx, time.Now()) }
+	if awaitJobFiles {
+		o.AfterFreeze = func(ctx context.Context) { p.JobFiles.AwaitSettled(ctx, time.Now(), p.Log) }
 	}
-	n.roles.start(ctx, "scheduler", func(ctx context.Context) error {
-		if len(o.Jobs) > 0 {
-			n.awaitJobFiles(ctx, time.Time{})
+	p.Group.Start(ctx, "scheduler", func(ctx context.Context) error {
+		if awaitJobFiles {
+			p.JobFiles.AwaitSettled(ctx, time.Time{}, p.Log)
 		}
-		so.Kafka.Expiring = watchEnds(ctx, n.kafkaEnds)
-		return scheduler.Run(ctx, so)
+		o.Kafka.Expiring = process.WatchEnds(ctx, p.KafkaEnds)
+		return scheduler.Run(ctx, o)
 	})
-}
-
-// awaitJobFiles waits until the job files are applied as they were at since, or later. Otherwise a job
-// that was paused, edited or removed during an outage would catch up with its old definition.
-func (n *process) awaitJobFiles(ctx context.Context, since time.Time) {
-	deadline := time.Now().Add(startWait)
-	for time.Now().Before(deadline) {
-		settled := n.filesSettled.Load()
-		if settled != nil && !settled.Before(since) {
-			return
-		}
-		if !clock.Sleep(ctx, settledEvery) {
-			return
-		}
-	}
-	n.Log.Warn("the job files are not applied yet; using the jobs that are stored in Kafka until they are")
 }

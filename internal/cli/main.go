@@ -16,7 +16,7 @@ import (
 	kongcompletion "github.com/jotaen/kong-completion"
 	"github.com/posener/complete"
 
-	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/app/resources"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/jobs"
 	"github.com/belfry-cron/belfry/internal/cli/render"
@@ -222,7 +222,7 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 	if err := cmdutil.HideSecrets(args); err != nil {
 		s.Log.Warn("cannot hide the Kafka password from jobs that run as the same user as Belfry. Run them as another user", "error", err)
 	}
-	app.TuneCollector(os.Getenv("GOGC"))
+	resources.TuneCollector(os.Getenv("GOGC"))
 	parsed.BindTo(ctx, (*context.Context)(nil))
 	err = parsed.Run(s)
 	if err == nil {

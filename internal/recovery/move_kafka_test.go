@@ -159,8 +159,8 @@ func TestRecoverFromACopy(t *testing.T) {
 			t.Parallel()
 			_, west := newKafka(t)
 			mirror := mirrorOf(t, east, west, behind)
-			require.ErrorIs(t, app.Scheduler(t.Context(), app.SchedulerOptions{Node: nodeOn(mirror, "s")}), owner.ErrCopy)
-			require.ErrorIs(t, app.Worker(t.Context(), app.WorkerOptions{Node: nodeOn(mirror, "w"), Cluster: "cluster-a"}), owner.ErrCopy)
+			require.ErrorIs(t, app.Scheduler(t.Context(), app.SchedulerOptions{Process: nodeOn(mirror, "s")}), owner.ErrCopy)
+			require.ErrorIs(t, app.Worker(t.Context(), app.WorkerOptions{Process: nodeOn(mirror, "w"), Cluster: "cluster-a"}), owner.ErrCopy)
 			_, err := recovery.MoveKafka(t.Context(), mirror, west, 0, nil)
 			require.ErrorIs(t, err, owner.ErrCopy)
 

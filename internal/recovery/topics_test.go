@@ -21,14 +21,15 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/mutate"
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/app/process"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
-func nodeOn(topics *query.Topics, name string) app.Node {
-	return app.Node{Name: name, Kafka: topics.Kafka, Names: topics.Names, Wait: time.Minute, Registry: prometheus.NewRegistry(), Log: slog.New(slog.DiscardHandler)}
+func nodeOn(topics *query.Topics, name string) process.Options {
+	return process.Options{Name: name, Kafka: topics.Kafka, Names: topics.Names, Wait: time.Minute, Registry: prometheus.NewRegistry(), Log: slog.New(slog.DiscardHandler)}
 }
 
 // schedule runs a scheduler that may not create topics, until stop is called or its Kafka is marked passive.
@@ -37,11 +38,11 @@ func schedule(t *testing.T, topics *query.Topics) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() {
-		ended <- app.Scheduler(ctx, app.SchedulerOptions{Node: nodeOn(topics, "s"), Lead: time.Second})
+		ended <- app.Scheduler(ctx, app.SchedulerOptions{Process: nodeOn(topics, "s"), Lead: time.Second})
 	}()
 	stop = sync.OnceFunc(func() {
 		cancel()
-		if err := <-ended; !errors.Is(err, app.ErrPassive) {
+		if err := <-ended; !errors.Is(err, process.ErrPassive) {
 			require.NoError(t, err)
 		}
 	})

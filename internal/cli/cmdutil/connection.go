@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/belfry-cron/belfry/internal/admin/query"
-	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/app/process"
 	"github.com/belfry-cron/belfry/internal/cli/settings"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -89,7 +89,7 @@ func (c *Connection) Dial(ctx context.Context, s *Session) (*Connected, error) {
 		s.Note("warning: %s", fullDisk)
 	}
 	s.Progress.Say("reaching Kafka")
-	seed, err := app.AwaitKafka(ctx, &o, c.FindLogin, c.Wait, o.Log)
+	seed, err := process.AwaitKafka(ctx, &o, c.FindLogin, c.Wait, o.Log)
 	s.reachedKafka = err == nil
 	if err != nil && fullDisk != "" {
 		return nil, fmt.Errorf("%w\n%w", err, errFullDisk)

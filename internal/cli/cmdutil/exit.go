@@ -15,7 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/client"
 	"github.com/belfry-cron/belfry/internal/admin/mutate"
-	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/app/lifecycle"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -57,7 +57,7 @@ func ExitCode(err error) int {
 	var known *exitError
 	var problems job.Problems
 	var parse *kong.ParseError
-	var part *app.PartError
+	var part *lifecycle.PartError
 	switch {
 	case err == nil:
 		return ExitOK
@@ -215,7 +215,7 @@ func unreachableAdvice(err error) string {
 	ofServer := errors.As(err, new(*client.UnreachableError)) || errors.As(err, new(*client.ProblemError))
 	hasAdvice := errors.As(err, new(*kafka.CredentialError)) || errors.Is(err, ErrJoinAddress) || errors.Is(err, errFullDisk)
 	switch {
-	case ofServer, hasAdvice, ListenError(err) != nil, errors.As(err, new(*app.PartError)):
+	case ofServer, hasAdvice, ListenError(err) != nil, errors.As(err, new(*lifecycle.PartError)):
 		return ""
 	case errors.Is(err, kerr.LeaderNotAvailable):
 		return "\n  Start the brokers that hold this partition. Until then, \"belfry status --server URL\" still answers."

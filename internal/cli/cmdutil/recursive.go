@@ -1,6 +1,6 @@
 package cmdutil
 
-import "github.com/belfry-cron/belfry/internal/app"
+import "github.com/belfry-cron/belfry/internal/app/jobsource"
 
 // RecursiveFlag is shared by the commands that read folders of job files.
 type RecursiveFlag struct {
@@ -8,4 +8,4 @@ type RecursiveFlag struct {
 }
 
 // Depth returns how much of a folder is read.
-func (f RecursiveFlag) Depth() app.Depth { return app.Depth(f.Recursive) }
+func (f RecursiveFlag) Depth() jobsource.Depth { return jobsource.Depth(f.Recursive) }

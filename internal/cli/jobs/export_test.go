@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/app/jobsource"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
@@ -32,7 +32,7 @@ func exported(t require.TestingT, jobs []job.Job, format string) ([]job.Job, str
 // TestExportIsReadBack changes the example jobs, which use every field, at random. Package job has the
 // property for each field of a single job.
 func TestExportIsReadBack(t *testing.T) {
-	files, err := app.ReadFiles(t.Context(), app.TopLevel, repo.Path(t, "examples/jobs.yaml"))
+	files, err := jobsource.ReadFiles(t.Context(), jobsource.TopLevel, repo.Path(t, "examples/jobs.yaml"))
 	require.NoError(t, err)
 	examples, err := jobfile.Parse(files.Read)
 	require.NoError(t, err)

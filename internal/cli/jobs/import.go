@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/app/jobsource"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/importer"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
@@ -233,7 +233,7 @@ func (c *ImportCmd) read(ctx context.Context, path string) ([]byte, error) {
 	if err := c.tooMuch(); err != nil {
 		return nil, err
 	}
-	data, err := app.ReadFile(ctx, path, importer.MaxFile)
+	data, err := jobsource.ReadFile(ctx, path, importer.MaxFile)
 	c.fileCount, c.byteCount = c.fileCount+1, c.byteCount+len(data)
 	return data, cmp.Or(c.tooMuch(), err)
 }

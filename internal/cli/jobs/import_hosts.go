@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/app/jobsource"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/hostfiles"
 	"github.com/belfry-cron/belfry/internal/core/importer"
@@ -83,7 +83,7 @@ func (c *ImportCmd) openHost(ctx context.Context, path string) (importer.Tree, e
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		return c.tree(ctx, path), nil
 	}
-	data, err := app.ReadFile(ctx, path, jobfile.MaxBytes)
+	data, err := jobsource.ReadFile(ctx, path, jobfile.MaxBytes)
 	if err != nil {
 		return nil, err
 	}

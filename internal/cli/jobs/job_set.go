@@ -13,7 +13,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/mutate"
-	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/app/jobsource"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
@@ -29,7 +29,7 @@ type jobSetFlags struct {
 	cmdutil.RecursiveFlag
 
 	// skipped are the entries of the folders that read has left out.
-	skipped []app.Skipped
+	skipped []jobsource.Skipped
 	// parsed shares its jobs with the set that read has returned.
 	parsed jobfile.Set
 	// warnings counts the warnings about the files and flags that were printed.
@@ -56,12 +56,12 @@ func (f *jobSetFlags) read(ctx context.Context, s *cmdutil.Session) (admin.JobSe
 	wholeSet := f.Set != nil && found.MoreSkipped == 0
 	switch {
 	case f.Prune && wholeSet:
-		set.Prune = app.Recursive.Owned(owned)
+		set.Prune = jobsource.Recursive.Owned(owned)
 	case f.Prune:
 		set.Prune = f.Depth().Owned(owned)
 	}
 	if err == nil {
-		err = app.MapSources(set.Jobs, f.sourceOf)
+		err = jobsource.MapSources(set.Jobs, f.sourceOf)
 	}
 	return set, found.Read, err
 }
@@ -71,7 +71,7 @@ func (f *jobSetFlags) sourceOf(file string) (string, error) {
 	switch {
 	case f.Set != nil:
 		folder, err := job.SetFolder(*f.Set)
-		return folder + "/" + app.NameWithin(f.Files, file), err
+		return folder + "/" + jobsource.NameWithin(f.Files, file), err
 	case file == stdinName:
 		return "", nil
 	}
@@ -134,7 +134,7 @@ func (f *jobSetFlags) checkPrune(ctx context.Context, s *cmdutil.Session, from a
 		}
 		for i := range jobs {
 			j := &jobs[i].Job.Job
-			atRisk := app.IsSkipped(*j, entry, paths) && mutate.FromPaths(set.Prune...)(*j)
+			atRisk := jobsource.IsSkipped(*j, entry, paths) && mutate.FromPaths(set.Prune...)(*j)
 			switch {
 			case !atRisk, slices.ContainsFunc(set.Jobs, func(kept job.Job) bool { return kept.Name == j.Name }):
 			case j.Source == entry:
@@ -196,7 +196,7 @@ func readStdin(ctx context.Context) ([]jobfile.File, error) {
 		return nil, errors.New(`the standard input is empty; check the command that is piped into belfry. If you mean no jobs, send "jobs: []"`)
 	}
 	files := []jobfile.File{{Name: stdinName, Data: data}}
-	return append(files, app.ReadBeside(ctx, files, jobfile.MaxBytes-int64(len(data)))...), nil
+	return append(files, jobsource.ReadBeside(ctx, files, jobfile.MaxBytes-int64(len(data)))...), nil
 }
 
 // noteEmptyLimits names the first field that lets a job run more widely than it seems to say.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/app/jobsource"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
@@ -137,8 +137,8 @@ func (c *ValidateCmd) show(s *cmdutil.Session, answers []cmdutil.FindingAnswer) 
 }
 
 // readFiles reads files and folders, and names the entries that it skips.
-func readFiles(ctx context.Context, s *cmdutil.Session, depth app.Depth, paths []string) (app.Files, error) {
-	files, err := app.ReadFiles(ctx, depth, slices.DeleteFunc(slices.Clone(paths), isStdin)...)
+func readFiles(ctx context.Context, s *cmdutil.Session, depth jobsource.Depth, paths []string) (jobsource.Files, error) {
+	files, err := jobsource.ReadFiles(ctx, depth, slices.DeleteFunc(slices.Clone(paths), isStdin)...)
 	if err == nil && slices.ContainsFunc(paths, isStdin) {
 		var piped []jobfile.File
 		piped, err = readStdin(ctx)
@@ -157,7 +157,7 @@ func readFiles(ctx context.Context, s *cmdutil.Session, depth app.Depth, paths [
 }
 
 // ReadSet reads files and folders into one set of jobs.
-func ReadSet(ctx context.Context, s *cmdutil.Session, depth app.Depth, paths []string) (jobfile.Set, error) {
+func ReadSet(ctx context.Context, s *cmdutil.Session, depth jobsource.Depth, paths []string) (jobfile.Set, error) {
 	files, err := readFiles(ctx, s, depth, paths)
 	if err != nil {
 		return jobfile.Set{}, err

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/app/hosts"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/settings"
 	"github.com/belfry-cron/belfry/internal/core/host"
@@ -26,8 +26,8 @@ type hostsFlags struct {
 	HostsAdvertise []string `placeholder:"HOST[:PORT]" env:"BELFRY_HOSTS_ADVERTISE" help:"Address by which hosts reach --hosts-listen (default: the listen address, or this host's name and addresses)."`
 }
 
-func (f *hostsFlags) hosts() app.HostsOptions {
-	return app.HostsOptions{Listen: f.HostsListen, Advertise: f.HostsAdvertise}
+func (f *hostsFlags) hosts() hosts.Options {
+	return hosts.Options{Listen: f.HostsListen, Advertise: f.HostsAdvertise}
 }
 
 func (f *hostsFlags) checkHosts() error {

@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"golang.org/x/sys/unix"
 
-	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/app/process"
 	"github.com/belfry-cron/belfry/internal/blocking"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/claim"
@@ -38,19 +38,19 @@ type pprofFlag struct {
 	PprofAddr string `placeholder:"HOST:PORT" env:"BELFRY_PPROF_ADDR" help:"Serve Go's profiles at this address, below /debug/pprof/. They need no login, so use a loopback address."`
 }
 
-// node returns what every role needs. process is a name that no other process on
+// node returns what every role needs. name is one that no other process on
 // the host has.
-func (r *role) node(s *cmdutil.Session, c *cmdutil.Connection, process string) (app.Node, error) {
-	crashed := watchCrashes(s, process)
+func (r *role) node(s *cmdutil.Session, c *cmdutil.Connection, name string) (process.Options, error) {
+	crashed := watchCrashes(s, name)
 	o, err := c.Options(s)
 	if err != nil {
-		return app.Node{}, err
+		return process.Options{}, err
 	}
 	o.ClientID = "belfry-" + r.Name
 	registry := prometheus.NewRegistry()
 	o.DNSCache = kafka.NewDNSCache()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	return app.Node{
+	return process.Options{
 		Name: r.Name, Host: cmdutil.Hostname(), Version: cmdutil.CurrentVersion().Belfry, Zones: tzdata.Version(),
 		Keeper: []string{"belfry", cmdutil.KeeperWord}, Shim: []string{"belfry", cmdutil.ShimWord}, ReportDeath: true, Drivers: s.Drivers,
 		Kafka: o, FindLogin: c.FindLogin, Wait: c.Wait, Names: c.Names(),

@@ -40,7 +40,7 @@ func (c *SchedulerCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	return app.Scheduler(ctx, app.SchedulerOptions{
-		Node: node, Jobs: c.Jobs.split(), Depth: c.Depth(), Clusters: c.Clusters, Lead: c.Lead, MaxQueuePartitions: int(c.MaxQueuePartitions),
+		Process: node, Jobs: c.Jobs.split(), Depth: c.Depth(), Clusters: c.Clusters, Lead: c.Lead, MaxQueuePartitions: int(c.MaxQueuePartitions),
 		OnEvent: newLines(s, c.Quiet).scheduled,
 	})
 }

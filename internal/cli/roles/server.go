@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/app/httpserver"
+	"github.com/belfry-cron/belfry/internal/app/serving"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/server/auth"
@@ -81,14 +83,14 @@ func (c *ServerCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	node.HistoryRetention = time.Duration(c.HistoryRetention)
 	return app.Server(ctx, app.ServerOptions{
-		Node: node, HTTPOptions: http, Data: c.Data, HistoryFolders: cmdutil.HistoryFolders(), KeyFile: c.SessionKey, Login: login, Notices: c.Settings(),
+		Process: node, HTTP: http, Data: c.Data, HistoryFolders: cmdutil.HistoryFolders(), KeyFile: c.SessionKey, Login: login, Notices: c.Settings(),
 		OnServe: func(url string) { s.Log.Info("serving the web interface and the API", "url", url, "data", c.Data) },
 	})
 }
 
 // web returns the HTTP options for an address, and the OIDC provider if there is one.
-func (c *webFlags) web(addr string) (app.HTTPOptions, *app.Login, error) {
-	o := app.HTTPOptions{
+func (c *webFlags) web(addr string) (httpserver.Options, *serving.Login, error) {
+	o := httpserver.Options{
 		Addr: addr, CertFile: c.HTTPCert, KeyOfCert: c.HTTPKey, PublicURL: c.PublicURL, Hosts: c.Host, Plain: c.HTTPPlain,
 		Rate: c.APIRate, Hooks: c.Hooks,
 	}
@@ -109,7 +111,7 @@ func (c *webFlags) web(addr string) (app.HTTPOptions, *app.Login, error) {
 	if oidc == nil {
 		return o, nil, err
 	}
-	return o, &app.Login{OIDC: *oidc, SecretFile: c.OIDCSecretFile}, nil
+	return o, &serving.Login{OIDC: *oidc, SecretFile: c.OIDCSecretFile}, nil
 }
 
 // network parses an address or a network.
@@ -125,7 +127,7 @@ func network(text string) (netip.Prefix, error) {
 }
 
 // oidc returns the settings of the OIDC provider, or nil.
-func (c *webFlags) oidc(http *app.HTTPOptions) (*auth.OIDC, error) {
+func (c *webFlags) oidc(http *httpserver.Options) (*auth.OIDC, error) {
 	if c.OIDCIssuer == "" {
 		if c.OIDCClient != "" || len(c.OIDCGrant) > 0 {
 			return nil, fmt.Errorf("--oidc-client and --oidc-grant need --oidc-issuer")

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/app/workers"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/jobs"
 	"github.com/belfry-cron/belfry/internal/cli/render"
@@ -184,7 +184,7 @@ func (c *TryCmd) trial(s *cmdutil.Session) (*worker.Trial, error) {
 		return nil, err
 	}
 	if c.CallCA != "" {
-		roots, err := app.CallRoots(c.CallCA)
+		roots, err := workers.CallRoots(c.CallCA)
 		if err != nil {
 			return nil, cmdutil.UsageError(err)
 		}

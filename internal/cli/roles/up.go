@@ -13,6 +13,9 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/app/httpserver"
+	"github.com/belfry-cron/belfry/internal/app/lifecycle"
+	"github.com/belfry-cron/belfry/internal/app/serving"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/cli/settings"
@@ -112,7 +115,7 @@ func (c *UpCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	var pages atomic.Value
 	pages.Store("")
 	err = app.Up(ctx, app.UpOptions{
-		Node: node, Hosts: c.hosts(),
+		Process: node, Hosts: c.hosts(),
 		Dir: c.Dir, MaxSize: int64(c.MaxSize), Listen: c.Listen, Jobs: c.Jobs, Depth: c.Depth(), Clusters: c.Clusters, NoWorkers: c.NoWorkers, SecretFolders: cmdutil.SecretFolders(),
 		Slots: c.Slots, RetrySlots: c.RetrySlots, HeavySlots: c.HeavySlots, CallSlots: c.CallSlots, Limits: c.limits,
 		Labels: c.labels, Lead: c.Lead, Drain: c.Drain, Commands: commands, MaxQueuePartitions: int(c.MaxQueuePartitions),
@@ -136,12 +139,12 @@ func (c *UpCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 }
 
 // pages returns the settings of the web interface, which are empty if it is turned off.
-func (c *UpCmd) pages() (app.HTTPOptions, *app.Login, error) {
+func (c *UpCmd) pages() (httpserver.Options, *serving.Login, error) {
 	if c.HTTP == "" && c.Hooks != "" {
-		return app.HTTPOptions{}, nil, errors.New("--hooks needs an address in --http")
+		return httpserver.Options{}, nil, errors.New("--hooks needs an address in --http")
 	}
 	if c.HTTP == "" {
-		return app.HTTPOptions{}, nil, nil
+		return httpserver.Options{}, nil, nil
 	}
 	http, login, err := c.web(c.HTTP)
 	http.AnyPort = c.HTTP == cmdutil.DefaultHTTP
@@ -163,7 +166,7 @@ func (c *UpCmd) explain(err error) error {
 		return cmdutil.WithExitCode(cmdutil.ExitFailed, err)
 	}
 	unreachable := cmdutil.ExitCode(err) == cmdutil.ExitUnreachable
-	if unreachable && errors.As(err, new(*app.PartError)) {
+	if unreachable && errors.As(err, new(*lifecycle.PartError)) {
 		return cmdutil.WithExitCode(cmdutil.ExitFailed, err)
 	}
 	if unreachable { // the usual advice is to start this command

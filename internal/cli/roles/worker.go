@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/app/lifecycle"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -85,12 +86,12 @@ func (c *WorkerCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	lines := newLines(s, c.Quiet)
 	lines.tracer = telemetry.tracer
 	err = app.Worker(ctx, app.WorkerOptions{
-		Node: node, Cluster: c.Cluster, Queues: c.queues(),
+		Process: node, Cluster: c.Cluster, Queues: c.queues(),
 		Slots: c.Slots, RetrySlots: c.RetrySlots, HeavySlots: c.HeavySlots, CallSlots: c.CallSlots, Limits: c.limits,
 		Labels: c.labels, Temporary: c.Temporary, Drain: c.Drain, Commands: commands,
 		OnEvent: lines.ran,
 	})
-	ofPart := errors.As(err, new(*app.PartError))
+	ofPart := errors.As(err, new(*lifecycle.PartError))
 	if join != nil && !ofPart && cmdutil.ExitCode(err) == cmdutil.ExitUnreachable {
 		return cmdutil.WithExitCode(cmdutil.ExitUnreachable, fmt.Errorf("%s\n%w", err.Error(), cmdutil.ErrJoinAddress))
 	}

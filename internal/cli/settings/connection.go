@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/app/embedded"
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
@@ -143,7 +143,7 @@ func (c *Connection) Login(secretFolders []string) kafka.SASL {
 		},
 	}
 	if set == (kafka.SASL{}) && len(c.Brokers) == 1 {
-		return app.EmbeddedSASL(secretFolders, c.Brokers[0])
+		return embedded.FindSASL(secretFolders, c.Brokers[0])
 	}
 	return set
 }

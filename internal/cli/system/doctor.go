@@ -15,7 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/admin/status"
-	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/app/embedded"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/expiry"
@@ -341,7 +341,7 @@ func queues(topics []admin.Topic, err error) topicadmin.Finding {
 // embedded reports whether Kafka is the broker of a "belfry up" of this user. It
 // is one process on one host, which is no problem there.
 func (c *DoctorCmd) embedded() bool {
-	return app.EmbeddedSASL(cmdutil.SecretFolders(), c.Brokers[0]) != kafka.SASL{}
+	return embedded.FindSASL(cmdutil.SecretFolders(), c.Brokers[0]) != kafka.SASL{}
 }
 
 // judgeMembers checks the clocks and the time zone data of members, whose heartbeats were read after an instant.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"io/fs"
 
-	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/app/embedded"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 )
 
@@ -20,7 +20,7 @@ func (OpenCmd) Help() string {
 
 // Run prints a URL.
 func (c *OpenCmd) Run(s *cmdutil.Session) error {
-	url, err := app.OpenUp(c.Dir)
+	url, err := embedded.LoginURL(c.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return cmdutil.NotFound("no web interface is running for the data folder %s. Start \"belfry up\", or choose another folder with --dir", c.Dir)
 	}

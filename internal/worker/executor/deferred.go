@@ -31,7 +31,7 @@ func NoAnswer(err error) error { return noAnswerError{err} }
 func IsNoAnswer(err error) bool { return errors.As(err, new(noAnswerError)) }
 
 // Deferred stands in for an executor that depends on a service, so that its worker can start while the
-// service is away. It is unhealthy until package app calls Set, and the worker then offers no such runs.
+// service is away. It is unhealthy until its optional part calls Set, and the worker then offers no such runs.
 // Afterwards it passes all calls on.
 type Deferred struct {
 	plan Plan

@@ -59,7 +59,7 @@ func otherOptionalFlags() []string {
 }
 
 // TestEveryPlaceIsClassed fails for a new flag that names a file, a folder, a port or an address. Open an
-// optional one through package app's parts, and add it to optionalFlags and to the world.
+// optional one through package lifecycle's Parts, and add it to optionalFlags and to the world.
 func TestEveryPlaceIsClassed(t *testing.T) {
 	s := &site.Site{Bin: binary(t)}
 	namesPlace := regexp.MustCompile(`(?m)^ +(?:-\w, )?--([\w-]+)=(?:\S*(?:FILE|DIR|HOST|PORT|URL|ADDRESS|ARG)|"[^"]*[:/])`)

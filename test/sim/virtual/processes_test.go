@@ -15,6 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/app/httpserver"
+	"github.com/belfry-cron/belfry/internal/app/process"
 	"github.com/belfry-cron/belfry/internal/core/egress"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/policy"
@@ -57,13 +59,13 @@ func (t *trial) boot(name string) {
 // runProcess runs what "belfry scheduler", "belfry worker" or "belfry server" runs.
 func (t *trial) runProcess(ctx context.Context, m *member, k kafka.Options) error {
 	k.Log = t.log.With("process", m.name)
-	node := app.Node{
+	node := process.Options{
 		Name: m.name, Kafka: k, Names: t.names, Wait: time.Minute, CreateTopics: true,
 		Registry: prometheus.NewRegistry(), Log: k.Log,
 	}
 	switch role, _, _ := strings.Cut(m.name, "-"); role {
 	case "scheduler":
-		return app.Scheduler(ctx, app.SchedulerOptions{Node: node, Clusters: []string{cluster, spareCluster}, Lead: scheduler.DefaultLead})
+		return app.Scheduler(ctx, app.SchedulerOptions{Process: node, Clusters: []string{cluster, spareCluster}, Lead: scheduler.DefaultLead})
 	case "worker":
 		node.Drivers = executor.Drivers{
 			job.KindKafka: {Open: message.Open},
@@ -72,15 +74,15 @@ func (t *trial) runProcess(ctx context.Context, m *member, k kafka.Options) erro
 			}},
 		}
 		return app.Worker(ctx, app.WorkerOptions{
-			Node: node, Cluster: cluster, Queues: []run.Queue{run.QueueRuns, run.QueueRetries}, Slots: t.slots, RetrySlots: t.retrySlots, Drain: 3 * time.Second,
+			Process: node, Cluster: cluster, Queues: []run.Queue{run.QueueRuns, run.QueueRetries}, Slots: t.slots, RetrySlots: t.retrySlots, Drain: 3 * time.Second,
 			Commands:       app.Commands{Rules: app.Rules{Policy: &policy.Policy{Topics: []string{messageTopic}}}},
 			MemoryPressure: func() float64 { return float64(t.memoryPressure.Load()) },
 		})
 	}
 	target := notify.Target{Name: noticeTarget, Kind: notify.KindWebhook, URL: &url.URL{Scheme: "http", Host: targetAddress}}
 	return app.Server(ctx, app.ServerOptions{
-		Node: node, Data: t.data, OnServe: func(string) {},
-		HTTPOptions: app.HTTPOptions{Addr: serverAddress, Listen: t.listen, Hooks: filepath.Join(t.data, "hooks.yaml")},
+		Process: node, Data: t.data, OnServe: func(string) {},
+		HTTP: httpserver.Options{Addr: serverAddress, Listen: t.listen, Hooks: filepath.Join(t.data, "hooks.yaml")},
 		Notices: &notify.Settings{
 			Targets: map[string]notify.Target{noticeTarget: target}, Allowed: egress.List{Hosts: []string{"localhost"}}, Dialer: t.network.DialContext,
 		},

@@ -1,0 +1,220 @@
+package jobsource
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobfile"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+// apply writes the jobs of set whose definitions have changed. It removes missing jobs only if remove is set, and never
+// those of a skipped file. It returns the dependencies between jobs that the changes would break. The files that cause
+// those are left out, and no job is removed then.
+func (s *Source) apply(ctx context.Context, set jobfile.Set, skipped []Skipped, remove bool) ([]job.EditProblem, error) {
+	if err := s.prepare(ctx, set.Clusters); err != nil {
+		return nil, err
+	}
+	s.logZones(&set)
+	own, err := s.absolute()
+	if err := errors.Join(err, Locate(set.Jobs)); err != nil {
+		return nil, err
+	}
+	have, err := s.topics.Definitions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	overrides, err := s.mutator().Overrides(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s.keepLegacyWindows(&set, have, overrides)
+	origins := make(map[string]mutate.Origin, len(set.Jobs))
+	for i := range set.Jobs {
+		origins[set.Jobs[i].Name] = mutate.OriginOf(set.Jobs[i])
+	}
+	isOwn := mutate.FromPaths(s.depth.Owned(own)...)
+	wanted := s.changes(have, overrides, set.Jobs, origins, func(j job.Job) bool {
+		return isOwn(j) && !slices.ContainsFunc(skipped, func(e Skipped) bool {
+			entry, err := filepath.Abs(e.Name)
+			return err != nil || IsSkipped(j, entry, own)
+		})
+	})
+	changes, refused, missing := wanted, checkNeeds(have, wanted), countKinds(wanted)[admin.Removed]
+	s.removalPending = missing > 0 && !remove && len(refused) == 0
+	if s.removalPending {
+		s.log.Info("jobs are missing from the job files. They will be deleted soon, unless you restore them. Nothing is deleted while a job file has an error", "path", s.name(),
+			"jobs", missing, "seconds", int(time.Duration(max(pollsToRemove-s.samePolls, 0))*pollEvery/time.Second))
+	}
+	if s.removalPending || len(refused) > 0 {
+		waiting := renamed(wanted)
+		changes = slices.DeleteFunc(slices.Clone(wanted), func(c admin.Change) bool { return c.Kind == admin.Removed || waiting[c.Name] })
+		changes = withoutBrokenNeeds(have, changes, refused)
+		s.postpone(origins, wanted, changes)
+	}
+	timers := s.mutator().StateWarnings(ctx, changes...)
+	if err := s.mutator().Write(ctx, s.principal(), changes); err != nil {
+		return nil, err
+	}
+	s.recalls.Go(func() { s.warnOfOldRuns(ctx, changes) })
+	for name, warning := range timers {
+		s.log.Warn("a job change affects pending timers. Check them with belfry timer list", "job", name, "what", warning)
+	}
+	s.applied = origins
+	s.metrics.writes.Add(float64(len(changes)))
+	for i := range changes {
+		if warning := mutate.TimingWarning(&changes[i], time.Now()); warning != "" {
+			s.log.Warn("a job may not run when you expect it", "job", changes[i].Name, "what", warning)
+		}
+	}
+	if counts := countKinds(changes); len(refused) == 0 || len(changes) > 0 {
+		s.log.Info("job files applied", "path", s.name(), "jobs", len(set.Jobs),
+			"added", counts[admin.Added], "changed", counts[admin.Changed], "removed", counts[admin.Removed])
+	}
+	return refused, nil
+}
+
+// warnOfOldRuns waits for workers to give back the runs that they hold with the old definitions of changed jobs, and
+// warns if they do not in time. It must run in the background, because a scheduler that starts only recalls those runs
+// once the source has settled.
+func (s *Source) warnOfOldRuns(ctx context.Context, changes []admin.Change) {
+	warnings := s.mutator().AwaitRecalls(ctx, changes...)
+	if len(warnings) > 0 && ctx.Err() == nil {
+		s.log.Warn("a change of the job files has not reached all workers in time", "jobs", len(warnings), "first", warnings[0].Text)
+	}
+}
+
+// countKinds returns how many of the changes add, change and remove a job, by their kind.
+func countKinds(changes []admin.Change) map[admin.ChangeKind]int {
+	counts := map[admin.ChangeKind]int{}
+	for i := range changes {
+		counts[changes[i].Kind]++
+	}
+	return counts
+}
+
+// postpone keeps changes that were wanted but not made from counting as applied, so that a later poll makes them.
+// origins is about to become s.applied, and those jobs get their earlier entries in it back.
+func (s *Source) postpone(origins map[string]mutate.Origin, wanted, made []admin.Change) {
+	for i := range wanted { // made is a part of it, in the same order
+		name := wanted[i].Name
+		if len(made) > 0 && made[0].Name == name {
+			made = made[1:]
+			continue
+		}
+		delete(origins, name)
+		if earlier, ok := s.applied[name]; ok && wanted[i].Kind != admin.Removed {
+			origins[name] = earlier
+		}
+	}
+}
+
+// changes returns what must be written to bring the stored jobs in have in line with those of the files. prune says
+// which missing jobs may be removed. A job is left alone while its entry in the files is the one that was last applied
+// or overridden, so that an edit made elsewhere lasts.
+func (s *Source) changes(
+	have map[string]topic.Job, overrides map[string]mutate.Override, jobs []job.Job, origins map[string]mutate.Origin, prune func(job.Job) bool,
+) []admin.Change {
+	return slices.DeleteFunc(mutate.Changes(have, jobs, prune), func(c admin.Change) bool {
+		origin := origins[c.Name]
+		switch {
+		case c.Kind == admin.Removed:
+			return false
+		case origin == s.applied[c.Name]:
+			return true
+		case origin.Digest == overrides[c.Name].Digest:
+			s.log.Info("a job was edited or deleted outside its file. That change stays until the job's entry in the file changes", "job", c.Name, "file", origin.File)
+			return true
+		}
+		return false
+	})
+}
+
+// keepLegacyWindows gives each job of set that an older release has stored the default catch-up window of that release,
+// as long as its entry is unchanged. An upgrade then changes no job. Unlike admin.KeepLegacyWindows, it also recognises
+// a job that was edited or deleted elsewhere, so that this override lasts.
+func (s *Source) keepLegacyWindows(set *jobfile.Set, have map[string]topic.Job, overrides map[string]mutate.Override) {
+	kept := map[string]string{}
+	for i := range set.Jobs {
+		j := &set.Jobs[i]
+		if !set.ImpliesWindow(j) {
+			continue
+		}
+		legacy, stored := j.WithLegacyWindow(), have[j.Name]
+		digest := mutate.OriginOf(legacy).Digest
+		if admin.StoredWithLegacyWindow(&stored, j) || digest == overrides[j.Name].Digest || digest == s.legacy[j.Name] {
+			*j = legacy
+			kept[j.Name] = digest
+		}
+	}
+	s.legacy = kept
+}
+
+// renew maintains the overrides, which record that a job was edited or deleted outside its file. It ends those whose
+// job has left the files, and writes those of deletions again, because Kafka would drop them and the job would come
+// back. It acts once the files have settled, and then daily.
+func (s *Source) renew(ctx context.Context) {
+	if s.samePolls < s.renewAt || s.applied == nil {
+		return
+	}
+	own, err := s.absolute()
+	if s.status.Problem() != nil {
+		own = nil // a job that is missing from the files may be in a broken one
+	}
+	if err == nil {
+		err = s.mutator().RenewOverrides(ctx, s.depth.Owned(own), s.applied)
+	}
+	s.renewAt = s.samePolls + pollsToRenew
+	if err != nil && ctx.Err() == nil {
+		s.renewAt = s.samePolls + pollsToWarn
+		s.log.Warn("cannot save the list of jobs that were edited or deleted outside their files; retrying", "error", err)
+	}
+}
+
+// mutator returns the object through which the source checks and writes jobs, as belfry apply does.
+func (s *Source) mutator() *mutate.Mutator { return mutate.New(mutate.Options{Topics: s.topics}) }
+
+// principal returns who the source's changes are made as: an admin with the name of the process, whom the audit log
+// shows as acting through a file.
+func (s *Source) principal() access.Principal {
+	return access.Principal{Name: s.by, Role: access.Admin, Via: access.File}
+}
+
+// renamed returns the names of the new jobs that have the schedule of a job missing from the same file. They must wait
+// until that job is removed, or the same due times would run twice. In a crontab, a job is renamed when its command
+// changes.
+func renamed(changes []admin.Change) map[string]bool {
+	type origin struct{ source, schedule, zone string }
+	of := func(c admin.Change) origin { return origin{c.Job.Source, c.Job.Schedule, c.Job.Timezone} }
+	missing, names := map[origin]bool{}, map[string]bool{}
+	for _, c := range changes {
+		if c.Kind == admin.Removed {
+			missing[of(c)] = true
+		}
+	}
+	for _, c := range changes {
+		if c.Kind == admin.Added && missing[of(c)] {
+			names[c.Name] = true
+		}
+	}
+	return names
+}
+
+// logZones warns of each crontab that names no time zone, and whose jobs would therefore run at other times than under
+// cron. It does not repeat a warning that it gave for the previous content of the files.
+func (s *Source) logZones(set *jobfile.Set) {
+	notes := set.ZoneNotes(time.Now())
+	for _, note := range notes {
+		if !slices.Contains(s.zones, note) {
+			s.log.Warn("a crontab names no time zone", "what", note)
+		}
+	}
+	s.zones = notes
+}
