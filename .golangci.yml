@@ -266,6 +266,96 @@ linters:
             - github.com/belfry-cron/belfry/internal/kafka
             - github.com/belfry-cron/belfry/internal/admin
           deny: *belfry
+        # The rows of internal/admin/doc.go. A package imports none from a row above its own.
+        admin-shared:
+          list-mode: lax
+          files:
+            - "**/internal/admin/scan/*.go"
+            - "**/internal/admin/change/*.go"
+            - "**/internal/admin/diagnosis/*.go"
+            - "**/internal/admin/paging/*.go"
+            - "**/internal/admin/periods/*.go"
+            - "**/internal/admin/phrase/*.go"
+            - "**/internal/admin/routes/*.go"
+            - "**/internal/admin/jsonlimit/*.go"
+            - "!$test"
+          allow:
+            - github.com/belfry-cron/belfry/internal/admin/scan$
+          deny: &admin-rows
+            - pkg: github.com/belfry-cron/belfry/internal/admin
+              desc: &admin-row "a package of admin imports none from a row above its own: see internal/admin/doc.go"
+        admin-records:
+          list-mode: lax
+          files:
+            - "**/internal/admin/states/*.go"
+            - "**/internal/admin/members/*.go"
+            - "**/internal/admin/recalls/*.go"
+            - "**/internal/admin/waits/*.go"
+            - "**/internal/admin/deletions/*.go"
+            - "**/internal/admin/entries/*.go"
+            - "**/internal/admin/notices/*.go"
+            - "**/internal/admin/tokens/*.go"
+            - "**/internal/admin/topics/*.go"
+            - "**/internal/admin/standby/*.go"
+            - "!$test"
+          allow:
+            - github.com/belfry-cron/belfry/internal/admin/scan$
+            - github.com/belfry-cron/belfry/internal/admin/change$
+            - github.com/belfry-cron/belfry/internal/admin/diagnosis$
+            - github.com/belfry-cron/belfry/internal/admin/paging$
+            - github.com/belfry-cron/belfry/internal/admin/periods$
+            - github.com/belfry-cron/belfry/internal/admin/phrase$
+            - github.com/belfry-cron/belfry/internal/admin/states$
+            - github.com/belfry-cron/belfry/internal/admin/deletions$
+            - github.com/belfry-cron/belfry/internal/admin/entries$
+          deny: *admin-rows
+        admin-jobs:
+          list-mode: lax
+          files:
+            - "**/internal/admin/jobs/*.go"
+            - "**/internal/admin/runs/*.go"
+            - "**/internal/admin/verdicts/*.go"
+            - "**/internal/admin/output/*.go"
+            - "**/internal/admin/timers/*.go"
+            - "**/internal/admin/hosts/*.go"
+            - "**/internal/admin/reports/*.go"
+            - "!$test"
+          deny:
+            - {pkg: github.com/belfry-cron/belfry/internal/admin$, desc: *admin-row}
+            - {pkg: github.com/belfry-cron/belfry/internal/admin/edits$, desc: *admin-row}
+            - {pkg: github.com/belfry-cron/belfry/internal/admin/requests$, desc: *admin-row}
+            - {pkg: github.com/belfry-cron/belfry/internal/admin/adjustments$, desc: *admin-row}
+            - {pkg: github.com/belfry-cron/belfry/internal/admin/chains$, desc: *admin-row}
+            - {pkg: github.com/belfry-cron/belfry/internal/admin/dead$, desc: *admin-row}
+            - {pkg: github.com/belfry-cron/belfry/internal/admin/webhooks$, desc: *admin-row}
+            - {pkg: github.com/belfry-cron/belfry/internal/admin/status$, desc: *admin-row}
+            - {pkg: github.com/belfry-cron/belfry/internal/admin/outcome$, desc: *admin-row}
+            - {pkg: github.com/belfry-cron/belfry/internal/admin/explain$, desc: *admin-row}
+            - {pkg: github.com/belfry-cron/belfry/internal/admin/direct$, desc: *admin-row}
+            - {pkg: github.com/belfry-cron/belfry/internal/admin/client$, desc: *admin-row}
+        admin-asked:
+          list-mode: lax
+          files:
+            - "**/internal/admin/edits/*.go"
+            - "**/internal/admin/requests/*.go"
+            - "**/internal/admin/adjustments/*.go"
+            - "**/internal/admin/chains/*.go"
+            - "**/internal/admin/dead/*.go"
+            - "**/internal/admin/webhooks/*.go"
+            - "**/internal/admin/status/*.go"
+            - "**/internal/admin/outcome/*.go"
+            - "!$test"
+          deny:
+            - {pkg: github.com/belfry-cron/belfry/internal/admin$, desc: *admin-row}
+            - {pkg: github.com/belfry-cron/belfry/internal/admin/explain$, desc: *admin-row}
+            - {pkg: github.com/belfry-cron/belfry/internal/admin/direct$, desc: *admin-row}
+            - {pkg: github.com/belfry-cron/belfry/internal/admin/client$, desc: *admin-row}
+        admin-client:
+          files: ["**/internal/admin/client/*.go", "!$test"]
+          deny:
+            - {pkg: github.com/belfry-cron/belfry/internal/admin/direct$, desc: &no-kafka "the client only talks to a server"}
+            - {pkg: github.com/belfry-cron/belfry/internal/admin/scan$, desc: *no-kafka}
+            - {pkg: github.com/belfry-cron/belfry/internal/kafka, desc: *no-kafka}
         server:
           list-mode: lax
           files: ["**/internal/server/**", "!$test"]
@@ -648,7 +738,7 @@ linters:
 
       # These list everything that a backend or a history can do.
       - linters: [interfacebloat]
-        path: internal/admin/(admin|query/history)\.go
+        path: internal/admin/(admin|runs/history)\.go
       # The context is only used within the call of Do that has set it.
       - linters: [containedctx]
         path: internal/server/history/schema/statements\.go

@@ -90,7 +90,7 @@ race: build ## Run the quick and the slow tests with the race detector (slow; ne
 RACED := $(addprefix ./internal/,app/... telemetry/exporter recovery tokencache kafka/broker/... kafka kafka/metadata kafka/fetch kafka/txn kafka/heartbeat kafka/topicadmin scheduler/... worker $(addprefix worker/,claiming death loop output reporting) worker/keeper worker/image worker/executor) \
   $(addprefix ./internal/worker/executor/,container kubernetes message shim) \
   $(addprefix ./internal/server/,auth hook ingest notify) \
-  $(addprefix ./internal/admin/,mutate query)
+  $(addprefix ./internal/admin/,change direct output recalls scan)
 
 .PHONY: race-short
 race-short: ## Run the tests of concurrent packages with the race detector (needs cgo).

@@ -11,6 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/api"
@@ -23,8 +27,8 @@ func eachWriter(t *testing.T, test func(*testing.T, *backends, func(access.Role)
 		test(t, b, func(role access.Role) admin.Writer {
 			b.readers()
 			who := access.Principal{Name: "bob", Role: role}
-			if b.who.Store(&who); from == admin.Inspector(b.client) {
-				return b.client
+			if b.who.Store(&who); from == admin.Inspector(b.client.Reader()) {
+				return b.client.Writer()
 			}
 			return b.steer.As(who)
 		})
@@ -32,16 +36,16 @@ func eachWriter(t *testing.T, test func(*testing.T, *backends, func(access.Role)
 }
 
 // reruns returns the ways to repeat a dead run of the job a.
-func reruns(t *testing.T) map[string]func(admin.Writer, admin.RunRef) (admin.Receipt, error) {
-	return map[string]func(admin.Writer, admin.RunRef) (admin.Receipt, error){
-		"requeue": func(w admin.Writer, r admin.RunRef) (admin.Receipt, error) {
-			return w.Requeue(t.Context(), r, admin.RerunOptions{})
+func reruns(t *testing.T) map[string]func(admin.Writer, runs.Ref) (requests.Receipt, error) {
+	return map[string]func(admin.Writer, runs.Ref) (requests.Receipt, error){
+		"requeue": func(w admin.Writer, r runs.Ref) (requests.Receipt, error) {
+			return w.Requeue(t.Context(), r, requests.RerunOptions{})
 		},
-		"replay": func(w admin.Writer, r admin.RunRef) (admin.Receipt, error) {
-			return w.Replay(t.Context(), r, hourly("a", "east"), admin.RerunOptions{})
+		"replay": func(w admin.Writer, r runs.Ref) (requests.Receipt, error) {
+			return w.Replay(t.Context(), r, hourly("a", "east"), requests.RerunOptions{})
 		},
-		"requeue once": func(w admin.Writer, r admin.RunRef) (admin.Receipt, error) {
-			return requeueDead(t, w, &admin.DeadLetter{DeadLetter: run.DeadLetter{Run: &run.Run{ID: r.ID, Job: r.Job, Due: r.Due}}}, admin.RerunOptions{})
+		"requeue once": func(w admin.Writer, r runs.Ref) (requests.Receipt, error) {
+			return requeueDead(t, w, &dead.Letter{DeadLetter: run.DeadLetter{Run: &run.Run{ID: r.ID, Job: r.Job, Due: r.Due}}}, requests.RerunOptions{})
 		},
 	}
 }
@@ -52,29 +56,29 @@ func (b *backends) lastRequest() run.Request {
 }
 
 // lastDies lets the run of the last request about the job a die.
-func (b *backends) lastDies(names ...string) admin.RunRef {
+func (b *backends) lastDies(names ...string) runs.Ref {
 	q := b.lastRequest()
 	id, due, trigger := q.NewRun()
-	return b.dies(admin.RunRef{ID: id, Job: "a", Due: due, Cluster: "east"}, run.Event{Trigger: trigger, EnvNames: names, Original: q.Run})
+	return b.dies(runs.Ref{ID: id, Job: "a", Due: due, Cluster: "east"}, run.Event{Trigger: trigger, EnvNames: names, Original: q.Run})
 }
 
 // expired returns a dead run of the job a whose request is not in Kafka.
-func (b *backends) expired(request string, enqueued run.Event) admin.RunRef {
-	return b.dies(admin.RunRef{ID: run.NewID("a", b.ago(9), request), Job: "a", Due: b.ago(9), Cluster: "east"}, enqueued)
+func (b *backends) expired(request string, enqueued run.Event) runs.Ref {
+	return b.dies(runs.Ref{ID: run.NewID("a", b.ago(9), request), Job: "a", Due: b.ago(9), Cluster: "east"}, enqueued)
 }
 
 func TestRerunKeepsEnv(t *testing.T) {
 	eachWriter(t, func(t *testing.T, b *backends, as func(access.Role) admin.Writer) {
 		b.define(hourly("a", "east"))
 		env := map[string]string{"REGION": "staging"}
-		_, err := as(access.Editor).Trigger(t.Context(), "a", admin.RunOptions{Env: env})
+		_, err := as(access.Editor).Trigger(t.Context(), "a", requests.RunOptions{Env: env})
 		require.NoError(t, err)
-		var dead admin.RunRef
+		var dead runs.Ref
 		for _, name := range []string{"requeue", "requeue once", "replay"} { // each repeats the one before
 			dead = b.lastDies("REGION")
 			before := len(b.requests("a"))
 			_, err = reruns(t)[name](as(access.Operator), dead)
-			require.Equal(t, &admin.RerunError{
+			require.Equal(t, &runs.RerunError{
 				Run: dead.ID, Denied: true, Reason: "it had custom environment variables (REGION), and bob has the role operator; this needs the role editor",
 			}, err, name)
 			require.Len(t, b.requests("a"), before, name)
@@ -100,12 +104,12 @@ func TestRequeueOfReplayKeepsDefinition(t *testing.T) {
 		then := hourly("a", "east")
 		b.define(then)
 		dead := b.died("a", 9)
-		_, err := as(access.Operator).Replay(t.Context(), dead, then, admin.RerunOptions{})
+		_, err := as(access.Operator).Replay(t.Context(), dead, then, requests.RerunOptions{})
 		require.NoError(t, err)
 		replay, edited := b.lastDies(), then
 		edited.Command = []string{"false"}
 		b.define(edited)
-		_, err = as(access.Operator).Requeue(t.Context(), replay, admin.RerunOptions{})
+		_, err = as(access.Operator).Requeue(t.Context(), replay, requests.RerunOptions{})
 		require.NoError(t, err)
 		q := b.lastRequest()
 		require.NotNil(t, q.Definition)
@@ -120,20 +124,20 @@ func TestRerunOfExpiredRequest(t *testing.T) {
 		replay := b.expired("replay", run.Event{Trigger: run.TriggerReplay, Original: "r"})
 		plain := b.expired("plain", run.Event{Trigger: run.TriggerManual})
 		backfilled := b.expired("backfill", run.Event{Trigger: run.TriggerBackfill})
-		skipped := admin.RunRef{ID: run.NewID("a", b.now, "skipped"), Job: "a", Due: b.now}
+		skipped := runs.Ref{ID: run.NewID("a", b.now, "skipped"), Job: "a", Due: b.now}
 		b.events(skipped, run.Event{Type: run.EventSkipped, Trigger: run.TriggerManual, State: run.StateSkipped, Reason: run.ReasonOverlap})
-		_, err := as(access.Admin).Requeue(t.Context(), skipped, admin.RerunOptions{})
+		_, err := as(access.Admin).Requeue(t.Context(), skipped, requests.RerunOptions{})
 		require.ErrorContains(t, err, "not known whether it had custom environment variables")
 		for name, rerun := range reruns(t) {
 			_, err := rerun(as(access.Admin), withEnv)
-			require.ErrorAs(t, err, new(*admin.RerunError), name)
+			require.ErrorAs(t, err, new(*runs.RerunError), name)
 			require.ErrorContains(t, err, "(REGION), and Kafka has deleted the request", name)
 			if _, err = rerun(as(access.Admin), replay); name == "replay" {
 				require.NoError(t, err)
 			} else {
 				require.ErrorContains(t, err, "it was a replay", name)
 			}
-			for _, r := range []admin.RunRef{plain, backfilled} {
+			for _, r := range []runs.Ref{plain, backfilled} {
 				_, err = rerun(as(access.Operator), r)
 				require.NoError(t, err, name)
 			}
@@ -163,9 +167,9 @@ func TestCancelRunOfDeletedJob(t *testing.T) {
 		b.define(hourly("a", "east"))
 		running := b.scheduled("a", 9)
 		b.events(running, run.Event{Type: run.EventEnqueued}, run.Event{Type: run.EventStarting, By: "w1"})
-		b.put(b.kafka.Names.Jobs(), "a", nil, nil)
-		list := answer(b, func(r admin.Reader) (admin.RunList, error) {
-			return r.Runs(t.Context(), admin.RunFilter{Job: "a", Since: b.now})
+		b.put(b.kafka.Topics.Names.Jobs(), "a", nil, nil)
+		list := answer(b, func(r admin.Reader) (runs.List, error) {
+			return r.Runs(t.Context(), runs.Filter{Job: "a", Since: b.now})
 		})
 		require.Len(t, list.Runs, 1, "although it has had no event since")
 		for _, path := range []string{"/runs?state=running", "/jobs/a"} {
@@ -184,7 +188,7 @@ func TestCancelRunOfDeletedJob(t *testing.T) {
 			return b.served.As(access.Principal{Name: "eve", Role: access.Operator, Scope: access.Scope{Clusters: []string{cluster}}})
 		}
 		_, err = of("west").Cancel(t.Context(), running, nil)
-		require.Equal(t, &admin.NoJobError{Job: "a"}, err)
+		require.Equal(t, &jobs.NotFoundError{Job: "a"}, err)
 		_, err = of("east").Cancel(t.Context(), running, nil)
 		require.NoError(t, err)
 	})
@@ -197,14 +201,14 @@ func TestDateAsEndIncludesDay(t *testing.T) {
 	j := hourly("a", "east")
 	j.Timezone, j.Schedule = "Europe/Berlin", "30 23 * * *"
 	b.define(j)
-	var runs []admin.RunRef
+	var refs []runs.Ref
 	for _, day := range []int{25, 26, 27} {
 		due := time.Date(2025, 10, day, 22, 30, 0, 0, time.UTC)
 		if day == 25 {
 			due = due.Add(-time.Hour)
 		}
-		runs = append(runs, admin.RunRef{ID: run.NewID("a", due, ""), Job: "a", Due: due, Cluster: "east"})
-		b.events(runs[len(runs)-1], run.Event{Type: run.EventEnqueued, At: b.now})
+		refs = append(refs, runs.Ref{ID: run.NewID("a", due, ""), Job: "a", Due: due, Cluster: "east"})
+		b.events(refs[len(refs)-1], run.Event{Type: run.EventEnqueued, At: b.now})
 	}
 	b.readers()
 	const (
@@ -216,8 +220,8 @@ func TestDateAsEndIncludesDay(t *testing.T) {
 	)
 	for _, c := range []struct{ method, path, body, end, want string }{
 		{http.MethodPost, "/jobs/a/backfills", `{"from":"2025-10-26","to":"2025-10-26","dry_run":true}`, last, `"first":["2025-10-26T22:30:00Z"]`},
-		{http.MethodGet, "/jobs/a/explain" + day, "", last, string(runs[1].ID)},
-		{http.MethodGet, "/runs" + zoned, "", midnight, string(runs[1].ID)},
+		{http.MethodGet, "/jobs/a/explain" + day, "", last, string(refs[1].ID)},
+		{http.MethodGet, "/runs" + zoned, "", midnight, string(refs[1].ID)},
 		{http.MethodGet, "/stats" + zoned, "", midnight, `"buckets":[{`},
 		{http.MethodGet, "/calendar" + zoned, "", last, `"date":"2025-10-26"`},
 	} {
@@ -225,7 +229,7 @@ func TestDateAsEndIncludesDay(t *testing.T) {
 		require.Equal(t, http.StatusOK, status, body)
 		require.Contains(t, body, fmt.Sprintf(period, c.end), c.path)
 		require.Contains(t, body, c.want, c.path)
-		for _, other := range []string{string(runs[0].ID), string(runs[2].ID), `"date":"2025-10-27"`} {
+		for _, other := range []string{string(refs[0].ID), string(refs[2].ID), `"date":"2025-10-27"`} {
 			require.NotContains(t, body, other, c.path)
 		}
 	}
@@ -238,6 +242,6 @@ func TestDateAsEndIncludesDay(t *testing.T) {
 	require.Contains(t, page, "<b>1 due time</b>")
 	_, page = b.send(http.MethodGet, "/runs"+day, "")
 	require.Contains(t, html.UnescapeString(page), "from 2025-10-26 00:00:00 +00:00 to 2025-10-26 23:59:59 +00:00 (UTC)")
-	require.Contains(t, page, string(runs[1].ID))
-	require.NotContains(t, page, string(runs[2].ID))
+	require.Contains(t, page, string(refs[1].ID))
+	require.NotContains(t, page, string(refs[2].ID))
 }

@@ -1,6 +1,7 @@
 package admin_test
 
 import (
+	"context"
 	"errors"
 	"io"
 	"log/slog"
@@ -18,8 +19,10 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/client"
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
+	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -38,10 +41,10 @@ type backends struct {
 	t       *testing.T
 	now     time.Time
 	broker  *kfake.Cluster
-	kafka   *query.Topics
+	kafka   *direct.Reader
 	history *history.DB
-	steer   *mutate.Mutator
-	served  *mutate.Mutator // of the server, which has a history
+	steer   *direct.Writers
+	served  *direct.Writers // of the server, which has a history
 	client  *client.Client
 	url     string
 	keepFor time.Duration                    // of the history
@@ -68,36 +71,38 @@ func newBroker(t *testing.T) *backends {
 	t.Cleanup(broker.Close)
 	b := &backends{t: t, broker: broker, now: time.Now().UTC().Truncate(time.Second), ends: map[string]map[int32]int64{}}
 	now := func() time.Time { return b.now }
-	k := &query.Topics{Kafka: kafka.Options{Brokers: broker.ListenAddrs()}, Names: topic.Names{Prefix: topic.DefaultPrefix}, Shards: 2, Now: now}
+	k := &scan.Topics{Kafka: kafka.Options{Brokers: broker.ListenAddrs()}, Names: topic.Names{Prefix: topic.DefaultPrefix}, Shards: 2, Now: now}
 	k.Client, err = k.Kafka.Client()
 	require.NoError(t, err)
 	t.Cleanup(k.Close)
 	_, err = topicadmin.NewAdmin(k.Client, k.Names).EnsureTopics(t.Context(), []string{"east", "west"}, k.Shards, topicadmin.EnsureOptions{})
 	require.NoError(t, err)
-	b.kafka, b.steer = k, mutate.New(mutate.Options{Topics: k})
+	b.kafka, b.steer = direct.NewReader(k), direct.NewWriters(direct.WriterOptions{Topics: k})
 	return b
 }
 
 // serve builds the history and starts the API and the pages.
 func (b *backends) serve() {
 	b.t.Helper()
-	t, k, now, log := b.t, b.kafka, b.kafka.Now, slog.New(slog.DiscardHandler)
+	t, k, now, log := b.t, b.kafka.Topics, b.kafka.Topics.Now, slog.New(slog.DiscardHandler)
 	var err error
-	b.history, err = history.Open(t.Context(), history.Options{Path: filepath.Join(t.TempDir(), "history.db"), Shards: k.Shards, Now: now, KeepFor: b.keepFor, AccessEnds: k.AccessEnds})
+	b.history, err = history.Open(t.Context(), history.Options{Path: filepath.Join(t.TempDir(), "history.db"), Shards: k.Shards, Now: now, KeepFor: b.keepFor, AccessEnds: func(ctx context.Context) status.AccessEnds {
+		return status.ReadAccessEnds(ctx, k)
+	}})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, b.history.Close()) })
 	b.who.Store(new(ann()))
-	b.served = mutate.New(mutate.Options{Topics: k.WithHistory(b.history), History: b.history.RanBy})
+	b.served = direct.NewWriters(direct.WriterOptions{Topics: k, History: runs.HistoryOf(b.history), RanBy: b.history.RanBy})
 	follower := ingest.New(ingest.Options{Kafka: k.Kafka, Names: k.Names, History: b.history, Log: log})
 	done := make(chan struct{})
 	go func() { _ = follower.Run(t.Context()); close(done) }()
 	t.Cleanup(func() { <-done })
 
-	served := *k
+	served := *b.kafka
 	served.Claimed = b.history.ClaimedRuns
 	routes, err := api.New(api.Options{Reader: b.history, Kafka: &served, Client: k.Client, Writer: b.served.As, History: b.history, Ingester: follower, Shards: k.Shards, Now: now, Log: log})
 	require.NoError(t, err)
-	pages, err := web.New(web.Options{Reader: b.history, History: b.history, Topics: b.kafka, Writer: b.served.As, TimerWarning: b.served.TimerWarningOf, Now: now})
+	pages, err := web.New(web.Options{Reader: b.history, History: b.history, Direct: b.kafka, Writer: b.served.As, TimerWarning: b.served.TimerWarning, Now: now})
 	require.NoError(t, err)
 	mux := http.NewServeMux()
 	mux.Handle(api.Prefix+"/", routes)
@@ -126,7 +131,7 @@ func (b *backends) readers() map[string]admin.Reader {
 		}
 		return err == nil
 	}, time.Minute, 10*time.Millisecond)
-	return map[string]admin.Reader{"kafka": b.kafka, "history": b.history, "client": b.client}
+	return map[string]admin.Reader{"kafka": b.kafka, "history": b.history, "client": b.client.Reader()}
 }
 
 // same asks every reader, requires the same JSON and the same error, and returns them.
@@ -179,8 +184,8 @@ func (b *backends) send(method, path, form string) (int, string) {
 func (b *backends) put(name, key string, value []byte, err error) {
 	b.t.Helper()
 	var partition int32
-	if n := b.kafka.Names; name == n.Jobs() || name == n.Events() || name == n.State() {
-		partition = topic.Partition(key, b.kafka.Shards)
+	if n := b.kafka.Topics.Names; name == n.Jobs() || name == n.Events() || name == n.State() {
+		partition = topic.Partition(key, b.kafka.Topics.Shards)
 	}
 	b.putAt(name, partition, key, value, err)
 }
@@ -189,7 +194,7 @@ func (b *backends) putAt(name string, partition int32, key string, value []byte,
 	b.t.Helper()
 	require.NoError(b.t, err)
 	r := &kgo.Record{Topic: name, Partition: partition, Key: []byte(key), Value: value}
-	require.NoError(b.t, b.kafka.Client.ProduceSync(b.t.Context(), r).FirstErr())
+	require.NoError(b.t, b.kafka.Topics.Client.ProduceSync(b.t.Context(), r).FirstErr())
 	if b.ends[name] == nil {
 		b.ends[name] = map[int32]int64{}
 	}
@@ -205,7 +210,7 @@ func hourly(name, cluster string) job.Job {
 func (b *backends) define(j job.Job) {
 	b.t.Helper()
 	value, err := topic.EncodeJob(topic.Job{AppliedAt: b.ago(500), AppliedBy: "ann", Job: j})
-	b.put(b.kafka.Names.Jobs(), j.Name, value, err)
+	b.put(b.kafka.Topics.Names.Jobs(), j.Name, value, err)
 }
 
 func (b *backends) ago(minutes int) time.Time {
@@ -213,7 +218,7 @@ func (b *backends) ago(minutes int) time.Time {
 }
 
 // events writes events about a run. Those without a time happen at its due time.
-func (b *backends) events(r admin.RunRef, events ...run.Event) {
+func (b *backends) events(r runs.Ref, events ...run.Event) {
 	b.t.Helper()
 	for _, e := range events {
 		e.Job, e.Run, e.Due, e.Cluster, e.Attempt, e.Fence = r.Job, r.ID, r.Due, r.Cluster, 1, 1
@@ -221,29 +226,29 @@ func (b *backends) events(r admin.RunRef, events ...run.Event) {
 			e.At = r.Due
 		}
 		value, err := topic.EncodeEvent(e)
-		b.put(b.kafka.Names.Events(), r.Job, value, err)
+		b.put(b.kafka.Topics.Names.Events(), r.Job, value, err)
 	}
 }
 
-func (b *backends) scheduled(name string, minutesAgo int) admin.RunRef {
+func (b *backends) scheduled(name string, minutesAgo int) runs.Ref {
 	due := b.ago(minutesAgo)
-	return admin.RunRef{ID: run.NewID(name, due, ""), Job: name, Due: due, Cluster: "east"}
+	return runs.Ref{ID: run.NewID(name, due, ""), Job: name, Due: due, Cluster: "east"}
 }
 
 // died writes the events and the letter of a scheduled run that failed.
-func (b *backends) died(name string, minutesAgo int) admin.RunRef {
+func (b *backends) died(name string, minutesAgo int) runs.Ref {
 	b.t.Helper()
 	return b.dies(b.scheduled(name, minutesAgo), run.Event{Trigger: run.TriggerSchedule})
 }
 
 // dies writes the events and the letter of a run that failed, from its enqueued event on.
-func (b *backends) dies(r admin.RunRef, enqueued run.Event) admin.RunRef {
+func (b *backends) dies(r runs.Ref, enqueued run.Event) runs.Ref {
 	b.t.Helper()
 	enqueued.Type = run.EventEnqueued
 	failed := &run.Outcome{State: run.StateFailed, ExitCode: 3, StartedAt: r.Due, EndedAt: r.Due, Tail: "no"}
 	b.events(r, enqueued, run.Event{Type: run.EventFinished, By: "w1", Outcome: failed},
 		run.Event{Type: run.EventEnded, State: run.StateDead, Reason: run.ReasonAttemptsUsed})
-	b.letter(b.kafka.Names.DeadOf("east"), run.DeadLetter{
+	b.letter(b.kafka.Topics.Names.DeadOf("east"), run.DeadLetter{
 		At: r.Due, Reason: run.ReasonAttemptsUsed, Outcome: failed, Run: &run.Run{ID: r.ID, Job: r.Job, Cluster: "east", Due: r.Due, Attempt: 1},
 	})
 	return r
@@ -259,7 +264,7 @@ func (b *backends) letter(name string, d run.DeadLetter) {
 func (b *backends) requests(name string) []run.Request {
 	b.t.Helper()
 	var all []run.Request
-	require.NoError(b.t, fetch.ReadAll(b.t.Context(), b.kafka.Kafka, b.kafka.Names.Commands(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(b.t, fetch.ReadAll(b.t.Context(), b.kafka.Topics.Kafka, b.kafka.Topics.Names.Commands(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		q, err := topic.DecodeRequest(r.Value)
 		if q.Job == name {
 			all = append(all, q)

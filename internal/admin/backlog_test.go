@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/adjustments"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -33,7 +35,7 @@ func (b *backends) pileUp() {
 			active("started", phase.Running, run.TriggerSchedule, 1, 6),
 		},
 	})
-	b.put(b.kafka.Names.State(), "greedy", value, err)
+	b.put(b.kafka.Topics.Names.State(), "greedy", value, err)
 	for _, minutesAgo := range []int{4, -30} { // the claimed ones, for the history
 		r := b.scheduled("greedy", minutesAgo)
 		b.events(r, run.Event{Type: run.EventEnqueued, At: b.ago(5), NotBefore: r.Due}, run.Event{Type: run.EventClaimed, At: b.ago(5), By: "w1"})
@@ -55,12 +57,12 @@ func TestBacklogIsCancelledAndPaused(t *testing.T) {
 		require.Equal(t, run.ID("deferred"), cancelled[0], "the end of another run would dispatch it")
 		require.Equal(t, 5, sent.Stopped)
 
-		sent, err = w.Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustPause, Job: "greedy"})
+		sent, err = w.Adjust(t.Context(), adjustments.Request{Verb: adjustments.Pause, Job: "greedy"})
 		require.NoError(t, err)
 		require.Equal(t, 3, sent.Stopped, "deferred, caught-up and claimed")
 
 		_, err = w.CancelBacklog(t.Context(), "absent", nil)
-		require.ErrorAs(t, err, new(*admin.NoJobError))
+		require.ErrorAs(t, err, new(*jobs.NotFoundError))
 	})
 }
 
@@ -79,7 +81,7 @@ func TestBacklogIsCancelledOnThePage(t *testing.T) {
 func TestBacklogOfAQueueIncludesClaimedRuns(t *testing.T) {
 	eachBackend(t, func(t *testing.T, b *backends, from admin.Inspector, _ admin.Writer) {
 		b.pileUp()
-		b.put(b.kafka.Names.Runs("east"), "unclaimed", []byte("{}"), nil)
+		b.put(b.kafka.Topics.Names.Runs("east"), "unclaimed", []byte("{}"), nil)
 		topics, err := from.ListTopics(t.Context())
 		require.NoError(t, err)
 		waiting := map[string]int64{}

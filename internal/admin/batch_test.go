@@ -11,7 +11,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/admin/adjustments"
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/recalls"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -21,8 +26,8 @@ import (
 func TestBatchDoesNotReadKafkaForEachJob(t *testing.T) {
 	b := newBroker(t)
 	var reads atomic.Int64
-	b.kafka.OnTopic = func(name string) {
-		if name != b.kafka.Names.Jobs() { // the check of the scope reads the definition
+	b.kafka.Topics.OnTopic = func(name string) {
+		if name != b.kafka.Topics.Names.Jobs() { // the check of the scope reads the definition
 			reads.Add(1)
 		}
 	}
@@ -32,26 +37,26 @@ func TestBatchDoesNotReadKafkaForEachJob(t *testing.T) {
 		name := fmt.Sprint("job-", i)
 		b.define(hourly(name, "east"))
 		value, err := topic.EncodeState(jobstate.JobState{Job: name, Paused: true, Adjustments: jobstate.Adjustments{PausedUntil: b.ago(-30)}})
-		b.put(b.kafka.Names.State(), name, value, err)
+		b.put(b.kafka.Topics.Names.State(), name, value, err)
 	}
 	b.readers()
-	for way, w := range map[string]admin.Writer{"kafka": b.steer.As(ann()), "server": b.client} {
-		for _, verb := range []admin.AdjustVerb{"pause", "mute", "run", "skip", "unskip"} {
-			send := func(name string, o admin.SendOptions) (admin.Receipt, error) {
+	for way, w := range map[string]admin.Writer{"kafka": b.steer.As(ann()), "server": b.client.Writer()} {
+		for _, verb := range []adjustments.Verb{"pause", "mute", "run", "skip", "unskip"} {
+			send := func(name string, o requests.SendOptions) (requests.Receipt, error) {
 				if verb == "run" {
-					return w.Trigger(t.Context(), name, admin.RunOptions{SendOptions: o})
+					return w.Trigger(t.Context(), name, requests.RunOptions{SendOptions: o})
 				}
-				h := admin.AdjustRequest{Verb: verb, Job: name, SendOptions: o}
+				h := adjustments.Request{Verb: verb, Job: name, SendOptions: o}
 				if verb == "pause" || verb == "mute" {
 					h.Until = b.ago(-60)
 				}
 				return w.Adjust(t.Context(), h)
 			}
 			reads.Store(0)
-			o := admin.SendOptions{Batch: admin.NewBatch(), Recalls: &admin.Recalls{}}
+			o := requests.SendOptions{Batch: scan.NewBatch(), Recalls: &recalls.Set{}}
 			for i := range jobs {
-				_, err := send(fmt.Sprint("job-", i), admin.SendOptions{DryRun: true, Batch: o.Batch})
-				require.ErrorIs(t, err, admin.ErrWouldSend)
+				_, err := send(fmt.Sprint("job-", i), requests.SendOptions{DryRun: true, Batch: o.Batch})
+				require.ErrorIs(t, err, change.ErrWouldSend)
 				sent, err := send(fmt.Sprint("job-", i), o)
 				require.NoError(t, err)
 				if verb == "pause" {
@@ -65,11 +70,11 @@ func TestBatchDoesNotReadKafkaForEachJob(t *testing.T) {
 
 func TestBatchOnlyUsesRecentReadsThatBeganAfterIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server admin.SharedReads
+		var server scan.SharedReads
 		pass := func(d time.Duration) { <-time.After(d) }
 		reads, takes := 0, time.Millisecond
-		read := func(b *admin.Batch) int {
-			n, err := admin.ShareRead(t.Context(), b, "key", 8, func(context.Context) (int, error) {
+		read := func(b *scan.Batch) int {
+			n, err := scan.ShareRead(t.Context(), b, "key", 8, func(context.Context) (int, error) {
 				pass(takes)
 				reads++
 				return reads, nil
@@ -78,8 +83,8 @@ func TestBatchOnlyUsesRecentReadsThatBeganAfterIt(t *testing.T) {
 			return n
 		}
 		first := server.JoinBatch(0)
-		_, err := admin.ShareRead(t.Context(), first, "key", 8, func(context.Context) (int, error) { return 0, admin.ErrBusy })
-		require.ErrorIs(t, err, admin.ErrBusy)
+		_, err := scan.ShareRead(t.Context(), first, "key", 8, func(context.Context) (int, error) { return 0, scan.ErrBusy })
+		require.ErrorIs(t, err, scan.ErrBusy)
 		require.Equal(t, 1, read(first), "an error is not kept")
 		pass(2 * time.Second)
 		require.Equal(t, 1, read(server.JoinBatch(3*time.Second)))
@@ -97,15 +102,15 @@ func TestBatchOnlyUsesRecentReadsThatBeganAfterIt(t *testing.T) {
 func TestLongBatchDoesNotTakeItsSchedulerForSilent(t *testing.T) {
 	b := newBroker(t)
 	b.define(hourly("a", "east"))
-	w := mutate.New(mutate.Options{Topics: b.kafka, Now: b.kafka.Now}).As(ann())
-	o := admin.SendOptions{Batch: admin.NewBatch(), Recalls: &admin.Recalls{}}
+	w := direct.NewWriters(direct.WriterOptions{Topics: b.kafka.Topics, Changes: change.Options{Now: b.kafka.Topics.Now}}).As(ann())
+	o := requests.SendOptions{Batch: scan.NewBatch(), Recalls: &recalls.Set{}}
 	for seq := range int64(2) {
 		b.now = b.now.Add(30 * time.Second)
 		value, err := topic.EncodeHeartbeat(member.Heartbeat{
 			ID: "s", Role: member.RoleScheduler, Incarnation: 1, Seq: seq + 1, At: b.now, Reads: job.Version8, Shards: []int32{0, 1},
 		})
-		b.put(b.kafka.Names.Members(), "s", value, err)
-		sent, err := w.Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustSkip, Job: "a", SendOptions: o})
+		b.put(b.kafka.Topics.Names.Members(), "s", value, err)
+		sent, err := w.Adjust(t.Context(), adjustments.Request{Verb: adjustments.Skip, Job: "a", SendOptions: o})
 		require.NoError(t, err)
 		require.Empty(t, sent.Warnings)
 	}
@@ -115,9 +120,9 @@ func TestServerPassesOnThatAPauseKeepsALongerOne(t *testing.T) {
 	b := newBackends(t)
 	b.define(hourly("a", "east"))
 	b.readers()
-	h := admin.AdjustRequest{Verb: admin.AdjustPause, Job: "a", Until: b.ago(-60), Bulk: true}
-	h.Recalls = &admin.Recalls{}
-	_, err := b.client.Adjust(t.Context(), h)
+	h := adjustments.Request{Verb: adjustments.Pause, Job: "a", Until: b.ago(-60), Bulk: true}
+	h.Recalls = &recalls.Set{}
+	_, err := b.client.Writer().Adjust(t.Context(), h)
 	require.NoError(t, err)
 	require.True(t, b.requests("a")[0].KeepLonger)
 }

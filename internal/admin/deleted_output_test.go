@@ -10,6 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/verdicts"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -20,8 +25,8 @@ import (
 )
 
 // leaks writes all records of a failed run that printed a text, including those of an undelivered notice.
-func (b *backends) leaks(minutesAgo int, text string) admin.RunRef {
-	r, names := b.scheduled("a", minutesAgo), b.kafka.Names
+func (b *backends) leaks(minutesAgo int, text string) runs.Ref {
+	r, names := b.scheduled("a", minutesAgo), b.kafka.Topics.Names
 	failed := &run.Outcome{State: run.StateFailed, ExitCode: 1, StartedAt: r.Due, EndedAt: r.Due, OutputBytes: int64(len(text)), Tail: text, StderrLine: text}
 	b.events(r, run.Event{Type: run.EventEnqueued}, run.Event{Type: run.EventFinished, By: "w1", Outcome: failed},
 		run.Event{Type: run.EventEnded, State: run.StateDead, Reason: run.ReasonAttemptsUsed, Outcome: failed})
@@ -41,33 +46,33 @@ func (b *backends) leaks(minutesAgo int, text string) admin.RunRef {
 
 // awaitAudit makes readers wait for what a writer has added to the audit log.
 func (b *backends) awaitAudit() {
-	ends, err := fetch.AwaitOffsets(b.t.Context(), b.kafka.Client, b.kafka.Names.Audit(), fetch.End())
+	ends, err := fetch.AwaitOffsets(b.t.Context(), b.kafka.Topics.Client, b.kafka.Topics.Names.Audit(), fetch.End())
 	require.NoError(b.t, err)
-	b.ends[b.kafka.Names.Audit()] = ends
+	b.ends[b.kafka.Topics.Names.Audit()] = ends
 }
 
 // placesWith returns the answers, routes and pages that show a text from the output of r.
-func (b *backends) placesWith(r admin.RunRef, text string) (found, others []string) {
+func (b *backends) placesWith(r runs.Ref, text string) (found, others []string) {
 	ctx, id := b.t.Context(), string(r.ID)
 	shown := map[string]string{
 		"run": b.json(answer(b, func(from admin.Reader) (ledger.Run, error) { return from.Run(ctx, id) })),
-		"runs": b.json(answer(b, func(from admin.Reader) (admin.RunList, error) {
-			return from.Runs(ctx, admin.RunFilter{Since: b.ago(60)})
+		"runs": b.json(answer(b, func(from admin.Reader) (runs.List, error) {
+			return from.Runs(ctx, runs.Filter{Since: b.ago(60)})
 		})),
-		"notices": b.json(answer(b, func(from admin.Reader) (admin.EntryPage, error) { return from.Notices(ctx, admin.EntryFilter{}) })),
+		"notices": b.json(answer(b, func(from admin.Reader) (entries.Page, error) { return from.Notices(ctx, entries.Filter{}) })),
 	}
-	for _, l := range answer(b, func(from admin.Reader) (admin.DeadPage, error) { return from.DeadLetters(ctx, admin.DeadFilter{}) }).Letters {
+	for _, l := range answer(b, func(from admin.Reader) (dead.Page, error) { return from.DeadLetters(ctx, dead.Filter{}) }).Letters {
 		shown["letters"] += b.json(l)
 		shown["undelivered notices"] += string(l.Value)
 	}
-	for name, from := range map[string]admin.Inspector{"kafka": b.kafka, "client": b.client} {
+	for name, from := range map[string]admin.Inspector{"kafka": b.kafka, "client": b.client.Reader()} {
 		show := func(key string) func(run.Output) error {
 			return func(o run.Output) error { shown[name+key] += string(o.Data); return nil }
 		}
 		require.NoError(b.t, from.Output(ctx, r, 0, show(" output")))
 		end, err := from.Follow(ctx, r, 0, show(" follow"))
 		require.NoError(b.t, err)
-		explained, err := from.Explain(ctx, r.Job, admin.Span{From: b.ago(60), To: b.now})
+		explained, err := from.Explain(ctx, r.Job, verdicts.Span{From: b.ago(60), To: b.now})
 		require.NoError(b.t, err)
 		shown[name+" end"], shown[name+" explain"] = b.json(end), b.json(explained)
 	}
@@ -124,14 +129,14 @@ func TestDeletingOutputIsRefused(t *testing.T) {
 		require.ErrorContains(t, err, "has not ended")
 		elsewhere := access.Principal{Name: "eve", Role: access.Admin, Scope: access.Scope{Clusters: []string{"west"}}}
 		_, err = b.served.As(elsewhere).DeleteOutput(access.With(t.Context(), elsewhere), leaked)
-		require.ErrorAs(t, err, new(*admin.NoJobError))
+		require.ErrorAs(t, err, new(*jobs.NotFoundError))
 
 		old, err := topic.EncodeHeartbeat(member.Heartbeat{ID: "s1", Role: member.RoleScheduler, Incarnation: 1, Seq: 1, At: b.now, Reads: job.Version7})
-		b.put(b.kafka.Names.Members(), "s1", old, err)
+		b.put(b.kafka.Topics.Names.Members(), "s1", old, err)
 		_, err = as(access.Operator).DeleteOutput(t.Context(), leaked)
 		require.ErrorContains(t, err, "first upgrade all servers and scheduler s1")
 
-		audit, err := b.kafka.Audit(t.Context(), admin.EntryFilter{})
+		audit, err := b.kafka.Audit(t.Context(), entries.Filter{})
 		require.NoError(t, err)
 		require.Empty(t, audit.Entries)
 	})

@@ -1,25 +1,37 @@
-// Package admin is the model that commands, the API and the pages share: what can be
-// read and changed in an installation, with one set of types, filters and errors.
+// Package admin declares what can be read and changed in an installation. Commands, the API and the pages use these
+// interfaces, and so share one set of types, filters and errors.
 //
-//	                  Reader   Inspector   Writer
-//	Kafka             query    query       mutate
+//	                  Reader    Inspector   Writer
+//	Kafka             direct    direct      direct
 //	a server's file   history
-//	a server's API    client   client      client
+//	a server's API    client    client      client
 //
-// The contract tests of this package feed the same records to all three and require
-// the same answers. What only the history can answer, such as statistics and searches,
-// is in package history.
+// The contract tests of this package feed the same records to all three, and require the same answers. What only the history
+// can answer, such as statistics and searches, is in package history.
 //
-// Results have the JSON names of the API and of "-o json". The package does no I/O of
-// its own, and must never import its implementations.
+// # The packages below it
+//
+// Each noun has a package with its types, its errors, and the code that reads and writes it in Kafka. Reading is a function
+// that takes a *scan.Topics, such as tokens.Read. Writing is a method of a writer for one principal, such as tokens.Writer.
+// The types have the JSON names of the API and of "-o json".
+//
+// A package imports none from a row above its own, which the linter checks:
+//
+//	implementations   direct, client, explain
+//	what people ask   edits, requests, adjustments, chains, dead, webhooks, status, outcome
+//	jobs and runs     jobs, runs, verdicts, output, timers, hosts, reports
+//	other records     states, members, recalls, waits, deletions, entries, notices, tokens, topics, standby
+//	shared            scan, change, diagnosis, paging, periods, phrase, routes, jsonlimit
+//
+// To follow a read, start in direct.Reader, and for a change in direct.Writers.As. Then read scan and change, on which all
+// nouns build.
 //
 // # One answer for all views
 //
-//   - RunSelection decides which runs are in a list. Backends only find the candidates.
-//   - Health says whether a job is fine, and StartBy from when a run is late. status.Of builds the
-//     status for every reader, and package diagnosis lists what keeps jobs from running.
-//   - PhaseOf turns states into everyday words. Package explain has waits, advice and timelines.
-//   - JobBuilder says when a job runs next and who has paused it. Backends only supply JobSources.
-//   - ParseBound reads all times that people type, DueIn says what is due in a period, and a Selector
-//     matches names, patterns and labels.
+//   - runs.Selection decides which runs are in a list. Backends only find the candidates.
+//   - jobs.Builder says when a job runs next, who has paused it, and whether it is fine. Backends only supply jobs.Sources.
+//   - status.Of builds the status for every reader, and package diagnosis lists what keeps jobs from running.
+//   - Package waits says what a run waits for, package explain has advice and timelines, and package outcome says what has
+//     come of an action.
+//   - periods.ParseBound reads all times that people type, and a jobs.Selector matches names, patterns and labels.
 package admin

@@ -11,7 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
 	"github.com/belfry-cron/belfry/internal/admin/explain"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -23,24 +26,24 @@ import (
 )
 
 // withHosts defines the job rotate with the hosts a, b and c, of which c is down. It returns a due time's run.
-func (b *backends) withHosts() admin.RunRef {
+func (b *backends) withHosts() runs.Ref {
 	j := hourly("rotate", "east")
 	j.Each = job.EachWorker
 	b.define(j)
 	hosts := []jobstate.Host{{Name: "a", Starved: b.ago(60)}, {Name: "b", Failed: true}, {Name: "c", Down: b.ago(5)}}
 	value, err := topic.EncodeState(jobstate.JobState{Job: j.Name, Through: b.now, Roster: &jobstate.Roster{Cluster: "east", Hosts: hosts}})
-	b.put(b.kafka.Names.State(), j.Name, value, err)
+	b.put(b.kafka.Topics.Names.State(), j.Name, value, err)
 	due := b.ago(60).Truncate(time.Hour)
-	return admin.RunRef{ID: run.NewID(j.Name, due, ""), Job: j.Name, Due: due, Cluster: "east"}
+	return runs.Ref{ID: run.NewID(j.Name, due, ""), Job: j.Name, Due: due, Cluster: "east"}
 }
 
-func childOf(r admin.RunRef, host string) admin.RunRef {
+func childOf(r runs.Ref, host string) runs.Ref {
 	r.ID = run.ChildID(r.ID, host)
 	return r
 }
 
 // fansOut writes the events of a parent and of its children. A child with an empty state has none.
-func (b *backends) fansOut(r admin.RunRef, end run.State, hosts map[string]run.State) {
+func (b *backends) fansOut(r runs.Ref, end run.State, hosts map[string]run.State) {
 	b.events(r, run.Event{Type: run.EventEnqueued, Hosts: slices.Sorted(maps.Keys(hosts))})
 	results := &run.HostResults{Succeeded: 1}
 	for host, state := range hosts {
@@ -62,9 +65,9 @@ func TestHostsHaveOneResult(t *testing.T) {
 	b := newBackends(t)
 	r := b.withHosts()
 	b.fansOut(r, run.StateDead, map[string]run.State{"a": run.StateSucceeded, "b": run.StateDead, "c": run.StateSkipped})
-	for host, want := range map[string]int{"": 1, "a": 1, "z": 0, admin.AllHosts: 4} {
-		list := answer(b, func(from admin.Reader) (admin.RunList, error) {
-			return from.Runs(t.Context(), admin.RunFilter{Since: b.ago(200), Host: host})
+	for host, want := range map[string]int{"": 1, "a": 1, "z": 0, runs.AllHosts: 4} {
+		list := answer(b, func(from admin.Reader) (runs.List, error) {
+			return from.Runs(t.Context(), runs.Filter{Since: b.ago(200), Host: host})
 		})
 		require.Len(t, list.Runs, want, host)
 	}
@@ -96,7 +99,7 @@ func TestHostsThatAreLeftAreRepeated(t *testing.T) {
 		r := b.withHosts()
 		b.fansOut(r, run.StateDead, map[string]run.State{"a": run.StateDead, "b": run.StateCancelled, "c": run.StateSkipped})
 		for i, want := range [][]string{{"a", "b"}, {"b"}, {"c"}} {
-			sent, err := w.Requeue(t.Context(), childOf(r, "a"), admin.RerunOptions{})
+			sent, err := w.Requeue(t.Context(), childOf(r, "a"), requests.RerunOptions{})
 			require.NoError(t, err)
 			require.Equal(t, want, sent.Hosts)
 			require.Equal(t, r.ID, b.requests(r.Job)[i].Run)
@@ -104,12 +107,12 @@ func TestHostsThatAreLeftAreRepeated(t *testing.T) {
 			again.ID = sent.Run
 			b.fansOut(again, run.StateDead, map[string]run.State{want[0]: run.StateSucceeded})
 		}
-		_, err := w.Requeue(t.Context(), r, admin.RerunOptions{})
+		_, err := w.Requeue(t.Context(), r, requests.RerunOptions{})
 		require.ErrorContains(t, err, "has succeeded on all hosts")
 
 		old := b.scheduled(r.Job, 300)
 		b.fansOut(old, run.StateDead, map[string]run.State{"a": "", "b": run.StateDead})
-		_, err = w.Requeue(t.Context(), old, admin.RerunOptions{})
+		_, err = w.Requeue(t.Context(), old, requests.RerunOptions{})
 		require.ErrorContains(t, err, "no longer shows on which hosts")
 	})
 }
@@ -131,11 +134,11 @@ func TestHostsOfBackfills(t *testing.T) {
 			b := newBackends(t)
 			r := b.withHosts()
 			b.fansOut(r, c.end, map[string]run.State{"a": run.StateSucceeded, "b": c.end, "c": run.StateSkipped})
-			o := admin.ChainOptions{Kind: c.kind, Jobs: []string{r.Job}}
+			o := chains.Options{Kind: c.kind, Jobs: []string{r.Job}}
 			if c.kind == chain.Backfill {
 				o.From, o.To, o.OnlyMissed, o.Downstream = r.Due, r.Due, c.missed, c.downstream
 			}
-			plan, err := b.client.StartChain(t.Context(), o)
+			plan, err := b.client.Writer().StartChain(t.Context(), o)
 			require.NoError(t, err)
 			require.Regexp(t, "hosts that are down.*: c", plan.Warnings)
 			var hosts []string
@@ -151,17 +154,17 @@ func TestMissedHostsAreNamed(t *testing.T) {
 	b := newBackends(t)
 	r, hosts := b.withHosts(), map[string]run.State{"a": run.StateSucceeded, "b": run.StateSucceeded, "c": run.StateSkipped}
 	b.fansOut(r, run.StateSucceeded, hosts)
-	o := admin.ChainOptions{Kind: chain.Repair, Jobs: []string{r.Job}}
-	plan, err := b.client.StartChain(t.Context(), o)
+	o := chains.Options{Kind: chain.Repair, Jobs: []string{r.Job}}
+	plan, err := b.client.Writer().StartChain(t.Context(), o)
 	require.NoError(t, err)
 	require.Regexp(t, "backfill rotate --from .* --only-missed", plan.Warnings)
 
 	o.Kind, o.From, o.To = chain.Backfill, r.Due, r.Due
-	plan, err = b.client.StartChain(t.Context(), o)
+	plan, err = b.client.Writer().StartChain(t.Context(), o)
 	require.NoError(t, err)
 	r.ID = run.NewID(r.Job, r.Due, plan.Chain)
 	b.fansOut(r, run.StateSucceeded, hosts)
-	status, err := b.client.Chain(t.Context(), plan.Chain)
+	status, err := b.client.Reader().Chain(t.Context(), plan.Chain)
 	require.NoError(t, err)
 	require.Contains(t, status.Steps[0].Text(), "some missed c")
 }
@@ -176,7 +179,7 @@ func TestLocksNameVisibleHolders(t *testing.T) {
 		{Number: 1, Job: "dump", Run: "holder", Since: b.ago(9), Permits: 1, Fence: 1},
 		{Number: 1, Job: "load", Run: r.ID, Since: r.Due, Permits: 1},
 	}}})
-	b.put(b.kafka.Names.State(), run.LockKey("db"), value, err)
+	b.put(b.kafka.Topics.Names.State(), run.LockKey("db"), value, err)
 	wait := func(from admin.Reader) (string, error) {
 		waiting, err := from.Run(t.Context(), string(r.ID))
 		require.NoError(t, err)

@@ -9,6 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -38,7 +40,7 @@ func TestReadersAgreeOnWhatExpires(t *testing.T) {
 		ID: "w1", Role: member.RoleWorker, Cluster: "east", Incarnation: 1, Seq: 1, At: b.now,
 		Expiring: []expiry.End{{Kind: expiry.TrustedKey, Name: expiry.KeyID(key.Public().(ed25519.PublicKey)), At: inDays(5)}},
 	})
-	b.put(b.kafka.Names.Members(), "w1", value, err)
+	b.put(b.kafka.Topics.Names.Members(), "w1", value, err)
 	token, _, err := access.NewToken(access.Token{V: 1, Name: "ci", Role: access.Viewer, MadeAt: inDays(-80), EndsAt: inDays(7)}, [access.TokenBytes]byte{})
 	require.NoError(t, err)
 	for name, record := range map[string]any{
@@ -46,17 +48,17 @@ func TestReadersAgreeOnWhatExpires(t *testing.T) {
 		access.UseKeyPrefix + token.ID: access.Use{V: 1, At: b.now},
 		expiry.ReportKeyPrefix + "s1":  expiry.Report{Server: "s1", At: b.now, Ends: []expiry.End{{Kind: expiry.HTTPSCertificate, At: inDays(6)}}},
 	} {
-		b.put(b.kafka.Names.Access(), name, []byte(b.json(record)), nil)
+		b.put(b.kafka.Topics.Names.Access(), name, []byte(b.json(record)), nil)
 	}
-	delete(b.ends, b.kafka.Names.Access()) // the history does not read it
+	delete(b.ends, b.kafka.Topics.Names.Access()) // the history does not read it
 
-	subjects := func(e admin.Expiring) (all []string) {
+	subjects := func(e status.Expiring) (all []string) {
 		for _, w := range e.Warnings {
 			all = append(all, w.What)
 		}
 		return all
 	}
-	got := answer(b, func(r admin.Reader) (admin.Expiring, error) {
+	got := answer(b, func(r admin.Reader) (status.Expiring, error) {
 		s, err := r.Status(ctx)
 		require.Equal(t, 1, s.Counts.Ended)
 		return s.Expiring, err
@@ -66,10 +68,10 @@ func TestReadersAgreeOnWhatExpires(t *testing.T) {
 	forMetric, err := b.history.Expiring(ctx)
 	require.NoError(t, err)
 	require.Equal(t, got, forMetric)
-	jobs := answer(b, func(r admin.Reader) ([]admin.JobStatus, error) {
-		return r.Jobs(ctx, admin.JobFilter{Names: []string{"over", "soon"}})
+	statuses := answer(b, func(r admin.Reader) ([]jobs.JobStatus, error) {
+		return r.Jobs(ctx, jobs.Filter{Names: []string{"over", "soon"}})
 	})
-	require.Equal(t, []string{"over-days", ""}, []string{jobs[0].CalendarEnded, jobs[1].CalendarEnded})
+	require.Equal(t, []string{"over-days", ""}, []string{statuses[0].CalendarEnded, statuses[1].CalendarEnded})
 	_, page := b.send(http.MethodGet, "/", "")
 	require.Contains(t, page, "This affects soon.")
 	_, page = b.send(http.MethodGet, "/jobs/over", "")
@@ -77,7 +79,7 @@ func TestReadersAgreeOnWhatExpires(t *testing.T) {
 
 	seenWith := func(scope access.Scope) []string {
 		b.who.Store(&access.Principal{Name: "vic", Role: access.Viewer, Scope: scope})
-		s, err := b.client.Status(t.Context())
+		s, err := b.client.Reader().Status(t.Context())
 		require.NoError(t, err)
 		return subjects(s.Expiring)
 	}

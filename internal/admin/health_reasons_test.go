@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -30,7 +30,7 @@ func TestHealthFollowsTheTableOfReasons(t *testing.T) {
 	} {
 		waiting := jobstate.Active{ID: run.NewID("a", due, "1"), Due: due, NotBefore: due, Trigger: run.TriggerManual, Attempt: 1}
 		waiting.Wait(reason)
-		j := admin.JobState{JobStatus: admin.NewJobStatus(compiler, topic.Job{Job: def.WithDefaults()}, false, "", now)}
+		j := jobs.JobState{JobStatus: jobs.NewStatus(compiler, topic.Job{Job: def.WithDefaults()}, false, "", now)}
 		j.Judge(compiler, &jobstate.JobState{Job: "a", Active: []jobstate.Active{waiting}}, now)
 		require.Equal(t, []string{want}, j.Health().Words(), reason)
 	}

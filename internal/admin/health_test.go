@@ -10,6 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/status"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -49,7 +54,7 @@ func newPipeline(t *testing.T, change func(extract, load *job.Job)) *pipeline {
 func (p *pipeline) step(inputs ...shard.Input) {
 	write := func(e run.Event) {
 		value, err := topic.EncodeEvent(e)
-		p.put(p.kafka.Names.Events(), e.Job, value, err)
+		p.put(p.kafka.Topics.Names.Events(), e.Job, value, err)
 		p.offset++
 		if e.Type.FromWorker() || e.Signal != nil {
 			inputs = append(inputs, shard.Reported{Event: e, Offset: p.offset})
@@ -63,7 +68,7 @@ func (p *pipeline) step(inputs ...shard.Input) {
 		}
 		for _, st := range out.States {
 			value, err := topic.EncodeState(st)
-			p.put(p.kafka.Names.State(), st.Job, value, err)
+			p.put(p.kafka.Topics.Names.State(), st.Job, value, err)
 		}
 		for _, q := range out.Enqueue {
 			r := &q.Run
@@ -108,7 +113,7 @@ func (p *pipeline) backfill(name string, from, to time.Time) {
 func (p *pipeline) expect(want ...string) {
 	p.t.Helper()
 	var got []string
-	for _, j := range answer(p.backends, func(from admin.Reader) (admin.Status, error) { return from.Status(p.t.Context()) }).Jobs {
+	for _, j := range answer(p.backends, func(from admin.Reader) (status.Status, error) { return from.Status(p.t.Context()) }).Jobs {
 		got = append(got, j.Job+": "+j.Why)
 		_, list := p.send(http.MethodGet, "/jobs?health="+string(j.Condition), "")
 		require.Contains(p.t, list, `href="/jobs/`+j.Job+`"`)
@@ -116,7 +121,7 @@ func (p *pipeline) expect(want ...string) {
 		require.Contains(p.t, overview, `href="/jobs?health=`+string(j.Condition))
 	}
 	require.Equal(p.t, want, got)
-	answer(p.backends, func(from admin.Reader) ([]admin.JobStatus, error) { return from.Jobs(p.t.Context(), admin.JobFilter{}) })
+	answer(p.backends, func(from admin.Reader) ([]jobs.JobStatus, error) { return from.Jobs(p.t.Context(), jobs.Filter{}) })
 }
 
 const (
@@ -145,7 +150,7 @@ func TestStatusIgnoresFailedBackfillsOfOldDays(t *testing.T) {
 	due := p.hours(1)
 	p.fails = true
 	p.backfill("extract", due.Add(-50*time.Hour), due.Add(-39*time.Hour))
-	dead, err := p.kafka.Runs(t.Context(), admin.RunFilter{States: []run.State{run.StateDead}})
+	dead, err := p.kafka.Runs(t.Context(), runs.Filter{States: []run.State{run.StateDead}})
 	require.NoError(t, err)
 	require.Len(t, dead.Runs, 12, "more than a state keeps")
 	p.expect()
@@ -164,7 +169,7 @@ func TestStatusHasALostDueTimeUntilItIsRepaired(t *testing.T) {
 	p.expect(loadLost)
 	p.backfill("load", due, due)
 	p.expect()
-	steps := p.chain(admin.RunRef{ID: run.NewID("load", due, "")}).Steps
+	steps := p.chain(runs.Ref{ID: run.NewID("load", due, "")}).Steps
 	require.Len(t, steps, 1)
 	require.Contains(t, steps[0], "nothing to do")
 }
@@ -180,7 +185,7 @@ func TestStatusCountsManyLostDueTimesUntilTheyAreDismissed(t *testing.T) {
 		p.about(run.RequestMarkSucceeded, "load", first)
 		p.expect("load: 39 runs skipped because of a dependency")
 	}
-	_, err := p.client.Discard(t.Context(), admin.RunRef{ID: run.NewID("load", last, "")}, admin.SendOptions{})
+	_, err := p.client.Writer().Discard(t.Context(), runs.Ref{ID: run.NewID("load", last, "")}, requests.SendOptions{})
 	require.NoError(t, err)
 	p.request(p.requests("load")[0])
 	p.expect()
@@ -199,7 +204,7 @@ func TestDependsOnPastIsNoCycle(t *testing.T) {
 	p := newPipeline(t, func(extract, _ *job.Job) { extract.DependsOnPast = true })
 	p.fails = true
 	first := p.hours(1)
-	c := p.chain(admin.RunRef{ID: run.NewID("load", p.hours(3), "")})
+	c := p.chain(runs.Ref{ID: run.NewID("load", p.hours(3), "")})
 	require.Contains(t, c.Sentence, "load waits for extract, which waits for one of its own earlier runs, which failed at 3h0m0s")
 	require.Contains(t, c.Steps[0], "belfry repair extract --since "+first.Format(time.RFC3339))
 }
@@ -212,7 +217,7 @@ func TestAReleasedRunWaitsForABlackout(t *testing.T) {
 	b.readers()
 	row, err := b.history.JobRow(t.Context(), "load", b.now)
 	require.NoError(t, err)
-	require.Equal(t, &admin.Wait{For: run.WaitBlackout, Text: "waiting for the end of a blackout", Until: b.ago(-30)}, row.Wait)
+	require.Equal(t, &waits.Wait{For: run.WaitBlackout, Text: "waiting for the end of a blackout", Until: b.ago(-30)}, row.Wait)
 	require.False(t, row.Late)
 }
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/output"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -29,14 +29,14 @@ func TestViewsSayThatTheStartOfALogHasExpired(t *testing.T) {
 	b.define(hourly("a", "east"))
 	r := b.died("a", 5)
 	value, err := topic.EncodeOutput(run.Output{Run: r.ID, Attempt: 1, Fence: 1, Seq: 7, At: b.now, Stream: "stdout", Data: []byte("end\n"), Last: true})
-	b.putAt(b.kafka.Names.Output("east"), 0, string(r.ID), value, err)
+	b.putAt(b.kafka.Topics.Names.Output("east"), 0, string(r.ID), value, err)
 	b.readers()
 
 	path := "/runs/" + string(r.ID)
 	require.Equal(t, "its beginning", b.header(path+"/lines?text=x", "Belfry-Missing"))
-	require.Contains(t, b.header("/api/v1"+path+"/logs", "Warning"), admin.StartExpired)
+	require.Contains(t, b.header("/api/v1"+path+"/logs", "Warning"), output.StartExpired)
 	_, body := b.send(http.MethodGet, path+"/log?notes=1", "")
-	require.Contains(t, body, admin.StartExpired+"]\nend\n")
+	require.Contains(t, body, output.StartExpired+"]\nend\n")
 }
 
 func TestAPISaysThatAListIsPartial(t *testing.T) {

@@ -9,7 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/entries"
 	"github.com/belfry-cron/belfry/internal/admin/explain"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/verdicts"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -30,7 +37,7 @@ func follower(name string, needs ...string) job.Job {
 }
 
 // waits writes the events of a run that is due nine minutes ago and waits for its needs.
-func (b *backends) waits(name string, news ...run.NeedStatus) admin.RunRef {
+func (b *backends) waits(name string, news ...run.NeedStatus) runs.Ref {
 	r, e := b.scheduled(name, 9), run.Event{Type: run.EventDeferred, Reason: run.ReasonNeeds, Until: b.ago(-60), Trigger: run.TriggerSchedule}
 	b.events(r, e)
 	for i := range news {
@@ -40,12 +47,12 @@ func (b *backends) waits(name string, news ...run.NeedStatus) admin.RunRef {
 	return r
 }
 
-func needOf(r admin.RunRef, result run.Result, f *run.Failure) run.NeedStatus {
+func needOf(r runs.Ref, result run.Result, f *run.Failure) run.NeedStatus {
 	return run.NeedStatus{Job: r.Job, Due: r.Due, Run: r.ID, Result: result, Verdict: run.VerdictWait, Failure: f}
 }
 
 // chain returns the explanation of a run, on which all readers must agree.
-func (b *backends) chain(ref admin.RunRef) *explain.ExplainedChain {
+func (b *backends) chain(ref runs.Ref) *explain.ExplainedChain {
 	b.t.Helper()
 	return answer(b, func(from admin.Reader) (*explain.ExplainedChain, error) {
 		r, err := from.Run(b.t.Context(), string(ref.ID))
@@ -63,9 +70,9 @@ func TestFollowerIsDueWithItsNeed(t *testing.T) {
 	for _, j := range []job.Job{extract, follower("load", "extract"), follower("report", "load")} {
 		b.define(j)
 	}
-	jobs := answer(b, func(from admin.Reader) ([]admin.JobStatus, error) { return from.Jobs(t.Context(), admin.JobFilter{}) })
-	require.Len(t, jobs, 3)
-	for _, j := range jobs {
+	statuses := answer(b, func(from admin.Reader) ([]jobs.JobStatus, error) { return from.Jobs(t.Context(), jobs.Filter{}) })
+	require.Len(t, statuses, 3)
+	for _, j := range statuses {
 		require.Equal(t, "21:45", j.Next.UTC().Format("15:04"), j.Job.Job.Name)
 	}
 }
@@ -95,7 +102,7 @@ func TestChainLeadsToTheFailure(t *testing.T) {
 	require.False(t, row.Late, "it waits for its needs")
 
 	// At the timeout, the status names no run.
-	skip := func(r admin.RunRef, need run.NeedStatus) {
+	skip := func(r runs.Ref, need run.NeedStatus) {
 		b.events(r, run.Event{Type: run.EventSkipped, Reason: run.Detailed(run.ReasonUpstreamFailed, need.Job), Need: &need})
 	}
 	skip(load, run.NeedStatus{Job: "extract", Result: run.ResultFailed, Verdict: run.VerdictNever, Failure: &failure})
@@ -126,7 +133,7 @@ func TestChainNamesCyclesAndIsBounded(t *testing.T) {
 	b.waits("b", needOf(b.scheduled("a", 9), run.ResultPending, nil))
 	a := b.waits("a", needOf(b.scheduled("b", 9), run.ResultPending, nil))
 	require.Equal(t, "a waits for b, which waits for a: these dependencies form a cycle, a → b → a", b.chain(a).Sentence)
-	x, err := b.client.Explain(t.Context(), "a", admin.Span{From: b.ago(60), To: b.now})
+	x, err := b.client.Reader().Explain(t.Context(), "a", verdicts.Span{From: b.ago(60), To: b.now})
 	require.NoError(t, err)
 	require.Equal(t, "these dependencies form a cycle: a → b → a", x.Invalid)
 
@@ -148,40 +155,40 @@ func TestMarkSucceeded(t *testing.T) {
 		j, rows := hourly("a", "east"), map[string]string{"rows": "0"}
 		j.Outputs = []string{"rows"}
 		b.define(j)
-		dead, queued, good := b.died("a", 9), b.scheduled("a", 8), b.scheduled("a", 7)
+		deadRun, queued, good := b.died("a", 9), b.scheduled("a", 8), b.scheduled("a", 7)
 		b.events(queued, run.Event{Type: run.EventEnqueued})
 		b.events(good, run.Event{Type: run.EventEnqueued}, run.Event{Type: run.EventFinished, Outcome: &run.Outcome{State: run.StateSucceeded, Outputs: rows}})
-		mark := func(role access.Role, r admin.RunRef, outputs map[string]string) error {
+		mark := func(role access.Role, r runs.Ref, outputs map[string]string) error {
 			_, err := as(role).MarkSucceeded(t.Context(), r, outputs)
 			return err
 		}
-		require.ErrorContains(t, mark(access.Viewer, dead, nil), "needs the role operator")
+		require.ErrorContains(t, mark(access.Viewer, deadRun, nil), "needs the role operator")
 		require.ErrorContains(t, mark(access.Operator, queued, nil), "cancel it first")
 		require.ErrorContains(t, mark(access.Operator, good, nil), "has already succeeded")
-		require.ErrorContains(t, mark(access.Operator, dead, map[string]string{"row": "1"}), "it declares rows")
-		require.ErrorContains(t, mark(access.Operator, dead, map[string]string{"rows": "1\n2"}), "one line")
+		require.ErrorContains(t, mark(access.Operator, deadRun, map[string]string{"row": "1"}), "it declares rows")
+		require.ErrorContains(t, mark(access.Operator, deadRun, map[string]string{"rows": "1\n2"}), "one line")
 		require.Empty(t, b.requests("a"))
-		sent, err := as(access.Operator).MarkSucceeded(t.Context(), dead, nil)
+		sent, err := as(access.Operator).MarkSucceeded(t.Context(), deadRun, nil)
 		require.NoError(t, err)
 		require.Contains(t, sent.Warnings[0], `the run has no value for its output "rows"`)
-		require.NoError(t, mark(access.Operator, dead, rows))
+		require.NoError(t, mark(access.Operator, deadRun, rows))
 		q := b.lastRequest()
-		require.Equal(t, []any{run.RequestMarkSucceeded, dead.ID, dead.Due, rows}, []any{q.Type, q.Run, q.Due, q.Outputs})
-		audit, err := b.kafka.Audit(t.Context(), admin.EntryFilter{})
+		require.Equal(t, []any{run.RequestMarkSucceeded, deadRun.ID, deadRun.Due, rows}, []any{q.Type, q.Run, q.Due, q.Outputs})
+		audit, err := b.kafka.Audit(t.Context(), entries.Filter{})
 		require.NoError(t, err)
 		require.Contains(t, string(audit.Entries[0].Record), `"action":"run.mark_succeeded"`)
 
-		b.events(dead, run.Event{Type: run.EventMarked, State: run.StateSucceeded, AskedBy: "bob", Outcome: &run.Outcome{State: run.StateSucceeded, Outputs: rows}})
-		for ref, state := range map[admin.RunRef]run.State{dead: run.StateDead, good: run.StateSucceeded} {
+		b.events(deadRun, run.Event{Type: run.EventMarked, State: run.StateSucceeded, AskedBy: "bob", Outcome: &run.Outcome{State: run.StateSucceeded, Outputs: rows}})
+		for ref, state := range map[runs.Ref]run.State{deadRun: run.StateDead, good: run.StateSucceeded} {
 			r := answer(b, func(from admin.Reader) (ledger.Run, error) { return from.Run(t.Context(), string(ref.ID)) })
 			require.Equal(t, state, r.State)
 			require.Equal(t, rows, r.Outputs())
-			require.Equal(t, ref == dead, explain.NeedsText(&r, nil) == "marked as succeeded by bob")
+			require.Equal(t, ref == deadRun, explain.NeedsText(&r, nil) == "marked as succeeded by bob")
 		}
-		letter := answer(b, func(from admin.Reader) (admin.DeadLetter, error) { return admin.LetterOf(t.Context(), from, dead) })
+		letter := answer(b, func(from admin.Reader) (dead.Letter, error) { return dead.LetterOf(t.Context(), from, deadRun) })
 		require.True(t, letter.Marked)
-		require.Empty(t, answer(b, func(from admin.Reader) (admin.DeadPage, error) {
-			return from.DeadLetters(t.Context(), admin.DeadFilter{Waiting: true})
+		require.Empty(t, answer(b, func(from admin.Reader) (dead.Page, error) {
+			return from.DeadLetters(t.Context(), dead.Filter{Waiting: true})
 		}).Letters)
 	})
 }
@@ -198,7 +205,7 @@ func (b *backends) diamond() {
 func TestRunDownstream(t *testing.T) {
 	eachWriter(t, func(t *testing.T, b *backends, as func(access.Role) admin.Writer) {
 		b.diamond()
-		o := admin.RunOptions{Key: "k", NeedsOptions: admin.NeedsOptions{Downstream: true, IgnoreNeeds: true}}
+		o := requests.RunOptions{Key: "k", NeedsOptions: requests.NeedsOptions{Downstream: true, IgnoreNeeds: true}}
 		sent, err := as(access.Operator).Trigger(t.Context(), "a", o)
 		require.NoError(t, err)
 		again, err := as(access.Operator).Trigger(t.Context(), "a", o)
@@ -209,10 +216,10 @@ func TestRunDownstream(t *testing.T) {
 		require.Len(t, sent.Downstream, 3)
 		middle := run.Chain{ID: first.ID, Needs: []string{"a"}, Dependants: []string{"d"}}
 		for i, want := range []run.Chain{middle, middle, {ID: first.ID, Needs: []string{"b", "c"}}} {
-			requests := b.requests(sent.Downstream[i].Job)
-			require.Len(t, requests, 1)
-			id, due, _ := requests[0].NewRun()
-			require.Equal(t, []any{&want, first.At, false}, []any{requests[0].Chain, due, requests[0].IgnoreNeeds})
+			parts := b.requests(sent.Downstream[i].Job)
+			require.Len(t, parts, 1)
+			id, due, _ := parts[0].NewRun()
+			require.Equal(t, []any{&want, first.At, false}, []any{parts[0].Chain, due, parts[0].IgnoreNeeds})
 			require.Equal(t, []run.ID{id, id}, []run.ID{sent.Downstream[i].Run, again.Downstream[i].Run})
 		}
 		require.Empty(t, b.requests("other"))
@@ -224,7 +231,7 @@ func TestASharedKeyCountsForAllUsers(t *testing.T) {
 	b.diamond()
 	due, other := b.ago(120).Truncate(time.Hour), ann()
 	other.Name = "bob"
-	o := admin.BackfillOptions{From: due, To: due, Key: "k", KeyIsShared: true, NeedsOptions: admin.NeedsOptions{Downstream: true}}
+	o := chains.BackfillOptions{From: due, To: due, Key: "k", KeyIsShared: true, NeedsOptions: requests.NeedsOptions{Downstream: true}}
 	for i, who := range []access.Principal{ann(), other} {
 		sent, err := b.steer.As(who).Backfill(t.Context(), "a", o)
 		require.NoError(t, err)
@@ -238,7 +245,7 @@ func TestDownstreamIsRefusedWhole(t *testing.T) {
 	b := newBroker(t)
 	b.diamond()
 	trigger := func(who access.Principal) error {
-		_, err := b.steer.As(who).Trigger(t.Context(), "a", admin.RunOptions{NeedsOptions: admin.NeedsOptions{Downstream: true}})
+		_, err := b.steer.As(who).Trigger(t.Context(), "a", requests.RunOptions{NeedsOptions: requests.NeedsOptions{Downstream: true}})
 		return err
 	}
 	last, eve := follower("secret", "d"), ann()
@@ -252,7 +259,7 @@ func TestDownstreamIsRefusedWhole(t *testing.T) {
 
 	b.define(hourly("secret", "west"))
 	value, err := topic.EncodeHeartbeat(member.Heartbeat{ID: "s", Role: member.RoleScheduler, Incarnation: 1, Seq: 1, At: time.Now()})
-	b.put(b.kafka.Names.Members(), "s", value, err)
+	b.put(b.kafka.Topics.Names.Members(), "s", value, err)
 	require.ErrorContains(t, trigger(ann()), "first upgrade scheduler s")
 	require.Empty(t, b.requests("a"))
 }
@@ -264,7 +271,7 @@ func TestBackfillDownstream(t *testing.T) {
 		never.Schedule = "0 0 29 2 *"
 		b.define(never)
 		w := as(access.Operator)
-		o := admin.BackfillOptions{From: b.now.Truncate(time.Hour).Add(-time.Hour), To: b.ago(-600), DryRun: true}
+		o := chains.BackfillOptions{From: b.now.Truncate(time.Hour).Add(-time.Hour), To: b.ago(-600), DryRun: true}
 		preview, err := w.Backfill(t.Context(), "d", o)
 		require.NoError(t, err)
 		require.NotZero(t, preview.DueTimes)
@@ -288,19 +295,19 @@ func TestRerunIgnoresNeeds(t *testing.T) {
 	eachWriter(t, func(t *testing.T, b *backends, as func(access.Role) admin.Writer) {
 		j := follower("a", "source")
 		b.define(j)
-		dead, o := b.died("a", 9), admin.RerunOptions{IgnoreNeeds: true}
+		deadRun, o := b.died("a", 9), requests.RerunOptions{IgnoreNeeds: true}
 		w := as(access.Operator)
-		letter, err := admin.LetterOf(t.Context(), b.kafka, dead)
+		letter, err := dead.LetterOf(t.Context(), b.kafka, deadRun)
 		require.NoError(t, err)
-		_, err = w.Requeue(t.Context(), dead, o)
+		_, err = w.Requeue(t.Context(), deadRun, o)
 		require.NoError(t, err)
-		_, err = w.Replay(t.Context(), dead, j, o)
+		_, err = w.Replay(t.Context(), deadRun, j, o)
 		require.NoError(t, err)
 		_, err = requeueDead(t, w, &letter, o)
 		require.NoError(t, err)
-		requests := b.requests("a")
-		require.Len(t, requests, 3)
-		for _, q := range requests {
+		parts := b.requests("a")
+		require.Len(t, parts, 3)
+		for _, q := range parts {
 			require.True(t, q.IgnoreNeeds, q.Type)
 		}
 	})

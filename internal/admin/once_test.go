@@ -7,6 +7,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/adjustments"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/recalls"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -23,17 +30,17 @@ func TestLostRunCanBeCancelledWhileItsCommandIsListed(t *testing.T) {
 	value, err := topic.EncodeState(jobstate.JobState{Job: "a", LostCommands: []jobstate.LostCommand{
 		{ID: lost.ID, Fence: 1, Due: lost.Due, Cluster: "east", Holder: "w1", Incarnation: 1, LostAt: lost.Due, Running: true},
 	}})
-	b.put(b.kafka.Names.State(), "a", value, err)
+	b.put(b.kafka.Topics.Names.State(), "a", value, err)
 
-	jobs := answer(b, func(r admin.Reader) ([]admin.JobStatus, error) { return r.Jobs(t.Context(), admin.JobFilter{}) })
+	statuses := answer(b, func(r admin.Reader) ([]jobs.JobStatus, error) { return r.Jobs(t.Context(), jobs.Filter{}) })
 	short := string(lost.ID[:8])
 	require.Equal(t, []string{
 		"run " + short + " was lost, but its command is still running on worker w1. Later runs that would overlap it wait, or are skipped. " +
 			`"belfry cancel ` + short + `" stops it`,
-	}, jobs[0].LostCommandNotes())
-	problems := answer(b, func(r admin.Reader) ([]admin.Problem, error) {
-		status, err := r.Status(t.Context())
-		return status.Problems, err
+	}, statuses[0].LostCommandNotes())
+	problems := answer(b, func(r admin.Reader) ([]status.Problem, error) {
+		summary, err := r.Status(t.Context())
+		return summary.Problems, err
 	})
 	require.Equal(t, "run "+short+" of a was lost, but its command is still running on worker w1", problems[len(problems)-1].Problem)
 
@@ -42,9 +49,9 @@ func TestLostRunCanBeCancelledWhileItsCommandIsListed(t *testing.T) {
 	_, page = b.send(http.MethodGet, "/runs/"+string(failed.ID), "")
 	require.NotContains(t, page, `value="cancel"`)
 
-	_, err = b.client.Cancel(t.Context(), failed, nil)
+	_, err = b.client.Writer().Cancel(t.Context(), failed, nil)
 	require.ErrorContains(t, err, "has already ended")
-	_, err = b.client.Cancel(t.Context(), lost, nil)
+	_, err = b.client.Writer().Cancel(t.Context(), lost, nil)
 	require.NoError(t, err)
 	requests := b.requests("a")
 	require.Len(t, requests, 1)
@@ -55,7 +62,7 @@ func TestStatusAndPageNameDoubleStart(t *testing.T) {
 	b := newBackends(t)
 	b.define(hourly("a", "east"))
 	twice, once := b.scheduled("a", 60), b.scheduled("a", 120)
-	for r, worker := range map[admin.RunRef]string{twice: "new", once: "old"} {
+	for r, worker := range map[runs.Ref]string{twice: "new", once: "old"} {
 		b.events(r, run.Event{Type: run.EventEnqueued}, run.Event{Type: run.EventStarting, By: worker},
 			run.Event{Type: run.EventLate, Reason: "starting by old"})
 	}
@@ -63,7 +70,7 @@ func TestStatusAndPageNameDoubleStart(t *testing.T) {
 		ID: "s", Role: member.RoleScheduler, Incarnation: 1, Seq: 1, At: b.now,
 		LateStarts: []member.LateStart{{Job: "a", Run: twice.ID, Due: twice.Due}, {Job: "a", Run: once.ID, Due: once.Due}},
 	})
-	b.put(b.kafka.Names.Members(), "s", value, err)
+	b.put(b.kafka.Topics.Names.Members(), "s", value, err)
 
 	const text = "attempt 1 may have started twice, on workers new and old"
 	for name, reader := range b.readers() {
@@ -87,13 +94,13 @@ func TestClientWaitsOnceForTheRecallsOfManyChanges(t *testing.T) {
 	}
 	b.readers()
 
-	ctx, recalls := t.Context(), &admin.Recalls{}
+	ctx, pending := t.Context(), &recalls.Set{}
 	for _, name := range []string{"a", "idle"} {
-		_, err := b.client.Adjust(ctx, admin.AdjustRequest{Verb: admin.AdjustPause, Job: name, SendOptions: admin.SendOptions{Recalls: recalls}})
+		_, err := b.client.Writer().Adjust(ctx, adjustments.Request{Verb: adjustments.Pause, Job: name, SendOptions: requests.SendOptions{Recalls: pending}})
 		require.NoError(t, err)
 	}
-	require.NoError(t, b.client.DeleteJob(ctx, "b", admin.AnyVersion, recalls))
-	warnings := recalls.Warnings(t.Context())
+	require.NoError(t, b.client.Writer().DeleteJob(ctx, "b", edits.AnyVersion, pending))
+	warnings := pending.Warnings(t.Context())
 	require.Len(t, warnings, 2)
 	require.Contains(t, warnings[0], " of a may still start, because the pause ")
 	require.Contains(t, warnings[1], " of b may still start, because the deletion ")

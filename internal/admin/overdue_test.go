@@ -16,7 +16,7 @@ func TestOnlyARequestedPauseExcusesAMissedDeadline(t *testing.T) {
 	for name, holds := range map[string]jobstate.Adjustments{"after-failures": {PausedAfterFailures: 3}, "requested": {}} {
 		b.define(hourly(name, "east"))
 		value, err := topic.EncodeState(jobstate.JobState{Job: name, Paused: true, Adjustments: holds, Watch: missed})
-		b.put(b.kafka.Names.State(), name, value, err)
+		b.put(b.kafka.Topics.Names.State(), name, value, err)
 	}
 
 	for name, reader := range b.readers() {

@@ -10,6 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/adjustments"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/recalls"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -21,20 +25,20 @@ func TestDeploymentKeepsTheOwnPauseOfEachJob(t *testing.T) {
 	b.serve()
 	monday := b.ago(-3000).UTC()
 	cases := map[string]struct {
-		own     *admin.AdjustRequest
+		own     *adjustments.Request
 		state   jobstate.JobState
 		pending bool // no scheduler reads the requests until the deployment has ended
 	}{
 		"running":         {},
 		"running-pending": {pending: true},
-		"reason":          {own: &admin.AdjustRequest{Reason: "do not run"}},
-		"reason-pending":  {own: &admin.AdjustRequest{Reason: "do not run"}, pending: true},
-		"no-reason":       {own: &admin.AdjustRequest{}},
-		"timed":           {own: &admin.AdjustRequest{Reason: "holiday", Until: monday}},
-		"timed-pending":   {own: &admin.AdjustRequest{Until: monday}, pending: true},
+		"reason":          {own: &adjustments.Request{Reason: "do not run"}},
+		"reason-pending":  {own: &adjustments.Request{Reason: "do not run"}, pending: true},
+		"no-reason":       {own: &adjustments.Request{}},
+		"timed":           {own: &adjustments.Request{Reason: "holiday", Until: monday}},
+		"timed-pending":   {own: &adjustments.Request{Until: monday}, pending: true},
 		"failures":        {state: jobstate.JobState{Paused: true, Adjustments: jobstate.Adjustments{PausedAfterFailures: 3, PausedAt: b.ago(5).UTC()}}},
 	}
-	for way, w := range map[string]admin.Writer{"kafka": b.steer.As(ann()), "server": b.client} {
+	for way, w := range map[string]admin.Writer{"kafka": b.steer.As(ann()), "server": b.client.Writer()} {
 		for span, until := range map[string]time.Time{"open": {}, "hour": b.ago(-60)} {
 			for title, c := range cases {
 				name := way + "-" + span + "-" + title
@@ -49,10 +53,10 @@ func TestDeploymentKeepsTheOwnPauseOfEachJob(t *testing.T) {
 				}
 				schedule := func() {
 					value, err := topic.EncodeState(stateAfterRequests())
-					b.put(b.kafka.Names.State(), name, value, err)
+					b.put(b.kafka.Topics.Names.State(), name, value, err)
 				}
-				send := func(h admin.AdjustRequest, verb admin.AdjustVerb) {
-					h.Verb, h.Job, h.Recalls = verb, name, &admin.Recalls{}
+				send := func(h adjustments.Request, verb adjustments.Verb) {
+					h.Verb, h.Job, h.Recalls = verb, name, &recalls.Set{}
 					_, err := w.Adjust(t.Context(), h)
 					require.NoError(t, err, name)
 					if !c.pending {
@@ -61,12 +65,12 @@ func TestDeploymentKeepsTheOwnPauseOfEachJob(t *testing.T) {
 				}
 				schedule()
 				if c.own != nil {
-					send(*c.own, admin.AdjustPause)
+					send(*c.own, adjustments.Pause)
 				}
 				before := stateAfterRequests()
-				send(admin.AdjustRequest{Reason: "deploy", Until: until, Bulk: true}, admin.AdjustPause)
+				send(adjustments.Request{Reason: "deploy", Until: until, Bulk: true}, adjustments.Pause)
 				require.True(t, stateAfterRequests().Paused, name)
-				send(admin.AdjustRequest{Reason: "deploy", Bulk: true}, admin.AdjustResume)
+				send(adjustments.Request{Reason: "deploy", Bulk: true}, adjustments.Resume)
 				require.Equal(t, before, stateAfterRequests(), name)
 				if c.own != nil {
 					schedule()
@@ -82,7 +86,7 @@ func TestDeploymentKeepsTheOwnPauseOfEachJob(t *testing.T) {
 // Without the audit log, a sender cannot know that a resume still waits for the shard.
 func TestBulkPauseWithoutTheRightToReadTheAuditLog(t *testing.T) {
 	b := newBroker(t)
-	b.broker.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: b.kafka.Names.Audit(), Err: kerr.TopicAuthorizationFailed, Count: -1})
+	b.broker.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: b.kafka.Topics.Names.Audit(), Err: kerr.TopicAuthorizationFailed, Count: -1})
 	w := b.steer.As(ann())
 	inAnHour := b.ago(-60)
 	for name, c := range map[string]struct {
@@ -98,13 +102,13 @@ func TestBulkPauseWithoutTheRightToReadTheAuditLog(t *testing.T) {
 		b.define(hourly(name, "east"))
 		st := jobstate.JobState{Job: name, Paused: true, Adjustments: c.holds}
 		value, err := topic.EncodeState(st)
-		b.put(b.kafka.Names.State(), name, value, err)
-		options := admin.SendOptions{Recalls: &admin.Recalls{}}
+		b.put(b.kafka.Topics.Names.State(), name, value, err)
+		options := requests.SendOptions{Recalls: &recalls.Set{}}
 		if c.resumed {
-			_, err = w.Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustResume, Job: name, SendOptions: options})
+			_, err = w.Adjust(t.Context(), adjustments.Request{Verb: adjustments.Resume, Job: name, SendOptions: options})
 			require.NoError(t, err, name)
 		}
-		_, err = w.Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustPause, Job: name, Reason: "deploy", Until: c.until, Bulk: true, SendOptions: options})
+		_, err = w.Adjust(t.Context(), adjustments.Request{Verb: adjustments.Pause, Job: name, Reason: "deploy", Until: c.until, Bulk: true, SendOptions: options})
 		require.NoError(t, err, name)
 		for _, r := range b.requests(name) {
 			st.Adjust(&r)
@@ -113,7 +117,7 @@ func TestBulkPauseWithoutTheRightToReadTheAuditLog(t *testing.T) {
 		require.WithinDuration(t, c.wantUntil, st.Adjustments.PausedUntil, 0, name)
 	}
 
-	_, err := w.Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustResume, Job: "resumed", Reason: "deploy", Bulk: true})
+	_, err := w.Adjust(t.Context(), adjustments.Request{Verb: adjustments.Resume, Job: "resumed", Reason: "deploy", Bulk: true})
 	require.ErrorIs(t, err, kerr.TopicAuthorizationFailed, "the reasons of pauses are unknown")
 }
 
@@ -125,14 +129,14 @@ func TestDeploymentDoesNotResumeAJobThatHasFailedTooOften(t *testing.T) {
 		def.PauseAfterFailures = 2
 		b.define(def)
 		w := b.steer.As(ann())
-		h := admin.AdjustRequest{Verb: admin.AdjustPause, Job: name, Reason: "deploy", Bulk: true}
-		h.Recalls = &admin.Recalls{}
+		h := adjustments.Request{Verb: adjustments.Pause, Job: name, Reason: "deploy", Bulk: true}
+		h.Recalls = &recalls.Set{}
 		_, err := w.Adjust(t.Context(), h)
 		require.NoError(t, err)
 		value, err := topic.EncodeState(jobstate.JobState{Job: name, Paused: true, Watch: &jobstate.Watch{Since: b.ago(60).UTC(), Failures: failures}})
-		b.put(b.kafka.Names.State(), name, value, err)
+		b.put(b.kafka.Topics.Names.State(), name, value, err)
 
-		h.Verb = admin.AdjustResume
+		h.Verb = adjustments.Resume
 		sent, err := w.Adjust(t.Context(), h)
 		require.NoError(t, err)
 		require.Equal(t, failures == 2, sent.Unchanged, name)
@@ -145,8 +149,8 @@ func TestAPauseKeepsItsAuthorThroughADeployment(t *testing.T) {
 	b.define(hourly("payouts", "east"))
 	deployer := ann()
 	deployer.Name = "deployer"
-	send := func(who access.Principal, h admin.AdjustRequest) {
-		h.Job, h.Recalls = "payouts", &admin.Recalls{}
+	send := func(who access.Principal, h adjustments.Request) {
+		h.Job, h.Recalls = "payouts", &recalls.Set{}
 		_, err := b.steer.As(who).Adjust(t.Context(), h)
 		require.NoError(t, err)
 		st := jobstate.JobState{Job: h.Job}
@@ -154,19 +158,19 @@ func TestAPauseKeepsItsAuthorThroughADeployment(t *testing.T) {
 			st.Adjust(&r)
 		}
 		value, err := topic.EncodeState(st)
-		b.put(b.kafka.Names.State(), h.Job, value, err)
+		b.put(b.kafka.Topics.Names.State(), h.Job, value, err)
 	}
-	pause := func() admin.Pause {
+	pause := func() jobs.Pause {
 		j, err := b.kafka.JobStatus(t.Context(), "payouts")
 		require.NoError(t, err)
 		return *j.Pause
 	}
-	send(ann(), admin.AdjustRequest{Verb: admin.AdjustPause, Reason: "holiday", Until: b.ago(-3000)})
+	send(ann(), adjustments.Request{Verb: adjustments.Pause, Reason: "holiday", Until: b.ago(-3000)})
 	before := pause()
 	require.Equal(t, "ann", before.By)
 
-	send(deployer, admin.AdjustRequest{Verb: admin.AdjustPause, Reason: "deploy", Bulk: true})
-	require.Equal(t, admin.Pause{By: "ann", At: before.At, Reason: "holiday"}, pause())
-	send(deployer, admin.AdjustRequest{Verb: admin.AdjustResume, Reason: "deploy", Bulk: true})
+	send(deployer, adjustments.Request{Verb: adjustments.Pause, Reason: "deploy", Bulk: true})
+	require.Equal(t, jobs.Pause{By: "ann", At: before.At, Reason: "holiday"}, pause())
+	send(deployer, adjustments.Request{Verb: adjustments.Resume, Reason: "deploy", Bulk: true})
 	require.Equal(t, before, pause())
 }

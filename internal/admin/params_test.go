@@ -9,6 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -30,10 +34,10 @@ func TestOperatorSetsParams(t *testing.T) {
 	eachWriter(t, func(t *testing.T, b *backends, as func(access.Role) admin.Writer) {
 		b.define(withParams("1", "eu", "us"))
 		w := as(access.Operator)
-		period := admin.BackfillOptions{From: b.now.Add(-3 * time.Hour), To: b.now}
+		period := chains.BackfillOptions{From: b.now.Add(-3 * time.Hour), To: b.now}
 		for name, value := range map[string]string{"regoin": "us", "region": "asia", "days": "many"} {
 			period.Params = map[string]string{name: value}
-			_, err := w.Trigger(t.Context(), "a", admin.RunOptions{Params: period.Params})
+			_, err := w.Trigger(t.Context(), "a", requests.RunOptions{Params: period.Params})
 			require.ErrorContains(t, err, "params."+name)
 			_, err = w.Backfill(t.Context(), "a", period)
 			require.ErrorContains(t, err, "params."+name)
@@ -42,7 +46,7 @@ func TestOperatorSetsParams(t *testing.T) {
 
 		period.Params = map[string]string{"region": "us"}
 		want := map[string]string{"region": "us", "days": "1"}
-		sent, err := w.Trigger(t.Context(), "a", admin.RunOptions{Params: period.Params})
+		sent, err := w.Trigger(t.Context(), "a", requests.RunOptions{Params: period.Params})
 		require.NoError(t, err)
 		require.Equal(t, want, sent.Params)
 		require.Equal(t, want, b.lastRequest().Params)
@@ -63,7 +67,7 @@ func TestRerunKeepsParams(t *testing.T) {
 		then := withParams("1", "eu", "us")
 		b.define(then)
 		want := map[string]string{"region": "us", "days": "1"}
-		_, err := as(access.Operator).Trigger(t.Context(), "a", admin.RunOptions{Params: map[string]string{"region": "us"}})
+		_, err := as(access.Operator).Trigger(t.Context(), "a", requests.RunOptions{Params: map[string]string{"region": "us"}})
 		require.NoError(t, err)
 		requested := b.lastDies()
 		expired := b.expired("expired", run.Event{Trigger: run.TriggerManual, Params: want})
@@ -74,20 +78,20 @@ func TestRerunKeepsParams(t *testing.T) {
 
 		b.define(withParams("2", "eu", "us"))
 		w := as(access.Operator)
-		for _, r := range []admin.RunRef{requested, expired, backfilled} {
-			_, err = w.Requeue(t.Context(), r, admin.RerunOptions{})
+		for _, r := range []runs.Ref{requested, expired, backfilled} {
+			_, err = w.Requeue(t.Context(), r, requests.RerunOptions{})
 			require.NoError(t, err)
 			require.Equal(t, want, b.lastRequest().Params)
 		}
-		_, err = w.Requeue(t.Context(), scheduled, admin.RerunOptions{})
+		_, err = w.Requeue(t.Context(), scheduled, requests.RerunOptions{})
 		require.NoError(t, err)
 		require.Equal(t, map[string]string{"region": "eu", "days": "2"}, b.lastRequest().Params)
 
 		b.define(withParams("2", "eu"))
-		_, err = w.Requeue(t.Context(), requested, admin.RerunOptions{})
-		require.ErrorAs(t, err, new(*admin.RerunError))
+		_, err = w.Requeue(t.Context(), requested, requests.RerunOptions{})
+		require.ErrorAs(t, err, new(*runs.RerunError))
 		require.ErrorContains(t, err, "params.region")
-		_, err = b.steer.As(ann()).Replay(t.Context(), requested, then, admin.RerunOptions{})
+		_, err = b.steer.As(ann()).Replay(t.Context(), requested, then, requests.RerunOptions{})
 		require.NoError(t, err)
 		require.Equal(t, want, b.lastRequest().Params)
 	})
@@ -120,6 +124,6 @@ func TestActionText(t *testing.T) {
 		"Kafka message to ticks":            {Kafka: &job.Message{Topic: "ticks", Value: "value"}},
 		"true in a container of thumbs:1.4": {Command: []string{"true"}, Isolation: job.IsolationContainer, Image: "thumbs:1.4"},
 	} {
-		require.Equal(t, want, admin.ActionText(&a))
+		require.Equal(t, want, jobs.ActionText(&a))
 	}
 }

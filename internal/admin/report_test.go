@@ -11,7 +11,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
+	"github.com/belfry-cron/belfry/internal/admin/reports"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/verdicts"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -38,7 +41,7 @@ func (p randomPast) write(e run.Event) {
 		e.At = e.Due
 	}
 	value, err := topic.EncodeEvent(e)
-	p.put(p.kafka.Names.Events(), p.job, value, err)
+	p.put(p.kafka.Topics.Names.Events(), p.job, value, err)
 }
 
 // fill decides each hour from first to last, and adds manual runs and timers.
@@ -103,13 +106,13 @@ func (p randomPast) live(e run.Event) {
 }
 
 // explained counts what explain says about the due times of an hourly job in a period.
-func (b *backends) explained(name string, p admin.Period) (g admin.ReportGroup) {
+func (b *backends) explained(name string, p periods.Period) (g reports.Group) {
 	b.t.Helper()
 	last := p.To.Add(-time.Second)
 	if last.After(b.now) {
 		last = b.now
 	}
-	x, err := b.kafka.Explain(b.t.Context(), name, admin.Span{From: p.From, To: last})
+	x, err := b.kafka.Explain(b.t.Context(), name, verdicts.Span{From: p.From, To: last})
 	require.NoError(b.t, err)
 	skipped := func(reason string) {
 		if skipReasons()[reason] {
@@ -153,7 +156,7 @@ func (b *backends) explained(name string, p admin.Period) (g admin.ReportGroup) 
 	return g
 }
 
-func countRequested(g *admin.ReportGroup, v *admin.Verdict) {
+func countRequested(g *reports.Group, v *verdicts.Verdict) {
 	counts := &g.Manual
 	if v.Run.TimerKey != "" {
 		counts = &g.Timers
@@ -172,21 +175,21 @@ func TestReportAgreesWithExplain(t *testing.T) {
 	t.Parallel()
 	const jobs = 12
 	b := newBackends(t)
-	request := admin.ReportRequest{Since: "1d"}
+	request := reports.Request{Since: "1d"}
 	period, previous, err := request.Periods(b.now)
 	require.NoError(t, err)
 	for i := range jobs {
 		j := hourly(fmt.Sprintf("job-%02d", i), "east")
 		j.Labels = map[string]string{"team": fmt.Sprint("team-", i%3)}
 		value, err := topic.EncodeJob(topic.Job{AppliedAt: previous.From, Job: j})
-		b.put(b.kafka.Names.Jobs(), j.Name, value, err)
+		b.put(b.kafka.Topics.Names.Jobs(), j.Name, value, err)
 		randomPast{b, rand.New(rand.NewPCG(1, uint64(i))), j.Name}.fill(previous.From, b.now.Truncate(time.Hour))
 		staged := b.now.Truncate(time.Hour).Add(time.Hour)
-		b.events(admin.RunRef{ID: run.NewID(j.Name, staged, ""), Job: j.Name, Due: staged, Cluster: "east"}, run.Event{Type: run.EventEnqueued, At: b.now})
+		b.events(runs.Ref{ID: run.NewID(j.Name, staged, ""), Job: j.Name, Due: staged, Cluster: "east"}, run.Event{Type: run.EventEnqueued, At: b.now})
 	}
 	b.readers()
-	ask := func(r admin.ReportRequest) admin.Report {
-		report, err := b.client.Report(t.Context(), r)
+	ask := func(r reports.Request) reports.Report {
+		report, err := b.client.Reader().Report(t.Context(), r)
 		require.NoError(t, err)
 		return report
 	}
@@ -196,7 +199,7 @@ func TestReportAgreesWithExplain(t *testing.T) {
 	for _, got := range report.Groups {
 		want := b.explained(got.Name, period)
 		require.Equal(t, want.DueCounts, got.DueCounts, got.Name)
-		require.Equal(t, []admin.RunCounts{want.Manual, want.Timers}, []admin.RunCounts{got.Manual, got.Timers}, got.Name)
+		require.Equal(t, []reports.RunCounts{want.Manual, want.Timers}, []reports.RunCounts{got.Manual, got.Timers}, got.Name)
 		require.Equal(t, b.explained(got.Name, previous).DueCounts, got.Previous, got.Name)
 		require.Equal(t, dueTimes, got.Due, got.Name)
 		require.EqualValues(t, 48, got.Previous.Due, got.Name)
@@ -237,8 +240,8 @@ func TestReportPeriods(t *testing.T) {
 		{"soon", "", `"soon" is not a duration or a date: write 30d or 2027-02-28`},
 		{"1d", "2027-02", "since and month cannot be used together"},
 	} {
-		period, previous, err := (&admin.ReportRequest{Since: c.since, Month: c.month}).Periods(now)
-		got := admin.DaysText(period.From, period.To) + ", " + admin.DaysText(previous.From, previous.To)
+		period, previous, err := (&reports.Request{Since: c.since, Month: c.month}).Periods(now)
+		got := reports.DaysText(period.From, period.To) + ", " + reports.DaysText(previous.From, previous.To)
 		if err != nil {
 			got = err.Error()
 		}
@@ -247,7 +250,7 @@ func TestReportPeriods(t *testing.T) {
 }
 
 func TestOnlyAPerfectRateIs100Percent(t *testing.T) {
-	c := admin.DueCounts{Succeeded: 999_999, Missed: 1}
+	c := reports.DueCounts{Succeeded: 999_999, Missed: 1}
 	c.SetSums()
 	require.Equal(t, "99.99%", c.RateText())
 }

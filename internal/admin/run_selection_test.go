@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/phase"
@@ -121,7 +123,7 @@ func (p *past) addRun(at time.Time) {
 }
 
 func (p *past) writeEvents() {
-	name := p.kafka.Names.Events()
+	name := p.kafka.Topics.Names.Events()
 	var records []*kgo.Record
 	for _, e := range p.log {
 		value, err := topic.EncodeEvent(e)
@@ -129,11 +131,11 @@ func (p *past) writeEvents() {
 		if e.By == "w3" { // a worker in another language
 			value = []byte(strings.ReplaceAll(strings.ReplaceAll(string(value), `":`, `": `), "/", `\/`))
 		}
-		records = append(records, &kgo.Record{Topic: name, Partition: topic.Partition(e.Job, p.kafka.Shards), Key: []byte(e.Job), Value: value, Timestamp: e.At})
+		records = append(records, &kgo.Record{Topic: name, Partition: topic.Partition(e.Job, p.kafka.Topics.Shards), Key: []byte(e.Job), Value: value, Timestamp: e.At})
 	}
 	p.ends[name] = map[int32]int64{}
 	for batch := range slices.Chunk(records, 50) {
-		require.NoError(p.t, p.kafka.Client.ProduceSync(p.t.Context(), batch...).FirstErr())
+		require.NoError(p.t, p.kafka.Topics.Client.ProduceSync(p.t.Context(), batch...).FirstErr())
 		for _, r := range batch {
 			p.ends[name][r.Partition] = r.Offset + 1
 		}
@@ -152,7 +154,7 @@ func (p *past) writeStates(runs []ledger.Run) {
 			p.running[r.Job] = append(p.running[r.Job], a)
 		}
 	}
-	n := p.kafka.Names
+	n := p.kafka.Topics.Names
 	for name, active := range p.running {
 		value, err := topic.EncodeState(jobstate.JobState{Job: name, Active: active})
 		p.put(n.State(), name, value, err)
@@ -165,37 +167,37 @@ func (p *past) writeStates(runs []ledger.Run) {
 
 // search is a filter, and the same in plain words.
 type search struct {
-	admin.RunFilter
+	runs.Filter
 	wants func(r *ledger.Run, last ledger.Attempt) bool
 }
 
 func searches(now time.Time) []search {
 	inState := func(states ...run.State) search {
-		return search{admin.RunFilter{States: states}, func(r *ledger.Run, _ ledger.Attempt) bool { return slices.Contains(states, r.State) }}
+		return search{runs.Filter{States: states}, func(r *ledger.Run, _ ledger.Attempt) bool { return slices.Contains(states, r.State) }}
 	}
-	ofJobs := func(f admin.RunFilter, names ...string) search {
+	ofJobs := func(f runs.Filter, names ...string) search {
 		return search{f, func(r *ledger.Run, _ ledger.Attempt) bool { return slices.Contains(names, r.Job) }}
 	}
 	exits := func(code int) search {
-		return search{admin.RunFilter{ExitCode: &code, Host: admin.AllHosts}, func(_ *ledger.Run, a ledger.Attempt) bool {
+		return search{runs.Filter{ExitCode: &code, Host: runs.AllHosts}, func(_ *ledger.Run, a ledger.Attempt) bool {
 			return a.Outcome != nil && a.Outcome.ExitCode == code
 		}}
 	}
 	from, before := now.Add(-50*time.Hour), now.Add(-23*time.Hour)
 	return []search{
-		ofJobs(admin.RunFilter{}, pastJobs()...),
-		ofJobs(admin.RunFilter{Job: "backup"}, "backup"),
-		ofJobs(admin.RunFilter{Jobs: admin.Selector{Names: []string{"report", "deleted"}}}, "report", "deleted"),
-		ofJobs(admin.RunFilter{Jobs: admin.Selector{Names: []string{"etl/*"}}}, "etl/load", "etl/check"),
-		ofJobs(admin.RunFilter{Jobs: admin.Selector{Labels: map[string]string{"team": "data"}}}, "etl/load", "backup"),
+		ofJobs(runs.Filter{}, pastJobs()...),
+		ofJobs(runs.Filter{Job: "backup"}, "backup"),
+		ofJobs(runs.Filter{Jobs: jobs.Selector{Names: []string{"report", "deleted"}}}, "report", "deleted"),
+		ofJobs(runs.Filter{Jobs: jobs.Selector{Names: []string{"etl/*"}}}, "etl/load", "etl/check"),
+		ofJobs(runs.Filter{Jobs: jobs.Selector{Labels: map[string]string{"team": "data"}}}, "etl/load", "backup"),
 		inState(run.StateStarted), inState(run.StateDead, run.StateSkipped), inState(run.StateWaiting), inState(run.StateSucceeded),
 		exits(0), exits(3),
-		{admin.RunFilter{Host: "w2"}, func(r *ledger.Run, _ ledger.Attempt) bool { return r.Host == "w2" }},
-		{admin.RunFilter{Cluster: "west"}, func(r *ledger.Run, _ ledger.Attempt) bool { return r.Cluster == "west" }},
-		{admin.RunFilter{Worker: "w3", Host: admin.AllHosts}, func(_ *ledger.Run, a ledger.Attempt) bool { return a.Worker == "w3" }},
-		{admin.RunFilter{Trigger: run.TriggerBackfill}, func(r *ledger.Run, _ ledger.Attempt) bool { return r.Trigger == run.TriggerBackfill }},
-		{admin.RunFilter{TimerKey: `a "quoted" key`}, func(r *ledger.Run, _ ledger.Attempt) bool { return r.TimerKey == `a "quoted" key` }},
-		{admin.RunFilter{DueFrom: from, DueBefore: before}, func(r *ledger.Run, _ ledger.Attempt) bool { return !r.Due.Before(from) && r.Due.Before(before) }},
+		{runs.Filter{Host: "w2"}, func(r *ledger.Run, _ ledger.Attempt) bool { return r.Host == "w2" }},
+		{runs.Filter{Cluster: "west"}, func(r *ledger.Run, _ ledger.Attempt) bool { return r.Cluster == "west" }},
+		{runs.Filter{Worker: "w3", Host: runs.AllHosts}, func(_ *ledger.Run, a ledger.Attempt) bool { return a.Worker == "w3" }},
+		{runs.Filter{Trigger: run.TriggerBackfill}, func(r *ledger.Run, _ ledger.Attempt) bool { return r.Trigger == run.TriggerBackfill }},
+		{runs.Filter{TimerKey: `a "quoted" key`}, func(r *ledger.Run, _ ledger.Attempt) bool { return r.TimerKey == `a "quoted" key` }},
+		{runs.Filter{DueFrom: from, DueBefore: before}, func(r *ledger.Run, _ ledger.Attempt) bool { return !r.Due.Before(from) && r.Due.Before(before) }},
 	}
 }
 
@@ -226,15 +228,15 @@ func TestReadersListWholeRuns(t *testing.T) {
 		}{{0, 0}, {2, 0}, {24, 3}, {26, 0}, {500, 25}} {
 			s.Since, s.Limit = b.ago(60*c.hours), c.limit
 			want := s.among(all)
-			require.True(t, len(want) > 0 || c.hours < 24, "the past has no run for %+v", s.RunFilter)
+			require.True(t, len(want) > 0 || c.hours < 24, "the past has no run for %+v", s.Filter)
 			for _, name := range []string{"kafka", "client"} {
-				got, err := readers[name].Runs(t.Context(), s.RunFilter)
+				got, err := readers[name].Runs(t.Context(), s.Filter)
 				require.NoError(t, err)
-				require.Equal(t, b.json(want), b.json(got.Runs), "%s: %+v", name, s.RunFilter)
+				require.Equal(t, b.json(want), b.json(got.Runs), "%s: %+v", name, s.Filter)
 			}
 		}
 		s.Brief = true // the history has no tails
-		brief := answer(b, func(r admin.Reader) (admin.RunList, error) { return r.Runs(t.Context(), s.RunFilter) })
+		brief := answer(b, func(r admin.Reader) (runs.List, error) { return r.Runs(t.Context(), s.Filter) })
 		require.Len(t, brief.Runs, len(s.among(all)))
 	}
 }
@@ -245,8 +247,8 @@ func TestLatestRunsCostTheSameAfterALongPast(t *testing.T) {
 	b := newBroker(t)
 	writePast(b, 2, 4000)
 	records := 0
-	b.kafka.OnRecord = func() { records++ }
-	list, err := b.kafka.Runs(t.Context(), admin.RunFilter{Limit: 20})
+	b.kafka.Topics.OnRecord = func() { records++ }
+	list, err := b.kafka.Runs(t.Context(), runs.Filter{Limit: 20})
 	require.NoError(t, err)
 	require.Len(t, list.Runs, 20)
 	require.Less(t, records, 1100, "of about 17,000")
@@ -259,8 +261,8 @@ func TestServerListsInPages(t *testing.T) {
 	all := writePast(b, 3, 700)
 	b.readers()
 	for limit, more := range map[int]string{0: "false", 500: "true", len(all) - 1: "true", len(all): "false"} {
-		f := admin.RunFilter{Host: admin.AllHosts, Limit: limit}
-		list, err := b.client.Runs(t.Context(), f)
+		f := runs.Filter{Host: runs.AllHosts, Limit: limit}
+		list, err := b.client.Reader().Runs(t.Context(), f)
 		require.NoError(t, err)
 		require.Equal(t, b.json(all[:cmp.Or(limit, len(all))]), b.json(list.Runs))
 
@@ -280,17 +282,17 @@ func TestServerListsPrunedRuns(t *testing.T) {
 	all := writePast(b, 4, 700)
 	b.keepFor = 24 * time.Hour
 	b.serve()
-	everything := admin.RunFilter{Host: admin.AllHosts}
+	everything := runs.Filter{Host: runs.AllHosts}
 	require.Eventually(t, func() bool {
 		_, complete, err := b.history.RunsIfKept(t.Context(), everything)
 		return err == nil && !complete
 	}, 3*time.Minute, 10*time.Millisecond)
 	b.readers()
-	list, err := b.client.Runs(t.Context(), everything)
+	list, err := b.client.Reader().Runs(t.Context(), everything)
 	require.NoError(t, err)
 	require.Equal(t, b.json(all), b.json(list.Runs))
 
-	for _, recent := range []admin.RunFilter{{Limit: 20}, {Since: b.ago(60), Job: "backup", States: []run.State{run.StateSucceeded}}} {
+	for _, recent := range []runs.Filter{{Limit: 20}, {Since: b.ago(60), Job: "backup", States: []run.State{run.StateSucceeded}}} {
 		_, complete, err := b.history.RunsIfKept(t.Context(), recent)
 		require.NoError(t, err)
 		require.True(t, complete, "%+v", recent)
@@ -298,14 +300,14 @@ func TestServerListsPrunedRuns(t *testing.T) {
 }
 
 func TestListsHaveALimitForEachJob(t *testing.T) {
-	s, err := admin.NewRunSelection(t.Context(), nil, admin.RunFilter{})
+	s, err := runs.NewSelection(t.Context(), nil, runs.Filter{})
 	require.NoError(t, err)
-	for i := range admin.MaxRunsPerJob + 5 {
+	for i := range runs.MaxPerJob + 5 {
 		s.Add(&ledger.Run{Job: "often", Due: time.Unix(int64(i+1), 0)})
 	}
 	s.Add(&ledger.Run{Job: "seldom", Due: time.Unix(0, 0)})
 	list := s.List()
 	require.Equal(t, 5, list.Dropped)
-	require.Len(t, list.Runs, admin.MaxRunsPerJob+1)
-	require.Equal(t, time.Unix(6, 0), list.Runs[admin.MaxRunsPerJob-1].Due)
+	require.Len(t, list.Runs, runs.MaxPerJob+1)
+	require.Equal(t, time.Unix(6, 0), list.Runs[runs.MaxPerJob-1].Due)
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -29,18 +29,18 @@ func TestStalledJobsAreGroupedByTheirCause(t *testing.T) {
 		b.define(hourly(st.Job, "east"))
 		st.Through = b.now
 		value, err := topic.EncodeState(st)
-		b.put(b.kafka.Names.State(), st.Job, value, err)
+		b.put(b.kafka.Topics.Names.State(), st.Job, value, err)
 	}
 
-	want := []admin.StalledJobs{{Cause: "extract", Run: hung, Since: since, Jobs: []string{"extract", "load", "report"}}}
+	want := []status.StalledJobs{{Cause: "extract", Run: hung, Since: since, Jobs: []string{"extract", "load", "report"}}}
 	for name, reader := range b.readers() {
-		status, err := reader.Status(t.Context())
+		summary, err := reader.Status(t.Context())
 		require.NoError(t, err)
-		require.JSONEq(t, b.json(want), b.json(status.Stalled), name)
-		require.Equal(t, 3, status.Counts.Stalled, name)
-		require.Contains(t, b.json(status.Problems), "belfry cancel "+string(hung[:8]), name)
-		require.Len(t, status.Jobs, 1, name)
-		require.Contains(t, status.Jobs[0].Why, "A success was expected by", name)
+		require.JSONEq(t, b.json(want), b.json(summary.Stalled), name)
+		require.Equal(t, 3, summary.Counts.Stalled, name)
+		require.Contains(t, b.json(summary.Problems), "belfry cancel "+string(hung[:8]), name)
+		require.Len(t, summary.Jobs, 1, name)
+		require.Contains(t, summary.Jobs[0].Why, "A success was expected by", name)
 	}
 	_, page := b.send(http.MethodGet, "/jobs/extract", "")
 	require.Contains(t, page, "is still running")

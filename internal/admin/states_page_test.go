@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/test/harness/repo"
@@ -26,7 +26,7 @@ func TestStatesPage(t *testing.T) {
 		require.NoError(t, os.WriteFile(path, []byte(head+mark+reasons), 0o644))
 	}
 	require.Equal(t, reasonTables(), reasons, "REWRITE=1 writes the page again")
-	for _, word := range admin.StateWords() {
+	for _, word := range runs.StateWords() {
 		require.Contains(t, head, "`"+word+"`")
 	}
 	all := health.Summary{Suspended: true, Failing: true, Blocked: true, Late: true, NotInTime: true, Stalled: true, Paused: true, Running: true}

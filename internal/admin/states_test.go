@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -24,8 +25,8 @@ func TestDeadRunsAreFoundByTheirLastAttempt(t *testing.T) {
 		ids[ending] = r.ID
 	}
 	for _, wanted := range []run.State{run.StateTimedOut, run.StateLost} {
-		listed := map[string]string{"readers": b.json(answer(b, func(r admin.Reader) (admin.RunList, error) {
-			return r.Runs(t.Context(), admin.RunFilter{States: []run.State{wanted}})
+		listed := map[string]string{"readers": b.json(answer(b, func(r admin.Reader) (runs.List, error) {
+			return r.Runs(t.Context(), runs.Filter{States: []run.State{wanted}})
 		}))}
 		for _, path := range statePaths() {
 			_, listed[path] = b.send(http.MethodGet, path+string(wanted), "")
@@ -44,12 +45,12 @@ func TestWaitingRunsAreFoundHoweverOld(t *testing.T) {
 	r := b.scheduled("a", 3*24*60)
 	b.events(r, run.Event{Type: run.EventDeferred, Trigger: run.TriggerSchedule, Reason: run.ReasonOverlap})
 	value, err := topic.EncodeState(jobstate.JobState{Job: "a", Deferred: []jobstate.Deferred{{ID: r.ID, Due: r.Due, Trigger: run.TriggerSchedule}}})
-	b.put(b.kafka.Names.State(), "a", value, err)
+	b.put(b.kafka.Topics.Names.State(), "a", value, err)
 	for _, word := range []string{"waiting", "unstarted", "unfinished"} {
-		states, err := admin.ParseStates(word)
+		states, err := runs.ParseStates(word)
 		require.NoError(t, err)
-		list := answer(b, func(r admin.Reader) (admin.RunList, error) {
-			return r.Runs(t.Context(), admin.RunFilter{States: states, Since: b.ago(60)})
+		list := answer(b, func(r admin.Reader) (runs.List, error) {
+			return r.Runs(t.Context(), runs.Filter{States: states, Since: b.ago(60)})
 		})
 		require.Len(t, list.Runs, 1, word)
 	}

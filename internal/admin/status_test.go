@@ -6,7 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/phase"
@@ -16,22 +18,22 @@ import (
 
 func TestSummary(t *testing.T) {
 	for _, c := range []struct {
-		counts  admin.Counts
+		counts  status.Counts
 		blocked bool
-		level   admin.Level
+		level   status.Level
 		want    string
 	}{
-		{admin.Counts{}, false, admin.LevelEmpty, "There are no jobs yet."},
-		{admin.Counts{Jobs: 1}, false, admin.LevelOK, "The job is fine: it is neither failing nor late."},
-		{admin.Counts{Jobs: 7}, false, admin.LevelOK, "All 7 jobs are fine: none is failing or late."},
+		{status.Counts{}, false, status.LevelEmpty, "There are no jobs yet."},
+		{status.Counts{Jobs: 1}, false, status.LevelOK, "The job is fine: it is neither failing nor late."},
+		{status.Counts{Jobs: 7}, false, status.LevelOK, "All 7 jobs are fine: none is failing or late."},
 		{
-			admin.Counts{Jobs: 7, Late: 1, Unmet: 1, Dead: 2},
-			false, admin.LevelWarning,
+			status.Counts{Jobs: 7, Late: 1, Unmet: 1, Dead: 2},
+			false, status.LevelWarning,
 			"No jobs are failing. 1 job is late. 1 job is missing its deadline for a successful run. 2 failures from the last 24 hours need attention (belfry dead list).",
 		},
-		{admin.Counts{Jobs: 7, Failing: 1, Aside: 1, Unserved: []string{"b"}}, true, admin.LevelError, "1 of 7 jobs is failing. 1 job is stopped by an error. Cluster b has no worker, so its jobs cannot run."},
-		{admin.Counts{Jobs: 7, Late: 1, HostsDown: []string{"web1"}}, false, admin.LevelWarning, "No jobs are failing. 1 job is late. 1 host is down."},
-		{admin.Counts{Jobs: 7, Late: 1}, true, admin.LevelError, "A problem prevents jobs from running or being updated."},
+		{status.Counts{Jobs: 7, Failing: 1, Aside: 1, Unserved: []string{"b"}}, true, status.LevelError, "1 of 7 jobs is failing. 1 job is stopped by an error. Cluster b has no worker, so its jobs cannot run."},
+		{status.Counts{Jobs: 7, Late: 1, HostsDown: []string{"web1"}}, false, status.LevelWarning, "No jobs are failing. 1 job is late. 1 host is down."},
+		{status.Counts{Jobs: 7, Late: 1}, true, status.LevelError, "A problem prevents jobs from running or being updated."},
 	} {
 		level, text := c.counts.Summary(c.blocked)
 		require.Equal(t, c.want, text)
@@ -67,7 +69,7 @@ func TestJudge(t *testing.T) {
 			c.st.Through = ago(30)
 		}
 		compiler := job.NewCompiler()
-		j := admin.JobState{JobStatus: admin.NewJobStatus(compiler, topic.Job{AppliedAt: ago(600), Job: hourly("a", "east")}, c.paused, "", now)}
+		j := jobs.JobState{JobStatus: jobs.NewStatus(compiler, topic.Job{AppliedAt: ago(600), Job: hourly("a", "east")}, c.paused, "", now)}
 		j.Judge(compiler, &c.st, now)
 		require.Equal(t, []bool{c.failed, c.late}, []bool{j.Failing(), j.Late}, name)
 	}
@@ -76,10 +78,10 @@ func TestJudge(t *testing.T) {
 func TestSelector(t *testing.T) {
 	j := &job.Job{Name: "etl/eu/load", Labels: map[string]string{"team": "data"}}
 	for pattern, want := range map[string]bool{"etl/eu/load": true, "*": true, "etl/*": true, "*/load": true, "etl/[de]?/*": true, "etl": false, "eu/*": false, "[": false} {
-		require.Equal(t, want, admin.Selector{Names: []string{pattern}}.Match(j), pattern)
+		require.Equal(t, want, jobs.Selector{Names: []string{pattern}}.Match(j), pattern)
 	}
-	require.True(t, admin.Selector{Labels: map[string]string{"team": "data"}}.Match(j))
-	require.False(t, admin.Selector{Names: []string{"*"}, Labels: map[string]string{"tier": ""}}.Match(j))
+	require.True(t, jobs.Selector{Labels: map[string]string{"team": "data"}}.Match(j))
+	require.False(t, jobs.Selector{Names: []string{"*"}, Labels: map[string]string{"tier": ""}}.Match(j))
 }
 
 func TestFailureTextDoesNotBlameOutputForAKill(t *testing.T) {
@@ -90,6 +92,6 @@ func TestFailureTextDoesNotBlameOutputForAKill(t *testing.T) {
 		"timed out. Last output: fine":         {State: run.StateTimedOut, Tail: "fine"},
 		"killed by SIGKILL. Last output: fine": {State: run.StateFailed, Signal: "SIGKILL", Tail: "fine"},
 	} {
-		require.Equal(t, want, admin.FailureText(o))
+		require.Equal(t, want, runs.FailureText(o))
 	}
 }

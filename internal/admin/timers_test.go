@@ -12,7 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/status"
+	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -27,14 +29,14 @@ func (b *backends) withTimers() {
 	j := job.Job{Name: "expire", Cluster: "east", Action: job.Action{Command: []string{"true"}, Timers: &job.Timers{}}}.WithDefaults()
 	b.define(j)
 	value, err := topic.EncodeState(jobstate.JobState{Job: j.Name, Through: b.now, Timers: &jobstate.TimerState{Pending: 5, Next: b.ago(14), Epoch: 1}})
-	b.put(b.kafka.Names.State(), j.Name, value, err)
-	_, err = topicadmin.NewAdmin(b.kafka.Client, b.kafka.Names).EnsureTopics(b.t.Context(), nil, 0, topicadmin.EnsureOptions{Timers: true})
+	b.put(b.kafka.Topics.Names.State(), j.Name, value, err)
+	_, err = topicadmin.NewAdmin(b.kafka.Topics.Client, b.kafka.Topics.Names).EnsureTopics(b.t.Context(), nil, 0, topicadmin.EnsureOptions{Timers: true})
 	require.NoError(b.t, err)
 	for i, epoch := range []int64{1, 1, 1, 1, 1, 0} {
 		var one timer.Timer
 		one.Apply(&run.TimerRequest{Type: run.TimerSet, At: b.ago(10 + i)}, b.ago(60))
-		require.NoError(b.t, b.kafka.Client.ProduceSync(b.t.Context(), &kgo.Record{
-			Topic: b.kafka.Names.TimerState(), Partition: topic.Partition(j.Name, b.kafka.Shards), Key: fmt.Append(nil, "expire <b>", i), Value: one.Encode(epoch),
+		require.NoError(b.t, b.kafka.Topics.Client.ProduceSync(b.t.Context(), &kgo.Record{
+			Topic: b.kafka.Topics.Names.TimerState(), Partition: topic.Partition(j.Name, b.kafka.Topics.Shards), Key: fmt.Append(nil, "expire <b>", i), Value: one.Encode(epoch),
 		}).FirstErr())
 	}
 	b.readers()
@@ -43,7 +45,7 @@ func (b *backends) withTimers() {
 func TestTimersComeInPages(t *testing.T) {
 	eachBackend(t, func(t *testing.T, b *backends, from admin.Inspector, _ admin.Writer) {
 		b.withTimers()
-		f, keys := admin.TimerFilter{Job: "expire", Limit: 2}, ""
+		f, keys := timers.Filter{Job: "expire", Limit: 2}, ""
 		for range 3 {
 			list, err := from.Timers(t.Context(), f)
 			require.NoError(t, err)
@@ -54,16 +56,16 @@ func TestTimersComeInPages(t *testing.T) {
 			f.After = list.Next
 		}
 		require.Equal(t, "<b>4<b>3<b>2<b>1<b>0", keys+f.After)
-		_, err := admin.FindTimer(t.Context(), from, "expire", "<b>")
-		require.ErrorAs(t, err, new(*admin.NoTimerError))
+		_, err := timers.Find(t.Context(), from, "expire", "<b>")
+		require.ErrorAs(t, err, new(*timers.NotFoundError))
 	})
 }
 
 func TestOverdueTimersMakeTheirJobLate(t *testing.T) {
 	b := newBackends(t)
 	b.withTimers()
-	require.Equal(t, []admin.JobTrouble{{Job: "expire", Condition: admin.ConditionLate, Why: "a timer is due and has not fired"}},
-		answer(b, func(from admin.Reader) ([]admin.JobTrouble, error) {
+	require.Equal(t, []status.JobTrouble{{Job: "expire", Condition: status.ConditionLate, Why: "a timer is due and has not fired"}},
+		answer(b, func(from admin.Reader) ([]status.JobTrouble, error) {
 			s, err := from.Status(t.Context())
 			return s.Jobs, err
 		}))
@@ -77,16 +79,16 @@ func TestCachedTimersAreFresh(t *testing.T) {
 	b := newBackends(t)
 	b.withTimers()
 	cached := *b.kafka
-	cached.TimerCache = &query.TimerCache{}
+	cached.TimerCache = &timers.Cache{}
 	defer cached.TimerCache.Close()
 	found := func(key string) bool {
-		list, err := cached.Timers(t.Context(), admin.TimerFilter{Job: "expire", Key: key})
+		list, err := cached.Timers(t.Context(), timers.Filter{Job: "expire", Key: key})
 		require.NoError(t, err)
 		return len(list.Timers) == 1
 	}
 	require.Equal(t, []bool{true, false, false}, []bool{found("<b>1"), found("<b>5"), found("<b>")})
-	require.NoError(t, b.kafka.Client.ProduceSync(t.Context(), &kgo.Record{
-		Topic: b.kafka.Names.TimerState(), Partition: topic.Partition("expire", b.kafka.Shards), Key: []byte("expire <b>1"),
+	require.NoError(t, b.kafka.Topics.Client.ProduceSync(t.Context(), &kgo.Record{
+		Topic: b.kafka.Topics.Names.TimerState(), Partition: topic.Partition("expire", b.kafka.Topics.Shards), Key: []byte("expire <b>1"),
 	}).FirstErr())
 	require.False(t, found("<b>1"))
 }
@@ -94,7 +96,7 @@ func TestCachedTimersAreFresh(t *testing.T) {
 func TestScopeHidesWhatTimersDidBeforeIt(t *testing.T) {
 	entered := time.Now()
 	before, after := entered.Add(-time.Hour), entered.Add(time.Hour)
-	f := admin.TimerFilter{Visible: func(_ string, at time.Time) bool { return at.After(entered) }}
+	f := timers.Filter{Visible: func(_ string, at time.Time) bool { return at.After(entered) }}
 	var one timer.Timer
 	one.Apply(&run.TimerRequest{Type: run.TimerSet, At: before}, before)
 	require.True(t, f.Match(&one), "it is still to come")
@@ -119,13 +121,13 @@ func TestRequeueYieldsToRequestsThatWaitForAScheduler(t *testing.T) {
 	set, fired := run.TimerRequest{Job: "expire", Type: run.TimerSet, Key: "k", At: b.ago(10)}, timer.Timer{}
 	fired.Apply(&set, b.ago(60))
 	fired.Fire("r", set.At)
-	b.putAt(b.kafka.Names.TimerState(), topic.Partition("expire", b.kafka.Shards), "expire k", fired.Encode(1), nil)
-	dead := &run.Run{ID: "r", Job: "expire", Due: fired.Last().At, Trigger: run.TriggerManual, Values: run.Values{TimerKey: "k"}}
+	b.putAt(b.kafka.Topics.Names.TimerState(), topic.Partition("expire", b.kafka.Topics.Shards), "expire k", fired.Encode(1), nil)
+	letter := &run.Run{ID: "r", Job: "expire", Due: fired.Last().At, Trigger: run.TriggerManual, Values: run.Values{TimerKey: "k"}}
 	refusalAfter := func(r run.TimerRequest) string {
 		value, err := topic.EncodeTimerRequest(r)
-		b.put(b.kafka.Names.Timers(), "", value, err)
-		letters := []admin.DeadLetter{{Job: "expire", DeadLetter: run.DeadLetter{Run: dead}}}
-		results, err := b.served.As(access.Principal{Name: "ann", Role: access.Admin}).SettleDead(t.Context(), letters, admin.SettleOptions{})
+		b.put(b.kafka.Topics.Names.Timers(), "", value, err)
+		letters := []dead.Letter{{Job: "expire", DeadLetter: run.DeadLetter{Run: letter}}}
+		results, err := b.served.As(access.Principal{Name: "ann", Role: access.Admin}).SettleDead(t.Context(), letters, dead.SettleOptions{})
 		require.NoError(t, err)
 		return results[0].Why()
 	}

@@ -10,7 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/adjustments"
 	"github.com/belfry-cron/belfry/internal/admin/explain"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/status"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -129,7 +134,7 @@ func TestWaitOfEveryUnstartedRun(t *testing.T) {
 	for _, name := range []string{"call", "heavy", "c", "d", "e", "b", "b"} {
 		running = append(running, ledger.Run{Job: name, Attempts: []ledger.Attempt{{Number: 1, Worker: "w1"}}})
 	}
-	s := explain.Situation{Now: waitNoon().Add(3 * time.Minute), Running: func() []ledger.Run { return running }, Job: func(name string) *job.Job { return jobs[name] }}
+	s := waits.Situation{Now: waitNoon().Add(3 * time.Minute), Running: func() []ledger.Run { return running }, Job: func(name string) *job.Job { return jobs[name] }}
 	for i, c := range append(waitsInShards(), waitsOnWorkers()...) {
 		l := ledger.New(ledger.Options{})
 		for k, e := range c.events {
@@ -146,7 +151,7 @@ func TestWaitOfEveryUnstartedRun(t *testing.T) {
 		require.Equal(t, c.kind, w.For, c.text)
 		require.Equal(t, c.kind == run.WaitTime || c.kind == run.WaitBackoff, w.Until.After(s.Now), c.text)
 	}
-	states, err := admin.ParseStates(admin.StateWords()...)
+	states, err := runs.ParseStates(runs.StateWords()...)
 	require.NoError(t, err)
 	for _, state := range states {
 		require.Equal(t, !state.Final() && state != run.StateStarted, s.WaitOf(&ledger.Run{State: state}) != nil, state)
@@ -154,18 +159,18 @@ func TestWaitOfEveryUnstartedRun(t *testing.T) {
 }
 
 func TestPhaseOf(t *testing.T) {
-	states, err := admin.ParseStates(admin.StateWords()...)
+	states, err := runs.ParseStates(runs.StateWords()...)
 	require.NoError(t, err)
-	got := map[admin.Phase][]run.State{}
+	got := map[waits.Phase][]run.State{}
 	for _, state := range states {
-		phase := admin.PhaseOf(state, waitNoon(), waitNoon())
+		phase := waits.PhaseOf(state, waitNoon(), waitNoon())
 		got[phase] = append(got[phase], state)
 	}
-	require.Equal(t, map[admin.Phase][]run.State{
+	require.Equal(t, map[waits.Phase][]run.State{
 		"waiting": {"claimed", "queued", "waiting"}, "running": {"started"}, "failed": {"dead", "failed", "lost", "timed_out"},
 		"succeeded": {"succeeded"}, "skipped": {"skipped"}, "cancelled": {"cancelled"},
 	}, got)
-	require.Equal(t, admin.PhaseScheduled, admin.PhaseOf(run.StateClaimed, waitNoon().Add(time.Second), waitNoon()))
+	require.Equal(t, waits.PhaseScheduled, waits.PhaseOf(run.StateClaimed, waitNoon().Add(time.Second), waitNoon()))
 }
 
 // TestWaitInEveryBackend checks that all backends and routes word a wait alike, and that they do
@@ -173,7 +178,7 @@ func TestPhaseOf(t *testing.T) {
 func TestWaitInEveryBackend(t *testing.T) {
 	b := newBackends(t)
 	late, hog := b.scheduled("late", 3), b.scheduled("hog", 9)
-	for _, r := range []admin.RunRef{late, hog} {
+	for _, r := range []runs.Ref{late, hog} {
 		j := hourly(r.Job, "east")
 		j.Labels = map[string]string{"team": r.Job}
 		b.define(j)
@@ -184,24 +189,24 @@ func TestWaitInEveryBackend(t *testing.T) {
 			a.Phase = phase.Running
 		}
 		value, err := topic.EncodeState(jobstate.JobState{Job: r.Job, Fence: 1, Active: []jobstate.Active{a}})
-		b.put(b.kafka.Names.State(), r.Job, value, err)
+		b.put(b.kafka.Topics.Names.State(), r.Job, value, err)
 	}
 	full := worker("w1", 0).Heartbeat
 	full.At = b.now
 	value, err := topic.EncodeHeartbeat(full)
-	b.put(b.kafka.Names.Members(), full.ID, value, err)
+	b.put(b.kafka.Topics.Names.Members(), full.ID, value, err)
 
 	const text = "waiting for a slot: all 8 on w1 are busy"
-	waits := answer(b, func(r admin.Reader) (admin.Waits, error) {
-		list, err := r.Runs(t.Context(), admin.RunFilter{})
+	found := answer(b, func(r admin.Reader) (waits.ByRun, error) {
+		list, err := r.Runs(t.Context(), runs.Filter{})
 		require.NoError(t, err)
 		return explain.FindWaits(t.Context(), r, list.Runs, b.now)
 	})
-	require.Equal(t, admin.Waits{late.ID: {For: run.WaitSlot, Text: text + " with hog"}}, waits)
+	require.Equal(t, waits.ByRun{late.ID: {For: run.WaitSlot, Text: text + " with hog"}}, found)
 
-	problems := answer(b, func(r admin.Reader) ([]admin.Problem, error) {
-		status, err := r.Status(t.Context())
-		return status.Problems, err
+	problems := answer(b, func(r admin.Reader) ([]status.Problem, error) {
+		summary, err := r.Status(t.Context())
+		return summary.Problems, err
 	})
 	require.Regexp(t, `out of slots \(job "hog" uses the most: 1\), so these jobs are waiting: late`, problems)
 
@@ -210,8 +215,8 @@ func TestWaitInEveryBackend(t *testing.T) {
 	for want, who := range map[string]access.Principal{text + " with hog": ann(), text: scoped} {
 		b.who.Store(&who)
 		for _, path := range []string{"/runs", "/runs/" + string(late.ID), "/jobs", "/jobs/late", "/states", "/jobs/late/explain" + period} {
-			status, body := b.send(http.MethodGet, "/api/v1"+path, "")
-			require.Equal(t, http.StatusOK, status, body)
+			current, body := b.send(http.MethodGet, "/api/v1"+path, "")
+			require.Equal(t, http.StatusOK, current, body)
 			require.Contains(t, body, `"`+want+`"`, path)
 		}
 	}
@@ -225,19 +230,19 @@ func TestPauseSaysWhoWhenAndWhy(t *testing.T) {
 	for _, name := range []string{"a-reason", "b-plain", "c-forgotten"} {
 		b.define(hourly(name, "east"))
 		value, err := topic.EncodeState(jobstate.JobState{Job: name, Paused: true})
-		b.put(b.kafka.Names.State(), name, value, err)
+		b.put(b.kafka.Topics.Names.State(), name, value, err)
 	}
 	b.readers()
 	for name, reason := range map[string]string{"a-reason": " new \x1b[31mdisk\nuntil Monday ", "b-plain": ""} {
-		_, err := b.client.Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustPause, Job: name, Reason: reason})
+		_, err := b.client.Writer().Adjust(t.Context(), adjustments.Request{Verb: adjustments.Pause, Job: name, Reason: reason})
 		require.NoError(t, err)
 	}
-	_, err := b.client.Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustPause, Job: "b-plain", Reason: strings.Repeat("x", admin.MaxPauseReason+1)})
+	_, err := b.client.Writer().Adjust(t.Context(), adjustments.Request{Verb: adjustments.Pause, Job: "b-plain", Reason: strings.Repeat("x", jobs.MaxPauseReason+1)})
 	require.ErrorContains(t, err, "at most 500")
-	b.ends[b.kafka.Names.Audit()] = map[int32]int64{0: 2}
+	b.ends[b.kafka.Topics.Names.Audit()] = map[int32]int64{0: 2}
 
 	var texts []string
-	for _, j := range answer(b, func(r admin.Reader) ([]admin.JobStatus, error) { return r.Jobs(t.Context(), admin.JobFilter{}) }) {
+	for _, j := range answer(b, func(r admin.Reader) ([]jobs.JobStatus, error) { return r.Jobs(t.Context(), jobs.Filter{}) }) {
 		texts = append(texts, j.Pause.Text(func(at time.Time) string { return min(at.Sub(b.now), 0).String() }))
 	}
 	require.Equal(t, []string{
@@ -253,7 +258,7 @@ func TestWaitOnAHost(t *testing.T) {
 		return ledger.Run{Job: name, Parent: "p", Host: "w1", State: run.StateClaimed, Attempts: []ledger.Attempt{{Number: attempt, Worker: "w1"}}}
 	}
 	wait := func(r ledger.Run, hanging int) string {
-		s := explain.Situation{
+		s := waits.Situation{
 			Now: waitNoon(), Job: func(string) *job.Job { return nil },
 			Members: func() []member.Listed { return []member.Listed{w} },
 			Running: func() []ledger.Run { return slices.Repeat([]ledger.Run{child("hang", 1)}, hanging) },
@@ -269,10 +274,10 @@ func TestWaitOnAHost(t *testing.T) {
 }
 
 func TestPhaseOfAJobIsThatOfItsHosts(t *testing.T) {
-	j := admin.JobState{Active: []jobstate.Active{{Phase: phase.Running, FanOut: &jobstate.FanOut{}}, {Parent: "p", Phase: phase.Waiting}}}
-	require.Equal(t, admin.PhaseWaiting, j.Phase(waitNoon()))
+	j := jobs.JobState{Active: []jobstate.Active{{Phase: phase.Running, FanOut: &jobstate.FanOut{}}, {Parent: "p", Phase: phase.Waiting}}}
+	require.Equal(t, waits.PhaseWaiting, j.Phase(waitNoon()))
 	j.Active[1].Phase = phase.Running
-	require.Equal(t, admin.PhaseRunning, j.Phase(waitNoon()))
+	require.Equal(t, waits.PhaseRunning, j.Phase(waitNoon()))
 }
 
 func TestRunOfSilentHostIsUnknown(t *testing.T) {
@@ -289,14 +294,14 @@ func TestRunOfSilentHostIsUnknown(t *testing.T) {
 	unknown := []ledger.Run{started("pinned", "cut", ""), parent("p"), started("each", "cut", "p"), started("each", "cut", "q")}
 	running := []ledger.Run{started("pinned", "live", ""), started("movable", "cut", ""), parent("q"), started("each", "live", "q")}
 	jobs := map[string]*job.Job{"pinned": {Action: job.Action{RunsOn: map[string]string{"host": "cut"}}}}
-	s := explain.Situation{
+	s := waits.Situation{
 		Members: func() []member.Listed { return []member.Listed{worker("live", 1)} },
 		Running: func() []ledger.Run { return slices.Concat(unknown, running) },
 		Job:     func(name string) *job.Job { return jobs[name] },
 	}
-	for want, runs := range map[admin.Phase][]ledger.Run{admin.PhaseUnknown: unknown, admin.PhaseRunning: running} {
+	for want, runs := range map[waits.Phase][]ledger.Run{waits.PhaseUnknown: unknown, waits.PhaseRunning: running} {
 		for i, r := range runs {
-			require.Equal(t, want, admin.RunPhase(&r, s.Now).Given(s.WaitOf(&r)), i)
+			require.Equal(t, want, waits.RunPhase(&r, s.Now).Given(s.WaitOf(&r)), i)
 		}
 	}
 	state := jobstate.JobState{Job: "each", Active: []jobstate.Active{
@@ -306,14 +311,14 @@ func TestRunOfSilentHostIsUnknown(t *testing.T) {
 }
 
 func TestJobOnHost(t *testing.T) {
-	j := admin.JobState{Active: []jobstate.Active{
+	j := jobs.JobState{Active: []jobstate.Active{
 		{Phase: phase.Running, FanOut: &jobstate.FanOut{}},
 		{Phase: phase.Running, Parent: "p", Host: "busy"},
 		{Phase: phase.Running, Parent: "p", Host: "cut", Silent: waitNoon()},
 	}}
 	j.Job.Job.Each = "worker"
 	require.Equal(t, 2, j.SlotsTaken())
-	for name, want := range map[string]admin.Phase{"busy": admin.PhaseRunning, "cut": admin.PhaseUnknown, "done": ""} {
+	for name, want := range map[string]waits.Phase{"busy": waits.PhaseRunning, "cut": waits.PhaseUnknown, "done": ""} {
 		require.Equal(t, want, j.OnHost(name).Phase(waitNoon()), name)
 	}
 }
@@ -329,19 +334,19 @@ func TestHoldsInEveryBackend(t *testing.T) {
 	} {
 		b.define(hourly(st.Job, "east"))
 		value, err := topic.EncodeState(st)
-		b.put(b.kafka.Names.State(), st.Job, value, err)
+		b.put(b.kafka.Topics.Names.State(), st.Job, value, err)
 	}
 	b.define(follower("with-timed", "timed"))
 
-	jobs := answer(b, func(r admin.Reader) ([]admin.JobStatus, error) { return r.Jobs(t.Context(), admin.JobFilter{}) })
-	require.Zero(t, jobs[0].Adjustments.Skip, "that time is not due any more")
+	statuses := answer(b, func(r admin.Reader) ([]jobs.JobStatus, error) { return r.Jobs(t.Context(), jobs.Filter{}) })
+	require.Zero(t, statuses[0].Adjustments.Skip, "that time is not due any more")
 	for i, want := range []time.Time{next, {}, next.Add(time.Hour), next.Add(2 * time.Hour), next.Add(2 * time.Hour)} {
-		name := jobs[i].Job.Job.Name
-		require.Equal(t, want, jobs[i].Next.UTC(), name)
-		for _, from := range []admin.Inspector{b.kafka, b.client} {
+		name := statuses[i].Job.Job.Name
+		require.Equal(t, want, statuses[i].Next.UTC(), name)
+		for _, from := range []admin.Inspector{b.kafka, b.client.Reader()} {
 			one, err := from.JobStatus(t.Context(), name)
 			require.NoError(t, err)
-			require.JSONEq(t, b.json(jobs[i]), b.json(one.JobStatus), name)
+			require.JSONEq(t, b.json(statuses[i]), b.json(one.JobStatus), name)
 		}
 	}
 }

@@ -10,6 +10,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/adjustments"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/verdicts"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -27,7 +35,7 @@ func eachBackend(t *testing.T, test func(*testing.T, *backends, admin.Inspector,
 	})
 	t.Run("client", func(t *testing.T) {
 		b := newBackends(t)
-		test(t, b, b.client, b.client)
+		test(t, b, b.client.Reader(), b.client.Writer())
 	})
 }
 
@@ -35,18 +43,18 @@ func TestWriterJobs(t *testing.T) {
 	eachBackend(t, func(t *testing.T, b *backends, from admin.Inspector, w admin.Writer) {
 		ctx, j := t.Context(), hourly("team/a", "east")
 		j.Source = "/jobs/a.yaml"
-		made, err := w.PutJob(ctx, j, admin.NoVersion)
+		made, err := w.PutJob(ctx, j, edits.NoVersion)
 		require.NoError(t, err)
 		require.True(t, made.Created)
 		j.Retries++
 		put, err := w.PutJob(ctx, j, made.Version)
 		require.NoError(t, err)
-		require.Equal(t, admin.Put{Version: j.Digest(), Fields: []string{"retries"}}, put)
-		var stale *admin.VersionError
+		require.Equal(t, edits.Put{Version: j.Digest(), Fields: []string{"retries"}}, put)
+		var stale *edits.VersionError
 		require.ErrorAs(t, w.DeleteJob(ctx, j.Name, made.Version, nil), &stale)
 		require.Equal(t, put.Version, stale.Current)
 
-		set := admin.JobSet{Jobs: []job.Job{hourly("b", "east")}, Prune: []string{"/jobs"}}
+		set := edits.JobSet{Jobs: []job.Job{hourly("b", "east")}, Prune: []string{"/jobs"}}
 		forecast, err := w.Plan(ctx, set, plan.Window{From: b.now.Truncate(time.Hour).Add(time.Minute), To: b.now.Truncate(time.Hour).Add(121 * time.Minute)})
 		require.NoError(t, err)
 		require.Equal(t, []int{2, 2}, []int{forecast.Added, forecast.Removed})
@@ -57,13 +65,13 @@ func TestWriterJobs(t *testing.T) {
 			changes, err := w.Apply(ctx, set, c.dryRun)
 			require.NoError(t, err)
 			require.JSONEq(t, `[{"kind":"added","job":"b"},{"kind":"removed","job":"team/a"}]`, b.json(changes))
-			states, err := from.JobStates(ctx, admin.JobFilter{})
+			states, err := from.JobStates(ctx, jobs.Filter{})
 			require.NoError(t, err)
 			require.Len(t, states.Jobs, 1)
 			require.Equal(t, c.left, states.Jobs[0].Job.Job.Name)
 		}
-		require.NoError(t, w.DeleteJob(ctx, "b", admin.AnyVersion, nil))
-		require.Equal(t, &admin.NoJobError{Job: "b"}, w.DeleteJob(ctx, "b", admin.AnyVersion, nil))
+		require.NoError(t, w.DeleteJob(ctx, "b", edits.AnyVersion, nil))
+		require.Equal(t, &jobs.NotFoundError{Job: "b"}, w.DeleteJob(ctx, "b", edits.AnyVersion, nil))
 	})
 }
 
@@ -74,23 +82,23 @@ func TestWriterRequests(t *testing.T) {
 		dead, queued, orphan := b.died("a", 9), b.scheduled("a", 1), b.died("deleted", 9)
 		b.events(queued, run.Event{Type: run.EventEnqueued})
 		b.readers()
-		var receipts []admin.Receipt
-		sent := func(r admin.Receipt, err error) {
+		var receipts []requests.Receipt
+		sent := func(r requests.Receipt, err error) {
 			require.NoError(t, err)
 			receipts = append(receipts, r)
 		}
-		keyed := admin.RunOptions{Key: "k", Env: map[string]string{"A": "b"}}
-		sent(w.Adjust(ctx, admin.AdjustRequest{Verb: admin.AdjustPause, Job: "a"}))
-		sent(w.Adjust(ctx, admin.AdjustRequest{Verb: admin.AdjustResume, Job: "a"}))
+		keyed := requests.RunOptions{Key: "k", Env: map[string]string{"A": "b"}}
+		sent(w.Adjust(ctx, adjustments.Request{Verb: adjustments.Pause, Job: "a"}))
+		sent(w.Adjust(ctx, adjustments.Request{Verb: adjustments.Resume, Job: "a"}))
 		sent(w.Trigger(ctx, "a", keyed))
 		sent(w.Cancel(ctx, queued, nil))
-		sent(w.Requeue(ctx, dead, admin.RerunOptions{}))
-		sent(w.Replay(ctx, dead, j, admin.RerunOptions{}))
-		sent(w.Discard(ctx, dead, admin.SendOptions{}))
-		backfill, err := w.Backfill(ctx, "a", admin.BackfillOptions{From: b.ago(180).Add(time.Millisecond), To: b.ago(60)})
-		sent(admin.Receipt{Request: backfill.Backfill}, err)
+		sent(w.Requeue(ctx, dead, requests.RerunOptions{}))
+		sent(w.Replay(ctx, dead, j, requests.RerunOptions{}))
+		sent(w.Discard(ctx, dead, requests.SendOptions{}))
+		backfill, err := w.Backfill(ctx, "a", chains.BackfillOptions{From: b.ago(180).Add(time.Millisecond), To: b.ago(60)})
+		sent(requests.Receipt{Request: backfill.Backfill}, err)
 		require.Equal(t, 2, backfill.DueTimes)
-		sent(w.ChangeBackfill(ctx, "a", backfill.Backfill, admin.BackfillPause))
+		sent(w.ChangeBackfill(ctx, "a", backfill.Backfill, chains.BackfillPause))
 		again, err := w.Trigger(ctx, "a", keyed)
 		require.NoError(t, err)
 		require.True(t, again.Again)
@@ -104,46 +112,46 @@ func TestWriterRequests(t *testing.T) {
 		}
 		require.Equal(t, []run.RequestType{"pause", "resume", "run", "cancel", "requeue", "replay", "discard", "backfill", "backfill_pause"}, types)
 
-		_, err = w.Adjust(ctx, admin.AdjustRequest{Verb: admin.AdjustPause, Job: "deleted"})
-		require.Equal(t, &admin.NoJobError{Job: "deleted"}, err)
-		_, err = w.Requeue(ctx, orphan, admin.RerunOptions{})
-		require.Equal(t, &admin.NoJobError{Job: "deleted"}, err)
-		sent(w.Discard(ctx, orphan, admin.SendOptions{}))
+		_, err = w.Adjust(ctx, adjustments.Request{Verb: adjustments.Pause, Job: "deleted"})
+		require.Equal(t, &jobs.NotFoundError{Job: "deleted"}, err)
+		_, err = w.Requeue(ctx, orphan, requests.RerunOptions{})
+		require.Equal(t, &jobs.NotFoundError{Job: "deleted"}, err)
+		sent(w.Discard(ctx, orphan, requests.SendOptions{}))
 	})
 }
 
 func TestWriterRequeueDead(t *testing.T) {
 	eachBackend(t, func(t *testing.T, b *backends, from admin.Inspector, w admin.Writer) {
 		b.define(hourly("a", "east"))
-		dead := b.died("a", 9)
-		requeue := func(r admin.RunRef) (admin.RunRef, error) {
+		letter := b.died("a", 9)
+		requeue := func(r runs.Ref) (runs.Ref, error) {
 			b.readers()
-			l, err := admin.LetterOf(t.Context(), from, r)
+			l, err := dead.LetterOf(t.Context(), from, r)
 			require.NoError(t, err)
-			sent, err := requeueDead(t, w, &l, admin.RerunOptions{})
+			sent, err := requeueDead(t, w, &l, requests.RerunOptions{})
 			r.ID = sent.Run
 			return r, err
 		}
-		first, err := requeue(dead)
+		first, err := requeue(letter)
 		require.NoError(t, err)
-		second, err := requeue(dead)
+		second, err := requeue(letter)
 		require.NoError(t, err)
 		require.Equal(t, first, second, "the shard has not decided yet")
-		requests := b.requests("a")
-		require.Equal(t, requests[0].ID, requests[1].ID)
-		require.True(t, requests[0].Once)
+		parts := b.requests("a")
+		require.Equal(t, parts[0].ID, parts[1].ID)
+		require.True(t, parts[0].Once)
 
-		b.events(first, run.Event{Type: run.EventSkipped, Trigger: run.TriggerRequeue, Original: dead.ID, Reason: run.ReasonQueueFull})
-		third, err := requeue(dead)
+		b.events(first, run.Event{Type: run.EventSkipped, Trigger: run.TriggerRequeue, Original: letter.ID, Reason: run.ReasonQueueFull})
+		third, err := requeue(letter)
 		require.NoError(t, err)
 		require.NotEqual(t, first.ID, third.ID)
 
-		b.events(third, run.Event{Type: run.EventEnqueued, Trigger: run.TriggerRequeue, Original: dead.ID})
-		_, err = requeue(dead)
-		require.ErrorAs(t, err, new(*admin.SettledError))
+		b.events(third, run.Event{Type: run.EventEnqueued, Trigger: run.TriggerRequeue, Original: letter.ID})
+		_, err = requeue(letter)
+		require.ErrorAs(t, err, new(*dead.SettledError))
 		require.Len(t, b.requests("a"), 3)
 		_, err = requeue(b.died("deleted", 9))
-		require.Equal(t, &admin.NoJobError{Job: "deleted"}, err)
+		require.Equal(t, &jobs.NotFoundError{Job: "deleted"}, err)
 	})
 }
 
@@ -165,11 +173,11 @@ func TestInspectorExplainsRefusals(t *testing.T) {
 		value, err := topic.EncodeEvent(run.Event{
 			Type: run.EventDiscarded, Job: "gone", At: b.now, Request: "p1", RequestType: run.RequestPause, AskedBy: "ann", Reason: run.ReasonUnknownJob,
 		})
-		b.put(b.kafka.Names.Events(), "gone", value, err)
-		x, err := from.Explain(t.Context(), "gone", admin.Span{From: b.ago(1), To: b.now})
+		b.put(b.kafka.Topics.Names.Events(), "gone", value, err)
+		x, err := from.Explain(t.Context(), "gone", verdicts.Span{From: b.ago(1), To: b.now})
 		require.NoError(t, err)
 		require.Equal(t, []ledger.Refusal{{Request: "p1", Type: run.RequestPause, At: b.now, AskedBy: "ann", Reason: run.ReasonUnknownJob}}, x.Refused)
-		require.Empty(t, answer(b, func(r admin.Reader) (admin.RunList, error) { return r.Runs(t.Context(), admin.RunFilter{}) }).Runs)
+		require.Empty(t, answer(b, func(r admin.Reader) (runs.List, error) { return r.Runs(t.Context(), runs.Filter{}) }).Runs)
 	})
 }
 
@@ -179,7 +187,7 @@ func TestRequeueOfSettledLetters(t *testing.T) {
 	b.define(hourly("a", "east"))
 	requeued, discarded := b.died("a", 9), b.died("a", 8)
 	b.readers()
-	stale, err := b.client.DeadLetters(t.Context(), admin.DeadFilter{})
+	stale, err := b.client.Reader().DeadLetters(t.Context(), dead.Filter{})
 	require.NoError(t, err)
 	repeat := requeued
 	repeat.ID = run.NewID("a", repeat.Due, "q")
@@ -187,9 +195,9 @@ func TestRequeueOfSettledLetters(t *testing.T) {
 	b.events(discarded, run.Event{Type: run.EventDiscarded, State: run.StateDead})
 	b.readers()
 
-	_, err = requeueDead(t, b.client, &stale.Letters[0], admin.RerunOptions{})
+	_, err = requeueDead(t, b.client.Writer(), &stale.Letters[0], requests.RerunOptions{})
 	require.ErrorContains(t, err, "was discarded")
-	sent, err := requeueDead(t, b.client, &stale.Letters[1], admin.RerunOptions{})
+	sent, err := requeueDead(t, b.client.Writer(), &stale.Letters[1], requests.RerunOptions{})
 	require.NoError(t, err)
 	require.True(t, sent.Again)
 	require.Equal(t, repeat.ID, sent.Run)
@@ -204,10 +212,10 @@ func TestRequeueOfSettledLetters(t *testing.T) {
 	require.Len(t, b.requests("a"), 1, "of the open letter")
 }
 
-func requeueDead(t *testing.T, w admin.Writer, l *admin.DeadLetter, o admin.RerunOptions) (admin.Receipt, error) {
-	results, err := w.SettleDead(t.Context(), []admin.DeadLetter{*l}, admin.SettleOptions{IgnoreNeeds: o.IgnoreNeeds})
+func requeueDead(t *testing.T, w admin.Writer, l *dead.Letter, o requests.RerunOptions) (requests.Receipt, error) {
+	results, err := w.SettleDead(t.Context(), []dead.Letter{*l}, dead.SettleOptions{IgnoreNeeds: o.IgnoreNeeds})
 	if err != nil {
-		return admin.Receipt{}, err
+		return requests.Receipt{}, err
 	}
 	return results[0].Receipt, results[0].Err
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/app/embedded"
 	"github.com/belfry-cron/belfry/internal/app/hosts"
 	"github.com/belfry-cron/belfry/internal/app/httpserver"
@@ -246,7 +247,7 @@ func (u *up) startActive(ctx context.Context, clusters []string) error {
 	if err != nil {
 		return err
 	}
-	used, err := p.Topics.Clusters(ctx)
+	used, err := jobs.Clusters(ctx, p.Topics)
 	if err != nil {
 		return err
 	}

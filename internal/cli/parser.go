@@ -8,7 +8,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/settings"
 	"github.com/belfry-cron/belfry/internal/cli/system"
@@ -39,7 +39,7 @@ func parser(all any, command string, stdout, stderr io.Writer, exit func(int)) (
 			{Key: "server", Title: "A server instead of Kafka:"},
 			{Key: "connection", Title: "Kafka:"},
 		}),
-		kong.Vars{"brokers": cmdutil.DefaultListen, "http": cmdutil.DefaultHTTP, "states": strings.Join(admin.StateWords(), ", ")},
+		kong.Vars{"brokers": cmdutil.DefaultListen, "http": cmdutil.DefaultHTTP, "states": strings.Join(runs.StateWords(), ", ")},
 	)
 }
 

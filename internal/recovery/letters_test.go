@@ -7,33 +7,34 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/recovery"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )
 
-func sendLetter(t *testing.T, to *query.Topics, d run.DeadLetter) {
+func sendLetter(t *testing.T, to *scan.Topics, d run.DeadLetter) {
 	t.Helper()
 	value, err := topic.EncodeDeadLetter(d)
 	require.NoError(t, err)
 	send(t, to, to.Names.Dead(), string(value))
 }
 
-func discardLetter(t *testing.T, on *query.Topics, reason string) {
+func discardLetter(t *testing.T, on *scan.Topics, reason string) {
 	t.Helper()
-	page, err := on.DeadLetters(t.Context(), admin.DeadFilter{Reason: reason})
+	page, err := direct.NewReader(on).DeadLetters(t.Context(), dead.Filter{Reason: reason})
 	require.NoError(t, err)
 	require.Len(t, page.Letters, 1)
-	_, err = writerOn(on).SettleDead(t.Context(), page.Letters, admin.SettleOptions{Discard: true})
+	_, err = writerOn(on).SettleDead(t.Context(), page.Letters, dead.SettleOptions{Discard: true})
 	require.NoError(t, err)
 }
 
-func requireOpenLetters(t *testing.T, on *query.Topics, want ...string) {
+func requireOpenLetters(t *testing.T, on *scan.Topics, want ...string) {
 	t.Helper()
-	page, err := on.DeadLetters(t.Context(), admin.DeadFilter{Waiting: true})
+	page, err := direct.NewReader(on).DeadLetters(t.Context(), dead.Filter{Waiting: true})
 	require.NoError(t, err)
 	var reasons []string
 	for _, l := range page.Letters {

@@ -14,8 +14,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
+	"github.com/belfry-cron/belfry/internal/admin/standby"
+	"github.com/belfry-cron/belfry/internal/admin/states"
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/health"
@@ -51,14 +54,14 @@ type Moved struct {
 	Runs int `json:"unfinished_runs"`
 	// Clusters need workers.
 	Clusters []string `json:"clusters"`
-	// DeadLetters is the number of open ones, at most admin.MaxTotal.
+	// DeadLetters is the number of open ones, at most dead.MaxTotal.
 	DeadLetters int        `json:"open_dead_letters"`
 	LeftBehind  LeftBehind `json:"left_behind"`
 }
 
 // move is what a move from a folder, one from a Kafka and a recovery have in common.
 type move struct {
-	from, to *query.Topics
+	from, to *scan.Topics
 	// fromID and toID stand for the two in the headers of copied records. A move from a folder has no toID.
 	fromID, toID string
 	mark         string   // see ImportOptions
@@ -82,7 +85,7 @@ func (r Report) say(format string, args ...any) {
 	}
 }
 
-func describeKafka(t *query.Topics) string {
+func describeKafka(t *scan.Topics) string {
 	return strings.Join(t.Kafka.Brokers, ",") + " (" + t.Names.Prefix + "*)"
 }
 
@@ -118,7 +121,7 @@ func (m *move) identify(ctx context.Context) error {
 }
 
 // write gives the new Kafka the ledger, the timers and then the jobs of a source on which nothing runs.
-func (m *move) write(ctx context.Context, records []*kgo.Record, states []jobstate.JobState) error {
+func (m *move) write(ctx context.Context, records []*kgo.Record, current []jobstate.JobState) error {
 	m.report.say("writing the jobs, their timers and their latest runs to the new Kafka")
 	if err := m.copyLedger(ctx); err != nil {
 		return err
@@ -126,11 +129,11 @@ func (m *move) write(ctx context.Context, records []*kgo.Record, states []jobsta
 	if err := m.copyTimers(ctx); err != nil {
 		return err
 	}
-	stored, err := m.from.States(ctx, "")
+	stored, err := states.Read(ctx, m.from, "")
 	if err != nil {
 		return err
 	}
-	return m.importJobs(ctx, records, states, stored.Gaps)
+	return m.importJobs(ctx, records, current, stored.Gaps)
 }
 
 // importJobs writes records and states in one transaction. gaps are those of the source's shards.
@@ -190,7 +193,7 @@ func (m *move) forwardTimerRequests(ctx context.Context) (err error) {
 }
 
 // activateAfter removes the passive mark of a Kafka, whose schedulers then run the due times since the jobs stopped.
-func activateAfter(ctx context.Context, t *query.Topics, stopped time.Time) error {
+func activateAfter(ctx context.Context, t *scan.Topics, stopped time.Time) error {
 	if passive, err := t.Admin().Passive(ctx); err != nil || !passive {
 		return err
 	}
@@ -239,7 +242,7 @@ func (m *move) records(ctx context.Context, states []jobstate.JobState) ([]*kgo.
 
 // latest returns the last record of each key in the topic from, for the topic to. It keeps the
 // tombstones with headers, which stop a watched file from bringing its deleted job back.
-func latest(ctx context.Context, t *query.Topics, from, to string) ([]*kgo.Record, error) {
+func latest(ctx context.Context, t *scan.Topics, from, to string) ([]*kgo.Record, error) {
 	byKey := map[string]*kgo.Record{}
 	err := fetch.ReadAll(ctx, t.Kafka, from, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		if byKey[string(r.Key)] = (&kgo.Record{Topic: to, Key: r.Key, Value: r.Value, Headers: r.Headers}); len(r.Value)+len(r.Headers) == 0 {
@@ -263,7 +266,7 @@ func (m *move) prepareLike(ctx context.Context) error {
 	if errors.Is(err, topicadmin.ErrNoTopics) {
 		shards = m.from.Shards
 	}
-	if m.left, err = m.to.MarkedMove(ctx); err != nil {
+	if m.left, err = standby.MarkedMove(ctx, m.to); err != nil {
 		return err
 	}
 	if m.left != nil && !m.left.Done {
@@ -299,8 +302,8 @@ func (m *move) prepare(ctx context.Context, clusters []string, shards int32) (er
 }
 
 // liveScheduler returns the name of a scheduler that works on the topics, or "".
-func liveScheduler(ctx context.Context, t *query.Topics) (string, error) {
-	roster, err := t.Members(ctx, admin.MemberFilter{})
+func liveScheduler(ctx context.Context, t *scan.Topics) (string, error) {
+	roster, err := members.Read(ctx, t, members.Filter{})
 	for _, l := range roster.Members {
 		if l.Role == member.RoleScheduler && l.Status == member.StatusLive {
 			return l.ID, nil
@@ -312,7 +315,7 @@ func liveScheduler(ctx context.Context, t *query.Topics) (string, error) {
 var errStillScheduling = errors.New("although that Kafka is marked passive. Stop the scheduler")
 
 // awaitNoScheduler waits until the schedulers of a passive Kafka have ended. which is "old" or "new".
-func (m *move) awaitNoScheduler(ctx context.Context, t *query.Topics, which string) error {
+func (m *move) awaitNoScheduler(ctx context.Context, t *scan.Topics, which string) error {
 	reported := ""
 	for began := time.Now(); ; {
 		name, err := liveScheduler(ctx, t)
@@ -336,9 +339,9 @@ func (m *move) awaitNoScheduler(ctx context.Context, t *query.Topics, which stri
 
 // checkEmpty refuses a Kafka with jobs, unless a move has taken them away.
 func (m *move) checkEmpty(ctx context.Context) error {
-	jobs, err := m.to.Definitions(ctx)
-	if err == nil && len(jobs) > 0 && m.left == nil {
-		err = fmt.Errorf("the new Kafka already has jobs (%d); delete them, or choose another --prefix", len(jobs))
+	definitions, err := jobs.Definitions(ctx, m.to)
+	if err == nil && len(definitions) > 0 && m.left == nil {
+		err = fmt.Errorf("the new Kafka already has jobs (%d); delete them, or choose another --prefix", len(definitions))
 	}
 	return err
 }

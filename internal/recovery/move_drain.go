@@ -7,7 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/states"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/scheduler/export"
 )
@@ -39,11 +40,11 @@ func (m *kafkaMove) drainWhileWorkersLive(ctx context.Context, since time.Time) 
 // checkHolders returns export.ErrHeld if a run's worker has sent no heartbeat since an earlier look.
 func (m *kafkaMove) checkHolders(ctx context.Context, before map[string]heartbeat) error {
 	after, errMembers := m.lastHeartbeats(ctx)
-	states, errStates := m.from.States(ctx, "")
+	stored, errStates := states.Read(ctx, m.from, "")
 	if err := cmp.Or(errMembers, errStates); err != nil {
 		return err
 	}
-	for name, st := range states.Jobs {
+	for name, st := range stored.Jobs {
 		for _, a := range st.Active {
 			last := after[a.Holder]
 			dead := last.at.Equal(before[a.Holder].at) || last.incarnation > a.Incarnation
@@ -61,7 +62,7 @@ type heartbeat struct {
 }
 
 func (m *kafkaMove) lastHeartbeats(ctx context.Context) (map[string]heartbeat, error) {
-	roster, err := m.from.Members(ctx, admin.MemberFilter{All: true})
+	roster, err := members.Read(ctx, m.from, members.Filter{All: true})
 	last := map[string]heartbeat{}
 	for _, one := range roster.Members {
 		last[one.ID] = heartbeat{one.At, one.Incarnation}

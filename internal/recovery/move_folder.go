@@ -14,7 +14,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
@@ -63,7 +63,7 @@ func writeMove(m *topicadmin.MoveRecord, dir string) error {
 //
 // Jobs never run in both places: both are marked passive, the ledger is copied, one transaction writes
 // the jobs, those in the folder are paused, and only then the new Kafka becomes active.
-func Move(ctx context.Context, dir string, to *query.Topics, report Report) (done Moved, err error) {
+func Move(ctx context.Context, dir string, to *scan.Topics, report Report) (done Moved, err error) {
 	if err := disk.CheckFolder(dir); err != nil {
 		return done, err
 	}
@@ -75,7 +75,7 @@ func Move(ctx context.Context, dir string, to *query.Topics, report Report) (don
 		return done, err
 	}
 	defer func() { err = errors.Join(err, b.Close()) }()
-	m := &folderMove{dir: dir, move: move{from: &query.Topics{Kafka: OptionsFor(b), Names: to.Names}, to: to, report: report}}
+	m := &folderMove{dir: dir, move: move{from: &scan.Topics{Kafka: OptionsFor(b), Names: to.Names}, to: to, report: report}}
 	var all []topic.Names
 	if m.from.Client, all, err = openInstallations(ctx, m.from.Kafka); err != nil {
 		return done, err
@@ -234,7 +234,7 @@ func (m *folderMove) copy(ctx context.Context) error {
 }
 
 // NoteReturn records once that the jobs of a folder that is active again have run elsewhere since their move.
-func NoteReturn(ctx context.Context, dir string, t *query.Topics) error {
+func NoteReturn(ctx context.Context, dir string, t *scan.Topics) error {
 	m, err := ReadMove(dir)
 	if err != nil || m == nil || m.AwaySince.IsZero() {
 		return err

@@ -12,7 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/hosts"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -72,12 +74,12 @@ func (m *move) whyUnlisted(ctx context.Context, name string) error {
 
 func (m *move) surveyHosts(ctx context.Context) error {
 	left := &m.done.LeftBehind
-	hosts, err := m.from.Hosts(ctx)
+	registry, err := hosts.Read(ctx, m.from)
 	if err != nil {
 		return err
 	}
-	joined, _ := m.to.Hosts(ctx) // a Kafka without topics has none
-	for name, h := range hosts.Hosts {
+	joined, _ := hosts.Read(ctx, m.to) // a Kafka without topics has none
+	for name, h := range registry.Hosts {
 		if _, ok := joined.Hosts[name]; ok {
 			continue
 		}
@@ -153,7 +155,7 @@ func (m *move) newGaps(states []jobstate.JobState, old map[int32]run.Gaps) map[i
 }
 
 func (m *move) countDeadLetters(ctx context.Context) error {
-	open, err := m.from.DeadLetters(ctx, admin.DeadFilter{Waiting: true, Page: admin.Page{Limit: 1}})
+	open, err := dead.Read(ctx, m.from, dead.Filter{Waiting: true, Page: paging.Page{Limit: 1}})
 	m.done.DeadLetters = open.Total
 	return err
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -21,7 +21,7 @@ func TestMoveTakesHoldsAndDrainsAlong(t *testing.T) {
 	holds := jobstate.Adjustments{PausedUntil: now.Add(time.Hour), MutedUntil: now.Add(2 * time.Hour)}
 	worker := jobstate.JobState{Job: run.WorkerKey("web1"), Through: now, Drain: &jobstate.Drain{Cluster: "cluster-a", Since: now, RepeatAt: now.Add(time.Hour)}}
 	dir := t.TempDir()
-	inFolder(t, dir, func(from *query.Topics) {
+	inFolder(t, dir, func(from *scan.Topics) {
 		putJob(t, from)
 		state := stateOf(t, from)
 		state.Paused, state.Adjustments = true, holds
@@ -45,7 +45,7 @@ func TestMoveTakesHoldsAndDrainsAlong(t *testing.T) {
 	require.Equal(t, now, moved.Drain.Since)
 
 	// The job must not resume by itself where it was.
-	inFolder(t, dir, func(from *query.Topics) {
+	inFolder(t, dir, func(from *scan.Topics) {
 		left := stateOf(t, from)
 		require.True(t, left.PausedThrough(now.Add(24*time.Hour)))
 	})

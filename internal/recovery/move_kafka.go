@@ -13,7 +13,9 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
+	"github.com/belfry-cron/belfry/internal/admin/standby"
+	"github.com/belfry-cron/belfry/internal/admin/states"
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
@@ -24,7 +26,7 @@ import (
 // MoveKafka is like Move for an installation on a Kafka, whose members may be running. Commands have the
 // time drain to end. The jobs stand still only from the passive mark to the activation, and the due
 // times in between run afterwards.
-func MoveKafka(ctx context.Context, from, to *query.Topics, drain time.Duration, report Report) (Moved, error) {
+func MoveKafka(ctx context.Context, from, to *scan.Topics, drain time.Duration, report Report) (Moved, error) {
 	m := &kafkaMove{move: move{from: from, to: to, report: report}, drain: drain}
 	err := m.run(ctx)
 	if err != nil && m.record != nil && !m.record.Done {
@@ -87,7 +89,7 @@ func (m *kafkaMove) passiveOff() string {
 
 // resume checks that an earlier move had the same destination, and finds out whether it has written the jobs.
 func (m *kafkaMove) resume(ctx context.Context) error {
-	record, err := m.from.MarkedMove(ctx)
+	record, err := standby.MarkedMove(ctx, m.from)
 	if err != nil || record == nil {
 		return err
 	}
@@ -134,10 +136,10 @@ func (m *kafkaMove) awaitCommands(ctx context.Context) error {
 	}
 	reported := ""
 	for began := time.Now(); ; {
-		states, err := m.from.States(ctx, "")
+		stored, err := states.Read(ctx, m.from, "")
 		running := ""
-		for _, name := range slices.Sorted(maps.Keys(states.Jobs)) { // so that each look names the same run
-			st := states.Jobs[name]
+		for _, name := range slices.Sorted(maps.Keys(stored.Jobs)) { // so that each look names the same run
+			st := stored.Jobs[name]
 			if i := slices.IndexFunc(st.Active, func(a jobstate.Active) bool { return a.WithWorker() && a.Running() && a.Started.Before(began) }); i >= 0 {
 				running = fmt.Sprintf("run %s of %s", st.Active[i].ID, name)
 			}

@@ -14,8 +14,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/adjustments"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
+	"github.com/belfry-cron/belfry/internal/admin/states"
+	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -34,13 +40,13 @@ import (
 const movedJobs = "jobs: [{name: asked, timers: {}, command: x}, {name: other, command: x}]"
 
 // busyKafka returns an installation with a timer, a paused job and a run that waits for a worker.
-func busyKafka(t *testing.T) (topics *query.Topics, stop func()) {
+func busyKafka(t *testing.T) (topics *scan.Topics, stop func()) {
 	t.Helper()
 	_, topics = newKafka(t)
 	createTimerTopics(t, topics)
 	applyJobs(t, topics, movedJobs)
-	_, errRun := writerOn(topics).Trigger(t.Context(), "asked", admin.RunOptions{})
-	_, errPause := writerOn(topics).Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustPause, Job: "other"})
+	_, errRun := writerOn(topics).Trigger(t.Context(), "asked", requests.RunOptions{})
+	_, errPause := writerOn(topics).Adjust(t.Context(), adjustments.Request{Verb: adjustments.Pause, Job: "other"})
 	require.NoError(t, errors.Join(errRun, errPause))
 	setTimer(t, topics, "first", time.Hour)
 	stop = schedule(t, topics)
@@ -48,7 +54,7 @@ func busyKafka(t *testing.T) (topics *query.Topics, stop func()) {
 	return topics, stop
 }
 
-func valuesIn(t *testing.T, topics *query.Topics, name string) (values []string) {
+func valuesIn(t *testing.T, topics *scan.Topics, name string) (values []string) {
 	t.Helper()
 	require.NoError(t, fetch.ReadAll(t.Context(), topics.Kafka, name, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		values = append(values, string(r.Value))
@@ -80,15 +86,15 @@ func TestMoveBetweenKafkasAndBack(t *testing.T) {
 	done, err := recovery.MoveKafka(t.Context(), east, west, time.Minute, nil)
 	require.NoError(t, err)
 	require.Equal(t, 1, done.TimerRequests)
-	states, err := west.States(t.Context(), "")
+	stored, err := states.Read(t.Context(), west, "")
 	require.NoError(t, err)
-	require.True(t, states.Jobs["other"].Paused)
-	require.NoError(t, writerOn(west).DeleteJob(t.Context(), "other", admin.AnyVersion, nil))
+	require.True(t, stored.Jobs["other"].Paused)
+	require.NoError(t, writerOn(west).DeleteJob(t.Context(), "other", edits.AnyVersion, nil))
 	stop := schedule(t, west)
 	awaitTimer(t, west, "late")
 	stop()
 
-	for _, way := range [][2]*query.Topics{{west, east}, {east, west}} {
+	for _, way := range [][2]*scan.Topics{{west, east}, {east, west}} {
 		from, to := way[0], way[1]
 		before := stateOf(t, from)
 		_, err = recovery.MoveKafka(t.Context(), from, to, time.Minute, nil)
@@ -98,11 +104,11 @@ func TestMoveBetweenKafkasAndBack(t *testing.T) {
 		require.Greater(t, after.Fence, before.Fence)
 		require.False(t, after.Paused)
 		require.NotNil(t, after.Find(waiting))
-		timers, err := to.Timers(t.Context(), admin.TimerFilter{Job: "asked"})
+		all, err := direct.NewReader(to).Timers(t.Context(), timers.Filter{Job: "asked"})
 		require.NoError(t, err)
-		require.Equal(t, 2, timers.Total)
-		_, err = to.Job(t.Context(), "other")
-		require.ErrorAs(t, err, new(*admin.NoJobError))
+		require.Equal(t, 2, all.Total)
+		_, err = direct.NewReader(to).Job(t.Context(), "other")
+		require.ErrorAs(t, err, new(*jobs.NotFoundError))
 		for _, name := range []string{to.Names.Events(), to.Names.Commands(), to.Names.Audit()} {
 			require.Equal(t, valuesIn(t, from, name), valuesIn(t, to, name), name)
 		}
@@ -133,9 +139,9 @@ func TestMoveGivesUpIfARunStaysHeld(t *testing.T) {
 }
 
 // mirrorOf copies topics as MirrorMaker does: under other names, and without transactions. The topic behind stays empty.
-func mirrorOf(t *testing.T, from, on *query.Topics, behind string) *query.Topics {
+func mirrorOf(t *testing.T, from, on *scan.Topics, behind string) *scan.Topics {
 	t.Helper()
-	mirror := &query.Topics{Kafka: on.Kafka, Client: on.Client, Names: topic.Names{Prefix: "east." + from.Names.Prefix}}
+	mirror := &scan.Topics{Kafka: on.Kafka, Client: on.Client, Names: topic.Names{Prefix: "east." + from.Names.Prefix}}
 	made, err := mirror.Admin().EnsureTopics(t.Context(), []string{"cluster-a"}, 1, topicadmin.EnsureOptions{Timers: true})
 	require.NoError(t, err)
 	for _, name := range slices.DeleteFunc(made, func(name string) bool { return name == mirror.Names.Prefix+behind }) {
@@ -170,11 +176,11 @@ func TestRecoverFromACopy(t *testing.T) {
 			require.Len(t, done.Cancelled, 1)
 			require.Equal(t, waiting, done.Cancelled[0].Run)
 			require.Equal(t, []recovery.DoubtfulTimer{{Job: "asked", Key: "due"}}, done.DoubtfulTimers)
-			states, err := west.States(t.Context(), "")
+			stored, err := states.Read(t.Context(), west, "")
 			require.NoError(t, err)
-			require.True(t, states.Jobs["other"].Paused)
-			require.False(t, states.Gaps[0].At(lost).NothingRan)
-			require.Equal(t, run.ReasonRestored, states.Gaps[0].At(done.At.Truncate(time.Millisecond)).Reason)
+			require.True(t, stored.Jobs["other"].Paused)
+			require.False(t, stored.Gaps[0].At(lost).NothingRan)
+			require.Equal(t, run.ReasonRestored, stored.Gaps[0].At(done.At.Truncate(time.Millisecond)).Reason)
 			schedule(t, west)
 			awaitTimer(t, west, "first")
 			site.Await(t, 2*time.Minute, "the timer's dead letter", func() bool {
@@ -193,7 +199,7 @@ func TestRecoverFromACopy(t *testing.T) {
 func TestRecoverNamesAMissingRight(t *testing.T) {
 	t.Parallel()
 	c, west := newKafka(t)
-	mirror := &query.Topics{Kafka: west.Kafka, Client: west.Client, Names: topic.Names{Prefix: "east."}}
+	mirror := &scan.Topics{Kafka: west.Kafka, Client: west.Client, Names: topic.Names{Prefix: "east."}}
 	c.ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
 		refusal := &kmsg.MetadataResponse{Version: r.GetVersion(), Brokers: []kmsg.MetadataResponseBroker{{NodeID: 0}}}
@@ -256,10 +262,10 @@ func TestActivationRaisesFencesAndLeavesAGap(t *testing.T) {
 	require.NoError(t, topics.Admin().SetPassive(t.Context(), true))
 	away := time.Now()
 	require.NoError(t, recovery.Activate(t.Context(), topics, func(text string) { require.Fail(t, text) }))
-	states, err := topics.States(t.Context(), "")
+	stored, err := states.Read(t.Context(), topics, "")
 	require.NoError(t, err)
-	require.Greater(t, states.Jobs["asked"].Fence, away.UnixMicro())
-	require.Equal(t, run.ReasonMoved, states.Gaps[0].At(away.Truncate(time.Millisecond)).Reason)
+	require.Greater(t, stored.Jobs["asked"].Fence, away.UnixMicro())
+	require.Equal(t, run.ReasonMoved, stored.Gaps[0].At(away.Truncate(time.Millisecond)).Reason)
 }
 
 func TestNoDueTimeOfAMoveIsMissed(t *testing.T) {
@@ -268,7 +274,7 @@ func TestNoDueTimeOfAMoveIsMissed(t *testing.T) {
 	_, east := newKafka(t)
 	_, west := newKafka(t)
 	applyJobs(t, east, `{locks: {db: 1}, jobs: [{name: asked, schedule: "@every 1s", lock: db, catch_up: {policy: none}, command: x}]}`)
-	j, err := east.Job(t.Context(), "asked")
+	j, err := direct.NewReader(east).Job(t.Context(), "asked")
 	require.NoError(t, err)
 	const behind = 40 // seconds
 	stopped := jobstate.JobState{Job: "asked", Version: j.Job.Version(), Through: time.Now().Add(-behind * time.Second).UTC()}

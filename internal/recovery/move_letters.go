@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
@@ -67,12 +67,12 @@ func (m *move) closeLetters(ctx context.Context) error {
 
 // letterLog has the letters without a run, and the records that close them by their Subject.
 type letterLog struct {
-	letters  []admin.DeadLetter
+	letters  []dead.Letter
 	closings map[run.ID]run.DeadLetter
 }
 
 // readLetters reads the dead topics of the source, or their counterparts on the new Kafka.
-func (m *move) readLetters(ctx context.Context, t *query.Topics) (*letterLog, error) {
+func (m *move) readLetters(ctx context.Context, t *scan.Topics) (*letterLog, error) {
 	clusters, err := m.usedClusters(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("listing the old clusters: %w", err)
@@ -102,7 +102,7 @@ func (g *letterLog) add(names topic.Names, r *kgo.Record) {
 	if err != nil || d.Run != nil {
 		return
 	}
-	l := admin.NewDeadLetter(names, topic.Position{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset}, d)
+	l := dead.NewLetter(names, topic.Position{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset}, d)
 	if d.Closes == nil {
 		g.letters = append(g.letters, l)
 		return

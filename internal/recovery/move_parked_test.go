@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -28,7 +28,7 @@ func TestMoveTakesParkedRetriesAlong(t *testing.T) {
 		Override: &jobstate.Override{TimerKey: "order-1"},
 	}}}
 	dir := t.TempDir()
-	inFolder(t, dir, func(from *query.Topics) { putParked(t, from, parked) })
+	inFolder(t, dir, func(from *scan.Topics) { putParked(t, from, parked) })
 
 	_, to := newKafka(t)
 	_, err := recovery.Move(t.Context(), dir, to, nil)
@@ -44,7 +44,7 @@ func TestMoveTakesParkedRetriesAlong(t *testing.T) {
 }
 
 // putParked writes the job "asked" with one parked retry.
-func putParked(t *testing.T, to *query.Topics, parked *jobstate.ParkedRetry) {
+func putParked(t *testing.T, to *scan.Topics, parked *jobstate.ParkedRetry) {
 	t.Helper()
 	_, err := to.Admin().EnsureTopics(t.Context(), nil, 1, topicadmin.EnsureOptions{Timers: true})
 	require.NoError(t, err)

@@ -13,8 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
+	"github.com/belfry-cron/belfry/internal/admin/states"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/phase"
@@ -30,18 +31,18 @@ import (
 )
 
 // topicsOn returns the topics of an installation with one shard.
-func topicsOn(t *testing.T, o kafka.Options) *query.Topics {
+func topicsOn(t *testing.T, o kafka.Options) *scan.Topics {
 	t.Helper()
 	cl, err := o.Client()
 	require.NoError(t, err)
 	t.Cleanup(cl.Close)
-	topics := &query.Topics{Kafka: o, Client: cl, Names: topic.Names{Prefix: "t."}, Shards: 1}
+	topics := &scan.Topics{Kafka: o, Client: cl, Names: topic.Names{Prefix: "t."}, Shards: 1}
 	_, err = topics.Admin().EnsureTopics(t.Context(), []string{"cluster-a"}, 1, topicadmin.EnsureOptions{})
 	require.NoError(t, err)
 	return topics
 }
 
-func newKafka(t *testing.T) (*kfake.Cluster, *query.Topics) {
+func newKafka(t *testing.T) (*kfake.Cluster, *scan.Topics) {
 	t.Helper()
 	c, err := kfake.NewCluster(kfake.NumBrokers(1))
 	require.NoError(t, err)
@@ -50,7 +51,7 @@ func newKafka(t *testing.T) (*kfake.Cluster, *query.Topics) {
 }
 
 // inFolder calls f with the topics in a data folder.
-func inFolder(t *testing.T, dir string, f func(*query.Topics)) {
+func inFolder(t *testing.T, dir string, f func(*scan.Topics)) {
 	t.Helper()
 	b, err := broker.Start(t.Context(), broker.Options{Dir: dir})
 	require.NoError(t, err)
@@ -59,7 +60,7 @@ func inFolder(t *testing.T, dir string, f func(*query.Topics)) {
 }
 
 // putJob writes the job "asked" with a state that has the runs.
-func putJob(t *testing.T, to *query.Topics, active ...jobstate.Active) {
+func putJob(t *testing.T, to *scan.Topics, active ...jobstate.Active) {
 	t.Helper()
 	set, err := jobfile.Parse([]jobfile.File{{Name: "jobs.yaml", Data: []byte("jobs: [{name: asked, command: \"true\"}]\n")}})
 	require.NoError(t, err)
@@ -71,14 +72,14 @@ func putJob(t *testing.T, to *query.Topics, active ...jobstate.Active) {
 	require.NoError(t, recovery.Import(t.Context(), o, records, []jobstate.JobState{state}))
 }
 
-func stateOf(t *testing.T, topics *query.Topics) jobstate.JobState {
+func stateOf(t *testing.T, topics *scan.Topics) jobstate.JobState {
 	t.Helper()
-	states, err := topics.States(t.Context(), "")
+	stored, err := states.Read(t.Context(), topics, "")
 	require.NoError(t, err)
-	return states.Jobs["asked"]
+	return stored.Jobs["asked"]
 }
 
-func isPassive(t *testing.T, topics *query.Topics) bool {
+func isPassive(t *testing.T, topics *scan.Topics) bool {
 	t.Helper()
 	passive, err := topics.Admin().Passive(t.Context())
 	require.NoError(t, err)
@@ -90,7 +91,7 @@ func TestInterruptedMoveContinues(t *testing.T) {
 		t.Run(key.Name(), func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			inFolder(t, dir, func(from *query.Topics) {
+			inFolder(t, dir, func(from *scan.Topics) {
 				putJob(t, from)
 				request, err := topic.EncodeRequest(run.Request{Type: run.RequestRun, ID: "1", Job: "asked", At: time.Now()})
 				require.NoError(t, err)
@@ -106,7 +107,7 @@ func TestInterruptedMoveContinues(t *testing.T) {
 			_, err := recovery.Move(ctx, dir, to, nil)
 			require.ErrorContains(t, err, "Run this command again")
 			require.True(t, isPassive(t, to))
-			inFolder(t, dir, func(from *query.Topics) { require.True(t, isPassive(t, from)) })
+			inFolder(t, dir, func(from *scan.Topics) { require.True(t, isPassive(t, from)) })
 
 			_, other := newKafka(t)
 			_, err = recovery.Move(t.Context(), dir, other, nil)
@@ -118,7 +119,7 @@ func TestInterruptedMoveContinues(t *testing.T) {
 			require.False(t, state.Paused)
 			require.Len(t, state.Active, 1)
 			require.Equal(t, run.StateWaiting, state.Active[0].State())
-			inFolder(t, dir, func(from *query.Topics) {
+			inFolder(t, dir, func(from *scan.Topics) {
 				require.True(t, isPassive(t, from))
 				require.True(t, stateOf(t, from).Paused)
 				require.Empty(t, stateOf(t, from).Active)
@@ -132,7 +133,7 @@ func TestInterruptedMoveContinues(t *testing.T) {
 func TestDeletionOfAWatchedJobMoves(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	inFolder(t, dir, func(from *query.Topics) {
+	inFolder(t, dir, func(from *scan.Topics) {
 		putJob(t, from)
 		deleted := &kgo.Record{Topic: from.Names.Jobs(), Key: []byte("gone"), Headers: []kgo.RecordHeader{{Key: "overrides_digest", Value: []byte("1")}}}
 		require.NoError(t, from.Client.ProduceSync(t.Context(), deleted).FirstErr())
@@ -141,7 +142,7 @@ func TestDeletionOfAWatchedJobMoves(t *testing.T) {
 	done, err := recovery.Move(t.Context(), dir, to, nil)
 	require.NoError(t, err)
 	require.Equal(t, 1, done.Jobs)
-	overrides, err := mutate.New(mutate.Options{Topics: to}).Overrides(t.Context())
+	overrides, err := edits.Overrides(t.Context(), to)
 	require.NoError(t, err)
 	require.Contains(t, overrides, "gone")
 }
@@ -156,7 +157,7 @@ func TestRefusedMoveMarksNothing(t *testing.T) {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			inFolder(t, dir, func(from *query.Topics) { putJob(t, from, active...) })
+			inFolder(t, dir, func(from *scan.Topics) { putJob(t, from, active...) })
 			_, to := newKafka(t)
 			if active == nil {
 				putJob(t, to)
@@ -164,7 +165,7 @@ func TestRefusedMoveMarksNothing(t *testing.T) {
 			_, err := recovery.Move(t.Context(), dir, to, nil)
 			require.ErrorContains(t, err, want)
 			require.False(t, isPassive(t, to))
-			inFolder(t, dir, func(from *query.Topics) {
+			inFolder(t, dir, func(from *scan.Topics) {
 				require.False(t, isPassive(t, from))
 				_, err := recovery.Move(t.Context(), dir, to, nil)
 				require.ErrorIs(t, err, disk.ErrInUse)
@@ -180,7 +181,7 @@ func TestMoveCopiesALongLedgerOnce(t *testing.T) {
 	dir, begin := t.TempDir(), time.Now().Add(-48*time.Hour).Truncate(time.Second).UTC()
 	var want, got []string
 	line := func(r *kgo.Record) string { return fmt.Sprint(r.Timestamp.Unix(), string(r.Value)) }
-	inFolder(t, dir, func(from *query.Topics) {
+	inFolder(t, dir, func(from *scan.Topics) {
 		name := from.Names.Events()
 		var records []*kgo.Record
 		for i := range 25_000 {
@@ -213,15 +214,15 @@ func TestMoveCopiesALongLedgerOnce(t *testing.T) {
 		return nil
 	}))
 	require.Equal(t, want[1:], got)
-	states, err := to.States(t.Context(), "")
+	stored, err := states.Read(t.Context(), to, "")
 	require.NoError(t, err)
-	require.Equal(t, run.Gaps{{To: begin.Add(time.Second), Reason: run.GapExpired}}, states.Gaps[0])
+	require.Equal(t, run.Gaps{{To: begin.Add(time.Second), Reason: run.GapExpired}}, stored.Gaps[0])
 
 	away := time.Now()
-	inFolder(t, dir, func(from *query.Topics) {
+	inFolder(t, dir, func(from *scan.Topics) {
 		require.NoError(t, recovery.NoteReturn(t.Context(), dir, from))
-		states, err := from.States(t.Context(), "")
+		current, err := states.Read(t.Context(), from, "")
 		require.NoError(t, err)
-		require.Equal(t, run.ReasonMoved, states.Gaps[0].At(away).Reason)
+		require.Equal(t, run.ReasonMoved, current.Gaps[0].At(away).Reason)
 	})
 }

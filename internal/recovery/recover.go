@@ -9,7 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
+	"github.com/belfry-cron/belfry/internal/admin/standby"
+	"github.com/belfry-cron/belfry/internal/admin/states"
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
@@ -31,7 +33,7 @@ type Recovered struct {
 
 // Recover makes an installation on the Kafka of to from a mirror's copy of a lost one. It resets the states
 // as Restore does, and writes them as Move does. It does not change the copy, and can be repeated.
-func Recover(ctx context.Context, from, to *query.Topics) (Recovered, error) {
+func Recover(ctx context.Context, from, to *scan.Topics) (Recovered, error) {
 	r := &recoverer{move: move{from: from, to: to, mirrored: true}}
 	for _, step := range []func(context.Context) error{r.survey, r.identify, r.checkCopy, r.copy} {
 		if err := step(ctx); err != nil {
@@ -119,15 +121,15 @@ func (r *recoverer) resume(ctx context.Context) (err error) {
 	if r.done.Earlier, err = Imported(ctx, r.importOptions()); err != nil || !r.done.Earlier {
 		return err
 	}
-	states, err := r.to.States(ctx, "")
-	for _, gaps := range states.Gaps {
+	stored, err := states.Read(ctx, r.to, "")
+	for _, gaps := range stored.Gaps {
 		for _, gap := range gaps {
 			if gap.Reason == run.ReasonRestored && gap.To.After(r.result.At) {
 				r.result.At = gap.To
 			}
 		}
 	}
-	left, errLeft := r.to.MarkedMove(ctx)
+	left, errLeft := standby.MarkedMove(ctx, r.to)
 	if left != nil && left.AwaySince.After(r.result.At) {
 		return fmt.Errorf("this copy was recovered before, and the jobs have since moved to %s", left.To)
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -19,7 +19,7 @@ import (
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
-func readCopy(t *testing.T, copied *query.Topics) *recovery.Mirror {
+func readCopy(t *testing.T, copied *scan.Topics) *recovery.Mirror {
 	t.Helper()
 	listed, err := kadm.NewClient(copied.Client).ListTopics(t.Context())
 	require.NoError(t, err)
@@ -38,7 +38,7 @@ func TestRecoverRevivesNoRefusedOrDeletedTimer(t *testing.T) {
 	}
 	setTimer(t, east, "deleted", time.Hour)
 	awaitTimer(t, east, "deleted")
-	require.NoError(t, writerOn(east).DeleteJob(t.Context(), "asked", admin.AnyVersion, nil))
+	require.NoError(t, writerOn(east).DeleteJob(t.Context(), "asked", edits.AnyVersion, nil))
 	awaitLetters(1)
 	setTimer(t, east, "refused", time.Hour)
 	awaitLetters(2)

@@ -18,8 +18,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/adjustments"
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
+	"github.com/belfry-cron/belfry/internal/admin/states"
+	"github.com/belfry-cron/belfry/internal/admin/status"
+	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/app/process"
 	"github.com/belfry-cron/belfry/internal/core/access"
@@ -28,12 +36,12 @@ import (
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
-func nodeOn(topics *query.Topics, name string) process.Options {
+func nodeOn(topics *scan.Topics, name string) process.Options {
 	return process.Options{Name: name, Kafka: topics.Kafka, Names: topics.Names, Wait: time.Minute, Registry: prometheus.NewRegistry(), Log: slog.New(slog.DiscardHandler)}
 }
 
 // schedule runs a scheduler that may not create topics, until stop is called or its Kafka is marked passive.
-func schedule(t *testing.T, topics *query.Topics) (stop func()) {
+func schedule(t *testing.T, topics *scan.Topics) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
@@ -50,26 +58,26 @@ func schedule(t *testing.T, topics *query.Topics) (stop func()) {
 	return stop
 }
 
-func writerOn(topics *query.Topics) admin.Writer {
-	return mutate.New(mutate.Options{Topics: topics}).As(access.Principal{Name: "ann", Role: access.Admin, Via: access.CLI})
+func writerOn(topics *scan.Topics) admin.Writer {
+	return direct.NewWriters(direct.WriterOptions{Topics: topics}).As(access.Principal{Name: "ann", Role: access.Admin, Via: access.CLI})
 }
 
-func applyJobs(t *testing.T, topics *query.Topics, file string) {
+func applyJobs(t *testing.T, topics *scan.Topics, file string) {
 	t.Helper()
 	set, err := jobfile.Parse([]jobfile.File{{Name: "jobs.yaml", Data: []byte(file)}})
 	require.NoError(t, err)
-	_, err = writerOn(topics).Apply(t.Context(), admin.JobSet{Jobs: set.Jobs}, false)
+	_, err = writerOn(topics).Apply(t.Context(), edits.JobSet{Jobs: set.Jobs}, false)
 	require.NoError(t, err)
 }
 
-func createTimerTopics(t *testing.T, topics *query.Topics) {
+func createTimerTopics(t *testing.T, topics *scan.Topics) {
 	t.Helper()
 	_, err := topics.Admin().EnsureTopics(t.Context(), nil, 0, topicadmin.EnsureOptions{Timers: true})
 	require.NoError(t, err)
 }
 
 // send writes a record about the job "asked" with a new client, which knows no deleted topic.
-func send(t *testing.T, topics *query.Topics, name, value string) {
+func send(t *testing.T, topics *scan.Topics, name, value string) {
 	t.Helper()
 	cl, err := topics.Kafka.Client()
 	require.NoError(t, err)
@@ -77,15 +85,15 @@ func send(t *testing.T, topics *query.Topics, name, value string) {
 	require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: name, Key: []byte("asked"), Value: []byte(value)}).FirstErr())
 }
 
-func setTimer(t *testing.T, topics *query.Topics, key string, in time.Duration) {
+func setTimer(t *testing.T, topics *scan.Topics, key string, in time.Duration) {
 	t.Helper()
 	send(t, topics, topics.Names.Timers(), fmt.Sprintf(`{"job":"asked","type":"set","key":%q,"at":%q}`, key, time.Now().Add(in).Format(time.RFC3339)))
 }
 
-func awaitTimer(t *testing.T, topics *query.Topics, key string) {
+func awaitTimer(t *testing.T, topics *scan.Topics, key string) {
 	t.Helper()
 	site.Await(t, 2*time.Minute, "timer "+key, func() bool {
-		_, err := admin.FindTimer(t.Context(), topics, "asked", key)
+		_, err := timers.Find(t.Context(), direct.NewReader(topics), "asked", key)
 		return err == nil
 	})
 }
@@ -96,12 +104,12 @@ func TestMissingTimerTopicsAreReported(t *testing.T) {
 	applyJobs(t, topics, "jobs: [{name: asked, timers: {}, command: x}]")
 	schedule(t, topics)
 	reported := func() bool {
-		status, err := topics.Status(t.Context())
+		summary, err := direct.NewReader(topics).Status(t.Context())
 		require.NoError(t, err)
-		return slices.ContainsFunc(status.Problems, func(p admin.Problem) bool { return p.Check == "timers" })
+		return slices.ContainsFunc(summary.Problems, func(p status.Problem) bool { return p.Check == "timers" })
 	}
 	site.Await(t, 2*time.Minute, "the problem", reported)
-	later := admin.RunOptions{At: time.Now().Add(time.Hour)}
+	later := requests.RunOptions{At: time.Now().Add(time.Hour)}
 	_, err := writerOn(topics).Trigger(t.Context(), "asked", later)
 	require.ErrorContains(t, err, "belfry topics create --timers")
 
@@ -136,10 +144,10 @@ func TestRecreatedTopicsAreReadFromTheirStart(t *testing.T) {
 			}
 			awaitTimer(t, topics, "after")
 			site.Await(t, 2*time.Minute, "the pause", func() bool { return stateOf(t, topics).Paused })
-			dead, err := topics.DeadLetters(t.Context(), admin.DeadFilter{})
+			letter, err := direct.NewReader(topics).DeadLetters(t.Context(), dead.Filter{})
 			require.NoError(t, err)
-			require.Len(t, dead.Letters, 1)
-			require.Contains(t, dead.Letters[0].Reason, "deleted and created again")
+			require.Len(t, letter.Letters, 1)
+			require.Contains(t, letter.Letters[0].Reason, "deleted and created again")
 		})
 	}
 }
@@ -162,13 +170,13 @@ func TestTimersAndPausesOutliveTheJobsTopic(t *testing.T) {
 	schedule(t, topics)
 	awaitLetters(3)
 	applyJobs(t, topics, movedJobs)
-	_, err = writerOn(topics).Adjust(t.Context(), admin.AdjustRequest{Verb: admin.AdjustPause, Job: "asked"})
+	_, err = writerOn(topics).Adjust(t.Context(), adjustments.Request{Verb: adjustments.Pause, Job: "asked"})
 	require.NoError(t, err)
 	site.Await(t, 2*time.Minute, "the pause", func() bool { return stateOf(t, topics).Paused })
 	awaitTimer(t, topics, "first")
-	states, err := topics.States(t.Context(), "")
+	stored, err := states.Read(t.Context(), topics, "")
 	require.NoError(t, err)
-	require.True(t, states.Jobs["other"].Paused)
+	require.True(t, stored.Jobs["other"].Paused)
 }
 
 func TestUnusedClustersNeedNoTopics(t *testing.T) {
@@ -195,12 +203,12 @@ func TestChangesOnAPassiveKafkaAreWarnedOf(t *testing.T) {
 	_, topics := newKafka(t)
 	putJob(t, topics)
 	require.NoError(t, topics.Admin().SetPassive(t.Context(), true))
-	sent, err := writerOn(topics).Trigger(t.Context(), "asked", admin.RunOptions{})
+	sent, err := writerOn(topics).Trigger(t.Context(), "asked", requests.RunOptions{})
 	require.NoError(t, err)
 	require.Contains(t, fmt.Sprint(sent.Warnings), "is passive")
 
 	var warnings []string
-	m := mutate.New(mutate.Options{Topics: topics, OnPassive: func(text string) { warnings = append(warnings, text) }})
-	require.NoError(t, m.As(access.Principal{Name: "ann", Role: access.Admin, Via: access.CLI}).DeleteJob(t.Context(), "asked", admin.AnyVersion, nil))
+	m := direct.NewWriters(direct.WriterOptions{Topics: topics, Changes: change.Options{OnPassive: func(text string) { warnings = append(warnings, text) }}})
+	require.NoError(t, m.As(access.Principal{Name: "ann", Role: access.Admin, Via: access.CLI}).DeleteJob(t.Context(), "asked", edits.AnyVersion, nil))
 	require.Equal(t, sent.Warnings, warnings)
 }

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
@@ -78,8 +79,8 @@ func (b *bench) requeueRound(ctx context.Context, bin string, change func(*job.J
 func (in *installation) requeueTimers(ctx context.Context, n int) (float64, error) {
 	due := time.Now()
 	err := in.setTimers(ctx, "dead", n, due, 0)
-	for page := (admin.DeadPage{}); err == nil && page.Total < n; {
-		page, err = in.topics().DeadLetters(ctx, admin.DeadFilter{Page: admin.Page{Limit: 1}})
+	for page := (dead.Page{}); err == nil && page.Total < n; {
+		page, err = dead.Read(ctx, in.topics(), dead.Filter{Page: paging.Page{Limit: 1}})
 		err = errors.Join(err, site.Wait(ctx, 3*time.Second))
 		if time.Since(due) > readyLimit {
 			err = fmt.Errorf("%d of %d timers have failed", page.Total, n)

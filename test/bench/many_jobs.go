@@ -12,7 +12,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/test/harness/ports"
 	"github.com/belfry-cron/belfry/test/harness/site"
@@ -175,7 +176,7 @@ func (b *bench) applyManyJobs(ctx context.Context, w *watching, folder string, n
 		return err
 	}
 	peak, after := peakAndCPU(w.processes)
-	ticks, err := w.topics().Runs(ctx, admin.RunFilter{Job: "tick", Since: began})
+	ticks, err := direct.NewReader(w.topics()).Runs(ctx, runs.Filter{Job: "tick", Since: began})
 	var latest time.Duration
 	for i := range ticks.Runs {
 		last, _ := ticks.Runs[i].Last()

@@ -18,7 +18,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
@@ -199,7 +200,7 @@ func (b *bench) readsAtOnce(ctx context.Context, s *served) error {
 	}
 	b.printf("%d requests at once: %.1f s, statuses %v\n", atOnce, all.took.Seconds(), statuses)
 	b.printVerdict("MB of the server", float64(all.server>>20), goalServerMB)
-	ticks, err := s.topics().Runs(ctx, admin.RunFilter{Job: everySecond(0).Name, DueFrom: began, Since: began})
+	ticks, err := direct.NewReader(s.topics()).Runs(ctx, runs.Filter{Job: everySecond(0).Name, DueFrom: began, Since: began})
 	var latest time.Duration
 	for _, r := range ticks.Runs {
 		last, _ := r.Last()

@@ -9,9 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
+	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -95,23 +96,23 @@ func (in *installation) fillTimers(ctx context.Context, action job.Action, n int
 	err = errors.Join(in.setTimers(ctx, "order", n, began.Add(24*time.Hour), time.Millisecond), in.awaitTimers(ctx))
 	each := 1000 * milliseconds(time.Since(began)) / float64(n)
 	err = errors.Join(err, site.Wait(ctx, 3*time.Second)) // the count is written once a second
-	state, errState := in.topics().JobStatus(ctx, timerJob)
+	state, errState := jobs.ReadState(ctx, in.topics(), timerJob)
 	if err = errors.Join(err, errState); err == nil && state.PendingTimers != n {
 		err = fmt.Errorf("%d of %d timers are pending", state.PendingTimers, n)
 	}
 	return each, err
 }
 
-func (in *installation) topics() *query.Topics {
-	return &query.Topics{Kafka: in.kafka, Client: in.client, Names: in.names, Shards: shards}
+func (in *installation) topics() *scan.Topics {
+	return &scan.Topics{Kafka: in.kafka, Client: in.client, Names: in.names, Shards: shards}
 }
 
 // awaitTimers returns when the shard has answered a request, and so has applied all earlier ones.
 func (in *installation) awaitTimers(ctx context.Context) error {
-	w := mutate.New(mutate.Options{Topics: in.topics()}).As(access.Principal{Name: "bench", Role: access.Operator})
+	w := direct.NewWriters(direct.WriterOptions{Topics: in.topics()}).As(access.Principal{Name: "bench", Role: access.Operator})
 	for {
 		results, err := w.ChangeTimers(ctx, timerJob, []run.TimerRequest{{Type: run.TimerCancel, Key: "none"}})
-		if err != nil || results[0].Result != admin.TimerAccepted {
+		if err != nil || results[0].Result != timers.Accepted {
 			return err
 		}
 	}

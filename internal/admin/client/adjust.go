@@ -6,7 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/adjustments"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/recalls"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 )
 
@@ -19,52 +22,52 @@ type adjustBody struct {
 }
 
 // Adjust implements admin.Writer.
-func (c *Client) Adjust(ctx context.Context, h admin.AdjustRequest) (admin.Receipt, error) {
+func (c Writer) Adjust(ctx context.Context, h adjustments.Request) (requests.Receipt, error) {
 	route, known := routeOfVerb(h.Verb)
 	if !known {
-		return admin.Receipt{}, fmt.Errorf("unknown verb %q", h.Verb)
+		return requests.Receipt{}, fmt.Errorf("unknown verb %q", h.Verb)
 	}
 	p := post{call: callTo(route, h.Job), key: h.Key, keepLonger: h.Bulk, SendOptions: h.SendOptions}
 	switch {
-	case h.Verb == admin.AdjustResume && h.Reason != "":
+	case h.Verb == adjustments.Resume && h.Reason != "":
 		p.call.query = given("reason", h.Reason)
-	case h.Name != "", h.Reason != "", !h.Until.IsZero(), h.Verb == admin.AdjustMute:
+	case h.Name != "", h.Reason != "", !h.Until.IsZero(), h.Verb == adjustments.Mute:
 		p.call.body = adjustBody{Name: h.Name, Reason: h.Reason, Until: h.Until.UTC()}
 	}
 	sent, err := c.postJob(ctx, h.Job, p)
 	switch {
 	case err != nil, sent.Unchanged:
-	case h.Verb == admin.AdjustPause:
-		h.Recalls.Add(c.dispatchedRuns, admin.Recall{Job: h.Job, Cause: admin.ByPause, At: h.Until})
-	case h.Verb == admin.AdjustHold:
-		h.Recalls.Add(c.dispatchedRuns, admin.Recall{Job: h.Job, Cause: admin.ByHold})
-	case h.Verb == admin.AdjustSkip:
-		h.Recalls.Add(c.dispatchedRuns, admin.Recall{Job: h.Job, Cause: admin.BySkip, At: sent.Skip})
+	case h.Verb == adjustments.Pause:
+		h.Recalls.Add(c.client.Reader().dispatchedRuns, recalls.Recall{Job: h.Job, Cause: recalls.ByPause, At: h.Until})
+	case h.Verb == adjustments.Hold:
+		h.Recalls.Add(c.client.Reader().dispatchedRuns, recalls.Recall{Job: h.Job, Cause: recalls.ByHold})
+	case h.Verb == adjustments.Skip:
+		h.Recalls.Add(c.client.Reader().dispatchedRuns, recalls.Recall{Job: h.Job, Cause: recalls.BySkip, At: sent.Skip})
 	}
 	return sent, err
 }
 
 // routeOfVerb returns the route of a pause, a hold, a skip or a mute, or of its end.
-func routeOfVerb(verb admin.AdjustVerb) (route routes.Route, known bool) {
-	route, known = map[admin.AdjustVerb]routes.Route{
-		admin.AdjustPause: routes.PauseJob, admin.AdjustResume: routes.ResumeJob,
-		admin.AdjustHold: routes.HoldJob, admin.AdjustRelease: routes.ReleaseJob,
-		admin.AdjustSkip: routes.SkipJob, admin.AdjustUnskip: routes.UnskipJob,
-		admin.AdjustMute: routes.MuteJob, admin.AdjustUnmute: routes.UnmuteJob,
+func routeOfVerb(verb adjustments.Verb) (route routes.Route, known bool) {
+	route, known = map[adjustments.Verb]routes.Route{
+		adjustments.Pause: routes.PauseJob, adjustments.Resume: routes.ResumeJob,
+		adjustments.Hold: routes.HoldJob, adjustments.Release: routes.ReleaseJob,
+		adjustments.Skip: routes.SkipJob, adjustments.Unskip: routes.UnskipJob,
+		adjustments.Mute: routes.MuteJob, adjustments.Unmute: routes.UnmuteJob,
 	}[verb]
 	return route, known
 }
 
 // HoldAll implements admin.Writer.
-func (c *Client) HoldAll(ctx context.Context, h admin.AdjustRequest, jobs []string) (receipts []admin.Receipt) {
+func (c Writer) HoldAll(ctx context.Context, h adjustments.Request, jobs []string) (receipts []requests.Receipt) {
 	p := post{call: callTo(routes.HoldJobs), keepLonger: h.Bulk, SendOptions: h.SendOptions}
-	if h.Verb == admin.AdjustRelease {
+	if h.Verb == adjustments.Release {
 		p.call = callTo(routes.ReleaseJobs)
 	}
-	for some := range slices.Chunk(jobs, admin.MaxHoldAll) {
+	for some := range slices.Chunk(jobs, adjustments.MaxHoldAll) {
 		p.call.body = adjustBody{Name: h.Name, Reason: h.Reason, Until: h.Until.UTC(), Jobs: some}
 		var answer struct {
-			Receipts []admin.Receipt `json:"receipts"`
+			Receipts []requests.Receipt `json:"receipts"`
 		}
 		if err := c.postOrCheck(ctx, p, &answer); err != nil {
 			break
@@ -72,30 +75,30 @@ func (c *Client) HoldAll(ctx context.Context, h admin.AdjustRequest, jobs []stri
 		receipts = append(receipts, answer.Receipts...)
 	}
 	for i := range receipts {
-		if h.Verb == admin.AdjustHold && !receipts[i].Unchanged {
-			h.Recalls.Add(c.dispatchedRuns, admin.Recall{Job: receipts[i].Job, Cause: admin.ByHold})
+		if h.Verb == adjustments.Hold && !receipts[i].Unchanged {
+			h.Recalls.Add(c.client.Reader().dispatchedRuns, recalls.Recall{Job: receipts[i].Job, Cause: recalls.ByHold})
 		}
 	}
 	return receipts
 }
 
 // Drain implements admin.Writer.
-func (c *Client) Drain(ctx context.Context, worker string) error {
+func (c Writer) Drain(ctx context.Context, worker string) error {
 	return c.postWorker(ctx, routes.DrainWorker, worker)
 }
 
 // Undrain implements admin.Writer.
-func (c *Client) Undrain(ctx context.Context, worker string) error {
+func (c Writer) Undrain(ctx context.Context, worker string) error {
 	return c.postWorker(ctx, routes.UndrainWorker, worker)
 }
 
 // AcceptClock implements admin.Writer.
-func (c *Client) AcceptClock(ctx context.Context) (accepted admin.AcceptedClock, err error) {
-	err = c.do(ctx, callTo(routes.AcceptClock), &accepted)
+func (c Writer) AcceptClock(ctx context.Context) (accepted members.AcceptedClock, err error) {
+	err = c.client.do(ctx, callTo(routes.AcceptClock), &accepted)
 	return accepted, err
 }
 
-func (c *Client) postWorker(ctx context.Context, route routes.Route, worker string) error {
-	err := c.do(ctx, callTo(route, worker), nil)
-	return ifMissing(err, &admin.NoWorkerError{Worker: worker})
+func (c Writer) postWorker(ctx context.Context, route routes.Route, worker string) error {
+	err := c.client.do(ctx, callTo(route, worker), nil)
+	return ifMissing(err, &members.NoWorkerError{Worker: worker})
 }

@@ -17,7 +17,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/jsonlimit"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
@@ -67,7 +66,7 @@ type Options struct {
 	OnTokenExpiry func(at time.Time)
 }
 
-// Client sends requests to a server. It implements admin.Backend.
+// Client is the connection to a server. Its Reader and its Writer send the requests.
 type Client struct {
 	base string
 	o    Options
@@ -119,6 +118,18 @@ func withoutRedirects(transport *http.Transport) *http.Client {
 		},
 	}
 }
+
+// Reader implements admin.Inspector with the API of a server.
+type Reader struct{ client *Client }
+
+// Writer implements admin.Writer with the API of a server. It acts for the holder of the client's token.
+type Writer struct{ client *Client }
+
+// Reader returns the part of the client that reads.
+func (c *Client) Reader() Reader { return Reader{c} }
+
+// Writer returns the part of the client that makes changes.
+func (c *Client) Writer() Writer { return Writer{c} }
 
 // Close closes the idle connections.
 func (c *Client) Close() {
@@ -242,7 +253,7 @@ func (c *Client) send(via *http.Client, r *http.Request) (*http.Response, error)
 		}
 		return nil, &UnreachableError{err}
 	}
-	if at, err := time.Parse(time.RFC3339, answer.Header.Get(admin.TokenExpiresHeader)); err == nil && c.o.OnTokenExpiry != nil {
+	if at, err := time.Parse(time.RFC3339, answer.Header.Get(routes.TokenExpiresHeader)); err == nil && c.o.OnTokenExpiry != nil {
 		c.expiryNoted.Do(func() { c.o.OnTokenExpiry(at) })
 	}
 	if answer.StatusCode >= 200 && answer.StatusCode < 300 {

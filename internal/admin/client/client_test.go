@@ -11,7 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -39,12 +41,12 @@ func TestEndlessResponsesAreRefused(t *testing.T) {
 	for again, want := range map[string]string{
 		"{},": "more than 500000 entries", "[": "nested", " ": "an entry that is longer", `"` + strings.Repeat("x", 200) + `",`: "is longer than 67108864 bytes",
 	} {
-		_, err := serve(t, endless(`{"jobs":[`, again)).Jobs(t.Context(), admin.JobFilter{})
+		_, err := serve(t, endless(`{"jobs":[`, again)).Reader().Jobs(t.Context(), jobs.Filter{})
 		require.ErrorContains(t, err, want)
 	}
-	_, err := serve(t, endless(`{"jobs":[`, "{},")).JobStates(t.Context(), admin.JobFilter{})
+	_, err := serve(t, endless(`{"jobs":[`, "{},")).Reader().JobStates(t.Context(), jobs.Filter{})
 	require.ErrorContains(t, err, "more than 8000000 entries", "the states of a million jobs must fit")
-	_, err = serve(t, endless("data: ", "x")).Follow(t.Context(), admin.RunRef{ID: "r"}, 0, func(run.Output) error { return nil })
+	_, err = serve(t, endless("data: ", "x")).Reader().Follow(t.Context(), runs.Ref{ID: "r"}, 0, func(run.Output) error { return nil })
 	require.EqualError(t, err, "the server sent a line of more than 1048576 bytes")
 }
 
@@ -54,7 +56,7 @@ func TestEndlessListsAreRefused(t *testing.T) {
 			after, _ := strconv.Atoi(r.URL.Query().Get("after"))
 			_, _ = io.WriteString(w, `{"jobs":[],"next":"`+strconv.Itoa(after+step)+`"}`)
 		})
-		_, err := c.Jobs(t.Context(), admin.JobFilter{})
+		_, err := c.Reader().Jobs(t.Context(), jobs.Filter{})
 		require.ErrorContains(t, err, "does not end")
 	}
 }
@@ -69,7 +71,7 @@ func TestRateLimitIsWaitedFor(t *testing.T) {
 			}
 			w.WriteHeader(http.StatusTooManyRequests)
 			_, _ = io.WriteString(w, `{"status":429,"detail":"too many requests"}`)
-		}).Trigger(t.Context(), "a", admin.RunOptions{Params: map[string]string{"region": "eu"}})
+		}).Writer().Trigger(t.Context(), "a", requests.RunOptions{Params: map[string]string{"region": "eu"}})
 		require.ErrorContains(t, err, "too many requests")
 		require.Equal(t, want, tries.Load(), retryAfter)
 	}

@@ -1,10 +1,12 @@
-// Package client implements admin.Backend with a server's API (package api).
+// Package client implements admin.Inspector and admin.Writer with a server's API (package api). Package routes has the
+// paths.
 //
-// Problem documents of the server become the errors of package admin if they are
-// about missing or changed things, and otherwise a *ProblemError. When a stream is
-// interrupted, the client continues after the last event that it received, up
-// to ten times in a row.
+// The server's problem documents become the errors of the nouns, such as *jobs.NotFoundError, and otherwise a *ProblemError.
+// The client goes by their status and their code, never by their text. A server of release 0.11 sends no code, so the client
+// then asks once more where a status is ambiguous.
 //
-// It must not use Kafka or import the packages of schedulers, workers or the
-// run history.
+// A proxy may stand in front of the server. Its errors name it, and an answer that is not Belfry's is no success
+// (foreign.go). When a stream is interrupted, the client continues after the last event that it received.
+//
+// It must not use Kafka or the run history.
 package client

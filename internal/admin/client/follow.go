@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/jsonlimit"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -33,9 +33,9 @@ const (
 )
 
 // Output implements admin.Inspector.
-func (c *Client) Output(ctx context.Context, ref admin.RunRef, attempt int, each func(run.Output) error) error {
+func (c Reader) Output(ctx context.Context, ref runs.Ref, attempt int, each func(run.Output) error) error {
 	q := given("format", "chunks", "attempt", strconv.Itoa(attempt))
-	answer, err := c.sendPatiently(ctx, callTo(routes.GetLogs, string(ref.ID)).withQuery(q))
+	answer, err := c.client.sendPatiently(ctx, callTo(routes.GetLogs, string(ref.ID)).withQuery(q))
 	if err != nil {
 		return err
 	}
@@ -74,8 +74,8 @@ func decodeLine(line []byte, into any) error {
 }
 
 // Follow implements admin.Inspector. It reconnects for as long as the run lasts.
-func (c *Client) Follow(ctx context.Context, ref admin.RunRef, attempt int, each func(run.Output) error) (ledger.Run, error) {
-	f := &following{c: c, id: ref.ID, attempt: attempt, each: each}
+func (c Reader) Follow(ctx context.Context, ref runs.Ref, attempt int, each func(run.Output) error) (ledger.Run, error) {
+	f := &following{c: c.client, id: ref.ID, attempt: attempt, each: each}
 	for interrupted := false; ; interrupted = true {
 		err := f.once(ctx)
 		p, refused := errors.AsType[*ProblemError](err)
@@ -87,7 +87,7 @@ func (c *Client) Follow(ctx context.Context, ref admin.RunRef, attempt int, each
 			err = &UnreachableError{io.ErrUnexpectedEOF}
 		case unknown && interrupted && f.unknown < unknownTries:
 			f.unknown++
-		case !isOutage(err), !c.reached.Load():
+		case !isOutage(err), !c.client.reached.Load():
 			return ledger.Run{}, err
 		}
 		if err := f.down.wait(ctx, err); err != nil {

@@ -7,8 +7,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 )
 
 // post is a request to change something.
@@ -16,7 +19,7 @@ type post struct {
 	call       call
 	key        string
 	keepLonger bool
-	admin.SendOptions
+	requests.SendOptions
 }
 
 // header returns the fields that carry the options of the request. A dry run has no idempotency key.
@@ -26,14 +29,14 @@ func (p *post) header() http.Header {
 		maps.Copy(header, keyed(p.key))
 	}
 	if p.Batch != nil {
-		header.Set(admin.BatchAgeHeader, strconv.FormatInt(p.Batch.Age().Milliseconds(), 10))
+		header.Set(routes.BatchAgeHeader, strconv.FormatInt(p.Batch.Age().Milliseconds(), 10))
 	}
 	var prefer []string
 	if p.Recalls != nil {
-		prefer = append(prefer, admin.PreferAsync)
+		prefer = append(prefer, routes.PreferAsync)
 	}
 	if p.keepLonger {
-		prefer = append(prefer, admin.PreferKeepLonger)
+		prefer = append(prefer, routes.PreferKeepLonger)
 	}
 	if len(prefer) > 0 {
 		header.Set("Prefer", strings.Join(prefer, ", "))
@@ -43,38 +46,38 @@ func (p *post) header() http.Header {
 
 // postOrCheck posts a change, or in a dry run asks only for its checks. The routes for dead letters and for
 // the holds of many jobs do not take the parameter dry_run. They refuse it once they have checked the role, and
-// the result is then admin.ErrWouldSend.
-func (c *Client) postOrCheck(ctx context.Context, p post, answer any) error {
+// the result is then change.ErrWouldSend.
+func (c Writer) postOrCheck(ctx context.Context, p post, answer any) error {
 	r := p.call.withHeader(p.header())
 	if !p.DryRun {
-		return c.do(ctx, r, answer)
+		return c.client.do(ctx, r, answer)
 	}
 	r.dryRun, r.query = true, given("dry_run", "true")
 	maps.Copy(r.query, p.call.query)
-	err := c.do(ctx, r, answer)
+	err := c.client.do(ctx, r, answer)
 	if refused := problemWith(err, http.StatusUnprocessableEntity); refused != nil && refused.concerns("query.dry_run") {
-		return admin.ErrWouldSend
+		return change.ErrWouldSend
 	}
 	return err
 }
 
-// postRequest sends a request whose answer is a receipt. A dry run that passes returns admin.ErrWouldSend with it.
-func (c *Client) postRequest(ctx context.Context, p post) (sent admin.Receipt, err error) {
+// postRequest sends a request whose answer is a receipt. A dry run that passes returns change.ErrWouldSend with it.
+func (c Writer) postRequest(ctx context.Context, p post) (sent requests.Receipt, err error) {
 	err = c.postOrCheck(ctx, p, &sent)
 	if err == nil && p.DryRun {
-		return sent, admin.ErrWouldSend
+		return sent, change.ErrWouldSend
 	}
 	return sent, err
 }
 
-// postJob sends a request about the named job, and turns a 404 into an *admin.NoJobError.
-func (c *Client) postJob(ctx context.Context, name string, p post) (admin.Receipt, error) {
+// postJob sends a request about the named job, and turns a 404 into a *jobs.NotFoundError.
+func (c Writer) postJob(ctx context.Context, name string, p post) (requests.Receipt, error) {
 	sent, err := c.postRequest(ctx, p)
-	return sent, ifMissing(err, &admin.NoJobError{Job: name})
+	return sent, ifMissing(err, &jobs.NotFoundError{Job: name})
 }
 
 // postRun sends a request about a run. It tells a missing run from one whose job was deleted, which both get a 404.
-func (c *Client) postRun(ctx context.Context, r admin.RunRef, p post) (admin.Receipt, error) {
+func (c Writer) postRun(ctx context.Context, r runs.Ref, p post) (requests.Receipt, error) {
 	sent, err := c.postRequest(ctx, p)
 	missing := problemWith(err, http.StatusNotFound)
 	if missing == nil {
@@ -82,10 +85,10 @@ func (c *Client) postRun(ctx context.Context, r admin.RunRef, p post) (admin.Rec
 	}
 	jobIsGone := missing.Code == routes.CodeNoJob
 	if missing.Code == "" { // release 0.11 does not say which is missing, so ask whether it has the run
-		jobIsGone = c.do(ctx, callTo(routes.GetRun, string(r.ID)), nil) == nil
+		jobIsGone = c.client.do(ctx, callTo(routes.GetRun, string(r.ID)), nil) == nil
 	}
 	if jobIsGone {
-		return sent, &admin.NoJobError{Job: r.Job}
+		return sent, &jobs.NotFoundError{Job: r.Job}
 	}
-	return sent, &admin.NoRunError{Prefix: string(r.ID)}
+	return sent, &runs.NotFoundError{Prefix: string(r.ID)}
 }

@@ -13,8 +13,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -37,19 +41,19 @@ func codedProblem(status int, code routes.Code) http.HandlerFunc {
 
 func TestErrorsAreKnownByTheirCodes(t *testing.T) {
 	requeue := func(h http.HandlerFunc) error {
-		_, err := serve(t, h).Requeue(t.Context(), admin.RunRef{ID: "abcd", Job: "shop/b"}, admin.RerunOptions{})
+		_, err := serve(t, h).Writer().Requeue(t.Context(), runs.Ref{ID: "abcd", Job: "shop/b"}, requests.RerunOptions{})
 		return err
 	}
-	require.Equal(t, &admin.NoJobError{Job: "shop/b"}, requeue(codedProblem(404, routes.CodeNoJob)))
-	require.Equal(t, &admin.NoRunError{Prefix: "abcd"}, requeue(codedProblem(404, routes.CodeNoRun)))
-	require.Equal(t, &admin.RerunError{Run: "abcd", Reason: "why", Denied: true}, requeue(codedProblem(403, routes.CodeCannotRepeat)))
+	require.Equal(t, &jobs.NotFoundError{Job: "shop/b"}, requeue(codedProblem(404, routes.CodeNoJob)))
+	require.Equal(t, &runs.NotFoundError{Prefix: "abcd"}, requeue(codedProblem(404, routes.CodeNoRun)))
+	require.Equal(t, &runs.RerunError{Run: "abcd", Reason: "why", Denied: true}, requeue(codedProblem(403, routes.CodeCannotRepeat)))
 	require.ErrorAs(t, requeue(codedProblem(409, "conflict")), new(*ProblemError))
 
-	_, err := serve(t, codedProblem(404, routes.CodeAmbiguousRun)).Run(t.Context(), "abcd")
-	require.ErrorAs(t, err, new(*admin.AmbiguousError))
-	_, err = serve(t, codedProblem(404, routes.CodeNoJob)).StartChain(t.Context(), admin.ChainOptions{Jobs: []string{"a", "b"}})
-	require.Equal(t, &admin.NoJobError{Job: "b"}, err)
-	_, err = serve(t, codedProblem(404, routes.CodeUnescapedSlash)).Job(t.Context(), "shop/b")
+	_, err := serve(t, codedProblem(404, routes.CodeAmbiguousRun)).Reader().Run(t.Context(), "abcd")
+	require.ErrorAs(t, err, new(*runs.AmbiguousError))
+	_, err = serve(t, codedProblem(404, routes.CodeNoJob)).Writer().StartChain(t.Context(), chains.Options{Jobs: []string{"a", "b"}})
+	require.Equal(t, &jobs.NotFoundError{Job: "b"}, err)
+	_, err = serve(t, codedProblem(404, routes.CodeUnescapedSlash)).Reader().Job(t.Context(), "shop/b")
 	require.ErrorContains(t, err, "A proxy has probably decoded")
 }
 
@@ -57,40 +61,40 @@ func TestErrorsOfAServerWithoutCodes(t *testing.T) {
 	var s script
 	c := s.client(t)
 	requeue := func() error {
-		_, err := c.Requeue(t.Context(), admin.RunRef{ID: "abcd", Job: "b"}, admin.RerunOptions{})
+		_, err := c.Writer().Requeue(t.Context(), runs.Ref{ID: "abcd", Job: "b"}, requests.RerunOptions{})
 		return err
 	}
 	s.add(1, problem(404, "?"))
 	s.add(1, answer(200, `{"ledger": {}}`))
-	require.Equal(t, &admin.NoJobError{Job: "b"}, requeue(), "the run exists")
+	require.Equal(t, &jobs.NotFoundError{Job: "b"}, requeue(), "the run exists")
 	s.add(2, problem(404, "?"))
-	require.Equal(t, &admin.NoRunError{Prefix: "abcd"}, requeue())
+	require.Equal(t, &runs.NotFoundError{Prefix: "abcd"}, requeue())
 	s.add(1, problem(409, "run abcd cannot be repeated: why"))
-	require.Equal(t, &admin.RerunError{Run: "abcd", Reason: "why"}, requeue())
+	require.Equal(t, &runs.RerunError{Run: "abcd", Reason: "why"}, requeue())
 
 	s.add(1, problem(404, "?"))
 	s.add(1, problem(405, "?"))
-	_, err := c.Job(t.Context(), "shop/b")
-	require.Equal(t, &admin.NoJobError{Job: "shop/b"}, err, "the path exists")
+	_, err := c.Reader().Job(t.Context(), "shop/b")
+	require.Equal(t, &jobs.NotFoundError{Job: "shop/b"}, err, "the path exists")
 	s.add(1, answer(404, `{"status": 404, "detail": "?", "errors": [{"location": "path.run", "value": {"run": "abcd1"}}]}`))
-	_, err = c.Run(t.Context(), "abcd")
-	require.Equal(t, &admin.AmbiguousError{Prefix: "abcd", Runs: []admin.RunRef{{ID: "abcd1"}}}, err)
+	_, err = c.Reader().Run(t.Context(), "abcd")
+	require.Equal(t, &runs.AmbiguousError{Prefix: "abcd", Runs: []runs.Ref{{ID: "abcd1"}}}, err)
 }
 
 func TestErrorsOfAProxyNameIt(t *testing.T) {
 	const unsure = "The change may have been made"
 	for status, mayBeMade := range map[int]bool{401: false, 413: false, 502: true, 503: true, 504: true} {
 		c := serve(t, answer(status, "<html>"))
-		_, err := c.Apply(t.Context(), admin.JobSet{}, false)
+		_, err := c.Writer().Apply(t.Context(), edits.JobSet{}, false)
 		require.ErrorContains(t, err, fmt.Sprintf("the proxy at %s (nginx/1.22.1) responded with %d", c.o.URL, status))
 		require.Equal(t, mayBeMade, strings.Contains(err.Error(), unsure), err)
-		_, err = c.Apply(t.Context(), admin.JobSet{}, true)
+		_, err = c.Writer().Apply(t.Context(), edits.JobSet{}, true)
 		require.NotContains(t, err.Error(), unsure, "a dry run")
-		_, err = c.Job(t.Context(), "a")
+		_, err = c.Reader().Job(t.Context(), "a")
 		require.NotContains(t, err.Error(), unsure, "a read")
 	}
 	cutOff := serve(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
-	_, err := cutOff.Trigger(t.Context(), "a", admin.RunOptions{})
+	_, err := cutOff.Writer().Trigger(t.Context(), "a", requests.RunOptions{})
 	require.ErrorContains(t, err, unsure)
 }
 
@@ -100,12 +104,12 @@ func TestAnUnknownRouteIsNoUnknownJob(t *testing.T) {
 		"A proxy has probably decoded": problem(404, "there is no resource at /api/v1/jobs/shop/invoices/run; write each / in a job's name as %2F: …"),
 		"the routes of a proxy":        answer(404, "404 page not found"),
 	} {
-		_, err := serve(t, h).Trigger(t.Context(), "shop/invoices", admin.RunOptions{})
+		_, err := serve(t, h).Writer().Trigger(t.Context(), "shop/invoices", requests.RunOptions{})
 		require.ErrorContains(t, err, want)
 		require.ErrorAs(t, err, new(*RouteError))
 	}
-	_, err := serve(t, problem(404, `there is no job "a"`)).Trigger(t.Context(), "a", admin.RunOptions{})
-	require.ErrorAs(t, err, new(*admin.NoJobError))
+	_, err := serve(t, problem(404, `there is no job "a"`)).Writer().Trigger(t.Context(), "a", requests.RunOptions{})
+	require.ErrorAs(t, err, new(*jobs.NotFoundError))
 }
 
 // script is a server in virtual time, which answers each request with the next handler.
@@ -154,16 +158,16 @@ func TestFollowingOutlastsOutages(t *testing.T) {
 		c, outages := s.client(t), 0
 		ctx := Following(t.Context(), func(error) { outages++ })
 		var chunks []int
-		end, err := c.Follow(ctx, admin.RunRef{ID: "r"}, 0, func(o run.Output) error { chunks = append(chunks, o.Seq); return nil })
+		end, err := c.Reader().Follow(ctx, runs.Ref{ID: "r"}, 0, func(o run.Output) error { chunks = append(chunks, o.Seq); return nil })
 		require.NoError(t, err)
 		require.Equal(t, run.StateSucceeded, end.State)
 		require.Equal(t, []int{0, 1}, chunks)
 		require.Equal(t, "1-0", resumedAfter)
-		status, err := c.Chain(ctx, "abcd")
+		status, err := c.Reader().Chain(ctx, "abcd")
 		require.NoError(t, err)
 		require.Equal(t, "abcd", status.ID)
 		require.Equal(t, 2, outages)
-		_, err = c.Follow(ctx, admin.RunRef{ID: "r"}, 0, nil)
+		_, err = c.Reader().Follow(ctx, runs.Ref{ID: "r"}, 0, nil)
 		require.ErrorContains(t, err, "the token has expired")
 	})
 }
@@ -191,7 +195,7 @@ func TestFollowingLeavesASilentStream(t *testing.T) {
 		s.add(1, answer(200, "event: end\ndata: {\"state\": \"succeeded\"}\n\n"))
 		c := s.client(t)
 		c.http.Transport = &s
-		end, err := c.Follow(t.Context(), admin.RunRef{ID: "r"}, 0, nil)
+		end, err := c.Reader().Follow(t.Context(), runs.Ref{ID: "r"}, 0, nil)
 		require.NoError(t, err)
 		require.Equal(t, run.StateSucceeded, end.State)
 	})
@@ -200,6 +204,6 @@ func TestFollowingLeavesASilentStream(t *testing.T) {
 func TestAServerThatNeverAnsweredIsNotWaitedFor(t *testing.T) {
 	ctx, cancel := context.WithTimeout(Following(t.Context(), func(error) {}), time.Minute)
 	defer cancel()
-	_, err := serve(t, answer(502, "")).Chain(ctx, "abcd")
+	_, err := serve(t, answer(502, "")).Reader().Chain(ctx, "abcd")
 	require.ErrorContains(t, err, "502")
 }

@@ -13,8 +13,18 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/tokens"
+	"github.com/belfry-cron/belfry/internal/admin/topics"
+	"github.com/belfry-cron/belfry/internal/admin/verdicts"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -24,10 +34,10 @@ import (
 )
 
 // Job implements admin.Reader.
-func (c *Client) Job(ctx context.Context, name string) (topic.Job, error) {
+func (c Reader) Job(ctx context.Context, name string) (topic.Job, error) {
 	var row jobRow
-	err := c.do(ctx, callTo(routes.GetJob, name), &row)
-	return row.Definition, ifMissing(err, &admin.NoJobError{Job: name})
+	err := c.client.do(ctx, callTo(routes.GetJob, name), &row)
+	return row.Definition, ifMissing(err, &jobs.NotFoundError{Job: name})
 }
 
 // jobRow is the part of a job in the API that the client reads.
@@ -35,7 +45,7 @@ type jobRow struct {
 	Definition  topic.Job            `json:"definition"`
 	Next        time.Time            `json:"next"`
 	Paused      bool                 `json:"paused"`
-	Pause       *admin.Pause         `json:"pause"`
+	Pause       *jobs.Pause          `json:"pause"`
 	Adjustments jobstate.Adjustments `json:"holds"`
 	Held        []jobstate.NamedHold `json:"held"`
 	Aside       string               `json:"set_aside"`
@@ -46,36 +56,36 @@ type jobRow struct {
 	Failures    int                  `json:"failures_in_row"`
 	Late        bool                 `json:"late"`
 	NotInTime   bool                 `json:"not_in_time"`
-	Wait        *admin.Wait          `json:"wait"`
+	Wait        *waits.Wait          `json:"wait"`
 	Timers      int                  `json:"pending_timers"`
 
-	LostCommands  admin.LostCommands `json:"lost_commands"`
-	CalendarEnded string             `json:"calendar_ended"`
+	LostCommands  jobs.LostCommands `json:"lost_commands"`
+	CalendarEnded string            `json:"calendar_ended"`
 }
 
-func (j *jobRow) status() admin.JobStatus {
-	return admin.JobStatus{
+func (j *jobRow) status() jobs.JobStatus {
+	return jobs.JobStatus{
 		Job: j.Definition, Next: j.Next, Paused: j.Paused, Pause: j.Pause, Adjustments: j.Adjustments, NamedHolds: j.Held, Aside: j.Aside,
 		Inherited: j.Inherited, Blocked: j.Blocked, Stall: j.Stall, LostCommands: j.LostCommands, CalendarEnded: j.CalendarEnded,
 	}
 }
 
 // Jobs implements admin.Reader.
-func (c *Client) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus, error) {
+func (c Reader) Jobs(ctx context.Context, f jobs.Filter) ([]jobs.JobStatus, error) {
 	if asksByName(f) {
 		named, err := c.namedJobs(ctx, f)
 		if !isInvalid(err) { // the API refuses a name that no job can have
 			return named, err
 		}
 	}
-	all, wanted := []admin.JobStatus{}, f.Matcher()
+	all, wanted := []jobs.JobStatus{}, f.Matcher()
 	q := given("cluster", f.Cluster)
 	if len(f.Among.Labels) <= maxLabels && !f.WithLinked {
 		for name, value := range f.Among.Labels {
 			q.Add("label", name+"="+value)
 		}
 	}
-	_, err := pages(ctx, c, routes.ListJobs, q, "", math.MaxInt, func(p *struct {
+	_, err := pages(ctx, c.client, routes.ListJobs, q, "", math.MaxInt, func(p *struct {
 		Jobs []jobRow `json:"jobs"`
 		Next string   `json:"next"`
 	},
@@ -96,16 +106,16 @@ const maxLabels = 20
 // maxNamedJobs is for how many jobs the client asks by name. For more, it reads all.
 const maxNamedJobs = 20
 
-func asksByName(f admin.JobFilter) bool {
+func asksByName(f jobs.Filter) bool {
 	return len(f.Names) > 0 && len(f.Names) <= maxNamedJobs && !f.WithLinked
 }
 
-func (c *Client) namedJobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus, error) {
-	all := []admin.JobStatus{}
+func (c Reader) namedJobs(ctx context.Context, f jobs.Filter) ([]jobs.JobStatus, error) {
+	all := []jobs.JobStatus{}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(f.Names))) {
 		var row jobRow
-		missing := &admin.NoJobError{Job: name}
-		err := ifMissing(c.do(ctx, callTo(routes.GetJob, name), &row), missing)
+		missing := &jobs.NotFoundError{Job: name}
+		err := ifMissing(c.client.do(ctx, callTo(routes.GetJob, name), &row), missing)
 		switch {
 		case errors.Is(err, missing):
 		case err != nil:
@@ -121,25 +131,25 @@ func (c *Client) namedJobs(ctx context.Context, f admin.JobFilter) ([]admin.JobS
 const minPrefix = 4
 
 // Run implements admin.Reader, for prefixes of at least four characters.
-func (c *Client) Run(ctx context.Context, prefix string) (ledger.Run, error) {
+func (c Reader) Run(ctx context.Context, prefix string) (ledger.Run, error) {
 	var detail struct {
 		Ledger ledger.Run `json:"ledger"`
 	}
 	if len(prefix) < minPrefix {
 		return ledger.Run{}, &ProblemError{Status: http.StatusNotFound, Detail: "use at least four characters of the run's ID"}
 	}
-	err := c.do(ctx, callTo(routes.GetRun, prefix), &detail)
+	err := c.client.do(ctx, callTo(routes.GetRun, prefix), &detail)
 	if p := problemWith(err, http.StatusNotFound); p != nil && p.isAmbiguous() {
-		several := &admin.AmbiguousError{Prefix: prefix}
+		several := &runs.AmbiguousError{Prefix: prefix}
 		for _, e := range p.Errors {
-			var r admin.RunRef
+			var r runs.Ref
 			if topic.Unmarshal(e.Value, &r) == nil {
 				several.Runs = append(several.Runs, r)
 			}
 		}
 		return ledger.Run{}, several
 	}
-	return detail.Ledger, ifMissing(err, &admin.NoRunError{Prefix: prefix})
+	return detail.Ledger, ifMissing(err, &runs.NotFoundError{Prefix: prefix})
 }
 
 // isAmbiguous reports whether a 404 means that several runs have the prefix. Release 0.11 only shows that by listing them.
@@ -148,11 +158,11 @@ func (p *ProblemError) isAmbiguous() bool {
 }
 
 // DeadLetters implements admin.Reader.
-func (c *Client) DeadLetters(ctx context.Context, f admin.DeadFilter) (all admin.DeadPage, err error) {
-	all.Letters = []admin.DeadLetter{}
+func (c Reader) DeadLetters(ctx context.Context, f dead.Filter) (all dead.Page, err error) {
+	all.Letters = []dead.Letter{}
 	q := given("job", f.Job, "run", string(f.Run), "cluster", f.Cluster, "reason", f.Reason, "timer_key", f.TimerKey,
 		"since", instant(f.Since), "waiting", strconv.FormatBool(f.Waiting))
-	all.Next, err = pages(ctx, c, routes.ListDead, q, f.After, f.Rows(), func(p *admin.DeadPage) (int, string) {
+	all.Next, err = pages(ctx, c.client, routes.ListDead, q, f.After, f.Rows(), func(p *dead.Page) (int, string) {
 		all.Letters, all.Total = append(all.Letters, p.Letters...), p.Total
 		return len(p.Letters), p.Next
 	})
@@ -160,9 +170,9 @@ func (c *Client) DeadLetters(ctx context.Context, f admin.DeadFilter) (all admin
 }
 
 // Members implements admin.Reader.
-func (c *Client) Members(ctx context.Context, f admin.MemberFilter) (member.Roster, error) {
+func (c Reader) Members(ctx context.Context, f members.Filter) (member.Roster, error) {
 	var m member.Roster
-	err := c.do(ctx, callTo(routes.ListMembers).withQuery(given("all", strconv.FormatBool(f.All))), &m)
+	err := c.client.do(ctx, callTo(routes.ListMembers).withQuery(given("all", strconv.FormatBool(f.All))), &m)
 	for i := range m.Closed {
 		m.Closed[i].Why = run.Words(m.Closed[i].Reason)
 	}
@@ -170,19 +180,19 @@ func (c *Client) Members(ctx context.Context, f admin.MemberFilter) (member.Rost
 }
 
 // Notices implements admin.Reader.
-func (c *Client) Notices(ctx context.Context, f admin.EntryFilter) (admin.EntryPage, error) {
+func (c Reader) Notices(ctx context.Context, f entries.Filter) (entries.Page, error) {
 	return c.entries(ctx, routes.ListNotices, &f)
 }
 
 // Audit implements admin.Reader.
-func (c *Client) Audit(ctx context.Context, f admin.EntryFilter) (admin.EntryPage, error) {
+func (c Reader) Audit(ctx context.Context, f entries.Filter) (entries.Page, error) {
 	return c.entries(ctx, routes.ListAudit, &f)
 }
 
-func (c *Client) entries(ctx context.Context, route routes.Route, f *admin.EntryFilter) (all admin.EntryPage, err error) {
-	all.Entries = []admin.Entry{}
+func (c Reader) entries(ctx context.Context, route routes.Route, f *entries.Filter) (all entries.Page, err error) {
+	all.Entries = []entries.Entry{}
 	q := given("job", f.Job, "by", f.By, "since", instant(f.Since))
-	all.Next, err = pages(ctx, c, route, q, f.After, f.Rows(), func(p *admin.EntryPage) (int, string) {
+	all.Next, err = pages(ctx, c.client, route, q, f.After, f.Rows(), func(p *entries.Page) (int, string) {
 		all.Entries = append(all.Entries, p.Entries...)
 		return len(p.Entries), p.Next
 	})
@@ -190,8 +200,8 @@ func (c *Client) entries(ctx context.Context, route routes.Route, f *admin.Entry
 }
 
 // Definitions implements admin.Inspector.
-func (c *Client) Definitions(ctx context.Context) (map[string]topic.Job, error) {
-	states, err := c.JobStates(ctx, admin.JobFilter{})
+func (c Reader) Definitions(ctx context.Context) (map[string]topic.Job, error) {
+	states, err := c.JobStates(ctx, jobs.Filter{})
 	records := make(map[string]topic.Job, len(states.Jobs))
 	for i := range states.Jobs {
 		record := &states.Jobs[i].Job
@@ -201,7 +211,7 @@ func (c *Client) Definitions(ctx context.Context) (map[string]topic.Job, error) 
 }
 
 // JobStates implements admin.Inspector.
-func (c *Client) JobStates(ctx context.Context, f admin.JobFilter) (admin.JobStates, error) {
+func (c Reader) JobStates(ctx context.Context, f jobs.Filter) (jobs.JobStates, error) {
 	if asksByName(f) {
 		q := given("cluster", f.Cluster)
 		q["job"] = f.Names
@@ -212,24 +222,24 @@ func (c *Client) JobStates(ctx context.Context, f admin.JobFilter) (admin.JobSta
 	}
 	all, err := c.states(ctx, given("cluster", f.Cluster))
 	wanted := f.Matcher()
-	all.Jobs = slices.DeleteFunc(all.Jobs, func(j admin.JobState) bool { return !wanted(j.Job.Job.Name) })
+	all.Jobs = slices.DeleteFunc(all.Jobs, func(j jobs.JobState) bool { return !wanted(j.Job.Job.Name) })
 	return all, err
 }
 
 // states counts the jobs before it decodes them. A decoded one takes three times the memory of its text,
 // and a growing list of them would be copied many times.
-func (c *Client) states(ctx context.Context, q url.Values) (admin.JobStates, error) {
+func (c Reader) states(ctx context.Context, q url.Values) (jobs.JobStates, error) {
 	var encoded struct {
 		Jobs     []jsontext.Value `json:"jobs"`
 		Unlisted int              `json:"unlisted"`
 	}
-	if err := c.do(ctx, callTo(routes.ListStates).withQuery(q), &encoded); err != nil {
-		return admin.JobStates{}, err
+	if err := c.client.do(ctx, callTo(routes.ListStates).withQuery(q), &encoded); err != nil {
+		return jobs.JobStates{}, err
 	}
-	all := admin.JobStates{Jobs: make([]admin.JobState, len(encoded.Jobs)), Unlisted: encoded.Unlisted}
+	all := jobs.JobStates{Jobs: make([]jobs.JobState, len(encoded.Jobs)), Unlisted: encoded.Unlisted}
 	for i := range all.Jobs {
 		if err := topic.Unmarshal(encoded.Jobs[i], &all.Jobs[i]); err != nil {
-			return admin.JobStates{}, fmt.Errorf("reading the response of %s: %w", c.o.URL, err)
+			return jobs.JobStates{}, fmt.Errorf("reading the response of %s: %w", c.client.o.URL, err)
 		}
 		encoded.Jobs[i] = nil
 	}
@@ -237,26 +247,26 @@ func (c *Client) states(ctx context.Context, q url.Values) (admin.JobStates, err
 }
 
 // Explain implements admin.Inspector.
-func (c *Client) Explain(ctx context.Context, name string, s admin.Span) (admin.Explained, error) {
-	var x admin.Explained
+func (c Reader) Explain(ctx context.Context, name string, s verdicts.Span) (verdicts.Explained, error) {
+	var x verdicts.Explained
 	q := given("from", instant(s.From), "to", instant(s.To), "limit", strconv.Itoa(s.Limit))
-	err := c.do(ctx, callTo(routes.ExplainJob, name).withQuery(q), &x)
-	return x, ifMissing(err, &admin.NoJobError{Job: name, Since: s.From})
+	err := c.client.do(ctx, callTo(routes.ExplainJob, name).withQuery(q), &x)
+	return x, ifMissing(err, &jobs.NotFoundError{Job: name, Since: s.From})
 }
 
 // Backfills implements admin.Inspector.
-func (c *Client) Backfills(ctx context.Context, name string) ([]admin.Backfill, error) {
-	var all []admin.Backfill
-	err := c.do(ctx, callTo(routes.ListBackfills).withQuery(given("job", name)), &all)
+func (c Reader) Backfills(ctx context.Context, name string) ([]chains.Backfill, error) {
+	var all []chains.Backfill
+	err := c.client.do(ctx, callTo(routes.ListBackfills).withQuery(given("job", name)), &all)
 	return all, err
 }
 
 // Tokens implements admin.Inspector.
-func (c *Client) Tokens(ctx context.Context) ([]admin.Token, error) {
+func (c Reader) Tokens(ctx context.Context) ([]tokens.Token, error) {
 	var all struct {
-		Tokens []admin.Token `json:"tokens"`
+		Tokens []tokens.Token `json:"tokens"`
 	}
-	err := c.do(ctx, callTo(routes.ListTokens), &all)
+	err := c.client.do(ctx, callTo(routes.ListTokens), &all)
 	for i := range all.Tokens {
 		all.Tokens[i].V = topic.Version // the API leaves out the version of the record
 	}
@@ -264,11 +274,11 @@ func (c *Client) Tokens(ctx context.Context) ([]admin.Token, error) {
 }
 
 // ListTopics implements admin.Inspector.
-func (c *Client) ListTopics(ctx context.Context) ([]admin.Topic, error) {
+func (c Reader) ListTopics(ctx context.Context) ([]topics.Topic, error) {
 	var all struct {
-		Topics []admin.Topic `json:"topics"`
+		Topics []topics.Topic `json:"topics"`
 	}
-	err := c.do(ctx, callTo(routes.ListTopics), &all)
+	err := c.client.do(ctx, callTo(routes.ListTopics), &all)
 	return all.Topics, err
 }
 
@@ -287,7 +297,7 @@ func pages[P any](ctx context.Context, c *Client, route routes.Route, q url.Valu
 		var page P
 		err := c.do(ctx, callTo(route).withQuery(q), &page)
 		if p, ok := errors.AsType[*ProblemError](err); ok && p.concerns("query.after") {
-			err = &admin.CursorError{Cursor: after}
+			err = &paging.CursorError{Cursor: after}
 		}
 		if err != nil {
 			return "", err

@@ -4,14 +4,15 @@ import (
 	"context"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/recalls"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// dispatchedRuns is an admin.RecallReader for all changes but edits.
-func (c *Client) dispatchedRuns(ctx context.Context, recalls []admin.Recall) ([]ledger.Run, error) {
-	f := admin.RunFilter{States: []run.State{run.StateQueued, run.StateClaimed}, Since: time.Now().Add(-dispatchedWithin)}
+// dispatchedRuns is a recalls.Reader for all changes but edits.
+func (c Reader) dispatchedRuns(ctx context.Context, recalls []recalls.Recall) ([]ledger.Run, error) {
+	f := runs.Filter{States: []run.State{run.StateQueued, run.StateClaimed}, Since: time.Now().Add(-dispatchedWithin)}
 	if len(recalls) == 1 {
 		f.Job = recalls[0].Job
 	}

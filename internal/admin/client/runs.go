@@ -8,19 +8,19 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 )
 
 // Runs implements admin.Reader.
-func (c *Client) Runs(ctx context.Context, f admin.RunFilter) (admin.RunList, error) {
+func (c Reader) Runs(ctx context.Context, f runs.Filter) (runs.List, error) {
 	q := ledgerQuery(&f)
 	maps.Copy(q, narrowingQuery(&f))
 	if f.Brief {
 		q.Set("brief", "true")
 	}
-	var all admin.RunList
-	err := c.do(ctx, callTo(routes.ListLedger).withQuery(q), &all)
+	var all runs.List
+	err := c.client.do(ctx, callTo(routes.ListLedger).withQuery(q), &all)
 	if isInvalid(err) {
 		return c.selectRuns(ctx, f)
 	}
@@ -28,17 +28,17 @@ func (c *Client) Runs(ctx context.Context, f admin.RunFilter) (admin.RunList, er
 }
 
 // selectRuns is Runs for a filter that is longer than the API allows. It asks for more runs, and applies the filter itself.
-func (c *Client) selectRuns(ctx context.Context, f admin.RunFilter) (admin.RunList, error) {
+func (c Reader) selectRuns(ctx context.Context, f runs.Filter) (runs.List, error) {
 	q := ledgerQuery(&f)
 	if len(narrowingQuery(&f)) > 0 {
 		q.Set("limit", "0")
 	}
-	var all admin.RunList
-	err := c.do(ctx, callTo(routes.ListLedger).withQuery(q), &all)
+	var all runs.List
+	err := c.client.do(ctx, callTo(routes.ListLedger).withQuery(q), &all)
 	if err != nil {
 		return all, err
 	}
-	selection, err := admin.NewRunSelection(ctx, c, f)
+	selection, err := runs.NewSelection(ctx, c.Jobs, f)
 	for i := range all.Runs {
 		selection.Add(&all.Runs[i])
 	}
@@ -50,7 +50,7 @@ func (c *Client) selectRuns(ctx context.Context, f admin.RunFilter) (admin.RunLi
 func isInvalid(err error) bool { return problemWith(err, http.StatusUnprocessableEntity) != nil }
 
 // ledgerQuery returns the parameters for the job, the host, the states, the period and the limit of a filter.
-func ledgerQuery(f *admin.RunFilter) url.Values {
+func ledgerQuery(f *runs.Filter) url.Values {
 	q := given("job", f.Job, "host", f.Host, "since", instant(f.Since), "limit", strconv.Itoa(f.Limit))
 	for _, s := range f.States {
 		q.Add("state", string(s))
@@ -59,7 +59,7 @@ func ledgerQuery(f *admin.RunFilter) url.Values {
 }
 
 // narrowingQuery returns the parameters for the rest of a filter, which selectRuns can also apply itself.
-func narrowingQuery(f *admin.RunFilter) url.Values {
+func narrowingQuery(f *runs.Filter) url.Values {
 	q := given("cluster", f.Cluster, "worker", f.Worker, "timer_key", f.TimerKey, "trigger", string(f.Trigger))
 	for _, name := range f.Jobs.Names {
 		q.Add("jobs", name)

@@ -5,16 +5,19 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // SettleDead implements admin.Writer.
-func (c *Client) SettleDead(ctx context.Context, letters []admin.DeadLetter, o admin.SettleOptions) (all []admin.Settled, err error) {
-	for chunk := range slices.Chunk(letters, admin.MaxSettled) {
+func (c Writer) SettleDead(ctx context.Context, letters []dead.Letter, o dead.SettleOptions) (all []dead.Settled, err error) {
+	for chunk := range slices.Chunk(letters, dead.MaxSettled) {
 		settle := c.settleLetters
-		if len(chunk) == 1 && chunk[0].Run != nil && o.To == "" { // it may come from admin.LetterOf, without an ID
+		if len(chunk) == 1 && chunk[0].Run != nil && o.To == "" { // it may come from dead.LetterOf, without an ID
 			settle = c.settleRuns
 		}
 		results, err := settle(ctx, chunk, o)
@@ -26,7 +29,7 @@ func (c *Client) SettleDead(ctx context.Context, letters []admin.DeadLetter, o a
 	return all, nil
 }
 
-func (c *Client) settleLetters(ctx context.Context, letters []admin.DeadLetter, o admin.SettleOptions) ([]admin.Settled, error) {
+func (c Writer) settleLetters(ctx context.Context, letters []dead.Letter, o dead.SettleOptions) ([]dead.Settled, error) {
 	ids, route := make([]string, len(letters)), routes.RequeueDead
 	for i := range letters {
 		ids[i] = letters[i].ID
@@ -35,7 +38,7 @@ func (c *Client) settleLetters(ctx context.Context, letters []admin.DeadLetter, 
 		route = routes.DiscardDead
 	}
 	var answer struct {
-		Asked   []admin.Receipt `json:"asked"`
+		Asked   []requests.Receipt `json:"asked"`
 		Refused []struct {
 			Letter string `json:"letter"`
 			Reason string `json:"reason"`
@@ -47,55 +50,55 @@ func (c *Client) settleLetters(ctx context.Context, letters []admin.DeadLetter, 
 	if err := c.postOrCheck(ctx, p, &answer); err != nil {
 		return nil, err
 	}
-	results, asked, refused := make([]admin.Settled, len(letters)), answer.Asked, answer.Refused
+	results, asked, refused := make([]dead.Settled, len(letters)), answer.Asked, answer.Refused
 	for i := range letters { // both lists are in their order
 		switch l := &letters[i]; {
 		case len(refused) > 0 && refused[0].Letter == l.ID && refused[0].NoJob:
-			results[i].Err, refused = &admin.NoJobError{Job: l.Job}, refused[1:]
+			results[i].Err, refused = &jobs.NotFoundError{Job: l.Job}, refused[1:]
 		case len(refused) > 0 && refused[0].Letter == l.ID:
-			results[i].Err, refused = &admin.RerunError{Run: run.ID(l.Name()), Reason: refused[0].Reason}, refused[1:]
+			results[i].Err, refused = &runs.RerunError{Run: run.ID(l.Name()), Reason: refused[0].Reason}, refused[1:]
 		case len(asked) > 0:
 			results[i].Receipt, asked = asked[0], asked[1:]
 		default:
-			return nil, fmt.Errorf("%s answered only %d of %d requests%s", c.o.URL, i, len(letters), notBelfry)
+			return nil, fmt.Errorf("%s answered only %d of %d requests%s", c.client.o.URL, i, len(letters), notBelfry)
 		}
 	}
 	return results, nil
 }
 
 // settleRuns sends a request for the run of each letter.
-func (c *Client) settleRuns(ctx context.Context, letters []admin.DeadLetter, o admin.SettleOptions) ([]admin.Settled, error) {
-	results := make([]admin.Settled, len(letters))
+func (c Writer) settleRuns(ctx context.Context, letters []dead.Letter, o dead.SettleOptions) ([]dead.Settled, error) {
+	results := make([]dead.Settled, len(letters))
 	for i := range letters {
 		r := &results[i]
 		r.Receipt, r.Err = c.settleRun(ctx, &letters[i], o)
-		if r.Err != nil && !admin.ConcernsOneLetter(r.Err) {
+		if r.Err != nil && !dead.ConcernsOneLetter(r.Err) {
 			return nil, r.Err
 		}
 	}
 	return results, nil
 }
 
-func (c *Client) settleRun(ctx context.Context, l *admin.DeadLetter, o admin.SettleOptions) (admin.Receipt, error) {
-	sending := admin.SendOptions{DryRun: o.DryRun}
+func (c Writer) settleRun(ctx context.Context, l *dead.Letter, o dead.SettleOptions) (requests.Receipt, error) {
+	sending := requests.SendOptions{DryRun: o.DryRun}
 	if o.Discard {
 		return c.Discard(ctx, l.Ref(), sending)
 	}
 	if !l.Open() {
-		return admin.Receipt{}, &admin.SettledError{Letter: l}
+		return requests.Receipt{}, &dead.SettledError{Letter: l}
 	}
 	var bulk struct {
-		Asked []admin.Receipt `json:"asked"`
+		Asked []requests.Receipt `json:"asked"`
 	}
 	body := struct {
 		Runs        []run.ID `json:"runs"`
 		IgnoreNeeds bool     `json:"ignore_needs,omitzero"`
 	}{[]run.ID{l.Run.ID}, o.IgnoreNeeds}
 	if err := c.postOrCheck(ctx, post{call: callTo(routes.RequeueDead).withBody(body), SendOptions: sending}, &bulk); err != nil {
-		return admin.Receipt{}, ifNotRepeated(err, routes.RequeueDead, l.Run.ID)
+		return requests.Receipt{}, ifNotRepeated(err, routes.RequeueDead, l.Run.ID)
 	}
 	if len(bulk.Asked) == 0 {
-		return admin.Receipt{}, &admin.NoJobError{Job: l.Run.Job}
+		return requests.Receipt{}, &jobs.NotFoundError{Job: l.Run.Job}
 	}
 	return bulk.Asked[0], nil
 }

@@ -3,22 +3,23 @@ package client
 import (
 	"context"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/status"
 )
 
 // Status implements admin.Reader.
-func (c *Client) Status(ctx context.Context) (admin.Status, error) {
-	var s admin.Status
-	err := c.do(ctx, callTo(routes.GetStatus), &s)
+func (c Reader) Status(ctx context.Context) (status.Status, error) {
+	var s status.Status
+	err := c.client.do(ctx, callTo(routes.GetStatus), &s)
 	return s, err
 }
 
 // JobStatus implements admin.Inspector.
-func (c *Client) JobStatus(ctx context.Context, name string) (admin.JobState, error) {
+func (c Reader) JobStatus(ctx context.Context, name string) (jobs.JobState, error) {
 	var row jobRow
-	err := c.do(ctx, callTo(routes.GetJob, name), &row)
-	state := admin.JobState{JobStatus: row.status(), Failed: new(row.Failures > 0), Late: row.Late, NotInTime: row.NotInTime, Wait: row.Wait, PendingTimers: row.Timers}
+	err := c.client.do(ctx, callTo(routes.GetJob, name), &row)
+	state := jobs.JobState{JobStatus: row.status(), Failed: new(row.Failures > 0), Late: row.Late, NotInTime: row.NotInTime, Wait: row.Wait, PendingTimers: row.Timers}
 	state.Deadline = row.Deadline
-	return state, ifMissing(err, &admin.NoJobError{Job: name})
+	return state, ifMissing(err, &jobs.NotFoundError{Job: name})
 }

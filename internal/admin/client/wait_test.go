@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 )
 
 // answeredAfter returns a client whose server takes that long, in virtual time, to send an empty list of jobs.
@@ -45,12 +45,12 @@ func answeredAfter(t *testing.T, delay time.Duration) *Client {
 func TestOnlyListsOfAllJobsMayTakeMinutes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := answeredAfter(t, 5*time.Minute)
-		_, err := c.JobStates(t.Context(), admin.JobFilter{Cluster: "a"})
+		_, err := c.Reader().JobStates(t.Context(), jobs.Filter{Cluster: "a"})
 		require.NoError(t, err)
-		_, err = c.Job(t.Context(), "a")
+		_, err = c.Reader().Job(t.Context(), "a")
 		require.ErrorAs(t, err, new(*UnreachableError))
 
-		_, err = answeredAfter(t, time.Hour).JobStates(t.Context(), admin.JobFilter{})
+		_, err = answeredAfter(t, time.Hour).Reader().JobStates(t.Context(), jobs.Filter{})
 		require.ErrorAs(t, err, new(*UnreachableError))
 	})
 }

@@ -9,8 +9,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/output"
+	"github.com/belfry-cron/belfry/internal/admin/recalls"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/tokens"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/plan"
@@ -18,72 +25,72 @@ import (
 )
 
 // PutJob implements admin.Writer.
-func (c *Client) PutJob(ctx context.Context, j job.Job, seen string) (admin.Put, error) {
-	var put admin.Put
-	err := c.do(ctx, callTo(routes.PutJob, j.Name).withHeader(precondition(seen)).withBody(j), &put)
+func (c Writer) PutJob(ctx context.Context, j job.Job, seen string) (edits.Put, error) {
+	var put edits.Put
+	err := c.client.do(ctx, callTo(routes.PutJob, j.Name).withHeader(precondition(seen)).withBody(j), &put)
 	return put, ifStale(err, j.Name, seen)
 }
 
 // DeleteJob implements admin.Writer.
-func (c *Client) DeleteJob(ctx context.Context, name, seen string, recalls *admin.Recalls) error {
+func (c Writer) DeleteJob(ctx context.Context, name, seen string, pending *recalls.Set) error {
 	header := precondition(seen)
-	header.Set("Prefer", admin.PreferAsync)
-	err := c.do(ctx, callTo(routes.DeleteJob, name).withHeader(header), nil)
+	header.Set("Prefer", routes.PreferAsync)
+	err := c.client.do(ctx, callTo(routes.DeleteJob, name).withHeader(header), nil)
 	if err == nil {
-		recalls.Add(c.dispatchedRuns, admin.Recall{Job: name, Cause: admin.ByDeletion})
+		pending.Add(c.client.Reader().dispatchedRuns, recalls.Recall{Job: name, Cause: recalls.ByDeletion})
 	}
-	return ifMissing(ifStale(err, name, seen), &admin.NoJobError{Job: name})
+	return ifMissing(ifStale(err, name, seen), &jobs.NotFoundError{Job: name})
 }
 
 // precondition returns the header that names the version that a change expects.
 func precondition(seen string) http.Header {
 	switch seen {
-	case admin.NoVersion:
+	case edits.NoVersion:
 		return http.Header{"If-None-Match": {"*"}}
-	case admin.AnyVersion:
+	case edits.AnyVersion:
 		return http.Header{"If-Match": {"*"}}
 	}
 	return http.Header{"If-Match": {strconv.Quote(seen)}}
 }
 
-// ifStale returns an *admin.VersionError if the precondition failed, and otherwise err.
+// ifStale returns an *edits.VersionError if the precondition failed, and otherwise err.
 func ifStale(err error, name, seen string) error {
 	if p, ok := errors.AsType[*ProblemError](err); ok && p.Status == http.StatusPreconditionFailed {
-		return &admin.VersionError{Job: name, Seen: seen, Current: strings.Trim(strings.TrimPrefix(p.etag, "W/"), `"`), By: "somebody"}
+		return &edits.VersionError{Job: name, Seen: seen, Current: strings.Trim(strings.TrimPrefix(p.etag, "W/"), `"`), By: "somebody"}
 	}
 	return err
 }
 
 // setBody is the body of requests about a set of jobs.
 type setBody struct {
-	admin.JobSet
+	edits.JobSet
 	Hours  int       `json:"hours,omitzero"`
 	From   time.Time `json:"from,omitzero"`
 	DryRun bool      `json:"dry_run,omitzero"`
 }
 
 // Apply implements admin.Writer.
-func (c *Client) Apply(ctx context.Context, s admin.JobSet, dryRun bool) ([]admin.Change, error) {
+func (c Writer) Apply(ctx context.Context, s edits.JobSet, dryRun bool) ([]edits.Change, error) {
 	var made struct {
-		Changes []admin.Change `json:"changes"`
+		Changes []edits.Change `json:"changes"`
 	}
 	r := callTo(routes.ApplyJobs).withBody(setBody{JobSet: s, DryRun: dryRun})
 	r.dryRun = dryRun
-	err := c.do(ctx, r, &made)
+	err := c.client.do(ctx, r, &made)
 	return made.Changes, err
 }
 
 // Plan implements admin.Writer, for windows of whole hours.
-func (c *Client) Plan(ctx context.Context, s admin.JobSet, w plan.Window) (admin.Forecast, error) {
-	var f admin.Forecast
+func (c Writer) Plan(ctx context.Context, s edits.JobSet, w plan.Window) (edits.Forecast, error) {
+	var f edits.Forecast
 	r := callTo(routes.PlanJobs).withBody(setBody{JobSet: s, From: w.From.UTC(), Hours: int(w.To.Sub(w.From) / time.Hour)})
 	r.dryRun = true
-	err := c.do(ctx, r, &f)
+	err := c.client.do(ctx, r, &f)
 	return f, err
 }
 
 // Trigger implements admin.Writer.
-func (c *Client) Trigger(ctx context.Context, name string, o admin.RunOptions) (admin.Receipt, error) {
+func (c Writer) Trigger(ctx context.Context, name string, o requests.RunOptions) (requests.Receipt, error) {
 	var body any
 	if len(o.Env)+len(o.Params)+len(o.Hosts) > 0 || o.Downstream || o.IgnoreNeeds || !o.At.IsZero() {
 		body = struct {
@@ -91,7 +98,7 @@ func (c *Client) Trigger(ctx context.Context, name string, o admin.RunOptions) (
 			Params map[string]string `json:"params,omitempty"`
 			Hosts  []string          `json:"hosts,omitempty"`
 			At     time.Time         `json:"at,omitzero"`
-			admin.NeedsOptions
+			requests.NeedsOptions
 		}{o.Env, o.Params, o.Hosts, o.At, o.NeedsOptions}
 	}
 	sent, err := c.postJob(ctx, name, post{call: callTo(routes.RunJob, name).withBody(body), key: o.Key, SendOptions: o.SendOptions})
@@ -99,27 +106,27 @@ func (c *Client) Trigger(ctx context.Context, name string, o admin.RunOptions) (
 }
 
 // Cancel implements admin.Writer. The server waits for the recall, so its warning is in the receipt.
-func (c *Client) Cancel(ctx context.Context, r admin.RunRef, _ *admin.Recalls) (admin.Receipt, error) {
+func (c Writer) Cancel(ctx context.Context, r runs.Ref, _ *recalls.Set) (requests.Receipt, error) {
 	return c.postRun(ctx, r, post{call: callTo(routes.CancelRun, string(r.ID))})
 }
 
 // CancelBacklog implements admin.Writer, like Cancel.
-func (c *Client) CancelBacklog(ctx context.Context, name string, _ *admin.Recalls) (admin.Receipt, error) {
+func (c Writer) CancelBacklog(ctx context.Context, name string, _ *recalls.Set) (requests.Receipt, error) {
 	return c.postJob(ctx, name, post{call: callTo(routes.CancelBacklog, name)})
 }
 
 // Requeue implements admin.Writer.
-func (c *Client) Requeue(ctx context.Context, r admin.RunRef, o admin.RerunOptions) (admin.Receipt, error) {
+func (c Writer) Requeue(ctx context.Context, r runs.Ref, o requests.RerunOptions) (requests.Receipt, error) {
 	return c.postRun(ctx, r, rerunPost(routes.RequeueRun, r.ID, o))
 }
 
 // Replay implements admin.Writer.
-func (c *Client) Replay(ctx context.Context, r admin.RunRef, _ job.Job, o admin.RerunOptions) (admin.Receipt, error) {
+func (c Writer) Replay(ctx context.Context, r runs.Ref, _ job.Job, o requests.RerunOptions) (requests.Receipt, error) {
 	return c.postRun(ctx, r, rerunPost(routes.ReplayRun, r.ID, o))
 }
 
 // rerunPost returns the request for a requeue or a replay.
-func rerunPost(route routes.Route, id run.ID, o admin.RerunOptions) post {
+func rerunPost(route routes.Route, id run.ID, o requests.RerunOptions) post {
 	p := post{call: callTo(route, string(id)), key: o.Key, SendOptions: o.SendOptions}
 	if o.IgnoreNeeds {
 		p.call.query = given("ignore_needs", "true")
@@ -128,7 +135,7 @@ func rerunPost(route routes.Route, id run.ID, o admin.RerunOptions) post {
 }
 
 // MarkSucceeded implements admin.Writer.
-func (c *Client) MarkSucceeded(ctx context.Context, r admin.RunRef, outputs map[string]string) (admin.Receipt, error) {
+func (c Writer) MarkSucceeded(ctx context.Context, r runs.Ref, outputs map[string]string) (requests.Receipt, error) {
 	body := struct {
 		Outputs map[string]string `json:"outputs,omitempty"`
 	}{outputs}
@@ -136,33 +143,33 @@ func (c *Client) MarkSucceeded(ctx context.Context, r admin.RunRef, outputs map[
 }
 
 // DeleteOutput implements admin.Writer.
-func (c *Client) DeleteOutput(ctx context.Context, r admin.RunRef) (admin.OutputDeleted, error) {
-	var deleted admin.OutputDeleted
-	err := c.do(ctx, callTo(routes.DeleteLogs, string(r.ID)), &deleted)
-	return deleted, ifMissing(err, &admin.NoRunError{Prefix: string(r.ID)})
+func (c Writer) DeleteOutput(ctx context.Context, r runs.Ref) (output.Deleted, error) {
+	var deleted output.Deleted
+	err := c.client.do(ctx, callTo(routes.DeleteLogs, string(r.ID)), &deleted)
+	return deleted, ifMissing(err, &runs.NotFoundError{Prefix: string(r.ID)})
 }
 
 // Discard implements admin.Writer.
-func (c *Client) Discard(ctx context.Context, r admin.RunRef, o admin.SendOptions) (admin.Receipt, error) {
+func (c Writer) Discard(ctx context.Context, r runs.Ref, o requests.SendOptions) (requests.Receipt, error) {
 	return c.postRun(ctx, r, post{call: callTo(routes.DiscardRun, string(r.ID)), SendOptions: o})
 }
 
 // Backfill implements admin.Writer.
-func (c *Client) Backfill(ctx context.Context, name string, o admin.BackfillOptions) (admin.BackfillResult, error) {
-	var result admin.BackfillResult
+func (c Writer) Backfill(ctx context.Context, name string, o chains.BackfillOptions) (chains.BackfillResult, error) {
+	var result chains.BackfillResult
 	r := callTo(routes.BackfillJob, name).withHeader(keyed(o.Key)).withBody(o)
 	r.dryRun = o.DryRun
-	err := c.do(ctx, r, &result)
-	return result, ifMissing(err, &admin.NoJobError{Job: name})
+	err := c.client.do(ctx, r, &result)
+	return result, ifMissing(err, &jobs.NotFoundError{Job: name})
 }
 
 // ChangeBackfill implements admin.Writer.
-func (c *Client) ChangeBackfill(ctx context.Context, name, id string, step admin.BackfillStep) (admin.Receipt, error) {
+func (c Writer) ChangeBackfill(ctx context.Context, name, id string, step chains.BackfillStep) (requests.Receipt, error) {
 	return c.postJob(ctx, name, post{call: callTo(routes.ChangeBackfill, name, id, string(step))})
 }
 
 // CreateToken implements admin.Writer.
-func (c *Client) CreateToken(ctx context.Context, t access.Token) (access.Token, string, error) {
+func (c Writer) CreateToken(ctx context.Context, t access.Token) (access.Token, string, error) {
 	var made struct {
 		access.Token
 		Text string `json:"token"`
@@ -173,27 +180,27 @@ func (c *Client) CreateToken(ctx context.Context, t access.Token) (access.Token,
 		Scope  access.Scope `json:"scope,omitzero"`
 		EndsAt time.Time    `json:"ends_at,omitzero"`
 	}{t.Name, t.Role, t.Scope, t.EndsAt}
-	err := c.do(ctx, callTo(routes.CreateToken).withBody(body), &made)
+	err := c.client.do(ctx, callTo(routes.CreateToken).withBody(body), &made)
 	return made.Token, made.Text, err
 }
 
 // RotateToken implements admin.Writer.
-func (c *Client) RotateToken(ctx context.Context, id string, r admin.Rotation) (admin.Rotated, error) {
-	var rotated admin.Rotated
+func (c Writer) RotateToken(ctx context.Context, id string, r tokens.Rotation) (tokens.Rotated, error) {
+	var rotated tokens.Rotated
 	body := struct {
 		Grace  string    `json:"grace"`
 		EndsAt time.Time `json:"ends_at,omitzero"`
 	}{r.Grace.String(), r.EndsAt}
-	err := c.do(ctx, callTo(routes.RotateToken, id).withBody(body), &rotated)
+	err := c.client.do(ctx, callTo(routes.RotateToken, id).withBody(body), &rotated)
 	return rotated, ifMissing(err, &access.NoTokenError{ID: id})
 }
 
 // RevokeToken implements admin.Writer.
-func (c *Client) RevokeToken(ctx context.Context, id string) error {
-	return ifMissing(c.do(ctx, callTo(routes.RevokeToken, id), nil), &access.NoTokenError{ID: id})
+func (c Writer) RevokeToken(ctx context.Context, id string) error {
+	return ifMissing(c.client.do(ctx, callTo(routes.RevokeToken, id), nil), &access.NoTokenError{ID: id})
 }
 
-// ifNotRepeated returns an *admin.RerunError if the server has refused to repeat a run, and otherwise err.
+// ifNotRepeated returns a *runs.RerunError if the server has refused to repeat a run, and otherwise err.
 // From release 0.11, which sends no code, any conflict about a requeue or a replay counts as that.
 func ifNotRepeated(err error, route routes.Route, id run.ID) error {
 	p, ok := errors.AsType[*ProblemError](err)
@@ -201,17 +208,17 @@ func ifNotRepeated(err error, route routes.Route, id run.ID) error {
 	switch {
 	case !ok:
 	case p.Code == routes.CodeCannotRepeat:
-		return &admin.RerunError{Run: id, Reason: p.Reason, Denied: p.Status == http.StatusForbidden}
+		return &runs.RerunError{Run: id, Reason: p.Reason, Denied: p.Status == http.StatusForbidden}
 	case p.Code == "" && p.Status == http.StatusConflict && repeats:
-		return &admin.RerunError{Run: id, Reason: p.reasonAfter(&admin.RerunError{Run: id})}
+		return &runs.RerunError{Run: id, Reason: p.reasonAfter(&runs.RerunError{Run: id})}
 	}
 	return err
 }
 
-// ifSkipped returns an *admin.SkippedError if the server has answered a request for a run with a conflict, and otherwise err.
+// ifSkipped returns a *runs.SkippedError if the server has answered a request for a run with a conflict, and otherwise err.
 func ifSkipped(err error, name string) error {
 	if p := problemWith(err, http.StatusConflict); p != nil {
-		return &admin.SkippedError{Job: name, Reason: p.reasonAfter(&admin.SkippedError{Job: name})}
+		return &runs.SkippedError{Job: name, Reason: p.reasonAfter(&runs.SkippedError{Job: name})}
 	}
 	return err
 }

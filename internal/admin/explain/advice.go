@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -51,12 +53,12 @@ func (c *Chain) gather(ctx context.Context, from admin.Reader, held, cause *ledg
 	if last.Job == "" || last.Result == run.ResultPending && !c.skipped() && last.Failure == nil {
 		return nil
 	}
-	jobs, err := from.Jobs(ctx, admin.JobFilter{Names: []string{c.Job, last.Job}, WithLinked: true})
+	statuses, err := from.Jobs(ctx, jobs.Filter{Names: []string{c.Job, last.Job}, WithLinked: true})
 	if err != nil {
 		return err
 	}
-	c.gatherDefinitions(jobs)
-	if err := c.includeOwnPast(ctx, from, jobs); err != nil {
+	c.gatherDefinitions(statuses)
+	if err := c.includeOwnPast(ctx, from, statuses); err != nil {
 		return err
 	}
 	if cause != nil {
@@ -83,13 +85,13 @@ func hostsGone(ctx context.Context, from admin.Reader, r *ledger.Run) (bool, err
 		return false, nil
 	}
 	j, err := from.Job(ctx, r.Job)
-	if errors.As(err, new(*admin.NoJobError)) {
+	if errors.As(err, new(*jobs.NotFoundError)) {
 		return false, nil
 	}
 	hosts := j.Job.Hosts
 	if inspector, ok := from.(admin.Inspector); ok && err == nil && len(hosts) == 0 {
-		var states admin.JobStates
-		states, err = inspector.JobStates(ctx, admin.JobFilter{Names: []string{r.Job}})
+		var states jobs.JobStates
+		states, err = inspector.JobStates(ctx, jobs.Filter{Names: []string{r.Job}})
 		if len(states.Jobs) > 0 {
 			hosts = (&jobstate.Roster{Hosts: states.Jobs[0].Hosts}).Expected()
 		}
@@ -99,15 +101,15 @@ func hostsGone(ctx context.Context, from admin.Reader, r *ledger.Run) (bool, err
 
 // includeOwnPast extends the period of an unknown result back to the last success if its job has
 // depends_on_past. The due times in between would block its backfill.
-func (c *Chain) includeOwnPast(ctx context.Context, from admin.Reader, jobs []admin.JobStatus) error {
+func (c *Chain) includeOwnPast(ctx context.Context, from admin.Reader, statuses []jobs.JobStatus) error {
 	f, last := &c.facts, &c.Blockers[len(c.Blockers)-1]
-	i := slices.IndexFunc(jobs, func(j admin.JobStatus) bool { return j.Job.Job.Name == last.Job && j.Job.Job.DependsOnPast })
+	i := slices.IndexFunc(statuses, func(j jobs.JobStatus) bool { return j.Job.Job.Name == last.Job && j.Job.Job.DependsOnPast })
 	if i < 0 || last.Result != run.ResultUnknown {
 		return nil
 	}
-	list, err := from.Runs(ctx, admin.RunFilter{Job: last.Job, States: []run.State{run.StateSucceeded}, Limit: 1})
+	list, err := from.Runs(ctx, runs.Filter{Job: last.Job, States: []run.State{run.StateSucceeded}, Limit: 1})
 	if len(list.Runs) > 0 {
-		if next := dueTimesAmong(&jobs[i], admin.GraphOf(jobs)).Next(list.Runs[0].Due); !next.IsZero() && !next.After(f.period.To) {
+		if next := dueTimesAmong(&statuses[i], jobs.GraphOf(statuses)).Next(list.Runs[0].Due); !next.IsZero() && !next.After(f.period.To) {
 			f.period.From = next
 		}
 	}
@@ -115,12 +117,12 @@ func (c *Chain) includeOwnPast(ctx context.Context, from admin.Reader, jobs []ad
 }
 
 // gatherDefinitions sets the facts that follow from the jobs, which are sorted by name.
-func (c *Chain) gatherDefinitions(jobs []admin.JobStatus) {
-	find := func(name string) *admin.JobStatus {
-		if i, ok := slices.BinarySearchFunc(jobs, name, func(j admin.JobStatus, name string) int { return cmp.Compare(j.Job.Job.Name, name) }); ok {
-			return &jobs[i]
+func (c *Chain) gatherDefinitions(statuses []jobs.JobStatus) {
+	find := func(name string) *jobs.JobStatus {
+		if i, ok := slices.BinarySearchFunc(statuses, name, func(j jobs.JobStatus, name string) int { return cmp.Compare(j.Job.Job.Name, name) }); ok {
+			return &statuses[i]
 		}
-		return &admin.JobStatus{}
+		return &jobs.JobStatus{}
 	}
 	f, last := &c.facts, &c.Blockers[len(c.Blockers)-1]
 	cause := find(last.Job)
@@ -129,7 +131,7 @@ func (c *Chain) gatherDefinitions(jobs []admin.JobStatus) {
 		f.sources = slices.Insert(f.sources, 0, j.Name)
 	}
 	f.origins = originsOf(c.Job, last.Job, find)
-	graph := admin.GraphOf(jobs)
+	graph := jobs.GraphOf(statuses)
 	times := dueTimesAmong(cause, graph)
 	if times.Schedule == nil {
 		return
@@ -151,7 +153,7 @@ func (c *Chain) gatherDefinitions(jobs []admin.JobStatus) {
 }
 
 // originsOf returns the jobs from which a chain reaches both cause and all that held needs and only runs on request.
-func originsOf(held, cause string, find func(string) *admin.JobStatus) (origins []string) {
+func originsOf(held, cause string, find func(string) *jobs.JobStatus) (origins []string) {
 	found := slices.Compact([]string{held, cause})
 	for i := 0; i < len(found); i++ {
 		first := found[i] != held || held == cause
@@ -174,7 +176,7 @@ func originsOf(held, cause string, find func(string) *admin.JobStatus) (origins 
 
 // dueTimesAmong returns the due times of j. It has none if it is invalid. If a job that it follows is hidden
 // from the reader, they lack the calendars from there on.
-func dueTimesAmong(j *admin.JobStatus, jobs *job.Graph) (times needs.DueTimes) {
+func dueTimesAmong(j *jobs.JobStatus, jobs *job.Graph) (times needs.DueTimes) {
 	c := job.NewCompiler().Among(jobs.Job)
 	times.Schedule, times.Except, _ = c.DueTimes(&j.Job.Job)
 	if times.Schedule == nil && j.Inherited != nil {
@@ -185,7 +187,7 @@ func dueTimesAmong(j *admin.JobStatus, jobs *job.Graph) (times needs.DueTimes) {
 
 // repeatOf returns an unfinished run for a due time, or else its latest success with the outputs, or nil.
 func repeatOf(ctx context.Context, from admin.Reader, name string, due time.Time) (found *Repeat, outputs map[string]string, err error) {
-	list, err := from.Runs(ctx, admin.RunFilter{Job: name, Since: due})
+	list, err := from.Runs(ctx, runs.Filter{Job: name, Since: due})
 	var ended time.Time
 	for i := range list.Runs {
 		switch r := &list.Runs[i]; {
@@ -196,7 +198,7 @@ func repeatOf(ctx context.Context, from admin.Reader, name string, due time.Time
 			found, outputs, ended = &Repeat{Run: r.ID, Succeeded: true}, r.Outputs(), r.EndedAt
 		}
 	}
-	if errors.As(err, new(*admin.NoJobError)) {
+	if errors.As(err, new(*jobs.NotFoundError)) {
 		err = nil
 	}
 	return found, outputs, err

@@ -6,7 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
+	"github.com/belfry-cron/belfry/internal/admin/change"
 	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -15,7 +16,7 @@ import (
 
 // Planner makes the dry runs by which advice is checked.
 type Planner interface {
-	StartChain(ctx context.Context, o admin.ChainOptions) (admin.ChainPlan, error)
+	StartChain(ctx context.Context, o chains.Options) (chains.Plan, error)
 }
 
 // planWithin is how long a server waits for the planner. That reads Kafka, without which the history must still be shown.
@@ -32,7 +33,7 @@ func BoundedPlanner(p Planner) Planner {
 type boundedPlanner struct{ planner Planner }
 
 // StartChain implements Planner.
-func (b boundedPlanner) StartChain(ctx context.Context, o admin.ChainOptions) (admin.ChainPlan, error) {
+func (b boundedPlanner) StartChain(ctx context.Context, o chains.Options) (chains.Plan, error) {
 	ctx, cancel := context.WithTimeout(ctx, planWithin)
 	defer cancel()
 	return b.planner.StartChain(ctx, o)
@@ -90,11 +91,11 @@ func (c *Chain) askPlanner(ctx context.Context, planner Planner) {
 	if !isChain {
 		return
 	}
-	o := admin.ChainOptions{Kind: s.Kind, Jobs: s.Jobs}
-	o.BackfillOptions = admin.BackfillOptions{From: s.From, To: s.To, OnlyMissed: s.OnlyMissed, IncludeUnknown: s.IncludeUnknown, DryRun: true}
+	o := chains.Options{Kind: s.Kind, Jobs: s.Jobs}
+	o.BackfillOptions = chains.BackfillOptions{From: s.From, To: s.To, OnlyMissed: s.OnlyMissed, IncludeUnknown: s.IncludeUnknown, DryRun: true}
 	o.Downstream = s.Downstream
 	switch plan, err := planner.StartChain(ctx, o); {
-	case errors.As(err, new(*admin.InvalidError)):
+	case errors.As(err, new(*change.InvalidError)):
 		c.facts.objection = advice.Format("a %s of %s would be refused: %v", s.Kind, strings.Join(s.Jobs, ", "), err)
 	case err == nil && len(plan.Parts) == 0 && len(plan.Warnings) > 0:
 		c.facts.objection = advice.Advice{Text: strings.Join(plan.Warnings, "; ")}

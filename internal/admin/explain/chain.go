@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -126,7 +128,7 @@ func unmetNeeds(ctx context.Context, from admin.Reader, r *ledger.Run) ([]run.Ne
 		return unmet, nil
 	}
 	j, err := from.Job(ctx, r.Job)
-	if errors.As(err, new(*admin.NoJobError)) {
+	if errors.As(err, new(*jobs.NotFoundError)) {
 		return unmet, nil
 	}
 	wanted := stillWanted(&j.Job, r)
@@ -141,7 +143,7 @@ func unmetNeeds(ctx context.Context, from admin.Reader, r *ledger.Run) ([]run.Ne
 			continue
 		}
 		status := run.NeedStatus{Job: need.Job, Verdict: run.VerdictWait}
-		if _, err := from.Job(ctx, need.Job); errors.As(err, new(*admin.NoJobError)) {
+		if _, err := from.Job(ctx, need.Job); errors.As(err, new(*jobs.NotFoundError)) {
 			status.Job = ""
 		}
 		unmet = append(unmet, status)
@@ -177,8 +179,8 @@ func (b *Blocker) describe(ctx context.Context, from admin.Reader) (*ledger.Run,
 	if b.Run == "" {
 		return nil, nil
 	}
-	r, err := admin.FindRun(ctx, from, admin.RunRef{ID: b.Run, Job: b.Job, Due: b.Due})
-	if errors.As(err, new(*admin.NoRunError)) {
+	r, err := runs.Find(ctx, from, runs.Ref{ID: b.Run, Job: b.Job, Due: b.Due})
+	if errors.As(err, new(*runs.NotFoundError)) {
 		return nil, nil
 	}
 	last, _ := r.Last()

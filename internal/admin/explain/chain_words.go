@@ -8,23 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
-
-// hiddenJob stands for the name of a job that is hidden or, for a principal with a scope, missing.
-const hiddenJob = "a job that is missing or outside of your scope"
-
-// ownPast stands for the need that a job with depends_on_past has on itself.
-const ownPast = "its previous due time"
-
-// needName returns what sentences call a need of a job.
-func needName(of, need string) string {
-	if need == of {
-		return ownPast
-	}
-	return cmp.Or(need, hiddenJob)
-}
 
 // ExplainedChain is a chain with its words, as commands and the API return it.
 type ExplainedChain struct {
@@ -81,7 +68,7 @@ func (r *Repeat) words(subject string) string {
 
 // step says how b holds up its dependant.
 func (b *Blocker) step(dependant string, due time.Time, clock func(time.Time) string) string {
-	name := cmp.Or(b.Job, hiddenJob)
+	name := cmp.Or(b.Job, waits.HiddenJob)
 	if b.Job == dependant {
 		name = "one of its own earlier runs"
 	} else if b.Due.After(due) && !due.IsZero() {
@@ -89,7 +76,7 @@ func (b *Blocker) step(dependant string, due time.Time, clock func(time.Time) st
 	}
 	var others []string
 	for _, other := range b.Others {
-		others = append(others, needName(dependant, other))
+		others = append(others, waits.NeedName(dependant, other))
 	}
 	switch {
 	case b.Skip == run.ReasonMissingOutput:
@@ -181,7 +168,7 @@ func NeedsText(r *ledger.Run, clock func(time.Time) string) string {
 	case r.Marked != nil:
 		return strings.TrimSuffix("marked as succeeded by "+r.Marked.By, " by ")
 	case len(unmet) > 0 && unmet[0].Result == run.ResultNotDue && unmet[0].Reason != "":
-		return needName(r.Job, unmet[0].Job) + " was not due: " + run.Words(unmet[0].Reason)
+		return waits.NeedName(r.Job, unmet[0].Job) + " was not due: " + run.Words(unmet[0].Reason)
 	case !r.AwaitsNeeds() || len(unmet) == 0:
 		return ""
 	case unmet[0].Failure != nil && unmet[0].Job != r.Job:
@@ -189,7 +176,7 @@ func NeedsText(r *ledger.Run, clock func(time.Time) string) string {
 	}
 	var names []string
 	for i := range unmet {
-		names = append(names, needName(r.Job, unmet[i].Job))
+		names = append(names, waits.NeedName(r.Job, unmet[i].Job))
 	}
 	return "waits for " + run.JobList(names)
 }

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -40,7 +41,7 @@ func Timeline(r *ledger.Run, span func(time.Duration) string) []Step {
 	if r.Ended() {
 		last, _ := r.Last()
 		why := run.Why(r.Reason, last.Outcome.WithoutOutput())
-		all = append(all, Step{At: r.EndedAt, Event: run.EventEnded, State: r.State, Title: admin.StateWord(r.State), Detail: why})
+		all = append(all, Step{At: r.EndedAt, Event: run.EventEnded, State: r.State, Title: waits.StateWord(r.State), Detail: why})
 	}
 	all = slices.DeleteFunc(all, func(s Step) bool { return s.At.IsZero() })
 	slices.SortStableFunc(all, func(a, b Step) int { return a.At.Compare(b.At) })
@@ -51,7 +52,7 @@ func Timeline(r *ledger.Run, span func(time.Duration) string) []Step {
 func attemptSteps(r *ledger.Run, a *ledger.Attempt, span func(time.Duration) string) []Step {
 	started := Step{At: a.StartedAt, Event: run.EventStarting, Title: "started"}
 	if r.IsParent() {
-		started.Title, started.Detail = "began", admin.HostsText(len(r.Hosts))
+		started.Title, started.Detail = "began", runs.HostsText(len(r.Hosts))
 		return []Step{started}
 	}
 	if late, ok := a.Lateness(); ok {

@@ -7,16 +7,18 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/adjustments"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 )
 
 // Adjustment is a request that pauses, holds, skips or mutes a job, or undoes that.
 type Adjustment struct {
-	Request *admin.AdjustRequest
-	Sent    *admin.Receipt
+	Request *adjustments.Request
+	Sent    *requests.Receipt
 	// Before is the job before the request. Unless StateKnown, it has at most the definition.
-	Before     *admin.JobStatus
+	Before     *jobs.JobStatus
 	StateKnown bool
 	Now        time.Time
 	// Clock writes a time for the reader.
@@ -26,45 +28,45 @@ type Adjustment struct {
 // Outcome says what the request changes.
 func (a Adjustment) Outcome() Outcome {
 	switch a.Request.Verb {
-	case admin.AdjustPause:
+	case adjustments.Pause:
 		return a.pause()
-	case admin.AdjustResume:
+	case adjustments.Resume:
 		return a.resume()
-	case admin.AdjustHold:
+	case adjustments.Hold:
 		return a.hold()
-	case admin.AdjustRelease:
+	case adjustments.Release:
 		return a.release()
-	case admin.AdjustSkip:
+	case adjustments.Skip:
 		return a.skip()
-	case admin.AdjustUnskip:
+	case adjustments.Unskip:
 		return a.unskip()
-	case admin.AdjustMute:
+	case adjustments.Mute:
 		return a.mute()
-	case admin.AdjustUnmute:
+	case adjustments.Unmute:
 		return a.unmute()
 	}
 	return newf(Refused, "there is no action %q", a.Request.Verb)
 }
 
 // HasEffect reports whether a later status of the job shows a change that Outcome has announced.
-func (a Adjustment) HasEffect(after *admin.JobStatus) bool {
+func (a Adjustment) HasEffect(after *jobs.JobStatus) bool {
 	h, state := a.Request, after.Adjustments
 	switch h.Verb {
-	case admin.AdjustPause:
+	case adjustments.Pause:
 		return after.Paused && sameSecond(state.PausedUntil, h.Until)
-	case admin.AdjustResume:
+	case adjustments.Resume:
 		return !after.Paused
-	case admin.AdjustHold:
+	case adjustments.Hold:
 		return holdOf(after, h.Name) != nil
-	case admin.AdjustRelease:
+	case adjustments.Release:
 		return holdOf(after, h.Name) == nil
-	case admin.AdjustSkip:
+	case adjustments.Skip:
 		return state.Skip.Equal(a.Sent.Skip) || !a.Sent.Skip.After(a.Now)
-	case admin.AdjustUnskip:
+	case adjustments.Unskip:
 		return !state.Skip.Equal(a.Sent.Skip)
-	case admin.AdjustMute:
+	case adjustments.Mute:
 		return sameSecond(state.MutedUntil, h.Until)
-	case admin.AdjustUnmute:
+	case adjustments.Unmute:
 		return !state.Muted()
 	}
 	return false
@@ -73,7 +75,7 @@ func (a Adjustment) HasEffect(after *admin.JobStatus) bool {
 // sameSecond compares the end in a request with a stored one, which is less precise.
 func sameSecond(a, b time.Time) bool { return a.Sub(b).Abs() < time.Second }
 
-func holdOf(j *admin.JobStatus, name string) *jobstate.NamedHold {
+func holdOf(j *jobs.JobStatus, name string) *jobstate.NamedHold {
 	i := slices.IndexFunc(j.NamedHolds, func(h jobstate.NamedHold) bool { return h.Name == name })
 	if i < 0 {
 		return nil
@@ -86,7 +88,7 @@ func (a Adjustment) pause() Outcome {
 	pausedWithoutEnd := j.Paused && j.Adjustments.PausedUntil.IsZero()
 	switch {
 	case a.Sent.Unchanged && !until.IsZero():
-		own := cmp.Or(j.Pause, &admin.Pause{Until: a.Sent.Until})
+		own := cmp.Or(j.Pause, &jobs.Pause{Until: a.Sent.Until})
 		return newf(NothingToDo, "%s keeps its longer pause (%s)", name, own.Text(a.Clock))
 	case !until.IsZero():
 		return newf(Done, "%s is paused until %s", name, a.Clock(until))

@@ -5,15 +5,16 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/phrase"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // Requeue says what has come of the requeue or the replay of a dead letter.
-func Requeue(r *admin.DeadRequest) Outcome {
+func Requeue(r *dead.Request) Outcome {
 	switch {
-	case errors.As(r.Err, new(*admin.SettledError)):
+	case errors.As(r.Err, new(*dead.SettledError)):
 		return Closed(r.Letter)
 	case r.Err != nil:
 		return About(r.Letter, Refused, "is not requeued: "+r.Why())
@@ -30,7 +31,7 @@ func Requeue(r *admin.DeadRequest) Outcome {
 }
 
 // Discard says what has come of the request to discard a dead letter.
-func Discard(r *admin.DeadRequest) Outcome {
+func Discard(r *dead.Request) Outcome {
 	switch {
 	case r.Letter.Settled():
 		return Closed(r.Letter)
@@ -43,7 +44,7 @@ func Discard(r *admin.DeadRequest) Outcome {
 }
 
 // Closed says what became of a dead letter that is not open.
-func Closed(l *admin.DeadLetter) Outcome {
+func Closed(l *dead.Letter) Outcome {
 	switch {
 	case l.Requeued && l.RequeuedAs != "":
 		return About(l, NothingToDo, fmt.Sprintf("was already requeued as %.8s", l.RequeuedAs))
@@ -58,7 +59,7 @@ func Closed(l *admin.DeadLetter) Outcome {
 }
 
 // About returns an outcome whose text begins with the name of a dead letter.
-func About(l *admin.DeadLetter, r Result, what string) Outcome {
+func About(l *dead.Letter, r Result, what string) Outcome {
 	subject := l.ID
 	if l.Run != nil {
 		subject = fmt.Sprintf("%.8s", l.Run.ID)
@@ -73,7 +74,7 @@ func About(l *admin.DeadLetter, r Result, what string) Outcome {
 }
 
 // Inherited says what the new run keeps of the dead one, or returns "".
-func Inherited(r *admin.DeadRequest) string {
+func Inherited(r *dead.Request) string {
 	text := ""
 	if r.Decided != nil && r.Decided.Trigger == run.TriggerReplay {
 		text = ", with the definition that it replayed"
@@ -85,7 +86,7 @@ func Inherited(r *admin.DeadRequest) string {
 		text += ", with its original --env values for " + strings.Join(r.EnvNames, ", ")
 	}
 	if len(r.Params) > 0 {
-		text += ", with " + admin.PairsText(r.Params)
+		text += ", with " + phrase.Pairs(r.Params)
 	}
 	return text
 }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -37,7 +37,7 @@ func newf(r Result, format string, args ...any) Outcome {
 
 // OfError returns the outcome of a request that has failed.
 func OfError(item string, err error) Outcome {
-	if errors.As(err, new(*admin.NoJobError)) {
+	if errors.As(err, new(*jobs.NotFoundError)) {
 		return Outcome{Refused, err.Error()}
 	}
 	return newf(Refused, "%s: %s", item, strings.ReplaceAll(err.Error(), "\n", "; "))
@@ -50,10 +50,3 @@ func Pending(item string) Outcome {
 
 // RunName names a run as lists do.
 func RunName(id run.ID, job string) string { return fmt.Sprintf("%.8s of %s", id, job) }
-
-func counted(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}

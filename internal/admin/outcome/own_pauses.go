@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 )
 
 // samePauseWithin is the longest gap between two jobs of one bulk pause. Its requests are sent one by one.
@@ -12,7 +12,7 @@ const samePauseWithin = 5 * time.Second
 
 // PausedJobs are jobs that were paused together.
 type PausedJobs struct {
-	Pause *admin.Pause // of the last of them
+	Pause *jobs.Pause // of the last of them
 	Jobs  []string
 }
 
@@ -21,7 +21,7 @@ type PausedJobs struct {
 //
 // Records do not say which pause that is. It is taken to be the newest, if several jobs share it,
 // and otherwise the newest without a reason. So a pause of one job with a reason is always left.
-func OwnPauses(jobs []admin.JobStatus) []PausedJobs {
+func OwnPauses(jobs []jobs.JobStatus) []PausedJobs {
 	groups := groupPauses(jobs)
 	for i, g := range groups {
 		newestAndShared := i == 0 && len(g.Jobs) > 1
@@ -34,10 +34,10 @@ func OwnPauses(jobs []admin.JobStatus) []PausedJobs {
 }
 
 // groupPauses returns the pauses that a resume can end, the newest first.
-func groupPauses(jobs []admin.JobStatus) (groups []PausedJobs) {
-	paused := slices.DeleteFunc(slices.Clone(jobs), func(j admin.JobStatus) bool { return j.Pause == nil || j.Pause.InDefinition })
-	slices.SortStableFunc(paused, func(a, b admin.JobStatus) int { return b.Pause.At.Compare(a.Pause.At) })
-	var previous *admin.Pause
+func groupPauses(statuses []jobs.JobStatus) (groups []PausedJobs) {
+	paused := slices.DeleteFunc(slices.Clone(statuses), func(j jobs.JobStatus) bool { return j.Pause == nil || j.Pause.InDefinition })
+	slices.SortStableFunc(paused, func(a, b jobs.JobStatus) int { return b.Pause.At.Compare(a.Pause.At) })
+	var previous *jobs.Pause
 	for i := range paused {
 		p := paused[i].Pause
 		if previous == nil || !pausedTogether(previous, p) {
@@ -50,7 +50,7 @@ func groupPauses(jobs []admin.JobStatus) (groups []PausedJobs) {
 	return groups
 }
 
-func pausedTogether(newer, older *admin.Pause) bool {
+func pausedTogether(newer, older *jobs.Pause) bool {
 	sameNote := newer.By == older.By && newer.Reason == older.Reason && newer.AfterFailures == older.AfterFailures
 	return sameNote && newer.At.Sub(older.At) <= samePauseWithin
 }

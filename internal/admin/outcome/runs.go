@@ -1,14 +1,18 @@
 package outcome
 
 import (
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
+	"github.com/belfry-cron/belfry/internal/admin/phrase"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // Run says what has come of the request for a run. decided is nil until its scheduler has answered.
-func Run(sent *admin.Receipt, decided *ledger.Run) Outcome {
+func Run(sent *requests.Receipt, decided *ledger.Run) Outcome {
 	name := RunName(sent.Run, sent.Job)
 	switch {
 	case decided != nil && decided.State == run.StateSkipped:
@@ -35,20 +39,20 @@ func Cancel(before, after *ledger.Run) Outcome {
 	case !after.Ended():
 		return newf(Requested, "%s is being cancelled", name)
 	case after.State != run.StateCancelled:
-		return Ended(after, admin.StateWord(after.State))
+		return Ended(after, waits.StateWord(after.State))
 	}
 	return newf(Done, "%s is cancelled", name)
 }
 
 // CancelBacklog says what has come of cancelling the waiting runs of a job.
-func CancelBacklog(sent *admin.Receipt, decided bool) Outcome {
+func CancelBacklog(sent *requests.Receipt, decided bool) Outcome {
 	switch {
 	case sent.Stopped == 0:
 		return newf(NothingToDo, "%s has no waiting runs to cancel", sent.Job)
 	case !decided:
-		return newf(Requested, "cancelling %s of %s", counted(sent.Stopped, "waiting run"), sent.Job)
+		return newf(Requested, "cancelling %s of %s", phrase.Count(sent.Stopped, "waiting run"), sent.Job)
 	}
-	return newf(Done, "cancelled %s of %s", counted(sent.Stopped, "waiting run"), sent.Job)
+	return newf(Done, "cancelled %s of %s", phrase.Count(sent.Stopped, "waiting run"), sent.Job)
 }
 
 // Dismiss says what has come of dismissing the due times that a job has lost. before may be nil.
@@ -57,13 +61,13 @@ func Dismiss(job string, before *jobstate.Blocked, decided bool) Outcome {
 	case before == nil || before.LastLost == "":
 		return newf(NothingToDo, "%s has no skipped runs to dismiss", job)
 	case !decided:
-		return newf(Requested, "asked to dismiss %s of %s; %s", counted(before.Lost, "skipped run"), job, Undecided)
+		return newf(Requested, "asked to dismiss %s of %s; %s", phrase.Count(before.Lost, "skipped run"), job, Undecided)
 	}
-	return newf(Done, "dismissed %s of %s", counted(before.Lost, "skipped run"), job)
+	return newf(Done, "dismissed %s of %s", phrase.Count(before.Lost, "skipped run"), job)
 }
 
 // Mark says what has come of marking a run as succeeded.
-func Mark(r admin.RunRef, decided bool) Outcome {
+func Mark(r runs.Ref, decided bool) Outcome {
 	if !decided {
 		return newf(Requested, "%s will be marked as succeeded; %s", RunName(r.ID, r.Job), Undecided)
 	}
@@ -78,15 +82,15 @@ func Chain(runs int, again bool) Outcome {
 	case runs == 0:
 		return newf(NothingToDo, "there is nothing to run")
 	}
-	return newf(Requested, "requested %s", counted(runs, "run"))
+	return newf(Requested, "requested %s", phrase.Count(runs, "run"))
 }
 
 // Progress is how far a backfill or a chain is.
 type Progress struct{ Paused, Ended bool }
 
 // Step says what has come of pausing, resuming or cancelling a backfill or a chain, which item names.
-func Step(item string, step admin.BackfillStep, before, after Progress) Outcome {
-	pauses, resumes := step == admin.BackfillPause, step == admin.BackfillResume
+func Step(item string, step chains.BackfillStep, before, after Progress) Outcome {
+	pauses, resumes := step == chains.BackfillPause, step == chains.BackfillResume
 	switch {
 	case before.Ended:
 		return newf(NothingToDo, "%s has already ended", item)

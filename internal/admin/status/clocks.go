@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/core/member"
 )
@@ -13,10 +12,10 @@ const clockJumpCheck = "clock jump"
 
 // addClocks adds a problem for each clock that is wrong or has jumped. They do not change the level, because the
 // wrong clock may be the reader's, and a jump may have been the correction, or the end of a suspend.
-func addClocks(roster *member.Roster, s *admin.Status) {
+func addClocks(roster *member.Roster, s *Status) {
 	wrong := diagnosis.WrongClocks(roster)
 	for _, f := range wrong {
-		s.Problems = append(s.Problems, admin.Problem(f))
+		s.Problems = append(s.Problems, Problem(f))
 	}
 	if len(wrong) > 0 {
 		s.Sentence += " A clock is wrong."
@@ -32,12 +31,12 @@ func addClocks(roster *member.Roster, s *admin.Status) {
 	}
 }
 
-func clockJump(scheduler string, jump *member.ClockJump) admin.Problem {
+func clockJump(scheduler string, jump *member.ClockJump) Problem {
 	direction, effect := "ahead", "Unless the clock comes back, catch_up applies to the due times in between"
 	if jump.To.Before(jump.From) {
 		direction, effect = "back", "No due time runs twice"
 	}
-	return admin.Problem{
+	return Problem{
 		Check: clockJumpCheck,
 		Problem: fmt.Sprintf("the clock of %s jumped %s, from %s to %s. %s",
 			scheduler, direction, jump.From.Format(time.RFC3339), jump.To.Format(time.RFC3339), effect),

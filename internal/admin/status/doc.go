@@ -1,5 +1,5 @@
-// Package status puts together the admin.Status of an installation. Each admin.Reader gathers a Survey in
-// its own way, and Of does the rest, so that `belfry status`, the API and the overview say the same.
+// Package status says how an installation is, as `belfry status`, the API and the overview show it. Each admin.Reader
+// gathers a Survey in its own way, and Of turns that into a Status, so all say the same. Read gathers the survey from Kafka.
 //
 // It must never import HTTP packages or the history.
 package status

@@ -5,14 +5,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/member"
 )
 
 const expiredCheck = "expired records"
 
 // addLoss adds a problem if Kafka has deleted records that no scheduler had read.
-func addLoss(roster *member.Roster, s *admin.Status) {
+func addLoss(roster *member.Roster, s *Status) {
 	var loss member.Loss
 	for i := range roster.Members {
 		if m := &roster.Members[i]; m.Status == member.StatusLive {
@@ -36,9 +35,9 @@ func addLoss(roster *member.Roster, s *admin.Status) {
 	if loss.Requests > 0 {
 		sentences = append(sentences, "Requests that were sent during the stop may be lost")
 	}
-	s.Problems = append(s.Problems, admin.Problem{Check: expiredCheck, Problem: strings.Join(sentences, ". "), Remedy: remedy})
+	s.Problems = append(s.Problems, Problem{Check: expiredCheck, Problem: strings.Join(sentences, ". "), Remedy: remedy})
 	s.Sentence += " Records have expired during a long stop."
-	if s.Level == admin.LevelOK {
-		s.Level = admin.LevelWarning
+	if s.Level == LevelOK {
+		s.Level = LevelWarning
 	}
 }

@@ -1,14 +1,84 @@
 package status
 
 import (
-	"github.com/belfry-cron/belfry/internal/admin"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/hosts"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
+	"github.com/belfry-cron/belfry/internal/admin/tokens"
 	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// Expiring completes a list that has the ends of jobs, and returns its warnings. A caller with a scope only gets those of jobs.
-func Expiring(list *expiry.List, facts *diagnosis.Facts, access admin.AccessEnds) (e admin.Expiring) {
+// Expiring is what ends soon or has ended, and then stops work.
+type Expiring struct {
+	Warnings []expiry.Warning    `json:"warnings" doc:"The first 8 of each kind, the earliest first. Only admins see tokens."`
+	Totals   map[expiry.Kind]int `json:"totals" doc:"The number of warnings of each kind."`
+}
+
+// ToPrint returns the warnings without those of join files, which are printed as problems. more counts those that are not listed.
+func (e *Expiring) ToPrint() (warnings []expiry.Warning, more int) {
+	for _, w := range e.Warnings {
+		if w.Kind != expiry.JoinFile {
+			warnings = append(warnings, w)
+		}
+	}
+	for kind, n := range e.Totals {
+		if kind != expiry.JoinFile {
+			more += n
+		}
+	}
+	return warnings, more - len(warnings)
+}
+
+// AccessEnds is what the access topic contributes to an expiry.List.
+type AccessEnds struct {
+	Tokens, JoinFiles []expiry.Warning
+	Servers           []expiry.Report
+}
+
+// ReadAccessEnds returns what the access topic says about expiry. If that cannot be read, CheckHosts reports it.
+func ReadAccessEnds(ctx context.Context, t *scan.Topics) (ends AccessEnds) {
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		all, _ := tokens.Read(ctx, t)
+		ends.Tokens = tokens.ExpiryWarnings(all, t.CurrentTime())
+	})
+	wg.Go(func() {
+		registry, _ := hosts.Read(ctx, t)
+		ends.JoinFiles = hosts.ExpiryWarnings(&registry, t.CurrentTime())
+	})
+	reports := map[string]expiry.Report{}
+	_ = t.ReadAll(ctx, t.Names.Access(), nil, func(record *kgo.Record) error {
+		if server, ok := strings.CutPrefix(string(record.Key), expiry.ReportKeyPrefix); ok {
+			var r expiry.Report
+			_ = topic.Unmarshal(record.Value, &r) // a tombstone has no ends
+			reports[server] = r
+		}
+		return nil
+	})
+	wg.Wait()
+	ends.Servers = slices.Collect(maps.Values(reports))
+	return ends
+}
+
+// CachedAccessEnds returns AccessEnds for a server.
+func CachedAccessEnds(t *scan.Topics) func(context.Context) AccessEnds {
+	return scan.Cached(scan.StatusReuse, func(ctx context.Context) AccessEnds {
+		return ReadAccessEnds(ctx, t)
+	})
+}
+
+// ExpiringOf completes a list that has the ends of jobs, and returns its warnings. A caller with a scope only gets those of jobs.
+func ExpiringOf(list *expiry.List, facts *diagnosis.Facts, access AccessEnds) (e Expiring) {
 	list.AddFollowers(facts.Graph)
 	if !facts.Limited {
 		list.Add(access.Tokens...)

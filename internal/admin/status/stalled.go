@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/states"
 	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -21,14 +23,14 @@ const StalledCheck = "stalled jobs"
 type stalls struct {
 	defs  map[string]*job.Job
 	byJob map[string]*jobstate.Stall
-	locks []admin.Lock
+	locks []states.Lock
 }
 
 // addStalled groups the stalled jobs by their causes, and adds a problem for each of the first causes.
-func addStalled(v *Survey, s *admin.Status) {
+func addStalled(v *Survey, s *Status) {
 	all := stalls{defs: map[string]*job.Job{}, byJob: map[string]*jobstate.Stall{}, locks: v.Locks}
 	for i := range v.jobs {
-		if j := &v.jobs[i]; j.Stall != nil && len(all.byJob) < admin.MaxStalled {
+		if j := &v.jobs[i]; j.Stall != nil && len(all.byJob) < jobs.MaxStalled {
 			all.byJob[j.Job.Job.Name] = j.Stall
 			all.defs[j.Job.Job.Name] = &j.Job.Job
 		}
@@ -36,18 +38,18 @@ func addStalled(v *Survey, s *admin.Status) {
 	for _, name := range slices.Sorted(maps.Keys(all.byJob)) {
 		cause, id := all.causeOf(name)
 		since := all.byJob[name].Since
-		i := slices.IndexFunc(s.Stalled, func(g admin.StalledJobs) bool { return g.Cause == cause })
+		i := slices.IndexFunc(s.Stalled, func(g StalledJobs) bool { return g.Cause == cause })
 		if i < 0 {
 			i = len(s.Stalled)
-			s.Stalled = append(s.Stalled, admin.StalledJobs{Cause: cause, Since: since})
+			s.Stalled = append(s.Stalled, StalledJobs{Cause: cause, Since: since})
 		}
 		group := &s.Stalled[i]
 		group.Jobs = append(group.Jobs, name)
 		group.Run, group.Since = cmp.Or(group.Run, id), instant.Earliest(group.Since, since)
 	}
-	for i := range s.Stalled[:min(len(s.Stalled), admin.MaxTroubled)] {
+	for i := range s.Stalled[:min(len(s.Stalled), jobs.MaxTroubled)] {
 		problem, remedy := all.describe(&s.Stalled[i])
-		s.Problems = append(s.Problems, admin.Problem{Check: StalledCheck, Problem: problem, Remedy: remedy.Text})
+		s.Problems = append(s.Problems, Problem{Check: StalledCheck, Problem: problem, Remedy: remedy.Text})
 		s.Actions.Add(remedy)
 	}
 }
@@ -79,7 +81,7 @@ func (all stalls) behind(stall *jobstate.Stall) (string, run.ID) {
 	return stall.Dependency, stall.DependencyRun
 }
 
-func (all stalls) describe(g *admin.StalledJobs) (problem string, remedy advice.Advice) {
+func (all stalls) describe(g *StalledJobs) (problem string, remedy advice.Advice) {
 	behind := slices.DeleteFunc(slices.Clone(g.Jobs), func(name string) bool { return name == g.Cause })
 	areStalled := run.JobList(behind) + " are stalled"
 	if len(behind) == 1 {
@@ -88,12 +90,20 @@ func (all stalls) describe(g *admin.StalledJobs) (problem string, remedy advice.
 	own, id := all.byJob[g.Cause], string(g.Run)
 	switch {
 	case own != nil && len(behind) == 0:
-		return fmt.Sprintf("%s is stalled: %s", g.Cause, admin.StallText(own)), admin.StallRemedy(all.defs[g.Cause], own)
+		return fmt.Sprintf("%s is stalled: %s", g.Cause, jobs.StallText(own)), jobs.StallRemedy(all.defs[g.Cause], own)
 	case own != nil:
-		return fmt.Sprintf("%s is stalled: %s. %s behind it", g.Cause, admin.StallText(own), areStalled), admin.StallRemedy(all.defs[g.Cause], own)
+		return fmt.Sprintf("%s is stalled: %s. %s behind it", g.Cause, jobs.StallText(own), areStalled), jobs.StallRemedy(all.defs[g.Cause], own)
 	case id == "":
 		return fmt.Sprintf("%s because of the dependency %s", areStalled, g.Cause), advice.Format(`see what happened with "belfry explain %s"`, g.Cause)
 	}
 	remedy = advice.Format(`look at that run with "%s". If it hangs, stop it with "%s"`, advice.Explain{Run: id}, advice.Cancel{Run: id})
 	return fmt.Sprintf("%s behind run %.8s of %s, which has not finished", areStalled, id, g.Cause), remedy
+}
+
+// StalledJobs are the jobs that one cause keeps from doing their work.
+type StalledJobs struct {
+	Cause string    `json:"cause" doc:"The job that is in the way. It need not be stalled itself."`
+	Run   run.ID    `json:"run,omitempty" doc:"The run of that job that is in the way, if there is one."`
+	Since time.Time `json:"since" doc:"The first due time whose work is not done."`
+	Jobs  []string  `json:"jobs"`
 }

@@ -1,174 +1,87 @@
 package status
 
 import (
-	"context"
-	"fmt"
 	"slices"
-	"time"
+	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/states"
 	"github.com/belfry-cron/belfry/internal/core/advice"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
-// Of returns the status.
-func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error) {
-	s := admin.Status{Counts: v.Counts, Problems: []admin.Problem{}, Jobs: []admin.JobTrouble{}}
-	for _, c := range []admin.Condition{admin.ConditionFailing, admin.ConditionBlocked, admin.ConditionLate, admin.ConditionUnmet} {
-		for i, n := 0, 0; i < len(v.jobs) && n < admin.MaxTroubled; i++ {
-			if !v.jobs[i].Health().Is(string(c)) {
-				continue
-			}
-			t, err := troubleOf(ctx, from, &v.jobs[i], c, v.Facts.Now)
-			if err != nil {
-				return admin.Status{}, err
-			}
-			s.Jobs, n = append(s.Jobs, t), n+1
-		}
-	}
-	s.Locks, s.Counts.HostsDown, s.Counts.Partial = v.Locks, v.Facts.HostsDown(), v.Facts.Partial()
-	s.Drained = v.Facts.Drains()
-	s.Counts.Unserved = slices.DeleteFunc(slices.Clone(s.Counts.Unserved), v.Facts.HasDrained)
-	// Without Kafka no heartbeats arrive, and healthy members would be reported as missing.
-	kafkaUnreachable := slices.ContainsFunc(v.Kafka, func(p admin.Problem) bool { return p.Check == diagnosis.ReachableCheck })
-	if kafkaUnreachable {
-		v.Facts.MembersUnknown = true
-		s.Counts.Unserved = nil
-		blameKafkaIfLate(s.Jobs)
-	}
-	var aboutAccess []admin.Problem
-	for _, p := range v.Kafka {
-		if p.Check == topicadmin.QueuesCheck && v.Facts.Limited { // the topic's name has that of a cluster
-			p.Problem = "a partition of a run queue is unavailable in Kafka, so some runs cannot start"
-		}
-		switch {
-		case !slices.Contains([]string{diagnosis.HostsCheck, diagnosis.HooksCheck, diagnosis.PartsCheck}, p.Check):
-			v.Facts.Kafka = append(v.Facts.Kafka, topicadmin.Finding(p))
-		case !v.Facts.Limited:
-			aboutAccess = append(aboutAccess, p)
-			if p.Check == diagnosis.HostsCheck && !topicadmin.Finding(p).IsUnchecked() {
-				s.Counts.Hosts++
-			}
-		}
-	}
-	v.Facts.RunsOmitted = v.attempts() < v.Counts.Running-v.RunningDeleted
-	stopped := false
-	for _, f := range diagnosis.Check(&v.Facts) {
-		if f.Problem != "" {
-			s.Problems, stopped = append(s.Problems, admin.Problem(f)), stopped || diagnosis.Blocks(f)
-			if f.Check == diagnosis.NoticesCheck {
-				s.Counts.Undelivered++
-			}
-		}
-	}
-	s.Actions = v.Facts.Actions
-	for _, p := range aboutAccess {
-		if p.Check == diagnosis.HostsCheck { // the list of hosts can renew, replace and remove them
-			s.Actions.Add(advice.Advice{Text: p.Remedy, Actions: []advice.Action{advice.ListHosts{}}})
-		}
-	}
-	afterKafka := min(len(v.Facts.Kafka), len(s.Problems))
-	s.Problems = slices.Insert(s.Problems, afterKafka, aboutAccess...)
-	countWarnings(&s)
-	addNotes(v, &s)
-	s.Level, s.Sentence = s.Counts.Summary(stopped)
-	if v.Facts.StandbyReady() == "" {
-		addStalled(v, &s)
-	}
-	s.Problems = append(s.Problems, lostCommands(v.jobs)...)
-	addDoubleStarts(ctx, from, v.Facts.Members.LateStarts, &s)
-	addClocks(&v.Facts.Members, &s)
-	addLoss(&v.Facts.Members, &s)
-	if ready := v.Facts.StandbyReady(); ready != "" && !stopped {
-		s.Level, s.Sentence = admin.LevelOK, ready
-		s.Jobs, s.Counts, s.RetryError = s.Jobs[:0], admin.Counts{}, nil // what a move has left here is out of date
-		s.Held = nil
-	}
-	return s, nil
+// Level says how well an installation is.
+type Level string
+
+// The levels. LevelEmpty means that there are no jobs and no problems.
+const (
+	LevelEmpty   Level = "empty"
+	LevelOK      Level = "ok"
+	LevelWarning Level = "warning"
+	LevelError   Level = "error"
+)
+
+// Status is what the overview page and `belfry status` say about the jobs that the caller may see.
+type Status struct {
+	Level    Level  `json:"level" enum:"empty,ok,warning,error"`
+	Sentence string `json:"sentence"`
+	Counts   Counts `json:"counts"`
+
+	Problems []Problem     `json:"problems" doc:"Problems that prevent jobs from running or being updated, or workers from receiving runs."`
+	Jobs     []JobTrouble  `json:"jobs" doc:"The first 8 jobs of each condition. The totals are in counts."`
+	Stalled  []StalledJobs `json:"stalled,omitempty" doc:"The first 100 stalled jobs, by cause. The first 8 causes are also in problems."`
+	Locks    []states.Lock `json:"locks,omitempty" doc:"The locks that are held."`
+	// Drained workers do not change the level.
+	Drained []member.Drain `json:"drained,omitempty" doc:"Workers that do not start runs until they are undrained."`
+	// Held only changes it if a hold is forgotten. Expiring and runs.RetryError never do.
+	Held       []HeldJobs       `json:"held,omitempty" doc:"The holds of jobs, the forgotten ones first."`
+	Expiring   Expiring         `json:"expiring,omitzero" required:"false" doc:"What expires soon or has expired, and then stops work."`
+	RetryError *runs.RetryError `json:"retry_error,omitzero" required:"false" doc:"The most common error of the jobs that wait for a retry."`
+
+	// Actions are those that the remedies of Problems advise.
+	Actions advice.Index `json:"-"`
 }
 
-// troubleOf says why j is in a condition.
-func troubleOf(ctx context.Context, from admin.Reader, j *admin.JobState, c admin.Condition, now time.Time) (admin.JobTrouble, error) {
-	t := admin.JobTrouble{Job: j.Job.Job.Name, Condition: c}
-	switch c {
-	case admin.ConditionBlocked:
-		t.Run, t.Why = j.Blocked.Run, admin.BlockedText(j.Blocked)
-	case admin.ConditionLate:
-		t.Why = WhyLate(j)
-	case admin.ConditionFailing:
-		page, err := from.DeadLetters(ctx, admin.DeadFilter{Job: t.Job, OnlyRuns: true, WithoutMarks: true, Page: admin.Page{Limit: 1}})
-		if err != nil {
-			return t, fmt.Errorf("reading why %s fails: %w", t.Job, err)
-		}
-		t.Why = admin.FailureText(nil)
-		if len(page.Letters) > 0 && page.Letters[0].Run != nil {
-			l := &page.Letters[0]
-			t.Run, t.Why = l.Run.ID, admin.FailureText(l.Outcome)
-			if run.BareReason(l.Reason) == run.ReasonHostsFailed {
-				t.Why = run.Why(l.Reason, l.Outcome)
-			}
-			if l.Outcome == nil && l.Reason != "" { // it never started
-				t.Why = run.Words(l.Reason)
-			}
-		}
-	case admin.ConditionUnmet:
-		var err error
-		t.Why, err = admin.WhyNotInTime(ctx, from, t.Job, j.Deadline, now, run.NoticeWords)
-		return t, err
-	}
-	return t, nil
+// Problem is a finding of package diagnosis.
+type Problem struct {
+	Check   string `json:"check"`
+	Problem string `json:"wrong"`
+	Remedy  string `json:"do"`
 }
 
-// WhyLate says why a late job has not started.
-func WhyLate(j *admin.JobState) string {
+// Condition is a way in which a job needs attention.
+type Condition string
+
+// The conditions.
+const (
+	ConditionFailing Condition = "failing"
+	ConditionBlocked Condition = "blocked"
+	ConditionLate    Condition = "late"
+	ConditionUnmet   Condition = "not_in_time"
+)
+
+// JobTrouble is a job that needs attention.
+type JobTrouble struct {
+	Job       string    `json:"job"`
+	Condition Condition `json:"condition" enum:"failing,late,not_in_time,blocked"`
+	Run       run.ID    `json:"run,omitempty" doc:"The last run that failed, or one that a dependency blocks or has caused to be skipped."`
+	Why       string    `json:"why"`
+}
+
+// Headline is like Summary, but has only the sentences about problems. It leaves out dead letters,
+// because their jobs may have recovered.
+func (s *Status) Headline() (Level, string) {
+	c := s.Counts
+	c.Dead = 0
+	worse, warn := c.sentences()
 	switch {
-	case j.Wait != nil:
-		return j.Wait.Text
-	case j.Next.IsZero():
-		return "a timer is due and has not fired"
-	case j.Job.Job.Timers != nil:
-		return "a run or a timer is due, but no scheduler has handled it"
+	case s.Level == LevelError && c.Jobs > 0 && len(worse) > 0:
+		return LevelError, strings.Join(slices.Concat(worse, warn), " ")
+	case s.Level != LevelWarning:
+		return s.Level, s.Sentence
+	case len(warn) > 0:
+		return LevelWarning, strings.Join(warn, " ")
 	}
-	return "a run is due, but no scheduler has created it"
-}
-
-// blameKafkaIfLate replaces the causes of late jobs. Without heartbeats, they would name a missing scheduler or worker.
-func blameKafkaIfLate(jobs []admin.JobTrouble) {
-	for i := range jobs {
-		if jobs[i].Condition == admin.ConditionLate {
-			jobs[i].Why = "no start is recorded, and Kafka does not answer"
-		}
-	}
-}
-
-// countWarnings counts the problems that are warnings of their own.
-func countWarnings(s *admin.Status) {
-	hooksAreDown := false
-	for _, p := range s.Problems {
-		switch p.Check {
-		case diagnosis.PartsCheck, diagnosis.ExecutorsCheck:
-			s.Counts.PartsDown++
-		case diagnosis.HooksCheck:
-			hooksAreDown = hooksAreDown || !topicadmin.Finding(p).IsUnchecked()
-		case diagnosis.SharesCheck:
-			s.Counts.AtShare++
-		case diagnosis.MemoryCheck:
-			s.Counts.ShortOfMemory = true
-		}
-	}
-	if hooksAreDown { // several faults are one part
-		s.Counts.PartsDown++
-	}
-}
-
-// addNotes adds expiry, holds and retries. Of these, only a forgotten hold changes the level.
-func addNotes(v *Survey, s *admin.Status) {
-	if v.Ends != nil {
-		s.Expiring = Expiring(v.Ends, &v.Facts, v.Access)
-		s.Counts.Ended = v.Ends.JobsEnded()
-	}
-	s.Held, s.Counts.Held, s.Counts.Forgotten = v.Held.Groups(), v.Held.Jobs, v.Held.Forgotten
-	s.RetryError = admin.CommonRetryError(v.Retries, v.Facts.Now)
+	return c.Summary(false)
 }

@@ -6,43 +6,44 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/status"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/member"
 )
 
 func TestOutageOfKafkaIsNotBlamedOnMembers(t *testing.T) {
-	withoutHeartbeats := func(problems ...admin.Problem) admin.Status {
+	withoutHeartbeats := func(problems ...status.Problem) status.Status {
 		s, err := status.Of(t.Context(), nil, &status.Survey{
-			Counts: admin.Counts{Jobs: 1, Unserved: []string{"east"}},
+			Counts: status.Counts{Jobs: 1, Unserved: []string{"east"}},
 			Facts:  diagnosis.Facts{Jobs: []diagnosis.Job{{Name: "a", Cluster: "east"}}},
 			Kafka:  problems,
 		})
 		require.NoError(t, err)
-		require.Equal(t, admin.LevelError, s.Level)
+		require.Equal(t, status.LevelError, s.Level)
 		return s
 	}
 	require.Equal(t, "there is no live scheduler", withoutHeartbeats().Problems[0].Problem)
 
-	outage := admin.Problem{Check: diagnosis.ReachableCheck, Problem: "Kafka does not answer"}
+	outage := status.Problem{Check: diagnosis.ReachableCheck, Problem: "Kafka does not answer"}
 	s := withoutHeartbeats(outage)
-	require.Equal(t, []admin.Problem{outage}, s.Problems)
+	require.Equal(t, []status.Problem{outage}, s.Problems)
 	require.NotContains(t, s.Sentence, "no worker")
 }
 
 func TestLateJobInAnOutageOfKafkaIsNotBlamedOnTheScheduler(t *testing.T) {
-	whyLate := func(problems ...admin.Problem) string {
-		late := admin.JobState{Late: true, Wait: &admin.Wait{Text: "waiting for a scheduler: none is running"}}
+	whyLate := func(problems ...status.Problem) string {
+		late := jobs.JobState{Late: true, Wait: &waits.Wait{Text: "waiting for a scheduler: none is running"}}
 		v := status.Survey{Kafka: problems}
-		v.SetJobs([]admin.JobState{late})
+		v.SetJobs([]jobs.JobState{late})
 		s, err := status.Of(t.Context(), nil, &v)
 		require.NoError(t, err)
 		require.Len(t, s.Jobs, 1)
 		return s.Jobs[0].Why
 	}
 	require.Contains(t, whyLate(), "a scheduler")
-	require.Equal(t, "no start is recorded, and Kafka does not answer", whyLate(admin.Problem{Check: diagnosis.ReachableCheck, Problem: "Kafka is down"}))
+	require.Equal(t, "no start is recorded, and Kafka does not answer", whyLate(status.Problem{Check: diagnosis.ReachableCheck, Problem: "Kafka is down"}))
 }
 
 func TestJumpOfAClockIsReported(t *testing.T) {

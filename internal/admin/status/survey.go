@@ -1,35 +1,36 @@
 package status
 
 import (
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/states"
 	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 )
 
 // Survey is what a reader knows about the jobs that the caller may see.
 type Survey struct {
-	Counts admin.Counts
+	Counts Counts
 	// Facts lacks Kafka.
 	Facts diagnosis.Facts
 	// Kafka is what keeps Kafka from taking records, and hosts from connecting.
-	Kafka []admin.Problem
-	Locks []admin.Lock
+	Kafka []Problem
+	Locks []states.Lock
 	// RunningDeleted is the part of Counts.Running whose jobs were deleted.
 	RunningDeleted int
 	// Ends has those of the jobs. It may be nil.
 	Ends   *expiry.List
-	Access admin.AccessEnds
-	// Retries are the runs that wait for a retry, of the first admin.MaxRetrySample jobs that have any.
+	Access AccessEnds
+	// Retries are the runs that wait for a retry, of the first runs.MaxRetrySample jobs that have any.
 	Retries []ledger.Run
-	Held    admin.HoldCounter
+	Held    HoldCounter
 
-	jobs []admin.JobState
+	jobs []jobs.JobState
 }
 
-// SetJobs sets the jobs, in the order of their names. They must include the first admin.MaxTroubled jobs
-// of each condition, the first admin.MaxStalled that are stalled, and the first ones with a lost command that is running.
-func (v *Survey) SetJobs(jobs []admin.JobState) {
+// SetJobs sets the jobs, in the order of their names. They must include the first jobs.MaxTroubled jobs
+// of each condition, the first jobs.MaxStalled that are stalled, and the first ones with a lost command that is running.
+func (v *Survey) SetJobs(jobs []jobs.JobState) {
 	v.jobs = jobs
 	for i := range jobs {
 		v.Facts.Jobs = append(v.Facts.Jobs, FactsOf(&jobs[i]))
@@ -45,7 +46,7 @@ func (v *Survey) attempts() (n int) {
 }
 
 // FactsOf returns what package diagnosis needs to know about a job.
-func FactsOf(j *admin.JobState) diagnosis.Job {
+func FactsOf(j *jobs.JobState) diagnosis.Job {
 	facts := diagnosis.JobOf(&j.Job.Job, j.Paused)
 	facts.Hosts, facts.Starved, facts.Unknown = j.Hosts, j.Starved, diagnosis.UnknownRuns(j.Active)
 	facts.Aside, facts.Late = j.Aside, j.Late && j.Wait.ForWorker()

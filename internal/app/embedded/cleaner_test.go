@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
@@ -64,12 +64,12 @@ func TestCleanerKeepsWhatIsUnread(t *testing.T) {
 }
 
 // newStore returns the jobs topic of a new broker.
-func newStore(t *testing.T) *query.Topics {
+func newStore(t *testing.T) *scan.Topics {
 	t.Helper()
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1))
 	require.NoError(t, err)
 	t.Cleanup(cluster.Close)
-	s := &query.Topics{
+	s := &scan.Topics{
 		Kafka: kafka.Options{Brokers: cluster.ListenAddrs()},
 		Names: topic.Names{Prefix: topic.DefaultPrefix}, Shards: 4,
 	}

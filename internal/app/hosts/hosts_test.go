@@ -17,7 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/hosts"
 	"github.com/belfry-cron/belfry/internal/app/embedded"
 	"github.com/belfry-cron/belfry/internal/app/join"
 	"github.com/belfry-cron/belfry/internal/app/lifecycle"
@@ -34,7 +35,7 @@ import (
 // hosting is the broker of an Up with a listener, and the host web1 of the cluster a.
 type hosting struct {
 	p     *process.Process
-	hosts *mutate.Hosts
+	hosts *hosts.Writer
 	file  host.File
 }
 
@@ -53,10 +54,10 @@ func newHosting(t *testing.T) *hosting {
 	require.NoError(t, err)
 	own := workers.NewPerCluster(workers.NewLauncher(h.p, workers.Parts{}), workers.PerClusterOptions{})
 	require.NoError(t, Serve(t.Context(), h.p, Options{Listen: "127.0.0.1:0", Advertise: []string{"127.0.0.1", "localhost"}}, b, own, nil))
-	m := mutate.New(mutate.Options{Topics: h.p.Topics})
-	_, err = m.Hosts(t.Context(), access.Principal{Name: "ed", Role: access.Editor})
+	m := direct.NewWriters(direct.WriterOptions{Topics: h.p.Topics})
+	_, err = hosts.NewWriter(t.Context(), m.Author(access.Principal{Name: "ed", Role: access.Editor}))
 	require.ErrorAs(t, err, new(*access.DeniedError))
-	h.hosts, err = m.Hosts(t.Context(), access.Principal{Name: "ann", Role: access.Admin, Via: access.CLI})
+	h.hosts, err = hosts.NewWriter(t.Context(), m.Author(access.Principal{Name: "ann", Role: access.Admin, Via: access.CLI}))
 	require.NoError(t, err)
 	h.file = h.add(t, "web1", "a")
 	return h
@@ -64,7 +65,7 @@ func newHosting(t *testing.T) *hosting {
 
 func (h *hosting) add(t *testing.T, name, cluster string) host.File {
 	t.Helper()
-	f, err := h.hosts.Add(t.Context(), mutate.NewHost{File: host.File{Name: name, Cluster: cluster}, Replace: true})
+	f, err := h.hosts.Add(t.Context(), hosts.NewHost{File: host.File{Name: name, Cluster: cluster}, Replace: true})
 	require.NoError(t, err)
 	return f
 }

@@ -6,8 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/hosts"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/app/lifecycle"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/host"
@@ -25,12 +27,12 @@ func (c *reconciler) stillReserved(ctx context.Context, r *host.Registry, used [
 		if o.NoWorkers || !slices.Contains(used, cluster) || slices.Contains(o.Clusters, cluster) || slices.Contains(r.Clusters(), cluster) {
 			continue
 		}
-		jobs, err := c.p.Topics.Definitions(ctx)
+		definitions, err := jobs.Definitions(ctx, c.p.Topics)
 		if err != nil {
 			return nil, err
 		}
 		onEveryHost := false
-		for _, j := range jobs {
+		for _, j := range definitions {
 			if j.Job.Cluster == cluster && runsOnEach(&j.Job, o.Worker.Labels) {
 				onEveryHost = true
 			}
@@ -92,7 +94,7 @@ func (c *reconciler) removeOwnWorkers(ctx context.Context, clusters []string) er
 
 // removeUpWorker does what belfry host remove would for the worker that belfry up had in a cluster, so that jobs that
 // run on each host do not wait for it.
-func removeUpWorker(ctx context.Context, t *query.Topics, cluster string) error {
-	_, err := mutate.New(mutate.Options{Topics: t}).RemoveHost(ctx, access.Principal{Name: "belfry up", Role: access.Admin, Via: access.CLI}, "up-"+cluster)
+func removeUpWorker(ctx context.Context, t *scan.Topics, cluster string) error {
+	_, err := hosts.RemoveFromJobs(ctx, change.NewAuthor(t, access.Principal{Name: "belfry up", Role: access.Admin, Via: access.CLI}, change.Options{}), "up-"+cluster)
 	return err
 }

@@ -7,8 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
@@ -27,27 +28,27 @@ func (s *Source) apply(ctx context.Context, set jobfile.Set, skipped []Skipped, 
 	if err := errors.Join(err, Locate(set.Jobs)); err != nil {
 		return nil, err
 	}
-	have, err := s.topics.Definitions(ctx)
+	have, err := jobs.Definitions(ctx, s.topics)
 	if err != nil {
 		return nil, err
 	}
-	overrides, err := s.mutator().Overrides(ctx)
+	overrides, err := edits.Overrides(ctx, s.topics)
 	if err != nil {
 		return nil, err
 	}
 	s.keepLegacyWindows(&set, have, overrides)
-	origins := make(map[string]mutate.Origin, len(set.Jobs))
+	origins := make(map[string]edits.Origin, len(set.Jobs))
 	for i := range set.Jobs {
-		origins[set.Jobs[i].Name] = mutate.OriginOf(set.Jobs[i])
+		origins[set.Jobs[i].Name] = edits.OriginOf(set.Jobs[i])
 	}
-	isOwn := mutate.FromPaths(s.depth.Owned(own)...)
+	isOwn := edits.FromPaths(s.depth.Owned(own)...)
 	wanted := s.changes(have, overrides, set.Jobs, origins, func(j job.Job) bool {
 		return isOwn(j) && !slices.ContainsFunc(skipped, func(e Skipped) bool {
 			entry, err := filepath.Abs(e.Name)
 			return err != nil || IsSkipped(j, entry, own)
 		})
 	})
-	changes, refused, missing := wanted, checkNeeds(have, wanted), countKinds(wanted)[admin.Removed]
+	changes, refused, missing := wanted, checkNeeds(have, wanted), countKinds(wanted)[edits.Removed]
 	s.removalPending = missing > 0 && !remove && len(refused) == 0
 	if s.removalPending {
 		s.log.Info("jobs are missing from the job files. They will be deleted soon, unless you restore them. Nothing is deleted while a job file has an error", "path", s.name(),
@@ -55,12 +56,12 @@ func (s *Source) apply(ctx context.Context, set jobfile.Set, skipped []Skipped, 
 	}
 	if s.removalPending || len(refused) > 0 {
 		waiting := renamed(wanted)
-		changes = slices.DeleteFunc(slices.Clone(wanted), func(c admin.Change) bool { return c.Kind == admin.Removed || waiting[c.Name] })
+		changes = slices.DeleteFunc(slices.Clone(wanted), func(c edits.Change) bool { return c.Kind == edits.Removed || waiting[c.Name] })
 		changes = withoutBrokenNeeds(have, changes, refused)
 		s.postpone(origins, wanted, changes)
 	}
-	timers := s.mutator().StateWarnings(ctx, changes...)
-	if err := s.mutator().Write(ctx, s.principal(), changes); err != nil {
+	timers := edits.StateWarnings(ctx, s.mutator().Author(s.principal()), changes...)
+	if err := s.mutator().Editor(s.principal()).Write(ctx, changes); err != nil {
 		return nil, err
 	}
 	s.recalls.Go(func() { s.warnOfOldRuns(ctx, changes) })
@@ -70,13 +71,13 @@ func (s *Source) apply(ctx context.Context, set jobfile.Set, skipped []Skipped, 
 	s.applied = origins
 	s.metrics.writes.Add(float64(len(changes)))
 	for i := range changes {
-		if warning := mutate.TimingWarning(&changes[i], time.Now()); warning != "" {
+		if warning := edits.TimingWarning(&changes[i], time.Now()); warning != "" {
 			s.log.Warn("a job may not run when you expect it", "job", changes[i].Name, "what", warning)
 		}
 	}
 	if counts := countKinds(changes); len(refused) == 0 || len(changes) > 0 {
 		s.log.Info("job files applied", "path", s.name(), "jobs", len(set.Jobs),
-			"added", counts[admin.Added], "changed", counts[admin.Changed], "removed", counts[admin.Removed])
+			"added", counts[edits.Added], "changed", counts[edits.Changed], "removed", counts[edits.Removed])
 	}
 	return refused, nil
 }
@@ -84,16 +85,16 @@ func (s *Source) apply(ctx context.Context, set jobfile.Set, skipped []Skipped, 
 // warnOfOldRuns waits for workers to give back the runs that they hold with the old definitions of changed jobs, and
 // warns if they do not in time. It must run in the background, because a scheduler that starts only recalls those runs
 // once the source has settled.
-func (s *Source) warnOfOldRuns(ctx context.Context, changes []admin.Change) {
-	warnings := s.mutator().AwaitRecalls(ctx, changes...)
+func (s *Source) warnOfOldRuns(ctx context.Context, changes []edits.Change) {
+	warnings := edits.AwaitRecalls(ctx, s.mutator().Author(s.principal()), changes...)
 	if len(warnings) > 0 && ctx.Err() == nil {
 		s.log.Warn("a change of the job files has not reached all workers in time", "jobs", len(warnings), "first", warnings[0].Text)
 	}
 }
 
 // countKinds returns how many of the changes add, change and remove a job, by their kind.
-func countKinds(changes []admin.Change) map[admin.ChangeKind]int {
-	counts := map[admin.ChangeKind]int{}
+func countKinds(changes []edits.Change) map[edits.ChangeKind]int {
+	counts := map[edits.ChangeKind]int{}
 	for i := range changes {
 		counts[changes[i].Kind]++
 	}
@@ -102,7 +103,7 @@ func countKinds(changes []admin.Change) map[admin.ChangeKind]int {
 
 // postpone keeps changes that were wanted but not made from counting as applied, so that a later poll makes them.
 // origins is about to become s.applied, and those jobs get their earlier entries in it back.
-func (s *Source) postpone(origins map[string]mutate.Origin, wanted, made []admin.Change) {
+func (s *Source) postpone(origins map[string]edits.Origin, wanted, made []edits.Change) {
 	for i := range wanted { // made is a part of it, in the same order
 		name := wanted[i].Name
 		if len(made) > 0 && made[0].Name == name {
@@ -110,7 +111,7 @@ func (s *Source) postpone(origins map[string]mutate.Origin, wanted, made []admin
 			continue
 		}
 		delete(origins, name)
-		if earlier, ok := s.applied[name]; ok && wanted[i].Kind != admin.Removed {
+		if earlier, ok := s.applied[name]; ok && wanted[i].Kind != edits.Removed {
 			origins[name] = earlier
 		}
 	}
@@ -120,12 +121,12 @@ func (s *Source) postpone(origins map[string]mutate.Origin, wanted, made []admin
 // which missing jobs may be removed. A job is left alone while its entry in the files is the one that was last applied
 // or overridden, so that an edit made elsewhere lasts.
 func (s *Source) changes(
-	have map[string]topic.Job, overrides map[string]mutate.Override, jobs []job.Job, origins map[string]mutate.Origin, prune func(job.Job) bool,
-) []admin.Change {
-	return slices.DeleteFunc(mutate.Changes(have, jobs, prune), func(c admin.Change) bool {
+	have map[string]topic.Job, overrides map[string]edits.Override, jobs []job.Job, origins map[string]edits.Origin, prune func(job.Job) bool,
+) []edits.Change {
+	return slices.DeleteFunc(edits.Diff(have, jobs, prune), func(c edits.Change) bool {
 		origin := origins[c.Name]
 		switch {
-		case c.Kind == admin.Removed:
+		case c.Kind == edits.Removed:
 			return false
 		case origin == s.applied[c.Name]:
 			return true
@@ -138,9 +139,9 @@ func (s *Source) changes(
 }
 
 // keepLegacyWindows gives each job of set that an older release has stored the default catch-up window of that release,
-// as long as its entry is unchanged. An upgrade then changes no job. Unlike admin.KeepLegacyWindows, it also recognises
+// as long as its entry is unchanged. An upgrade then changes no job. Unlike edits.KeepLegacyWindows, it also recognises
 // a job that was edited or deleted elsewhere, so that this override lasts.
-func (s *Source) keepLegacyWindows(set *jobfile.Set, have map[string]topic.Job, overrides map[string]mutate.Override) {
+func (s *Source) keepLegacyWindows(set *jobfile.Set, have map[string]topic.Job, overrides map[string]edits.Override) {
 	kept := map[string]string{}
 	for i := range set.Jobs {
 		j := &set.Jobs[i]
@@ -148,8 +149,8 @@ func (s *Source) keepLegacyWindows(set *jobfile.Set, have map[string]topic.Job, 
 			continue
 		}
 		legacy, stored := j.WithLegacyWindow(), have[j.Name]
-		digest := mutate.OriginOf(legacy).Digest
-		if admin.StoredWithLegacyWindow(&stored, j) || digest == overrides[j.Name].Digest || digest == s.legacy[j.Name] {
+		digest := edits.OriginOf(legacy).Digest
+		if edits.StoredWithLegacyWindow(&stored, j) || digest == overrides[j.Name].Digest || digest == s.legacy[j.Name] {
 			*j = legacy
 			kept[j.Name] = digest
 		}
@@ -169,7 +170,7 @@ func (s *Source) renew(ctx context.Context) {
 		own = nil // a job that is missing from the files may be in a broken one
 	}
 	if err == nil {
-		err = s.mutator().RenewOverrides(ctx, s.depth.Owned(own), s.applied)
+		err = s.mutator().Editor(s.principal()).RenewOverrides(ctx, s.depth.Owned(own), s.applied)
 	}
 	s.renewAt = s.samePolls + pollsToRenew
 	if err != nil && ctx.Err() == nil {
@@ -179,7 +180,9 @@ func (s *Source) renew(ctx context.Context) {
 }
 
 // mutator returns the object through which the source checks and writes jobs, as belfry apply does.
-func (s *Source) mutator() *mutate.Mutator { return mutate.New(mutate.Options{Topics: s.topics}) }
+func (s *Source) mutator() *direct.Writers {
+	return direct.NewWriters(direct.WriterOptions{Topics: s.topics})
+}
 
 // principal returns who the source's changes are made as: an admin with the name of the process, whom the audit log
 // shows as acting through a file.
@@ -190,17 +193,17 @@ func (s *Source) principal() access.Principal {
 // renamed returns the names of the new jobs that have the schedule of a job missing from the same file. They must wait
 // until that job is removed, or the same due times would run twice. In a crontab, a job is renamed when its command
 // changes.
-func renamed(changes []admin.Change) map[string]bool {
+func renamed(changes []edits.Change) map[string]bool {
 	type origin struct{ source, schedule, zone string }
-	of := func(c admin.Change) origin { return origin{c.Job.Source, c.Job.Schedule, c.Job.Timezone} }
+	of := func(c edits.Change) origin { return origin{c.Job.Source, c.Job.Schedule, c.Job.Timezone} }
 	missing, names := map[origin]bool{}, map[string]bool{}
 	for _, c := range changes {
-		if c.Kind == admin.Removed {
+		if c.Kind == edits.Removed {
 			missing[of(c)] = true
 		}
 	}
 	for _, c := range changes {
-		if c.Kind == admin.Added && missing[of(c)] {
+		if c.Kind == edits.Added && missing[of(c)] {
 			names[c.Name] = true
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
@@ -171,13 +171,13 @@ func (f *Files) skip(path, why string) {
 	f.Skipped = append(f.Skipped, Skipped{path, why})
 }
 
-// Owned returns the patterns for mutate.FromPaths that match the stored jobs whose files lie at these absolute paths,
+// Owned returns the patterns for edits.FromPaths that match the stored jobs whose files lie at these absolute paths,
 // down to this depth. Only those jobs may be removed when they are missing from the files.
 func (d Depth) Owned(paths []string) []string {
 	owned := slices.Clone(paths)
 	if d == Recursive {
 		for _, path := range paths {
-			owned = append(owned, mutate.Below(path))
+			owned = append(owned, edits.Below(path))
 		}
 	}
 	return owned
@@ -190,7 +190,7 @@ func IsSkipped(j job.Job, entry string, paths []string) bool {
 		return true
 	}
 	// A file in a skipped folder is read all the same if one of the paths names it.
-	return strings.HasPrefix(j.Source, entry+"/") && !mutate.FromPaths(paths...)(j)
+	return strings.HasPrefix(j.Source, entry+"/") && !edits.FromPaths(paths...)(j)
 }
 
 // NameWithin returns a short name for a job file that does not depend on where its folder is: its path relative to the

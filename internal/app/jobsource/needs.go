@@ -5,8 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
@@ -15,10 +14,10 @@ import (
 
 // checkNeeds returns the problems with dependencies that the changes would cause among the stored jobs in have, such as
 // a need of a job that does not exist. Each problem has the file of the change that is at fault.
-func checkNeeds(have map[string]topic.Job, changes []admin.Change) []job.EditProblem {
-	problems := mutate.CheckNeeds(have, changes, access.Scope{})
+func checkNeeds(have map[string]topic.Job, changes []edits.Change) []job.EditProblem {
+	problems := edits.CheckNeeds(have, changes, access.Scope{})
 	for i := range problems {
-		at := slices.IndexFunc(changes, func(c admin.Change) bool { return c.Name == problems[i].Cause })
+		at := slices.IndexFunc(changes, func(c edits.Change) bool { return c.Name == problems[i].Cause })
 		problems[i].File = changes[at].Job.Source
 	}
 	return problems
@@ -26,13 +25,13 @@ func checkNeeds(have map[string]topic.Job, changes []admin.Change) []job.EditPro
 
 // withoutBrokenNeeds returns the changes that can be made without breaking a dependency between jobs. It leaves out
 // those of the files that are at fault for problems, and then those that depend on them. changes must not remove a job.
-func withoutBrokenNeeds(have map[string]topic.Job, changes []admin.Change, problems []job.EditProblem) []admin.Change {
+func withoutBrokenNeeds(have map[string]topic.Job, changes []edits.Change, problems []job.EditProblem) []edits.Change {
 	for range maxFallbacks + 1 {
 		broken := map[string]bool{}
 		for _, p := range problems {
 			broken[p.File] = true
 		}
-		changes = slices.DeleteFunc(slices.Clone(changes), func(c admin.Change) bool { return broken[c.Job.Source] })
+		changes = slices.DeleteFunc(slices.Clone(changes), func(c edits.Change) bool { return broken[c.Job.Source] })
 		problems = checkNeeds(have, changes)
 		if len(problems) == 0 {
 			return changes

@@ -14,8 +14,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/blocking"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -47,7 +48,7 @@ type Options struct {
 	Depth Depth
 	// By is the name under which the audit log shows the changes.
 	By     string
-	Topics *query.Topics
+	Topics *scan.Topics
 	// Prepare gets the clusters in the files before their jobs are written, and creates their topics.
 	Prepare func(ctx context.Context, clusters []string) error
 	// Status is kept up to date by the source.
@@ -65,7 +66,7 @@ type Source struct {
 	paths   []string
 	depth   Depth
 	by      string
-	topics  *query.Topics
+	topics  *scan.Topics
 	prepare func(ctx context.Context, clusters []string) error
 	status  *Status
 	log     *slog.Logger
@@ -84,11 +85,11 @@ type Source struct {
 	waiting        member.FilesReason // the obstacle outside the files that was logged, or ""
 	renewAt        int                // at which value of samePolls the overrides are renewed
 
-	good    map[string]jobfile.File  // the files as last applied, by name; nil before the first time
-	applied map[string]mutate.Origin // their jobs, by name
-	legacy  map[string]string        // the digests of those that keep a legacy window
-	skipped map[string]bool          // the entries of the folder that were logged as skipped
-	zones   []string                 // the notes about time zones that were logged for the last files
+	good    map[string]jobfile.File // the files as last applied, by name; nil before the first time
+	applied map[string]edits.Origin // their jobs, by name
+	legacy  map[string]string       // the digests of those that keep a legacy window
+	skipped map[string]bool         // the entries of the folder that were logged as skipped
+	zones   []string                // the notes about time zones that were logged for the last files
 }
 
 // NewSource returns a source, and registers its metrics. It reads nothing before Run.
@@ -200,7 +201,7 @@ func (s *Source) update(ctx context.Context, files *Files, settled bool) {
 // their jobs. The next polls try again, so it only reports a reason that is new.
 func (s *Source) notApplied(ctx context.Context, err error) {
 	reason := member.FilesUnwritten
-	if errors.Is(err, mutate.ErrOldMembers) {
+	if errors.Is(err, members.ErrOldMembers) {
 		reason = member.FilesOldMembers
 	}
 	if ctx.Err() == nil && s.waiting != reason {

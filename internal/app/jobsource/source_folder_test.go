@@ -13,8 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -25,7 +27,7 @@ import (
 type watched struct {
 	t      *testing.T
 	dir    string
-	topics *query.Topics
+	topics *scan.Topics
 	source *Source
 	person admin.Writer
 }
@@ -34,7 +36,7 @@ func newFolder(t *testing.T) *watched {
 	t.Helper()
 	t.Parallel()
 	f := &watched{t: t, dir: t.TempDir(), topics: newStore(t)}
-	f.person = mutate.New(mutate.Options{Topics: f.topics}).As(access.Principal{Name: "alice", Role: access.Editor, Via: access.Web})
+	f.person = direct.NewWriters(direct.WriterOptions{Topics: f.topics}).As(access.Principal{Name: "alice", Role: access.Editor, Via: access.Web})
 	f.source, _ = newSource(t, f.topics, f.dir)
 	return f
 }
@@ -62,12 +64,12 @@ func (f *watched) edit(name, command string) {
 	f.t.Helper()
 	j := current(f.t, f.topics)[name].Job
 	j.Command = []string{"/bin/sh", "-c", command}
-	_, err := f.person.PutJob(f.t.Context(), j, admin.AnyVersion)
+	_, err := f.person.PutJob(f.t.Context(), j, edits.AnyVersion)
 	require.NoError(f.t, err)
 }
 
 func (f *watched) delete(name string) {
-	require.NoError(f.t, f.person.DeleteJob(f.t.Context(), name, admin.AnyVersion, nil))
+	require.NoError(f.t, f.person.DeleteJob(f.t.Context(), name, edits.AnyVersion, nil))
 }
 
 // has checks the names and the commands of all jobs.
@@ -139,8 +141,8 @@ func TestTombstoneOfAnOverrideIsRenewed(t *testing.T) {
 	f.write("a.yaml", "jobs: [{name: a, command: one}]")
 	f.delete("a")
 	renew := func(days int) int {
-		later := mutate.New(mutate.Options{Topics: f.topics, Now: func() time.Time { return time.Now().AddDate(0, 0, days) }})
-		require.NoError(t, later.RenewOverrides(t.Context(), []string{f.dir}, f.source.applied))
+		later := direct.NewWriters(direct.WriterOptions{Topics: f.topics, Changes: change.Options{Now: func() time.Time { return time.Now().AddDate(0, 0, days) }}})
+		require.NoError(t, later.Editor(access.Principal{}).RenewOverrides(t.Context(), []string{f.dir}, f.source.applied))
 		return records(t, f.topics)
 	}
 	require.Equal(t, []int{2, 3, 3}, []int{renew(1), renew(3), renew(4)})

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 )
@@ -33,7 +33,7 @@ func TestSourceChecksNeeds(t *testing.T) {
 	require.Equal(t, 1, reading(t, src.metrics.errors))
 
 	rates := job.Job{Name: "rates", Schedule: "@daily", Cluster: "cluster-a", Action: job.Action{Command: []string{"x"}}}
-	_, err := src.mutator().As(src.principal()).PutJob(t.Context(), rates, admin.NoVersion)
+	_, err := src.mutator().As(src.principal()).PutJob(t.Context(), rates, edits.NoVersion)
 	require.NoError(t, err)
 	polls(t, src, pollsToRecheck)
 	require.Equal(t, []string{"extract", "load", "rates", "report"}, names(), "the missing job came from elsewhere")

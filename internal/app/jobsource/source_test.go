@@ -19,7 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -38,12 +39,12 @@ jobs:
 `
 
 // newStore returns the jobs topic of a new broker.
-func newStore(t *testing.T) *query.Topics {
+func newStore(t *testing.T) *scan.Topics {
 	t.Helper()
 	broker, err := kfake.NewCluster(kfake.NumBrokers(1))
 	require.NoError(t, err)
 	t.Cleanup(broker.Close)
-	s := &query.Topics{
+	s := &scan.Topics{
 		Kafka: kafka.Options{Brokers: broker.ListenAddrs()},
 		Names: topic.Names{Prefix: topic.DefaultPrefix}, Shards: 4,
 	}
@@ -57,7 +58,7 @@ func newStore(t *testing.T) *query.Topics {
 
 // newSource returns a source for paths, and the clusters that it passes to
 // prepare.
-func newSource(t *testing.T, s *query.Topics, paths ...string) (src *Source, clusters *[]string) {
+func newSource(t *testing.T, s *scan.Topics, paths ...string) (src *Source, clusters *[]string) {
 	t.Helper()
 	clusters = new([]string)
 	return NewSource(Options{
@@ -70,7 +71,7 @@ func newSource(t *testing.T, s *query.Topics, paths ...string) (src *Source, clu
 }
 
 // records returns how many records were ever written to the jobs topic.
-func records(t *testing.T, s *query.Topics) int {
+func records(t *testing.T, s *scan.Topics) int {
 	t.Helper()
 	n := 0
 	require.NoError(t, fetch.ReadAll(t.Context(), s.Kafka, s.Names.Jobs(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
@@ -89,9 +90,9 @@ func reading(t *testing.T, m prometheus.Metric) int {
 	return int(shown.GetCounter().GetValue() + shown.GetGauge().GetValue())
 }
 
-func current(t *testing.T, s *query.Topics) map[string]topic.Job {
+func current(t *testing.T, s *scan.Topics) map[string]topic.Job {
 	t.Helper()
-	jobs, err := s.Definitions(t.Context())
+	jobs, err := direct.NewReader(s).Definitions(t.Context())
 	require.NoError(t, err)
 	return jobs
 }

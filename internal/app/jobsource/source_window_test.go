@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -25,7 +25,7 @@ jobs:
 `
 
 // storeWithLegacyWindows writes the records that release 0.4 made of a file.
-func storeWithLegacyWindows(t *testing.T, s *query.Topics, path, text string) {
+func storeWithLegacyWindows(t *testing.T, s *scan.Topics, path, text string) {
 	t.Helper()
 	set, err := jobfile.Parse([]jobfile.File{{Name: path, Data: []byte(text)}})
 	require.NoError(t, err)
@@ -46,9 +46,9 @@ func TestALegacyWindowLastsUntilItsEntryChanges(t *testing.T) {
 	editor := src.mutator().As(src.principal())
 	edited := current(t, s)["edited"].Job
 	edited.Command = []string{"mended"}
-	_, err := editor.PutJob(t.Context(), edited, admin.AnyVersion)
+	_, err := editor.PutJob(t.Context(), edited, edits.AnyVersion)
 	require.NoError(t, err)
-	require.NoError(t, editor.DeleteJob(t.Context(), "deleted", admin.AnyVersion, nil))
+	require.NoError(t, editor.DeleteJob(t.Context(), "deleted", edits.AnyVersion, nil))
 	before := current(t, s)
 
 	restartWith := func(text string) map[string]topic.Job {

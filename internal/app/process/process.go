@@ -10,10 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/hosts"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/app/httpserver"
 	"github.com/belfry-cron/belfry/internal/app/jobsource"
 	"github.com/belfry-cron/belfry/internal/app/lifecycle"
+	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -43,7 +45,7 @@ type Process struct {
 	Client *kgo.Client
 	Writer *kafka.Writer // writes with Client
 	Admin  *topicadmin.Admin
-	Topics *query.Topics
+	Topics *scan.Topics
 
 	Stack *lifecycle.Stack
 	// Group runs the roles and their helpers, and stops them with Stack.
@@ -184,7 +186,11 @@ func (p *Process) isBrokerEmbedded(ctx context.Context) bool {
 func (p *Process) ExportHosts(ctx context.Context) {
 	metrics := exporter.NewHosts(p.Registry)
 	if p.Options.MetricsAddr != "" {
-		p.Group.Start(ctx, "metrics of hosts", func(ctx context.Context) error { return metrics.Run(ctx, p.Topics.Hosts, p.Log) })
+		p.Group.Start(ctx, "metrics of hosts", func(ctx context.Context) error {
+			return metrics.Run(ctx, func(ctx context.Context) (host.Registry, error) {
+				return hosts.Read(ctx, p.Topics)
+			}, p.Log)
+		})
 	}
 }
 

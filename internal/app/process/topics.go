@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/scheduler/owner"
@@ -36,7 +36,7 @@ func (p *Process) openTopics(ctx context.Context, clusters []string) error {
 	if mayCheck {
 		p.checkSettings(ctx, clusters)
 	}
-	p.Topics = &query.Topics{Kafka: p.Kafka, Client: p.Client, Writer: p.Writer, Names: p.Names, Shards: shards}
+	p.Topics = &scan.Topics{Kafka: p.Kafka, Client: p.Client, Writer: p.Writer, Names: p.Names, Shards: shards}
 	return nil
 }
 

@@ -14,8 +14,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/notices"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/standby"
+	"github.com/belfry-cron/belfry/internal/admin/status"
+	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/app/lifecycle"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -34,7 +41,7 @@ const historyTimeout = 30 * time.Second
 type openHistory struct {
 	db       *history.DB
 	ingester *ingest.Ingester
-	mutator  *mutate.Mutator
+	mutator  *direct.Writers
 	// handler serves the web interface and the API to people who have logged in.
 	handler http.Handler
 }
@@ -92,26 +99,26 @@ func (s *Server) openHistory(ctx context.Context, own *lifecycle.Group) error {
 	disk.IgnoreInGit(s.options.Data)
 	db, err := history.Open(ctx, history.Options{
 		Path: filepath.Join(s.options.Data, history.FileName), Names: p.Names, Shards: p.Topics.Shards, Log: p.Log,
-		KeepFor: p.Options.HistoryRetention, KafkaProblems: p.Topics.KafkaProblems(p.Log), Delivery: p.Topics.CachedDelivery(p.Log),
-		Standby: p.Topics.CachedStandby(p.Log), AccessEnds: p.Topics.CachedAccessEnds(),
+		KeepFor: p.Options.HistoryRetention, KafkaProblems: status.KafkaProblems(p.Topics, p.Log), Delivery: notices.CachedDelivery(p.Topics, p.Log),
+		Standby: standby.Cached(p.Topics, p.Log), AccessEnds: status.CachedAccessEnds(p.Topics),
 	})
 	if err != nil {
 		return err
 	}
 	h := &openHistory{db: db}
 	h.ingester = ingest.New(ingest.Options{Kafka: p.Kafka, Names: p.Names, History: db, Log: p.Log, EndsAtStart: s.options.EndsAtStart, Burst: s.options.Burst})
-	h.mutator = mutate.New(mutate.Options{
-		Topics: p.Topics.WithHistory(db), Ensure: s.options.Ensure, Job: jobFrom(db, p.Topics, h.ingester),
-		History: db.RanBy, HiddenSkip: db.HiddenSkip, Letters: lettersFrom(db, h.ingester),
-		MaxPlanned: maxPlanned, Targets: s.notices.Names, OnWritten: s.readOwnWrites(h.ingester), Moved: s.movedCheck(),
+	h.mutator = direct.NewWriters(direct.WriterOptions{
+		Topics: p.Topics, History: runs.HistoryOf(db), Job: jobFrom(db, direct.NewReader(p.Topics), h.ingester), RanBy: db.RanBy, HiddenSkip: db.HiddenSkip, Letters: lettersFrom(db, h.ingester),
+		Changes: change.Options{OnWritten: s.readOwnWrites(h.ingester), Moved: s.movedCheck()},
+		Edits:   edits.Options{Ensure: s.options.Ensure, MaxPlanned: maxPlanned, Targets: s.notices.Names},
 	})
-	timers := &query.TimerCache{}
-	h.handler, err = s.pagesAndAPI(ctx, h, timers)
+	all := &timers.Cache{}
+	h.handler, err = s.pagesAndAPI(ctx, h, all)
 	if err != nil {
 		return errors.Join(err, db.Close())
 	}
 	own.OnStop("history", func(context.Context) error { return db.Close() })
-	own.OnStop("cache of timers", func(context.Context) error { timers.Close(); return nil })
+	own.OnStop("cache of timers", func(context.Context) error { all.Close(); return nil })
 	own.Start(ctx, "history", h.ingester.Run)
 	s.exportExpiring(ctx, own, h)
 	p.MetricsMux.Handle("GET "+exporter.JobsPath, exporter.JobsHandler(db, p.Log))
@@ -132,17 +139,16 @@ func (s *Server) exportExpiring(ctx context.Context, own *lifecycle.Group, h *op
 
 // pagesAndAPI returns the handler that routes a request to the API or to the web interface, both of which read from the
 // open history h. It expects requests that are already authenticated.
-func (s *Server) pagesAndAPI(ctx context.Context, h *openHistory, timers *query.TimerCache) (http.Handler, error) {
+func (s *Server) pagesAndAPI(ctx context.Context, h *openHistory, timers *timers.Cache) (http.Handler, error) {
 	p := s.p
-	topics := p.Topics.WithServerBudget()
-	topics.Claimed, topics.TimerCache = h.db.ClaimedRuns, timers
+	topics := &direct.Reader{Topics: p.Topics.WithServerBudget(), Claimed: h.db.ClaimedRuns, TimerCache: timers}
 	installation, err := p.Installation(ctx)
 	if err != nil {
 		p.Log.Warn("the web interface will not show the trace IDs of runs", "error", err)
 	}
 	pages, err := web.New(web.Options{
-		Installation: installation, Hosts: h.mutator, Reader: h.db, History: h.db, Ingester: h.ingester, Topics: topics,
-		Writer: h.mutator.As, TimerWarning: h.mutator.TimerWarningOf, Notices: s.notices, Auth: s.authn, Log: p.Log,
+		Installation: installation, Hosts: h.mutator, Reader: h.db, History: h.db, Ingester: h.ingester, Direct: topics,
+		Writer: h.mutator.As, TimerWarning: h.mutator.TimerWarning, Notices: s.notices, Auth: s.authn, Log: p.Log,
 	})
 	if err != nil {
 		return nil, err
@@ -220,10 +226,10 @@ func jobFrom(db, topics admin.Reader, ingester *ingest.Ingester) func(context.Co
 
 // lettersFrom returns the function with which a change looks up dead letters in the history. It first waits until the
 // history has this server's own changes to them, and returns ingest.ErrBehind if it has not caught up.
-func lettersFrom(db admin.Reader, ingester *ingest.Ingester) func(context.Context, admin.DeadFilter) (admin.DeadPage, error) {
-	return func(ctx context.Context, f admin.DeadFilter) (admin.DeadPage, error) {
+func lettersFrom(db admin.Reader, ingester *ingest.Ingester) func(context.Context, dead.Filter) (dead.Page, error) {
+	return func(ctx context.Context, f dead.Filter) (dead.Page, error) {
 		if !ingester.Progress().Ready || !ingester.AwaitOwnLetters(ctx) {
-			return admin.DeadPage{}, ingest.ErrBehind
+			return dead.Page{}, ingest.ErrBehind
 		}
 		return db.DeadLetters(ctx, f)
 	}

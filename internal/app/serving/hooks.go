@@ -10,9 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/app/process"
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -27,8 +29,8 @@ const hooksInterval = 2 * time.Second
 // startHooks returns the handler of incoming webhooks, and starts their background work if --hooks is set. While the
 // history is down, the handler looks up jobs in Kafka, because most senders do not repeat a delivery that has failed.
 func (s *Server) startHooks(ctx context.Context) http.Handler {
-	withoutHistory := mutate.New(mutate.Options{Topics: s.p.Topics, Moved: s.movedCheck(), Letters: s.deadLetters})
-	mutator := func() *mutate.Mutator {
+	withoutHistory := direct.NewWriters(direct.WriterOptions{Topics: s.p.Topics, Letters: s.deadLetters, Changes: change.Options{Moved: s.movedCheck()}})
+	mutator := func() *direct.Writers {
 		if h := s.history.Load(); h != nil {
 			return h.mutator
 		}
@@ -36,11 +38,11 @@ func (s *Server) startHooks(ctx context.Context) http.Handler {
 	}
 	hooks := hook.New(hook.Options{
 		File: s.parts.http.Hooks, Now: time.Now, Log: s.p.Log,
-		Send: func(ctx context.Context, r run.TimerRequest) (admin.TimerResult, error) {
-			return mutator().SendTimer(ctx, r)
+		Send: func(ctx context.Context, r run.TimerRequest) (timers.Result, error) {
+			return mutator().Webhooks().SendTimer(ctx, r)
 		},
 		Refuse: func(ctx context.Context, job string, r *run.TimerRequest, why string) error {
-			return mutator().RefuseTimer(ctx, job, r, why)
+			return mutator().Webhooks().RefuseTimer(ctx, job, r, why)
 		},
 	})
 	if s.parts.http.Hooks != "" {
@@ -91,10 +93,10 @@ func (s *Server) hookFaults(ctx context.Context, hooks *hook.Handler) []string {
 
 // deadLetters reads dead letters from the history, for webhooks that were set up before it was open. It returns
 // ingest.ErrBehind while the history is down.
-func (s *Server) deadLetters(ctx context.Context, f admin.DeadFilter) (admin.DeadPage, error) {
+func (s *Server) deadLetters(ctx context.Context, f dead.Filter) (dead.Page, error) {
 	h := s.history.Load()
 	if h == nil {
-		return admin.DeadPage{}, ingest.ErrBehind
+		return dead.Page{}, ingest.ErrBehind
 	}
 	return lettersFrom(h.db, h.ingester)(ctx, f)
 }
@@ -102,11 +104,11 @@ func (s *Server) deadLetters(ctx context.Context, f admin.DeadFilter) (admin.Dea
 // closeRepeatedHooks closes the dead letters of failed webhook deliveries once their senders have repeated them, since
 // nobody needs to act on those. It runs until ctx ends. withoutHistory knows the deliveries that arrived before the
 // history was open.
-func (s *Server) closeRepeatedHooks(ctx context.Context, withoutHistory *mutate.Mutator) error {
+func (s *Server) closeRepeatedHooks(ctx context.Context, withoutHistory *direct.Writers) error {
 	for clock.Tick(ctx, hooksInterval) {
-		err := withoutHistory.CloseRepeatedHooks(ctx)
+		err := withoutHistory.Webhooks().CloseRepeatedHooks(ctx)
 		if h := s.history.Load(); h != nil {
-			err = cmp.Or(h.mutator.CloseRepeatedHooks(ctx), err)
+			err = cmp.Or(h.mutator.Webhooks().CloseRepeatedHooks(ctx), err)
 		}
 		if err != nil && ctx.Err() == nil && !errors.Is(err, ingest.ErrBehind) {
 			s.p.Log.Warn("failed webhook deliveries were sent again, but belfry dead list still shows them. Remove them with belfry dead discard", "error", err)

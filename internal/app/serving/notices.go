@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
 	"github.com/belfry-cron/belfry/internal/app/lifecycle"
 	"github.com/belfry-cron/belfry/internal/app/process"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -57,7 +59,9 @@ func (t *noticeTargets) deliver(ctx context.Context, p *process.Process, url, da
 	if settings := t.settings.Load(); settings != nil {
 		service = notify.New(notify.Options{
 			Name: p.Name, URL: url, Data: data, Kafka: p.Kafka, Names: p.Names, Settings: *settings, Registry: p.Registry, Log: p.Log,
-			Output: p.Topics.Output, Deletions: p.Topics.Deletions,
+			Output: direct.NewReader(p.Topics).Output, Deletions: func(ctx context.Context, due time.Time) (deletions.Set, error) {
+				return deletions.Read(ctx, p.Topics, due)
+			},
 		})
 		t.service.Store(service)
 		p.Group.Start(ctx, "notices", service.Run)

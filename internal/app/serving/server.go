@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin/standby"
 	"github.com/belfry-cron/belfry/internal/app/httpserver"
 	"github.com/belfry-cron/belfry/internal/app/lifecycle"
 	"github.com/belfry-cron/belfry/internal/app/process"
@@ -141,7 +142,7 @@ func (s *Server) startAuthenticator(ctx context.Context) (err error) {
 // refuse changes, because no scheduler would see them.
 func (s *Server) movedCheck() func(context.Context) bool {
 	if !s.options.FolderMoved {
-		return s.p.Topics.CachedMoved()
+		return standby.CachedMoved(s.p.Topics)
 	}
 	return func(ctx context.Context) bool {
 		passive, _ := s.p.Admin.Passive(ctx)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/app/lifecycle"
 	"github.com/belfry-cron/belfry/internal/app/process"
 	"github.com/belfry-cron/belfry/internal/clock"
@@ -149,7 +149,7 @@ func (w *PerCluster) followOnce(ctx context.Context, after map[int32]int64) erro
 		if r.Value == nil {
 			return nil // the job was deleted
 		}
-		cluster, err := query.ClusterOf(r.Value, checked)
+		cluster, err := jobs.ClusterOf(r.Value, checked)
 		if err == nil {
 			w.WarnExcluded(cluster)
 			err = w.Ensure(ctx, []string{cluster})

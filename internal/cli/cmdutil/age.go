@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 )
@@ -21,17 +21,17 @@ type Age struct {
 // UnmarshalText implements encoding.TextUnmarshaler. A time without a day is its latest occurrence.
 func (a *Age) UnmarshalText(text []byte) error {
 	*a = Age{text: string(text)}
-	if d, ok := admin.ParseSpan(a.text); ok {
+	if d, ok := periods.ParseSpan(a.text); ok {
 		a.span = d
 		return nil
 	}
 	now := time.Now()
-	b, err := admin.ParseBound(a.text, time.Local, now)
-	if err == nil && b.First.After(now) && admin.IsClock(a.text) {
-		b, err = admin.ParseBound(a.text, time.Local, now.AddDate(0, 0, -1))
+	b, err := periods.ParseBound(a.text, time.Local, now)
+	if err == nil && b.First.After(now) && periods.IsClock(a.text) {
+		b, err = periods.ParseBound(a.text, time.Local, now.AddDate(0, 0, -1))
 	}
 	switch {
-	case errors.Is(err, admin.ErrUnknownZone):
+	case errors.Is(err, periods.ErrUnknownZone):
 		return err
 	case err != nil || b.First.After(now):
 		return errors.New("must be a duration such as 90m, 12h or 7d, or a time in the past such as yesterday, 03:00 or 2026-03-29")
@@ -64,7 +64,7 @@ type Retention time.Duration
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (r *Retention) UnmarshalText(text []byte) error {
-	d, ok := admin.ParseSpan(string(text))
+	d, ok := periods.ParseSpan(string(text))
 	if !ok {
 		return errors.New("must be a duration such as 90m, 12h or 7d")
 	}
@@ -78,18 +78,18 @@ type TimeFlag struct{ Text string }
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (f *TimeFlag) UnmarshalText(text []byte) error {
 	f.Text = string(text)
-	if _, err := admin.ParseNext(f.Text, time.UTC, time.Now()); !errors.Is(err, admin.ErrUnknownZone) {
+	if _, err := periods.ParseNext(f.Text, time.UTC, time.Now()); !errors.Is(err, periods.ErrUnknownZone) {
 		return err
 	}
 	return nil
 }
 
 // in returns the time, read in zone unless it names its own. It is zero if the flag is not set.
-func (f TimeFlag) in(zone *time.Location, now time.Time) (admin.Bound, error) {
+func (f TimeFlag) in(zone *time.Location, now time.Time) (periods.Bound, error) {
 	if f.Text == "" {
-		return admin.Bound{}, nil
+		return periods.Bound{}, nil
 	}
-	b, err := admin.ParseBound(f.Text, zone, now)
+	b, err := periods.ParseBound(f.Text, zone, now)
 	if err != nil {
 		return b, UsageError(err)
 	}
@@ -114,7 +114,7 @@ func WindowOf(from, to TimeFlag, zone *time.Location, now time.Time) (plan.Windo
 		return plan.Window{}, err
 	}
 	end, err := to.in(zone, now)
-	if err == nil && from.Text != "" && admin.IsClock(to.Text) {
+	if err == nil && from.Text != "" && periods.IsClock(to.Text) {
 		end, err = to.in(zone, start.First)
 		// Different times are one instant if the clock skips the hour between them.
 		if end.Before.Before(start.First) || end.Before.Equal(start.First) && strings.HasSuffix(from.Text, to.Text) {
@@ -123,7 +123,7 @@ func WindowOf(from, to TimeFlag, zone *time.Location, now time.Time) (plan.Windo
 	}
 	w := plan.Window{From: start.First, To: end.Before}
 	if err == nil && to.Text != "" && w.To.Before(w.From) {
-		err = UsageError(fmt.Errorf("the period %s ends before it begins", admin.NewPeriod(w.From, w.To, zone)))
+		err = UsageError(fmt.Errorf("the period %s ends before it begins", periods.New(w.From, w.To, zone)))
 	}
 	return w, err
 }
@@ -133,7 +133,7 @@ func (f TimeFlag) Later(now time.Time) (time.Time, error) {
 	if f.Text == "" {
 		return time.Time{}, nil
 	}
-	at, err := admin.ParseNext(f.Text, time.Local, now)
+	at, err := periods.ParseNext(f.Text, time.Local, now)
 	if err != nil {
 		return at, UsageError(err)
 	}
@@ -145,7 +145,7 @@ func Lifetime(text string) (time.Duration, error) {
 	if text == "never" {
 		return 0, nil
 	}
-	if d, ok := admin.ParseSpan(text); ok {
+	if d, ok := periods.ParseSpan(text); ok {
 		return d, nil
 	}
 	return 0, errors.New("--expires must be a duration such as 12h or 90d, or never")

@@ -9,7 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -81,7 +81,7 @@ func (s *Session) Table(t *render.Table, nothing string) error {
 
 // OneMore returns the limit to ask a backend for, so that its answer shows whether a list is cut.
 func OneMore(limit int) int {
-	if limit <= 0 || limit >= admin.MaxRows {
+	if limit <= 0 || limit >= paging.MaxRows {
 		return limit
 	}
 	return limit + 1

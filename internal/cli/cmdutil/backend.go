@@ -11,9 +11,15 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/change"
 	"github.com/belfry-cron/belfry/internal/admin/client"
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
+	"github.com/belfry-cron/belfry/internal/admin/standby"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/text/textfile"
@@ -33,31 +39,46 @@ type BackendFlags struct {
 
 // Open returns the backend of a command: the server, if one is set, or else Kafka, whose
 // topics must exist.
-func (c *BackendFlags) Open(ctx context.Context, s *Session) (admin.Backend, error) {
+func (c *BackendFlags) Open(ctx context.Context, s *Session) (*admin.Backend, error) {
 	return c.OpenWith(ctx, s, c.Connect)
 }
 
 // OpenWith is like open, with the function that connects to Kafka.
-func (c *BackendFlags) OpenWith(ctx context.Context, s *Session, connect func(context.Context, *Session) (*Connected, error)) (admin.Backend, error) {
-	if c.Server == "" {
-		k, err := connect(ctx, s)
-		if err != nil {
-			return nil, err
-		}
-		stalled := func(cause string) { s.Note("waiting up to %s for Kafka: %s", txn.MaxStall, cause) }
-		writing := func(prepared, all int) {
-			if prepared < all {
-				s.Progress.Step("preparing jobs", prepared, all)
-			} else {
-				s.Progress.Step("writing "+Counted(all, "job"), 0, 0)
-			}
-		}
-		b := &kafkaBackend{Topics: &k.Topics, listed: map[string]topic.Job{}}
-		b.Writer = mutate.New(mutate.Options{
-			Topics: b.Topics, Job: b.listedJob, OnStall: stalled, OnProgress: writing, OnPassive: s.Warn, Moved: b.CachedFolderMoved(),
-		}).As(LocalPrincipal())
-		return b, nil
+func (c *BackendFlags) OpenWith(ctx context.Context, s *Session, connect func(context.Context, *Session) (*Connected, error)) (*admin.Backend, error) {
+	if c.Server != "" {
+		return c.openServer(s)
 	}
+	k, err := connect(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	return kafkaBackend(s, &k.Topics, nil), nil
+}
+
+// kafkaBackend returns the backend that reads and writes Kafka directly. local may be nil.
+func kafkaBackend(s *Session, t *scan.Topics, local *lazyHistory) *admin.Backend {
+	stalled := func(cause string) { s.Note("waiting up to %s for Kafka: %s", txn.MaxStall, cause) }
+	writing := func(prepared, all int) {
+		if prepared < all {
+			s.Progress.Step("preparing jobs", prepared, all)
+		} else {
+			s.Progress.Step("writing "+Counted(all, "job"), 0, 0)
+		}
+	}
+	b := &kafkaReader{Reader: direct.NewReader(t), listed: map[string]topic.Job{}, local: local}
+	if local != nil {
+		b.History = &runs.History{Open: local.reader, Warn: local.warn}
+	}
+	writers := direct.NewWriters(direct.WriterOptions{
+		Topics: t, Job: b.listedJob, History: b.History,
+		Changes: change.Options{OnStall: stalled, OnPassive: s.Warn, Moved: standby.CachedFolderMoved(t)},
+		Edits:   edits.Options{OnProgress: writing},
+	})
+	return &admin.Backend{Reader: b, Writer: writers.As(LocalPrincipal()), Close: b.close}
+}
+
+// openServer returns the backend that asks the server of --server.
+func (c *BackendFlags) openServer(s *Session) (*admin.Backend, error) {
 	o := client.Options{URL: c.Server, Token: c.Token, CAFile: c.ServerCA, Wait: c.Wait, Agent: "belfry/" + CurrentVersion().Belfry}
 	o.OnTokenExpiry = func(at time.Time) {
 		s.NoteAll([]string{"warning: your token expires at " + render.When(at) + ". Ask an administrator for its replacement"})
@@ -74,7 +95,7 @@ func (c *BackendFlags) OpenWith(ctx context.Context, s *Session, connect func(co
 		return nil, UsageError(err)
 	}
 	s.Progress.Say("asking " + c.Server)
-	return server, nil
+	return &admin.Backend{Reader: server.Reader(), Writer: server.Writer(), Close: server.Close}, nil
 }
 
 // Following returns the context for following runs, with which reads outlast a restart of the server.
@@ -91,25 +112,24 @@ func (c *BackendFlags) Installation() string {
 	return fmt.Sprintf("Kafka at %s, topics %s*", strings.Join(c.Brokers, ","), c.Prefix)
 }
 
-// kafkaBackend reads and writes Kafka directly.
-type kafkaBackend struct {
-	*query.Topics
-	admin.Writer
+// kafkaReader reads Kafka for one command.
+type kafkaReader struct {
+	*direct.Reader
 	listed map[string]topic.Job
 	local  *lazyHistory // nil unless it was opened by OpenWithHistory
 }
 
 // Jobs implements admin.Reader. It remembers the definitions, so that requests about many of the jobs
 // do not each read their shard again.
-func (b *kafkaBackend) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus, error) {
-	jobs, err := b.Topics.Jobs(ctx, f)
-	for i := range jobs {
-		b.listed[jobs[i].Job.Job.Name] = jobs[i].Job
+func (b *kafkaReader) Jobs(ctx context.Context, f jobs.Filter) ([]jobs.JobStatus, error) {
+	statuses, err := b.Reader.Jobs(ctx, f)
+	for i := range statuses {
+		b.listed[statuses[i].Job.Job.Name] = statuses[i].Job
 	}
-	return jobs, err
+	return statuses, err
 }
 
-func (b *kafkaBackend) listedJob(ctx context.Context, name string) (topic.Job, error) {
+func (b *kafkaReader) listedJob(ctx context.Context, name string) (topic.Job, error) {
 	if j, ok := b.listed[name]; ok {
 		return j, nil
 	}
@@ -117,9 +137,9 @@ func (b *kafkaBackend) listedJob(ctx context.Context, name string) (topic.Job, e
 }
 
 // WaitingSchedulers returns the schedulers that wait on a passive Kafka, if the backend can tell.
-func WaitingSchedulers(ctx context.Context, from admin.Backend) (names []string) {
-	if direct, ok := from.(*kafkaBackend); ok {
-		names, _ = direct.WaitingSchedulers(ctx) // they are only a hint
+func WaitingSchedulers(ctx context.Context, from *admin.Backend) (names []string) {
+	if own, ok := from.Reader.(*kafkaReader); ok {
+		names, _ = standby.WaitingSchedulers(ctx, own.Topics) // they are only a hint
 	}
 	return names
 }
@@ -156,10 +176,10 @@ func MayAppear(id string) bool { return len(id) == idLength }
 func FindRun(ctx context.Context, from admin.Reader, prefix string) (r ledger.Run, err error) {
 	interrupted := Poll(ctx, appearWait, func() (bool, error) {
 		r, err = from.Run(ctx, prefix)
-		return !MayAppear(prefix) || !errors.As(err, new(*admin.NoRunError)), nil
+		return !MayAppear(prefix) || !errors.As(err, new(*runs.NotFoundError)), nil
 	})
-	mayBeRequested := interrupted == nil && MayAppear(prefix) && errors.As(err, new(*admin.NoRunError))
-	if mayBeRequested && admin.NoScheduler(ctx, from, time.Now()) {
+	mayBeRequested := interrupted == nil && MayAppear(prefix) && errors.As(err, new(*runs.NotFoundError))
+	if mayBeRequested && members.NoScheduler(ctx, from, time.Now()) {
 		return r, NotFound("%w yet, and no scheduler is running. If the run was requested, it starts when a scheduler does; try again then", err)
 	}
 	return r, cmp.Or(interrupted, err)

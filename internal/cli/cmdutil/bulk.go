@@ -11,7 +11,14 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/adjustments"
 	"github.com/belfry-cron/belfry/internal/admin/client"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/recalls"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
+	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -46,7 +53,7 @@ func (f *BulkFlags) Check(names []string) error {
 
 // SelectJobs returns the jobs that sel selects, in the order of their names. It fails if one of the
 // names or patterns selects none.
-func SelectJobs(ctx context.Context, s *Session, from admin.Reader, sel admin.Selector) ([]admin.JobStatus, error) {
+func SelectJobs(ctx context.Context, s *Session, from admin.Reader, sel jobs.Selector) ([]jobs.JobStatus, error) {
 	s.Progress.Say("reading the jobs")
 	jobs, err := from.Jobs(ctx, sel.Filter())
 	if err != nil {
@@ -57,50 +64,50 @@ func SelectJobs(ctx context.Context, s *Session, from admin.Reader, sel admin.Se
 
 // ListForChange returns the jobs of a filter for a command that changes something. In an overload, reading their state can
 // take minutes, and the change may be what ends the overload. The jobs then only have their definitions.
-func ListForChange(ctx context.Context, s *Session, from admin.Inspector, f admin.JobFilter) (jobs []admin.JobStatus, withState bool, err error) {
+func ListForChange(ctx context.Context, s *Session, from admin.Inspector, f jobs.Filter) (statuses []jobs.JobStatus, withState bool, err error) {
 	s.Progress.Say("reading the jobs")
-	if _, isServer := from.(*client.Client); isServer { // it answers from its history
-		jobs, err = from.Jobs(ctx, f)
-		return jobs, true, err
+	if _, isServer := from.(client.Reader); isServer { // it answers from its history
+		statuses, err = from.Jobs(ctx, f)
+		return statuses, true, err
 	}
-	jobs, err = admin.AdvisoryRead(ctx, from.Jobs, f)
-	if !errors.Is(err, admin.ErrAdvisoryTimeout) {
-		return jobs, true, err
+	statuses, err = scan.AdvisoryRead(ctx, from.Jobs, f)
+	if !errors.Is(err, scan.ErrAdvisoryTimeout) {
+		return statuses, true, err
 	}
 	s.Note("warning: could not check the state of the jobs: %v", err)
 	definitions, err := from.Definitions(ctx)
 	if err != nil {
 		return nil, false, err
 	}
-	if direct, ok := from.(*kafkaBackend); ok {
-		maps.Copy(direct.listed, definitions)
+	if own, ok := from.(*kafkaReader); ok {
+		maps.Copy(own.listed, definitions)
 	}
-	jobs = nil
+	statuses = nil
 	for _, name := range slices.Sorted(maps.Keys(definitions)) {
-		jobs = append(jobs, admin.JobStatus{Job: definitions[name]})
+		statuses = append(statuses, jobs.JobStatus{Job: definitions[name]})
 	}
-	return jobs, false, nil
+	return statuses, false, nil
 }
 
 // Select is like SelectJobs for a list of all jobs, which it changes.
-func Select(jobs []admin.JobStatus, sel admin.Selector) ([]admin.JobStatus, error) {
-	jobs = slices.DeleteFunc(jobs, func(j admin.JobStatus) bool { return !sel.Match(&j.Job.Job) })
+func Select(statuses []jobs.JobStatus, sel jobs.Selector) ([]jobs.JobStatus, error) {
+	statuses = slices.DeleteFunc(statuses, func(j jobs.JobStatus) bool { return !sel.Match(&j.Job.Job) })
 	for _, name := range sel.Names {
-		if slices.ContainsFunc(jobs, func(j admin.JobStatus) bool { return admin.MatchName(name, j.Job.Job.Name) }) {
+		if slices.ContainsFunc(statuses, func(j jobs.JobStatus) bool { return jobs.MatchName(name, j.Job.Job.Name) }) {
 			continue
 		}
-		if len(sel.Labels) == 0 && !admin.IsPattern(name) {
-			return nil, &admin.NoJobError{Job: name}
+		if len(sel.Labels) == 0 && !jobs.IsPattern(name) {
+			return nil, &jobs.NotFoundError{Job: name}
 		}
-		return nil, noMatch(admin.Selector{Names: []string{name}, Labels: sel.Labels})
+		return nil, noMatch(jobs.Selector{Names: []string{name}, Labels: sel.Labels})
 	}
-	if len(jobs) == 0 && len(sel.Labels) > 0 {
+	if len(statuses) == 0 && len(sel.Labels) > 0 {
 		return nil, noMatch(sel)
 	}
-	return jobs, nil
+	return statuses, nil
 }
 
-func noMatch(sel admin.Selector) error {
+func noMatch(sel jobs.Selector) error {
 	return NotFound("no job matches %s, so nothing was done; \"belfry jobs\" lists them", sel)
 }
 
@@ -130,20 +137,20 @@ func (f *BulkFlags) Approve(ctx context.Context, s *Session, verb, noun string, 
 type JobResult struct {
 	Job string `json:"job"`
 	// Result is paused, resumed, held, released, skipped, unskipped, muted, unmuted, requested, unchanged, failed, or selected for a dry run.
-	Result     string                 `json:"result"`
-	Would      string                 `json:"would,omitempty"` // in a dry run, the Result of the real command
-	Run        run.ID                 `json:"run,omitempty"`
-	Timer      *admin.TimerResult     `json:"timer,omitzero"`
-	Downstream []admin.Receipt        `json:"downstream,omitempty"`
-	Chain      string                 `json:"chain,omitempty"`
-	Warnings   []string               `json:"warnings,omitempty"`
-	Stopped    int                    `json:"stopped,omitzero"` // waiting runs
-	Until      time.Time              `json:"until,omitzero"`   // the end of a pause or a mute
-	Due        time.Time              `json:"due,omitzero"`     // of a skip
-	Held       []string               `json:"held,omitempty"`   // the holds that remain
-	Waiting    int                    `json:"waiting,omitzero"` // runs that have waited for a hold
-	Skipped    *admin.SkippedDueTimes `json:"skipped,omitzero"` // by the pause or the hold that ends
-	Error      string                 `json:"error,omitempty"`
+	Result     string                `json:"result"`
+	Would      string                `json:"would,omitempty"` // in a dry run, the Result of the real command
+	Run        run.ID                `json:"run,omitempty"`
+	Timer      *timers.Result        `json:"timer,omitzero"`
+	Downstream []requests.Receipt    `json:"downstream,omitempty"`
+	Chain      string                `json:"chain,omitempty"`
+	Warnings   []string              `json:"warnings,omitempty"`
+	Stopped    int                   `json:"stopped,omitzero"` // waiting runs
+	Until      time.Time             `json:"until,omitzero"`   // the end of a pause or a mute
+	Due        time.Time             `json:"due,omitzero"`     // of a skip
+	Held       []string              `json:"held,omitempty"`   // the holds that remain
+	Waiting    int                   `json:"waiting,omitzero"` // runs that have waited for a hold
+	Skipped    *jobs.SkippedDueTimes `json:"skipped,omitzero"` // by the pause or the hold that ends
+	Error      string                `json:"error,omitempty"`
 
 	Text string // the line for people
 	// RunSkipped means in a dry run that the request would be sent, but the overlap policy would skip its run.
@@ -162,8 +169,8 @@ type JobTargets struct {
 
 	withState bool
 	few       bool // Choose has found fewer than minBatch jobs
-	batch     *admin.Batch
-	recalls   admin.Recalls
+	batch     *scan.Batch
+	recalls   recalls.Set
 }
 
 // KnowsState reports whether the jobs that Choose has returned have their state, such as a pause.
@@ -179,16 +186,16 @@ func (c *JobTargets) Validate() error {
 
 // Single reports whether the command line names one job and no pattern.
 func (c *JobTargets) Single() bool {
-	return len(c.Jobs) == 1 && len(c.Label) == 0 && !admin.IsPattern(c.Jobs[0])
+	return len(c.Jobs) == 1 && len(c.Label) == 0 && !jobs.IsPattern(c.Jobs[0])
 }
 
 // Choose returns the selected jobs, once the user has approved of them. Of a single job it only
 // knows the name: the request itself finds that job, even if a server's history does not have it yet.
-func (c *JobTargets) Choose(ctx context.Context, s *Session, from admin.Inspector, verb string) ([]admin.JobStatus, error) {
+func (c *JobTargets) Choose(ctx context.Context, s *Session, from admin.Inspector, verb string) ([]jobs.JobStatus, error) {
 	if c.Single() && !c.DryRun {
-		var j admin.JobStatus
+		var j jobs.JobStatus
 		j.Job.Job.Name = c.Jobs[0]
-		return []admin.JobStatus{j}, nil
+		return []jobs.JobStatus{j}, nil
 	}
 	sel, _ := c.Selector(c.Jobs...) // Validate has checked it
 	all, withState, err := ListForChange(ctx, s, from, sel.Filter())
@@ -196,21 +203,21 @@ func (c *JobTargets) Choose(ctx context.Context, s *Session, from admin.Inspecto
 		return nil, err
 	}
 	c.withState = withState
-	jobs, err := Select(all, sel)
-	c.few = len(jobs) < minBatch
-	if err != nil || len(c.Jobs) > 0 && !slices.ContainsFunc(c.Jobs, admin.IsPattern) { // the user has named each one
-		return jobs, err
+	statuses, err := Select(all, sel)
+	c.few = len(statuses) < minBatch
+	if err != nil || len(c.Jobs) > 0 && !slices.ContainsFunc(c.Jobs, jobs.IsPattern) { // the user has named each one
+		return statuses, err
 	}
-	names := make([]string, len(jobs))
-	for i := range jobs {
-		names[i] = jobs[i].Job.Job.Name
+	names := make([]string, len(statuses))
+	for i := range statuses {
+		names[i] = statuses[i].Job.Job.Name
 	}
-	return jobs, c.Approve(ctx, s, verb, "job", names)
+	return statuses, c.Approve(ctx, s, verb, "job", names)
 }
 
 // Each calls act for the jobs and prints the results. An error that only concerns one job does not
 // stop the others. act is also called in a dry run, so its requests must have SendOptions.
-func (c *JobTargets) Each(ctx context.Context, s *Session, verb string, jobs []admin.JobStatus, act func(*admin.JobStatus) (JobResult, error)) error {
+func (c *JobTargets) Each(ctx context.Context, s *Session, verb string, jobs []jobs.JobStatus, act func(*jobs.JobStatus) (JobResult, error)) error {
 	if c.DryRun {
 		return c.forecast(s, verb, jobs, act)
 	}
@@ -250,7 +257,7 @@ func (c *JobTargets) Each(ctx context.Context, s *Session, verb string, jobs []a
 
 func concernsOneJob(err error) bool {
 	code := ExitCode(Explain(err))
-	return code == ExitUsage || code == ExitNotFound || errors.As(err, new(*admin.SkippedError))
+	return code == ExitUsage || code == ExitNotFound || errors.As(err, new(*runs.SkippedError))
 }
 
 func noteStopped(s *Session, r *JobResult, will string) {
@@ -264,16 +271,16 @@ func noteStopped(s *Session, r *JobResult, will string) {
 const minBatch = 5
 
 // SendOptions returns the options for the requests of Each and Act. With --dry-run, they only make their checks.
-func (c *JobTargets) SendOptions() admin.SendOptions {
+func (c *JobTargets) SendOptions() requests.SendOptions {
 	if c.batch == nil && !c.Single() && !c.few {
-		c.batch = admin.NewBatch()
+		c.batch = scan.NewBatch()
 	}
-	return admin.SendOptions{DryRun: c.DryRun, Batch: c.batch, Recalls: &c.recalls}
+	return requests.SendOptions{DryRun: c.DryRun, Batch: c.batch, Recalls: &c.recalls}
 }
 
 // AdjustRequest returns the request for one of the jobs.
-func (c *JobTargets) AdjustRequest(verb admin.AdjustVerb, name string) admin.AdjustRequest {
-	return admin.AdjustRequest{Verb: verb, Job: name, Bulk: !slices.Contains(c.Jobs, name), SendOptions: c.SendOptions()}
+func (c *JobTargets) AdjustRequest(verb adjustments.Verb, name string) adjustments.Request {
+	return adjustments.Request{Verb: verb, Job: name, Bulk: !slices.Contains(c.Jobs, name), SendOptions: c.SendOptions()}
 }
 
 // warnOfRecalls waits once for the runs that all the requests recall.
@@ -287,17 +294,17 @@ func (c *JobTargets) warnOfRecalls(ctx context.Context, s *Session, results []Jo
 }
 
 // Act opens the backend, and calls do for each selected job.
-func (c *JobTargets) Act(ctx context.Context, s *Session, verb string, do func(admin.Backend, *admin.JobStatus) (JobResult, error)) error {
+func (c *JobTargets) Act(ctx context.Context, s *Session, verb string, do func(*admin.Backend, *jobs.JobStatus) (JobResult, error)) error {
 	k, err := c.Open(ctx, s)
 	if err != nil {
 		return err
 	}
 	defer k.Close()
-	jobs, err := c.Choose(ctx, s, k, verb)
+	statuses, err := c.Choose(ctx, s, k.Reader, verb)
 	if err != nil {
 		return err
 	}
-	return c.Each(ctx, s, verb, jobs, func(j *admin.JobStatus) (JobResult, error) { return do(k, j) })
+	return c.Each(ctx, s, verb, statuses, func(j *jobs.JobStatus) (JobResult, error) { return do(k, j) })
 }
 
 // LabelFlag is shared by the lists that can be filtered by the labels of jobs.
@@ -306,10 +313,10 @@ type LabelFlag struct {
 }
 
 // Selector returns the selector of the labels and of names or patterns.
-func (f *LabelFlag) Selector(names ...string) (admin.Selector, error) {
-	labels, err := admin.ParseLabels(f.Label...)
+func (f *LabelFlag) Selector(names ...string) (jobs.Selector, error) {
+	labels, err := jobs.ParseLabels(f.Label...)
 	if err != nil {
-		return admin.Selector{}, UsageError(err)
+		return jobs.Selector{}, UsageError(err)
 	}
-	return admin.Selector{Names: names, Labels: labels}, nil
+	return jobs.Selector{Names: names, Labels: labels}, nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -16,7 +17,7 @@ import (
 // overloaded is a backend that can read definitions, but not the state.
 type overloaded struct{ admin.Inspector }
 
-func (overloaded) Jobs(ctx context.Context, _ admin.JobFilter) ([]admin.JobStatus, error) {
+func (overloaded) Jobs(ctx context.Context, _ jobs.Filter) ([]jobs.JobStatus, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
 }

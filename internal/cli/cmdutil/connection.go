@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"sync/atomic"
 
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/app/process"
 	"github.com/belfry-cron/belfry/internal/cli/settings"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -56,7 +56,7 @@ func (c *Connection) Names() topic.Names { return topic.Names{Prefix: c.Prefix} 
 
 // Connected is a connection to Kafka for commands that print an answer.
 type Connected struct {
-	query.Topics
+	scan.Topics
 	Admin *topicadmin.Admin
 }
 
@@ -103,7 +103,7 @@ func (c *Connection) Dial(ctx context.Context, s *Session) (*Connected, error) {
 		return nil, err
 	}
 	return &Connected{
-		Topics: query.Topics{
+		Topics: scan.Topics{
 			Kafka: o, Client: cl, Names: c.Names(), Decoded: new(atomic.Int64),
 			OnTopic:  func(name string) { s.Progress.Say("reading " + name) },
 			OnRecord: s.Progress.Count,

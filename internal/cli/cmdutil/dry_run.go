@@ -4,13 +4,14 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 )
 
 // forecast is Each for a dry run. Programs rely on its exit code and on the bare names in its output,
 // so it says on standard error what would happen, and a refusal is a warning.
-func (c *JobTargets) forecast(s *Session, verb string, jobs []admin.JobStatus, act func(*admin.JobStatus) (JobResult, error)) error {
+func (c *JobTargets) forecast(s *Session, verb string, jobs []jobs.JobStatus, act func(*jobs.JobStatus) (JobResult, error)) error {
 	results := make([]JobResult, len(jobs))
 	changed, stopsAt := 0, ""
 	for i := range jobs {
@@ -24,7 +25,7 @@ func (c *JobTargets) forecast(s *Session, verb string, jobs []admin.JobStatus, a
 		} else {
 			var err error
 			*r, err = act(&jobs[i])
-			if err != nil && !errors.Is(err, admin.ErrWouldSend) {
+			if err != nil && !errors.Is(err, change.ErrWouldSend) {
 				*r = refused(s, fmt.Sprintf("could not %s %s: %v", verb, name, Explain(err)))
 				if !concernsOneJob(err) { // such as a missing role
 					stopsAt = name

@@ -12,9 +12,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
+	"github.com/belfry-cron/belfry/internal/admin/change"
 	"github.com/belfry-cron/belfry/internal/admin/client"
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/hosts"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/app/lifecycle"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/access"
@@ -95,19 +101,19 @@ func exitOfProblem(status int) int {
 // Explain adds a helpful message and an exit code to errors that the user can fix.
 // It returns other errors unchanged.
 func Explain(err error) error {
-	var job *admin.NoJobError
-	var noRun *admin.NoRunError
-	var several *admin.AmbiguousError
+	var job *jobs.NotFoundError
+	var noRun *runs.NotFoundError
+	var several *runs.AmbiguousError
 	var token *access.NoTokenError
-	var invalid *admin.InvalidError
+	var invalid *change.InvalidError
 	switch {
 	case errors.As(err, new(*exitError)):
 		return err
 	case errors.As(err, &token):
 		return NotFound("there is no token %q; \"belfry token list\" shows them", token.ID)
-	case errors.As(err, new(*admin.NoWorkerError)):
+	case errors.As(err, new(*members.NoWorkerError)):
 		return NotFound("%v; \"belfry members --all\" lists them", err)
-	case errors.Is(err, mutate.ErrNoHost):
+	case errors.Is(err, hosts.ErrNotFound):
 		return NotFound("%v; \"belfry host list\" shows them", err)
 	case errors.As(err, &invalid):
 		return UsageError(invalid)
@@ -117,25 +123,25 @@ func Explain(err error) error {
 		return NotFound("there is no job %q; \"belfry jobs\" lists them", job.Job)
 	case errors.As(err, &noRun):
 		return NotFound("there is no run %q; \"belfry runs\" lists them", noRun.Prefix)
-	case errors.As(err, new(*admin.NoTimerError)):
+	case errors.As(err, new(*timers.NotFoundError)):
 		return NotFound("%v", err)
-	case errors.As(err, new(*admin.NoChainError)):
+	case errors.As(err, new(*chains.NotFoundError)):
 		return NotFound("%v; \"belfry backfill list\" shows unfinished backfills", err)
 	case errors.As(err, &several):
 		return ambiguous(several)
-	case errors.As(err, new(*admin.SettledError)):
+	case errors.As(err, new(*dead.SettledError)):
 		return UsageError(fmt.Errorf("%w. Use --again to requeue it anyway", err))
 	}
 	return err
 }
 
 // ambiguous returns an error that lists the runs with the prefix.
-func ambiguous(e *admin.AmbiguousError) error {
+func ambiguous(e *runs.AmbiguousError) error {
 	var lines []string
 	for _, r := range e.Runs {
 		lines = append(lines, fmt.Sprintf("  %s  %s, due %s", render.OneLine(string(r.ID)), render.OneLine(r.Job), render.When(r.Due)))
 	}
-	if len(lines) == admin.MaxMatches {
+	if len(lines) == runs.MaxMatches {
 		lines = append(lines, fmt.Sprintf("  (only the first %d are listed)", len(lines)))
 	}
 	return NotFound("%v; type more characters of one of them:\n%s", e, strings.Join(lines, "\n"))

@@ -7,24 +7,28 @@ import (
 	"sync"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 )
 
 // OpenWithHistory is like Open, for the commands that look for old runs. Without a server, the
 // history of a "belfry up" or a server on this machine supplies what Kafka has deleted.
-func (c *BackendFlags) OpenWithHistory(ctx context.Context, s *Session) (admin.Backend, error) {
-	backend, err := c.Open(ctx, s)
-	if direct, ok := backend.(*kafkaBackend); ok {
-		h := &lazyHistory{connection: &c.Connection, topics: direct.Topics, session: s}
-		direct.local, direct.History = h, &query.History{Open: h.reader, Warn: h.warn}
+func (c *BackendFlags) OpenWithHistory(ctx context.Context, s *Session) (*admin.Backend, error) {
+	if c.Server != "" {
+		return c.openServer(s)
 	}
-	return backend, err
+	k, err := c.Connect(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	return kafkaBackend(s, &k.Topics, &lazyHistory{connection: &c.Connection, topics: &k.Topics, session: s}), nil
 }
 
 // lazyHistory looks for the local history when it is first needed. Most answers are complete without it.
 type lazyHistory struct {
 	connection *Connection
-	topics     *query.Topics
+	topics     *scan.Topics
 	session    *Session
 
 	searched, warned sync.Once
@@ -43,7 +47,7 @@ func (h *lazyHistory) open(ctx context.Context) *LocalHistory {
 	return h.found
 }
 
-func (h *lazyHistory) reader(ctx context.Context) query.HistoryReader {
+func (h *lazyHistory) reader(ctx context.Context) runs.HistoryReader {
 	if found := h.open(ctx); found != nil {
 		return found
 	}
@@ -55,13 +59,13 @@ func (h *lazyHistory) warn(err error) {
 }
 
 // completeLetters adds the dead letters that Kafka has deleted to its page.
-func (h *LocalHistory) completeLetters(ctx context.Context, inKafka admin.DeadPage, f admin.DeadFilter) (admin.DeadPage, error) {
-	complete := func() (page admin.DeadPage, completed bool, err error) {
+func (h *LocalHistory) completeLetters(ctx context.Context, inKafka dead.Page, f dead.Filter) (dead.Page, error) {
+	complete := func() (page dead.Page, completed bool, err error) {
 		kept, err := h.DeadLetters(ctx, f)
 		if err != nil {
 			return page, false, err
 		}
-		return admin.CompleteLetters(inKafka, kept, f.Page)
+		return dead.CompletePage(inKafka, kept, f.Page)
 	}
 	page, completed, err := complete()
 	if err != nil || !completed {
@@ -82,8 +86,8 @@ func (h *LocalHistory) completeLetters(ctx context.Context, inKafka admin.DeadPa
 }
 
 // DeadLetters implements admin.Reader.
-func (b *kafkaBackend) DeadLetters(ctx context.Context, f admin.DeadFilter) (admin.DeadPage, error) {
-	inKafka, err := b.Topics.DeadLetters(ctx, f)
+func (b *kafkaReader) DeadLetters(ctx context.Context, f dead.Filter) (dead.Page, error) {
+	inKafka, err := b.Reader.DeadLetters(ctx, f)
 	if err != nil || b.local == nil {
 		return inKafka, err
 	}
@@ -99,8 +103,8 @@ func (b *kafkaBackend) DeadLetters(ctx context.Context, f admin.DeadFilter) (adm
 	return page, nil
 }
 
-// Close implements admin.Backend.
-func (b *kafkaBackend) Close() {
+// close closes the history and the connection to Kafka.
+func (b *kafkaReader) close() {
 	if b.local != nil && b.local.found != nil {
 		b.local.found.Close()
 	}

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
 	"github.com/belfry-cron/belfry/internal/kafka/broker/archive"
@@ -35,7 +35,7 @@ type LocalHistory struct {
 	*history.Shared
 	Path string
 
-	topics *query.Topics
+	topics *scan.Topics
 	// eventsRead is the sum of its offsets in the events topic when it was opened.
 	eventsRead int64
 }
@@ -61,7 +61,7 @@ func (c *Connection) historyCandidates() (all []historyCandidate) {
 }
 
 // FindHistory opens the local history of the topics, or returns ErrNoHistory. Of several, it takes the one that has read the most.
-func (c *Connection) FindHistory(ctx context.Context, topics *query.Topics) (*LocalHistory, error) {
+func (c *Connection) FindHistory(ctx context.Context, topics *scan.Topics) (*LocalHistory, error) {
 	var best *LocalHistory
 	failure := ErrNoHistory
 	for _, candidate := range c.historyCandidates() {
@@ -86,7 +86,7 @@ func (c *Connection) FindHistory(ctx context.Context, topics *query.Topics) (*Lo
 	return best, nil
 }
 
-func (c historyCandidate) open(ctx context.Context, topics *query.Topics) (*LocalHistory, error) {
+func (c historyCandidate) open(ctx context.Context, topics *scan.Topics) (*LocalHistory, error) {
 	shared, err := history.OpenShared(c.path, topics.Names)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, ErrNoHistory

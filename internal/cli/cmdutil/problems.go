@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/change"
 	"github.com/belfry-cron/belfry/internal/admin/client"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
@@ -37,7 +37,7 @@ func AsProblems(err error) (job.Problems, bool) {
 // err itself if they have none.
 func PlaceProblems(err error, files []jobfile.File) error {
 	var problems job.Problems
-	if invalid, ok := errors.AsType[*admin.InvalidError](err); ok {
+	if invalid, ok := errors.AsType[*change.InvalidError](err); ok {
 		problems = slices.Clone(invalid.Problems)
 	} else if refused, ok := errors.AsType[*client.ProblemError](err); ok {
 		for _, e := range refused.Errors {

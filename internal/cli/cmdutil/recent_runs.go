@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 )
 
 // RecentRuns returns the runs of f.Job, newest due time first: those of the last day if one of them is
 // wanted, and otherwise all that the ledger has. It sets f.Since and f.Limit.
-func RecentRuns(ctx context.Context, from admin.Reader, f admin.RunFilter, wanted func(*ledger.Run) bool) ([]ledger.Run, error) {
-	f.Since, f.Limit = time.Now().Add(-24*time.Hour), admin.MaxRunsPerJob
+func RecentRuns(ctx context.Context, from admin.Reader, f runs.Filter, wanted func(*ledger.Run) bool) ([]ledger.Run, error) {
+	f.Since, f.Limit = time.Now().Add(-24*time.Hour), runs.MaxPerJob
 	list, err := from.Runs(ctx, f)
 	if err == nil && !slices.ContainsFunc(list.Runs, func(r ledger.Run) bool { return wanted(&r) }) {
 		f.Since = time.Time{}

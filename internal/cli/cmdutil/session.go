@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/worker"
@@ -115,7 +115,7 @@ func (s *Session) ShownZone(ofJob *time.Location) *time.Location {
 // StateWord returns the everyday word of a state for a terminal, and the exact state for programs.
 func StateWord(state run.State, terminal bool) string {
 	if terminal {
-		return admin.StateWord(state)
+		return waits.StateWord(state)
 	}
 	return string(state)
 }

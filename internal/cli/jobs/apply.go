@@ -9,7 +9,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
@@ -81,7 +81,7 @@ func (c *ApplyCmd) adviseIfInterrupted(ctx context.Context, s *cmdutil.Session) 
 }
 
 // apply makes the changes, or only computes them. If by is nil, the jobs are not signed.
-func (c *ApplyCmd) apply(ctx context.Context, s *cmdutil.Session, set admin.JobSet, by *signer) ([]admin.Change, error) {
+func (c *ApplyCmd) apply(ctx context.Context, s *cmdutil.Session, set edits.JobSet, by *signer) ([]edits.Change, error) {
 	k, err := c.OpenWith(ctx, s, func(ctx context.Context, s *cmdutil.Session) (*cmdutil.Connected, error) {
 		return c.connectCreating(ctx, s, set)
 	})
@@ -89,10 +89,10 @@ func (c *ApplyCmd) apply(ctx context.Context, s *cmdutil.Session, set admin.JobS
 		return nil, err
 	}
 	defer k.Close()
-	if err := c.checkPrune(ctx, s, k, set); err != nil {
+	if err := c.checkPrune(ctx, s, k.Reader, set); err != nil {
 		return nil, err
 	}
-	if err := c.keepLegacyWindows(ctx, s, k); err != nil {
+	if err := c.keepLegacyWindows(ctx, s, k.Reader); err != nil {
 		return nil, err
 	}
 	if by != nil {
@@ -101,23 +101,23 @@ func (c *ApplyCmd) apply(ctx context.Context, s *cmdutil.Session, set admin.JobS
 		}
 	}
 	s.Progress.Say("applying " + cmdutil.Counted(len(set.Jobs), "job"))
-	changes, err := k.Apply(ctx, set, c.DryRun)
+	changes, err := k.Writer.Apply(ctx, set, c.DryRun)
 	if err != nil || c.DryRun {
 		return changes, err
 	}
 	var removed []string
 	for i := range changes {
-		if changes[i].Kind == admin.Removed {
+		if changes[i].Kind == edits.Removed {
 			removed = append(removed, changes[i].Name)
 		}
 	}
-	noteRunning(ctx, s, k, removed...)
+	noteRunning(ctx, s, k.Reader, removed...)
 	return changes, nil
 }
 
 // connectCreating connects to Kafka and, if allowed, creates missing topics of the
 // clusters.
-func (c *ApplyCmd) connectCreating(ctx context.Context, s *cmdutil.Session, set admin.JobSet) (*cmdutil.Connected, error) {
+func (c *ApplyCmd) connectCreating(ctx context.Context, s *cmdutil.Session, set edits.JobSet) (*cmdutil.Connected, error) {
 	if !c.CreateTopics || c.DryRun {
 		return c.Connect(ctx, s)
 	}
@@ -138,20 +138,20 @@ func (c *ApplyCmd) connectCreating(ctx context.Context, s *cmdutil.Session, set 
 	return k, nil
 }
 
-func (c *ApplyCmd) report(s *cmdutil.Session, changes []admin.Change, jobs int) error {
+func (c *ApplyCmd) report(s *cmdutil.Session, changes []edits.Change, jobs int) error {
 	if c.Output == "json" {
 		if changes == nil {
-			changes = []admin.Change{}
+			changes = []edits.Change{}
 		}
 		return s.PrintJSON(changes)
 	}
 	for _, change := range changes {
 		switch change.Kind {
-		case admin.Added:
+		case edits.Added:
 			s.Printf("+ %s\n", change.Name)
-		case admin.Changed:
+		case edits.Changed:
 			s.Printf("~ %s (%s)\n", change.Name, strings.Join(change.Fields, ", "))
-		case admin.Removed:
+		case edits.Removed:
 			s.Printf("- %s\n", change.Name)
 		}
 		if change.Replaces != nil {
@@ -172,8 +172,8 @@ func (c *ApplyCmd) report(s *cmdutil.Session, changes []admin.Change, jobs int) 
 }
 
 // countChanges returns a text such as "2 jobs created, 3 jobs unchanged". jobs is the number of jobs in the files.
-func countChanges(changes []admin.Change, jobs int) string {
-	count := map[admin.ChangeKind]int{}
+func countChanges(changes []edits.Change, jobs int) string {
+	count := map[edits.ChangeKind]int{}
 	for i := range changes {
 		count[changes[i].Kind]++
 	}
@@ -183,10 +183,10 @@ func countChanges(changes []admin.Change, jobs int) string {
 			parts = append(parts, cmdutil.Counted(n, "job")+" "+what)
 		}
 	}
-	add(count[admin.Added], "created")
-	add(count[admin.Changed], "updated")
-	add(count[admin.Removed], "deleted")
-	add(jobs-count[admin.Added]-count[admin.Changed], "unchanged")
+	add(count[edits.Added], "created")
+	add(count[edits.Changed], "updated")
+	add(count[edits.Removed], "deleted")
+	add(jobs-count[edits.Added]-count[edits.Changed], "unchanged")
 	if len(parts) == 0 {
 		return "the files contain no jobs"
 	}
@@ -194,12 +194,12 @@ func countChanges(changes []admin.Change, jobs int) string {
 }
 
 // warnUnsigned says which jobs lose their signature.
-func (c *ApplyCmd) warnUnsigned(s *cmdutil.Session, changes []admin.Change) {
+func (c *ApplyCmd) warnUnsigned(s *cmdutil.Session, changes []edits.Change) {
 	if c.Sign != "" {
 		return
 	}
 	for _, change := range changes {
-		if change.Kind == admin.Changed && slices.Contains(change.Fields, "signature") {
+		if change.Kind == edits.Changed && slices.Contains(change.Fields, "signature") {
 			s.Note("the signature of %s was for the old definition. Workers that require signed jobs will refuse the job until you apply it with --sign", change.Name)
 		}
 	}

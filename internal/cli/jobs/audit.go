@@ -11,7 +11,9 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/audit"
@@ -49,41 +51,41 @@ func (c *AuditCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	f := admin.EntryFilter{Job: c.Job, By: c.By, Since: c.Since.Before(time.Now()), Page: admin.Page{Limit: c.Limit}}
-	if admin.IsPattern(c.Job) {
+	f := entries.Filter{Job: c.Job, By: c.By, Since: c.Since.Before(time.Now()), Page: paging.Page{Limit: c.Limit}}
+	if jobs.IsPattern(c.Job) {
 		f.Job, f.Limit = "", 0
 	}
-	page, err := k.Audit(ctx, f)
+	page, err := k.Reader.Audit(ctx, f)
 	if err != nil {
 		return err
 	}
-	entries := slices.DeleteFunc(page.Entries, func(e admin.Entry) bool { return c.Job != "" && (e.Job == "" || !admin.MatchName(c.Job, e.Job)) })
+	all := slices.DeleteFunc(page.Entries, func(e entries.Entry) bool { return c.Job != "" && (e.Job == "" || !jobs.MatchName(c.Job, e.Job)) })
 	cut := page.Next != ""
-	if c.Limit > 0 && len(entries) > c.Limit {
-		entries, cut = entries[:c.Limit], true
+	if c.Limit > 0 && len(all) > c.Limit {
+		all, cut = all[:c.Limit], true
 	}
 	if c.Output == "json" {
-		err = s.PrintJSON(entries)
+		err = s.PrintJSON(all)
 	} else {
-		err = s.Table(auditTable(entries), "no matching changes "+c.Since.Phrase())
+		err = s.Table(auditTable(all), "no matching changes "+c.Since.Phrase())
 	}
 	if cut {
-		s.CutNote(len(entries), "changes", "-n 0 shows all")
+		s.CutNote(len(all), "changes", "-n 0 shows all")
 	}
 	return err
 }
 
-func auditTable(entries []admin.Entry) *render.Table {
+func auditTable(all []entries.Entry) *render.Table {
 	t := render.NewTable("AT", "BY", "VIA", "JOB", "WHAT…")
 	t.Minor("VIA")
-	for i := range entries {
-		e := &entries[i]
+	for i := range all {
+		e := &all[i]
 		var r audit.Record
 		if err := topic.Unmarshal(e.Record, &r); err != nil {
 			t.Add(e.At, render.OrDash(e.By), "-", render.OrDash(e.Job), "the record cannot be read")
 			continue
 		}
-		what := admin.AuditWords(&r)
+		what := entries.AuditWords(&r)
 		if r.Run != "" {
 			what += " " + render.Short(r.Run)
 		}
@@ -91,7 +93,7 @@ func auditTable(entries []admin.Entry) *render.Table {
 			what += " in commit " + r.Commit
 		}
 		details := auditDetails(&r)
-		cell := render.Wording{Piped: withDetails(what, details), Shown: withDetails(strings.TrimSpace(what+" "+admin.AuditSubject(&r)), forPeople(details))}
+		cell := render.Wording{Piped: withDetails(what, details), Shown: withDetails(strings.TrimSpace(what+" "+entries.AuditSubject(&r)), forPeople(details))}
 		t.Add(e.At, render.OrDash(r.By), render.OrDash(string(r.Via)), render.OrDash(r.Job), cell)
 	}
 	return t

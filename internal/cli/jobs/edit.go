@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
@@ -39,21 +40,21 @@ func (c *EditCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	record, err := k.Job(ctx, c.Job)
+	record, err := k.Reader.Job(ctx, c.Job)
 	was := &record.Job
 	switch {
 	case err != nil:
 		return err
-	case c.Server != "" && admin.HasHiddenValues(was):
+	case c.Server != "" && edits.HasHiddenValues(was):
 		return hiddenValues(c.Job)
-	case !admin.Writable(*was):
+	case !edits.Writable(*was):
 		return fmt.Errorf("%s cannot be edited: %s; change its file and apply that", c.Job, unwritable(was))
 	}
 	path, err := c.draft(was)
 	if err != nil {
 		return err
 	}
-	put, err := c.editUntilSaved(ctx, s, k, was, path)
+	put, err := c.editUntilSaved(ctx, s, k.Writer, was, path)
 	if text, _ := os.ReadFile(path); err != nil && len(text) > 0 && string(text) != jobfile.YAML(*was) {
 		return c.keep(ctx, s, path, err)
 	}
@@ -84,10 +85,10 @@ func (c *EditCmd) draft(was *job.Job) (path string, err error) {
 }
 
 // editUntilSaved starts the editor and saves the result. On a terminal it offers to correct a wrong text.
-func (c *EditCmd) editUntilSaved(ctx context.Context, s *cmdutil.Session, to admin.JobWriter, was *job.Job, path string) (admin.Put, error) {
+func (c *EditCmd) editUntilSaved(ctx context.Context, s *cmdutil.Session, to admin.JobWriter, was *job.Job, path string) (edits.Put, error) {
 	for {
 		if err := runEditor(ctx, s, path); err != nil {
-			return admin.Put{}, err
+			return edits.Put{}, err
 		}
 		put, err := saveDraft(ctx, to, was, path)
 		if cmdutil.ExitCode(cmdutil.Explain(err)) != cmdutil.ExitUsage || !s.CanAsk() {
@@ -122,20 +123,20 @@ func runEditor(ctx context.Context, s *cmdutil.Session, path string) error {
 
 // saveDraft replaces the job was with that in a file. The result has no Fields if they are the same or the
 // file is empty.
-func saveDraft(ctx context.Context, to admin.JobWriter, was *job.Job, path string) (admin.Put, error) {
+func saveDraft(ctx context.Context, to admin.JobWriter, was *job.Job, path string) (edits.Put, error) {
 	text, err := textfile.LoadBinary(os.Open, path)
 	if err != nil || len(bytes.TrimSpace(text)) == 0 {
-		return admin.Put{Version: was.Digest()}, err
+		return edits.Put{Version: was.Digest()}, err
 	}
-	j, problems := admin.ReadJob(path, text)
+	j, problems := edits.ReadJob(path, text)
 	if len(problems) == 0 && j.Name != was.Name {
 		problems = job.Problems{{File: path, Field: "name", Message: "a job cannot be renamed", Hint: `use "belfry apply" to create a new job`}}
 	}
 	if len(problems) > 0 {
-		return admin.Put{}, &cmdutil.ProblemsError{Problems: problems}
+		return edits.Put{}, &cmdutil.ProblemsError{Problems: problems}
 	}
-	if j.Source, j.Unknown = was.Source, was.Unknown; admin.SameJob(*was, j) { // the text cannot say these
-		return admin.Put{Version: was.Digest()}, nil
+	if j.Source, j.Unknown = was.Source, was.Unknown; edits.SameJob(*was, j) { // the text cannot say these
+		return edits.Put{Version: was.Digest()}, nil
 	}
 	put, err := to.PutJob(ctx, j, was.Digest())
 	return put, cmdutil.PlaceProblems(err, []jobfile.File{{Name: path, Data: text, Exact: true}})
@@ -144,7 +145,7 @@ func saveDraft(ctx context.Context, to admin.JobWriter, was *job.Job, path strin
 // keep returns err with a line that says where the user's text is.
 func (c *EditCmd) keep(ctx context.Context, s *cmdutil.Session, path string, err error) error {
 	advice := fmt.Sprintf("your text is kept; continue with: belfry edit %s --from %s", c.Job, path)
-	if errors.As(err, new(*admin.VersionError)) {
+	if errors.As(err, new(*edits.VersionError)) {
 		advice += fmt.Sprintf("\nthat overwrites the other change; to see it first, run \"belfry audit %s\"", c.Job)
 	}
 	if ctx.Err() != nil { // the error of an interrupted command is not printed
@@ -155,7 +156,7 @@ func (c *EditCmd) keep(ctx context.Context, s *cmdutil.Session, path string, err
 	return cmdutil.WithExitCode(cmdutil.ExitCode(err), fmt.Errorf("%w\n%s", err, advice))
 }
 
-func (c *EditCmd) report(s *cmdutil.Session, was *job.Job, put admin.Put) error {
+func (c *EditCmd) report(s *cmdutil.Session, was *job.Job, put edits.Put) error {
 	if len(put.Fields) > 0 && was.Source != "" {
 		s.Note("%s came from %s. Change it there too, or this edit will be lost the next time that the job is applied from that file", c.Job, was.Source)
 	}
@@ -169,7 +170,7 @@ func (c *EditCmd) report(s *cmdutil.Session, was *job.Job, put admin.Put) error 
 	case c.Output == "json":
 		return s.PrintJSON(struct {
 			Job string `json:"job"`
-			admin.Put
+			edits.Put
 		}{c.Job, put})
 	case len(put.Fields) == 0:
 		s.Printf("%s is not changed, because your edit made no difference\n", c.Job)

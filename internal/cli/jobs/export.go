@@ -14,7 +14,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
@@ -48,7 +48,7 @@ func (c *ExportCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	found, err := cmdutil.SelectJobs(ctx, s, k, sel)
+	found, err := cmdutil.SelectJobs(ctx, s, k.Reader, sel)
 	if err != nil {
 		return err
 	}
@@ -58,7 +58,7 @@ func (c *ExportCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		if c.Cluster != "" && j.Cluster != c.Cluster {
 			continue
 		}
-		if c.Server != "" && admin.HasHiddenValues(j) {
+		if c.Server != "" && edits.HasHiddenValues(j) {
 			return hiddenValues(j.Name)
 		}
 		if found[i].Paused && !j.Paused {
@@ -79,11 +79,11 @@ func hiddenValues(name string) error {
 
 // write prints the jobs that a file can express, and returns an error about the others.
 func (c *ExportCmd) write(s *cmdutil.Session, jobs []job.Job) error {
-	renamed, lowered, all := admin.RenameCalendars(jobs), admin.UnifyPermits(jobs), len(jobs)
+	renamed, lowered, all := edits.RenameCalendars(jobs), edits.UnifyPermits(jobs), len(jobs)
 	text, err := exportText(jobs, c.Output)
 	if err != nil {
 		jobs = slices.DeleteFunc(jobs, func(j job.Job) bool {
-			if len(j.Unknown) == 0 && admin.Writable(j) {
+			if len(j.Unknown) == 0 && edits.Writable(j) {
 				return false
 			}
 			s.Note("%s is left out: %s", j.Name, unwritable(&j))
@@ -128,7 +128,7 @@ func unwritable(j *job.Job) string {
 // exportText returns a job file in the format yaml or json. It reads the file back, and fails unless that
 // gives the same jobs.
 func exportText(jobs []job.Job, format string) (text []byte, err error) {
-	f := admin.NewExportFile(jobs)
+	f := edits.NewExportFile(jobs)
 	if text = []byte(f.YAML()); format == "json" {
 		if text, err = exportJSON(f); err != nil {
 			return nil, err
@@ -138,14 +138,14 @@ func exportText(jobs []job.Job, format string) (text []byte, err error) {
 	if problems, ok := cmdutil.AsProblems(err); ok {
 		return nil, errors.New(problems[0].Message) // its position is in a file that nobody sees
 	}
-	if !slices.EqualFunc(jobs, set.Jobs, admin.SameJob) {
+	if !slices.EqualFunc(jobs, set.Jobs, edits.SameJob) {
 		return nil, errors.New("the exported file would not reproduce the same jobs")
 	}
 	return text, nil
 }
 
 // exportJSON converts f part by part, because package yamlfile limits the size of a document.
-func exportJSON(f admin.ExportFile) ([]byte, error) {
+func exportJSON(f edits.ExportFile) ([]byte, error) {
 	var b bytes.Buffer
 	e := jsontext.NewEncoder(&b, jsontext.WithIndent("  "))
 	jobs := &yamlfile.Node{Kind: yamlfile.List}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -91,12 +91,12 @@ func (c *GraphCmd) graph(ctx context.Context, s *cmdutil.Session) (*job.Graph, e
 	}
 	defer k.Close()
 	s.Progress.Say("reading the jobs")
-	var filter admin.JobFilter
+	var filter jobs.Filter
 	if c.Job != "" {
-		filter = admin.JobFilter{Names: []string{c.Job}, WithLinked: true}
+		filter = jobs.Filter{Names: []string{c.Job}, WithLinked: true}
 	}
-	jobs, err := k.Jobs(ctx, filter)
-	return admin.GraphOf(jobs), err
+	statuses, err := k.Reader.Jobs(ctx, filter)
+	return jobs.GraphOf(statuses), err
 }
 
 // graphAnswerOf returns the named jobs of g, each with all its needs.
@@ -125,7 +125,7 @@ func (a graphAnswer) table(g *job.Graph) *render.Table {
 	for _, n := range a.Jobs {
 		due := "not found"
 		if !n.Missing {
-			due = render.OrDash(admin.ScheduleText(g.Job(n.Job)))
+			due = render.OrDash(jobs.ScheduleText(g.Job(n.Job)))
 		}
 		var needs []string
 		for _, need := range n.Needs {

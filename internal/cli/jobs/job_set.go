@@ -12,7 +12,8 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/app/jobsource"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -37,21 +38,21 @@ type jobSetFlags struct {
 }
 
 // read returns the jobs with their sources, and the files that they are from.
-func (f *jobSetFlags) read(ctx context.Context, s *cmdutil.Session) (admin.JobSet, []jobfile.File, error) {
+func (f *jobSetFlags) read(ctx context.Context, s *cmdutil.Session) (edits.JobSet, []jobfile.File, error) {
 	owned, err := f.owned()
 	if err != nil {
-		return admin.JobSet{}, nil, cmdutil.UsageError(err)
+		return edits.JobSet{}, nil, cmdutil.UsageError(err)
 	}
 	found, err := readFiles(ctx, s, f.Depth(), f.Files)
 	if err != nil {
-		return admin.JobSet{}, nil, err
+		return edits.JobSet{}, nil, err
 	}
 	f.skipped = found.Skipped
 	parsed, err := parseSet(found.Read)
 	f.parsed = parsed
 	f.noteEmptyLimits(s, &parsed)
 	s.NoteAll(parsed.ZoneNotes(time.Now())) // not among the warnings, so that --strict does not depend on the machine
-	set := admin.JobSet{Jobs: parsed.Jobs, Clusters: parsed.Clusters}
+	set := edits.JobSet{Jobs: parsed.Jobs, Clusters: parsed.Clusters}
 	// A set includes its subfolders, however it is read. But checkPrune can only protect the skipped ones that are listed.
 	wholeSet := f.Set != nil && found.MoreSkipped == 0
 	switch {
@@ -78,9 +79,9 @@ func (f *jobSetFlags) sourceOf(file string) (string, error) {
 	return filepath.Abs(file)
 }
 
-// keepLegacyWindows applies admin.KeepLegacyWindows to the jobs that read has returned.
+// keepLegacyWindows applies edits.KeepLegacyWindows to the jobs that read has returned.
 func (f *jobSetFlags) keepLegacyWindows(ctx context.Context, s *cmdutil.Session, from admin.Inspector) error {
-	kept, err := admin.KeepLegacyWindows(&f.parsed, func() (map[string]topic.Job, error) { return from.Definitions(ctx) })
+	kept, err := edits.KeepLegacyWindows(&f.parsed, func() (map[string]topic.Job, error) { return from.Definitions(ctx) })
 	if len(kept) == 0 {
 		return err
 	}
@@ -115,7 +116,7 @@ func (f *jobSetFlags) owned() (paths []string, err error) {
 }
 
 // checkPrune refuses to prune the jobs of a file that is still there but was skipped, as for a misspelt "jobs".
-func (f *jobSetFlags) checkPrune(ctx context.Context, s *cmdutil.Session, from admin.Inspector, set admin.JobSet) error {
+func (f *jobSetFlags) checkPrune(ctx context.Context, s *cmdutil.Session, from admin.Inspector, set edits.JobSet) error {
 	if !f.Prune || len(f.skipped) == 0 {
 		return nil
 	}
@@ -123,7 +124,7 @@ func (f *jobSetFlags) checkPrune(ctx context.Context, s *cmdutil.Session, from a
 	if err != nil {
 		return err
 	}
-	jobs, _, err := cmdutil.ListForChange(ctx, s, from, admin.JobFilter{})
+	statuses, _, err := cmdutil.ListForChange(ctx, s, from, jobs.Filter{})
 	if err != nil {
 		return err
 	}
@@ -132,9 +133,9 @@ func (f *jobSetFlags) checkPrune(ctx context.Context, s *cmdutil.Session, from a
 		if err != nil {
 			return err
 		}
-		for i := range jobs {
-			j := &jobs[i].Job.Job
-			atRisk := jobsource.IsSkipped(*j, entry, paths) && mutate.FromPaths(set.Prune...)(*j)
+		for i := range statuses {
+			j := &statuses[i].Job.Job
+			atRisk := jobsource.IsSkipped(*j, entry, paths) && edits.FromPaths(set.Prune...)(*j)
 			switch {
 			case !atRisk, slices.ContainsFunc(set.Jobs, func(kept job.Job) bool { return kept.Name == j.Name }):
 			case j.Source == entry:
@@ -156,7 +157,7 @@ func (f *jobSetFlags) warnOfPaths(s *cmdutil.Session) {
 }
 
 // ownerWords says whose job a change replaces.
-func ownerWords(o *admin.Owner) string {
+func ownerWords(o *edits.Owner) string {
 	words := "the job with the same name from " + o.Source
 	if set := job.SetOf(o.Source); set != "" {
 		_, file, _ := strings.Cut(o.Source, "/")

@@ -8,7 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/phrase"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/health"
@@ -36,7 +38,7 @@ func (ListCmd) Help() string {
 
 // jobAnswer is the answer of jobs about one job.
 type jobAnswer struct {
-	*admin.JobState
+	*jobs.JobState
 	// AsideWhy explains why the job is set aside, or is empty.
 	AsideWhy string `json:"set_aside_why,omitempty"`
 }
@@ -58,18 +60,18 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	s.Progress.Say("reading the jobs")
 	filter := selector.Filter()
 	filter.Cluster = c.Cluster
-	found, err := k.JobStates(ctx, filter)
+	found, err := k.Reader.JobStates(ctx, filter)
 	if err != nil {
 		return err
 	}
 	// Which other jobs a backend returns with the selected ones depends on how it searches.
-	found.Jobs = slices.DeleteFunc(found.Jobs, func(j admin.JobState) bool { return !selector.Match(&j.Job.Job) })
-	onHost, err := newHostFilter(ctx, k, c.Host, c.All)
+	found.Jobs = slices.DeleteFunc(found.Jobs, func(j jobs.JobState) bool { return !selector.Match(&j.Job.Job) })
+	onHost, err := newHostFilter(ctx, k.Reader, c.Host, c.All)
 	if err != nil {
 		return err
 	}
 	defer onHost.note(s)
-	jobs := make([]jobAnswer, 0, len(found.Jobs))
+	answers := make([]jobAnswer, 0, len(found.Jobs))
 	for i := range found.Jobs {
 		j := &found.Jobs[i]
 		if !c.matches(j) {
@@ -83,14 +85,14 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		if j.Aside != "" {
 			a.AsideWhy = run.Words(j.Aside)
 		}
-		jobs = append(jobs, a)
+		answers = append(answers, a)
 	}
 	if c.Output == "json" {
-		return s.PrintJSON(jobs)
+		return s.PrintJSON(answers)
 	}
 	checked := len(found.Jobs)
 	if checked == 0 && selector.String() != "" { // the note says whether there are other jobs
-		all, err := k.Jobs(ctx, admin.JobFilter{Cluster: c.Cluster})
+		all, err := k.Reader.Jobs(ctx, jobs.Filter{Cluster: c.Cluster})
 		if err != nil {
 			return err
 		}
@@ -105,15 +107,15 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	case c.Cluster != "":
 		none = "there are no jobs in cluster " + c.Cluster
 	}
-	if err := s.Table(jobsTable(s, jobs, c.Host, time.Now()), none); err != nil {
+	if err := s.Table(jobsTable(s, answers, c.Host, time.Now()), none); err != nil {
 		return err
 	}
-	for _, j := range jobs {
+	for _, j := range answers {
 		if j.Aside != "" {
 			s.Note("%s", cmdutil.SetAside(j.Job.Job.Name, j.Aside))
 		}
 	}
-	noteConditions(s, jobs)
+	noteConditions(s, answers)
 	if found.Unlisted > 0 {
 		s.Note("%d more jobs are stopped by an error, but their names are not known", found.Unlisted)
 	}
@@ -147,16 +149,16 @@ func noteConditions(s *cmdutil.Session, jobs []jobAnswer) {
 }
 
 // matches applies the filters that a selector does not have.
-func (c *ListCmd) matches(j *admin.JobState) bool {
+func (c *ListCmd) matches(j *jobs.JobState) bool {
 	if len(c.Health) > 0 && !slices.ContainsFunc(c.Health, j.Health().Is) {
 		return false
 	}
-	return c.Text == "" || strings.Contains(admin.SearchText(&j.Job.Job), strings.ToLower(strings.TrimSpace(c.Text)))
+	return c.Text == "" || strings.Contains(jobs.SearchText(&j.Job.Job), strings.ToLower(strings.TrimSpace(c.Text)))
 }
 
 // jobsTable gives a pipe the column ACTION only if a job does something other than run a command on any worker.
 // The table of a host has the state there, and all commands.
-func jobsTable(s *cmdutil.Session, jobs []jobAnswer, host string, now time.Time) *render.Table {
+func jobsTable(s *cmdutil.Session, answers []jobAnswer, host string, now time.Time) *render.Table {
 	t := render.NewTable("JOB", "CLUSTER", "SCHEDULE…", "ZONE", "NEXT", "NOW", "LAST", "ENDED", "ACTION…", "LABELS…", "WHY…", "NOTIFIES…")
 	if host == "" {
 		t.Minor("ACTION", "CLUSTER", "ENDED", "ZONE", "NOTIFIES", "SCHEDULE")
@@ -165,19 +167,19 @@ func jobsTable(s *cmdutil.Session, jobs []jobAnswer, host string, now time.Time)
 	}
 	t.WideOnly("LABELS")
 	t.Extra("LABELS", "WHY")
-	if !slices.ContainsFunc(jobs, func(j jobAnswer) bool { return len(j.Job.Job.Notify) > 0 }) {
+	if !slices.ContainsFunc(answers, func(j jobAnswer) bool { return len(j.Job.Job.Notify) > 0 }) {
 		t.WideOnly("NOTIFIES")
 	}
-	if host == "" && !slices.ContainsFunc(jobs, func(j jobAnswer) bool { return admin.ActionText(&j.Job.Job.Action) != "" }) {
+	if host == "" && !slices.ContainsFunc(answers, func(j jobAnswer) bool { return jobs.ActionText(&j.Job.Job.Action) != "" }) {
 		t.Extra("ACTION")
 	}
 	t.Rename("NOW", "STATE")
 	t.Rename("LAST", "LAST RUN")
 	zones := map[string]*time.Location{}
-	for i := range jobs {
-		j := jobs[i].JobState
+	for i := range answers {
+		j := answers[i].JobState
 		def, zone := &j.Job.Job, j.Job.Job.Timezone
-		action := admin.ActionText(&def.Action)
+		action := jobs.ActionText(&def.Action)
 		if host != "" {
 			j, action = j.OnHost(host), cmp.Or(def.Detail(), def.Summary())
 		}
@@ -193,8 +195,8 @@ func jobsTable(s *cmdutil.Session, jobs []jobAnswer, host string, now time.Time)
 		if j.Last != nil {
 			last, ended = render.StateCell(j.Last.State), render.Wording{Piped: j.Last.EndedAt, Shown: render.InZone{At: j.Last.EndedAt, Zone: zones[zone]}}
 		}
-		t.Add(def.Name, def.Cluster, render.OrDash(admin.ScheduleText(def)), zone, next, doing(j, now), last, ended,
-			render.OrDash(action), render.OrDash(admin.PairsText(def.Labels)), render.OrDash(cmp.Or(j.Pause.Text(cmdutil.ClockIn(zones[zone])), admin.BlockedText(j.Blocked), j.Wait.String())),
+		t.Add(def.Name, def.Cluster, render.OrDash(jobs.ScheduleText(def)), zone, next, doing(j, now), last, ended,
+			render.OrDash(action), render.OrDash(phrase.Pairs(def.Labels)), render.OrDash(cmp.Or(j.Pause.Text(cmdutil.ClockIn(zones[zone])), jobs.BlockedText(j.Blocked), j.Wait.String())),
 			notifies(j))
 	}
 	if !s.OutTTY { // scripts rely on WHY being the last column
@@ -203,7 +205,7 @@ func jobsTable(s *cmdutil.Session, jobs []jobAnswer, host string, now time.Time)
 	return t
 }
 
-func notifies(j *admin.JobState) any {
+func notifies(j *jobs.JobState) any {
 	targets := strings.Join(j.Job.Job.Targets(), ",")
 	if j.Adjustments.Muted() {
 		return strings.TrimSpace("(muted) " + targets)
@@ -212,7 +214,7 @@ func notifies(j *admin.JobState) any {
 }
 
 // doing says what the job is doing now.
-func doing(j *admin.JobState, now time.Time) any {
+func doing(j *jobs.JobState, now time.Time) any {
 	cell := activity(j, now)
 	if j.Stall == nil {
 		return cell
@@ -223,12 +225,12 @@ func doing(j *admin.JobState, now time.Time) any {
 	return render.Wording{Piped: cell, Shown: "stalled"}
 }
 
-func activity(j *admin.JobState, now time.Time) any {
+func activity(j *jobs.JobState, now time.Time) any {
 	phase := j.Phase(now)
 	switch {
-	case phase == admin.PhaseRunning:
+	case phase == waits.PhaseRunning:
 		return "running"
-	case phase == admin.PhaseUnknown:
+	case phase == waits.PhaseUnknown:
 		return render.Wording{Piped: "running", Shown: phase}
 	case j.Aside != "":
 		return render.Wording{Piped: "set aside", Shown: health.Label("suspended")}
@@ -243,7 +245,7 @@ func activity(j *admin.JobState, now time.Time) any {
 	case len(j.Active) == 0:
 		return render.Wording{Piped: "-", Shown: render.OrDash(string(phase))}
 	case j.Active[0].FanOut != nil:
-		return string(admin.PhaseWaiting)
+		return string(waits.PhaseWaiting)
 	case j.Active[0].State() != run.StateWaiting && j.Active[0].NotBefore.After(now):
 		return render.Wording{Piped: "staged", Shown: phase}
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -27,28 +29,28 @@ func newHostFilter(ctx context.Context, from admin.Reader, name string, all bool
 	if name == "" {
 		return f, nil
 	}
-	roster, err := from.Members(ctx, admin.MemberFilter{All: true})
+	roster, err := from.Members(ctx, members.Filter{All: true})
 	f.members = roster.Members
-	f.worker = admin.FindWorker(name, roster.Members)
+	f.worker = members.FindWorker(name, roster.Members)
 	return f, err
 }
 
 // count adds j to the numbers for note.
-func (f *hostFilter) count(j *admin.JobState) {
+func (f *hostFilter) count(j *jobs.JobState) {
 	if j.BoundTo(f.name) || !f.canRun(j) {
 		return
 	}
 	f.unbound++
-	if admin.OnlyOn(f.name, &j.Job.Job, f.members) {
+	if members.OnlyOn(f.name, &j.Job.Job, f.members) {
 		f.only = append(f.only, j.Job.Job.Name)
 	}
 }
 
-func (f *hostFilter) canRun(j *admin.JobState) bool {
-	return f.worker != nil && admin.CanRun(&f.worker.Heartbeat, &j.Job.Job)
+func (f *hostFilter) canRun(j *jobs.JobState) bool {
+	return f.worker != nil && members.CanRun(&f.worker.Heartbeat, &j.Job.Job)
 }
 
-func (f *hostFilter) selects(j *admin.JobState) bool {
+func (f *hostFilter) selects(j *jobs.JobState) bool {
 	if f.name == "" || j.BoundTo(f.name) {
 		return true
 	}

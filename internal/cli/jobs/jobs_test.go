@@ -7,13 +7,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 )
 
 func TestPipedListSaysThatAJobIsStalled(t *testing.T) {
-	j := jobAnswer{JobState: &admin.JobState{}}
+	j := jobAnswer{JobState: &jobs.JobState{}}
 	j.Job.Job.Name, j.Stall = "hung", &jobstate.Stall{}
 	for output, inTable := range map[string]bool{"table": false, "wide": true} {
 		var stdout, stderr strings.Builder

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/adjustments"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/outcome"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
@@ -33,19 +35,19 @@ func (c *MuteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	case c.Undo && !until.IsZero():
 		return cmdutil.UsageError(errors.New("--undo cannot be combined with --until or --for"))
 	case c.Undo:
-		return c.Act(ctx, s, "unmute", func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
-			r, err := c.unmute(ctx, k, j)
+		return c.Act(ctx, s, "unmute", func(k *admin.Backend, j *jobs.JobStatus) (cmdutil.JobResult, error) {
+			r, err := c.unmute(ctx, k.Writer, j)
 			s.NoteAll(r.Warnings)
 			return r, err
 		})
 	case until.IsZero():
 		return cmdutil.UsageError(errors.New("a mute needs an end time; use --for or --until"))
 	}
-	return c.Act(ctx, s, "mute", func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
+	return c.Act(ctx, s, "mute", func(k *admin.Backend, j *jobs.JobStatus) (cmdutil.JobResult, error) {
 		name := j.Job.Job.Name
-		h := c.AdjustRequest(admin.AdjustMute, name)
+		h := c.AdjustRequest(adjustments.Mute, name)
 		h.Until = until
-		sent, err := k.Adjust(ctx, h)
+		sent, err := k.Writer.Adjust(ctx, h)
 		s.NoteAll(sent.Warnings)
 		r := adjusted(&c.JobTargets, outcome.Adjustment{Request: &h, Sent: &sent}, "muted")
 		r.Until = until.UTC()
@@ -57,9 +59,9 @@ func (c *MuteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 }
 
 // unmute sends its request whatever the state says, because a mute may be on its way.
-func (c *MuteCmd) unmute(ctx context.Context, to admin.Writer, j *admin.JobStatus) (cmdutil.JobResult, error) {
+func (c *MuteCmd) unmute(ctx context.Context, to admin.Writer, j *jobs.JobStatus) (cmdutil.JobResult, error) {
 	name, until := j.Job.Job.Name, j.Adjustments.MutedUntil
-	h := c.AdjustRequest(admin.AdjustUnmute, name)
+	h := c.AdjustRequest(adjustments.Unmute, name)
 	sent, err := to.Adjust(ctx, h)
 	r := adjusted(&c.JobTargets, outcome.Adjustment{Request: &h, Sent: &sent, Before: j}, "unmuted")
 	if r.Result == unchanged {

@@ -11,7 +11,8 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -95,12 +96,12 @@ type upcoming struct {
 	Paused   bool      `json:"paused,omitzero"`
 	Due      []dueTime `json:"due"`
 	// Pending are the job's first runs that Due does not include. Incomplete says what the whole answer leaves out.
-	Pending    []admin.PendingRun `json:"pending,omitempty"`
-	Incomplete []string           `json:"incomplete,omitempty"`
+	Pending    []jobs.PendingRun `json:"pending,omitempty"`
+	Incomplete []string          `json:"incomplete,omitempty"`
 
 	none      string // why there is no due time
 	zone      *time.Location
-	omissions admin.Omissions // nil without --all
+	omissions jobs.Omissions // nil without --all
 }
 
 // dueTime is a due time of a job. Wall clock times are in the job's time zone.
@@ -139,25 +140,25 @@ func (c *NextCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if c.Calendar != "none" {
 		c.span = plan.Window{} // the month or year depends on the jobs' time zone
 	}
-	jobs, known, err := c.selected(ctx, s)
+	definitions, known, err := c.selected(ctx, s)
 	if err != nil {
 		return err
 	}
 	compiler := job.NewCompiler().Among(job.GraphOf(known).Job)
-	defer c.noteLive(s, jobs, compiler)
+	defer c.noteLive(s, definitions, compiler)
 	if c.Calendar != "none" {
-		return c.heat(s, jobs, compiler, w.From)
+		return c.heat(s, definitions, compiler, w.From)
 	}
 	if !w.To.IsZero() {
-		return c.period(s, jobs, compiler, w)
+		return c.period(s, definitions, compiler, w)
 	}
-	var pending map[string][]admin.PendingRun
+	var pending map[string][]jobs.PendingRun
 	if c.All || c.Output == "json" {
 		pending = c.live.firstPending(c.Count)
 	}
-	all := make([]upcoming, 0, len(jobs))
-	for i := range jobs {
-		u, err := c.upcoming(&jobs[i], compiler)
+	all := make([]upcoming, 0, len(definitions))
+	for i := range definitions {
+		u, err := c.upcoming(&definitions[i], compiler)
 		if err != nil {
 			return err
 		}
@@ -230,14 +231,14 @@ func utcLayout(d dueTime) string {
 
 // jobs returns the jobs of the file or, if there is no such file, the job with
 // that name or a job with that schedule. known also has the jobs that they follow.
-func (c *NextCmd) jobs(ctx context.Context, s *cmdutil.Session) (jobs, known []job.Job, err error) {
+func (c *NextCmd) jobs(ctx context.Context, s *cmdutil.Session) (definitions, known []job.Job, err error) {
 	if _, err := os.Stat(c.What); err == nil {
 		set, err := ReadSet(ctx, s, c.Depth(), []string{c.What})
 		if err != nil || len(c.Job) == 0 {
 			return set.Jobs, set.Jobs, err
 		}
-		jobs, err = c.named(set.Jobs)
-		return jobs, set.Jobs, err
+		definitions, err = c.named(set.Jobs)
+		return definitions, set.Jobs, err
 	}
 	if c.ofSeveral() {
 		return c.installed(ctx, s)
@@ -255,15 +256,15 @@ func (c *NextCmd) jobs(ctx context.Context, s *cmdutil.Session) (jobs, known []j
 	}
 	defer k.Close()
 	for name := c.What; name != "" && len(known) <= job.MaxFollowers; {
-		j, err := k.Job(ctx, name)
-		if len(known) > 0 && errors.As(err, new(*admin.NoJobError)) {
+		j, err := k.Reader.Job(ctx, name)
+		if len(known) > 0 && errors.As(err, new(*jobs.NotFoundError)) {
 			break
 		} else if err != nil {
 			return nil, nil, err
 		}
 		known, name = append(known, j.Job), j.Job.Follows()
 	}
-	c.readLive(ctx, k, known[:1], known)
+	c.readLive(ctx, k.Reader, known[:1], known)
 	return known[:1], known, nil
 }
 
@@ -311,13 +312,13 @@ func (c *NextCmd) named(jobs []job.Job) ([]job.Job, error) {
 func (c *NextCmd) upcoming(j *job.Job, compiler *job.Compiler) (upcoming, error) {
 	origin := originOf(j, compiler)
 	u := upcoming{Job: j.Name, Schedule: j.Schedule, Follows: j.Follows(), Timezone: origin.Timezone, Paused: j.Paused, Due: []dueTime{}}
-	jobZone, _ := admin.ZoneOf(origin) // DueTimes reports an unknown zone
+	jobZone, _ := periods.ZoneOf(origin) // DueTimes reports an unknown zone
 	zone, err := zoneOr(c.Timezone, cmp.Or(jobZone, time.UTC))
 	if err != nil {
 		return u, err
 	}
 	u.zone = zone
-	omissions := admin.OmissionsOf(compiler, j, c.live.omissions)
+	omissions := jobs.OmissionsOf(compiler, j, c.live.omissions)
 	if c.All {
 		u.omissions = omissions
 	}

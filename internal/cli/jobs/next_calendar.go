@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -32,8 +32,8 @@ type heatDay struct {
 // heat draws the due times of all jobs in the current month or year. It leaves
 // out those that calendars and blackouts exclude. It includes jobs that are paused
 // indefinitely, because they may be resumed at any time.
-func (c *NextCmd) heat(s *cmdutil.Session, jobs []job.Job, compiler *job.Compiler, from time.Time) error {
-	zone, err := c.heatZone(jobs, compiler)
+func (c *NextCmd) heat(s *cmdutil.Session, definitions []job.Job, compiler *job.Compiler, from time.Time) error {
+	zone, err := c.heatZone(definitions, compiler)
 	if err != nil {
 		return err
 	}
@@ -46,13 +46,13 @@ func (c *NextCmd) heat(s *cmdutil.Session, jobs []job.Job, compiler *job.Compile
 	}
 	answer := heatAnswer{Jobs: []string{}, Timezone: zone.String(), Days: []heatDay{}}
 	var due []plan.Due
-	for _, j := range jobs {
+	for _, j := range definitions {
 		one, err := plan.DueOf(compiler, &j)
 		if err != nil {
 			return err
 		}
 		if c.All {
-			one = withOmissions(one, admin.OmissionsOf(compiler, &j, c.live.omissions), c.now)
+			one = withOmissions(one, jobs.OmissionsOf(compiler, &j, c.live.omissions), c.now)
 		}
 		due = append(due, one)
 		answer.Jobs = append(answer.Jobs, j.Name)

@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -26,29 +29,29 @@ const soon = "when possible"
 // liveState is what an installation knows about future runs, apart from the schedules. It is
 // empty for job files.
 type liveState struct {
-	omissions map[string]admin.Omission
-	pending   []admin.PendingRun // in the window, by time
+	omissions map[string]jobs.Omission
+	pending   []jobs.PendingRun // in the window, by time
 	// notes name the pauses and skips, and gaps say what the answer leaves out.
 	notes, gaps []string
 }
 
 // readLive reads the live state of the selected jobs. known also has the jobs that they follow.
-func (c *NextCmd) readLive(ctx context.Context, from admin.Inspector, jobs, known []job.Job) {
+func (c *NextCmd) readLive(ctx context.Context, from admin.Inspector, definitions, known []job.Job) {
 	ctx, cancel := context.WithTimeout(ctx, liveWait)
 	defer cancel()
 	selected := map[string]bool{}
-	for i := range jobs {
-		selected[jobs[i].Name] = true
+	for i := range definitions {
+		selected[definitions[i].Name] = true
 	}
-	var filter admin.JobFilter
+	var filter jobs.Filter
 	only := "" // all jobs
-	if len(jobs) == 1 {
-		only = jobs[0].Name
+	if len(definitions) == 1 {
+		only = definitions[0].Name
 	}
 	compiler := job.NewCompiler().Among(job.GraphOf(known).Job)
-	for i := range jobs {
-		filter.Names = append(filter.Names, jobs[i].Name)
-		for _, upstream := range compiler.Followed(&jobs[i]) {
+	for i := range definitions {
+		filter.Names = append(filter.Names, definitions[i].Name)
+		for _, upstream := range compiler.Followed(&definitions[i]) {
 			filter.Names = append(filter.Names, upstream.Name)
 		}
 	}
@@ -66,24 +69,24 @@ func (c *NextCmd) readLive(ctx context.Context, from admin.Inspector, jobs, know
 	if c.All && err == nil { // while Kafka is down, a server hears no scheduler either
 		l.noteUnprocessed(ctx, from)
 	}
-	l.pending = slices.DeleteFunc(l.pending, func(p admin.PendingRun) bool { return !p.In(c.span, c.now) })
-	slices.SortStableFunc(l.pending, func(a, b admin.PendingRun) int { return a.At.Compare(b.At) })
+	l.pending = slices.DeleteFunc(l.pending, func(p jobs.PendingRun) bool { return !p.In(c.span, c.now) })
+	slices.SortStableFunc(l.pending, func(a, b jobs.PendingRun) int { return a.At.Compare(b.At) })
 }
 
 func (l *liveState) noteUnprocessed(ctx context.Context, from admin.Reader) {
-	note := admin.UnprocessedNote(ctx, from, time.Now())
+	note := members.UnprocessedNote(ctx, from, time.Now())
 	if note != "" {
 		l.gaps = append(l.gaps, note)
 	}
 }
 
-func (l *liveState) readStates(ctx context.Context, from admin.Inspector, f admin.JobFilter, selected map[string]bool, w plan.Window, now time.Time) error {
+func (l *liveState) readStates(ctx context.Context, from admin.Inspector, f jobs.Filter, selected map[string]bool, w plan.Window, now time.Time) error {
 	states, err := from.JobStates(ctx, f)
-	l.omissions = map[string]admin.Omission{}
+	l.omissions = map[string]jobs.Omission{}
 	for i := range states.Jobs {
 		j := &states.Jobs[i]
 		name := j.Job.Job.Name
-		l.omissions[name] = admin.OmissionOf(&j.Job.Job, j.Paused, j.Adjustments)
+		l.omissions[name] = jobs.OmissionOf(&j.Job.Job, j.Paused, j.Adjustments)
 		if !selected[name] {
 			continue
 		}
@@ -98,7 +101,7 @@ func (l *liveState) readStates(ctx context.Context, from admin.Inspector, f admi
 	return err
 }
 
-func (l *liveState) noteOmissions(j *admin.JobState) {
+func (l *liveState) noteOmissions(j *jobs.JobState) {
 	name := j.Job.Job.Name
 	if j.Pause != nil && !j.Pause.InDefinition {
 		l.notes = append(l.notes, fmt.Sprintf("%s is %s", name, j.Pause.Text(render.When)))
@@ -109,11 +112,11 @@ func (l *liveState) noteOmissions(j *admin.JobState) {
 }
 
 func (l *liveState) readTimers(ctx context.Context, from admin.Inspector, j *job.Job, w plan.Window, now time.Time) error {
-	list, err := from.Timers(ctx, admin.TimerFilter{Job: j.Name, State: timer.StatePending, Limit: admin.MaxTimerList})
+	list, err := from.Timers(ctx, timers.Filter{Job: j.Name, State: timer.StatePending, Limit: timers.MaxList})
 	if err != nil || len(list.Timers) == 0 {
 		return err
 	}
-	l.pending = append(l.pending, admin.PendingTimers(j, l.omissions[j.Name], list.Timers, now)...)
+	l.pending = append(l.pending, timers.Pending(j, l.omissions[j.Name], list.Timers, now)...)
 	endsInWindow := w.To.IsZero() || list.Timers[len(list.Timers)-1].At.Before(w.To)
 	if list.Next != "" && endsInWindow {
 		l.gaps = append(l.gaps, fmt.Sprintf("%s has %d pending timers, and only the first %d were read", j.Name, list.Total, len(list.Timers)))
@@ -126,15 +129,15 @@ func (l *liveState) readBackfills(ctx context.Context, from admin.Inspector, onl
 	for _, b := range backfills {
 		left := b.Total - b.Begun - b.Blocked
 		if selected[b.Job] && b.Phase == run.PhaseRunning && left > 0 {
-			l.pending = append(l.pending, admin.PendingRun{Job: b.Job, Kind: admin.PendingBackfill, Count: left, Backfill: b.ID})
+			l.pending = append(l.pending, jobs.PendingRun{Job: b.Job, Kind: jobs.PendingBackfill, Count: left, Backfill: b.ID})
 		}
 	}
 	return err
 }
 
 // firstPending returns the first limit pending runs of each job, and adds a gap for the rest.
-func (l *liveState) firstPending(limit int) map[string][]admin.PendingRun {
-	byJob, omitted := map[string][]admin.PendingRun{}, 0
+func (l *liveState) firstPending(limit int) map[string][]jobs.PendingRun {
+	byJob, omitted := map[string][]jobs.PendingRun{}, 0
 	for _, p := range l.pending {
 		if len(byJob[p.Job]) < limit {
 			byJob[p.Job] = append(byJob[p.Job], p)
@@ -149,18 +152,18 @@ func (l *liveState) firstPending(limit int) map[string][]admin.PendingRun {
 }
 
 // kindNote names the kind of pending runs of a job.
-func (l *liveState) kindNote(name string, kind admin.PendingKind) string {
-	if kind == admin.PendingTimer && l.omissions[name].Indefinite {
+func (l *liveState) kindNote(name string, kind jobs.PendingKind) string {
+	if kind == jobs.PendingTimer && l.omissions[name].Indefinite {
 		return "paused timer"
 	}
 	return string(kind)
 }
 
 // pendingNote describes p in a table.
-func (l *liveState) pendingNote(p *admin.PendingRun) string {
+func (l *liveState) pendingNote(p *jobs.PendingRun) string {
 	kind := l.kindNote(p.Job, p.Kind)
 	switch {
-	case p.Kind == admin.PendingTimer:
+	case p.Kind == jobs.PendingTimer:
 		return fmt.Sprintf("%s %q", kind, p.TimerKey)
 	case p.Run != "":
 		return fmt.Sprintf("%s (run %s)", kind, render.Short(p.Run))
@@ -169,7 +172,7 @@ func (l *liveState) pendingNote(p *admin.PendingRun) string {
 }
 
 // pauseNote names the pause that affects a job from that time on, or returns "".
-func pauseNote(omissions admin.Omissions, from time.Time) string {
+func pauseNote(omissions jobs.Omissions, from time.Time) string {
 	for _, h := range omissions {
 		subject := ""
 		if h.Upstream != "" {
@@ -186,7 +189,7 @@ func pauseNote(omissions admin.Omissions, from time.Time) string {
 }
 
 // withOmissions returns due without the due times that timed pauses and skips keep from running.
-func withOmissions(due plan.Due, omissions admin.Omissions, now time.Time) plan.Due {
+func withOmissions(due plan.Due, omissions jobs.Omissions, now time.Time) plan.Due {
 	excluded := due.Skipped
 	due.Skipped = func(at time.Time) bool {
 		if omissions.Reason(at, now) != "" {
@@ -198,20 +201,20 @@ func withOmissions(due plan.Due, omissions admin.Omissions, now time.Time) plan.
 }
 
 // skipReason is like withHolds for a plan.Preview.
-func skipReason(excluded *job.Exclusions, omissions admin.Omissions, now time.Time) func(time.Time) string {
+func skipReason(excluded *job.Exclusions, omissions jobs.Omissions, now time.Time) func(time.Time) string {
 	return func(at time.Time) string { return cmp.Or(excluded.Reason(at), omissions.Reason(at, now)) }
 }
 
 // noteLive says on stderr what the rows do not show.
-func (c *NextCmd) noteLive(s *cmdutil.Session, jobs []job.Job, compiler *job.Compiler) {
+func (c *NextCmd) noteLive(s *cmdutil.Session, definitions []job.Job, compiler *job.Compiler) {
 	for _, note := range slices.Concat(c.live.notes, c.live.gaps) {
 		s.Note("%s", note)
 	}
 	if c.All {
 		return
 	}
-	held := slices.ContainsFunc(jobs, func(j job.Job) bool {
-		return slices.ContainsFunc(admin.OmissionsOf(compiler, &j, c.live.omissions), func(h admin.Omission) bool { return !h.Indefinite })
+	held := slices.ContainsFunc(definitions, func(j job.Job) bool {
+		return slices.ContainsFunc(jobs.OmissionsOf(compiler, &j, c.live.omissions), func(h jobs.Omission) bool { return !h.Indefinite })
 	})
 	if held || len(c.live.pending) > 0 {
 		s.NoteAll([]string{"these are only the scheduled times. Add --all to also see timers, retries, backfills and waiting runs, and to hide times that are skipped or paused"})

@@ -9,7 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
+	"github.com/belfry-cron/belfry/internal/admin/phrase"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -21,14 +23,14 @@ const maxCounted = 10_000
 
 // periodAnswer is the answer of next about a period, which excludes its end.
 type periodAnswer struct {
-	admin.Period
+	periods.Period
 	Jobs []dueJob `json:"jobs"`
 	// Pending are the runs that Jobs does not include. Incomplete says what the answer leaves out.
-	Pending    []admin.PendingRun `json:"pending,omitempty"`
-	Incomplete []string           `json:"incomplete,omitempty"`
+	Pending    []jobs.PendingRun `json:"pending,omitempty"`
+	Incomplete []string          `json:"incomplete,omitempty"`
 }
 
-// dueJob is a job that is due in a period. See admin.DueTimes.
+// dueJob is a job that is due in a period. See periods.DueTimes.
 type dueJob struct {
 	Job      string    `json:"job"`
 	Schedule string    `json:"schedule,omitempty"`
@@ -48,7 +50,7 @@ type dueJob struct {
 
 // ofSeveral reports whether the argument selects among the jobs of the installation.
 func (c *NextCmd) ofSeveral() bool {
-	return c.What == "" || admin.IsPattern(c.What) && !c.isSchedule() && c.mayBeJob()
+	return c.What == "" || jobs.IsPattern(c.What) && !c.isSchedule() && c.mayBeJob()
 }
 
 // window returns the period that the flags name. Its end is zero if they ask for the next due times of each job.
@@ -71,7 +73,7 @@ func (c *NextCmd) window(now time.Time) (plan.Window, error) {
 func (c *NextCmd) between(now time.Time) (plan.Window, error) {
 	text := strings.ReplaceAll(c.Between, "–", "-")
 	start, end, _ := strings.Cut(text, "..")
-	if at := strings.LastIndex(text, "-"); end == "" && at >= 0 && (strings.Count(text, "-") == 1 || admin.IsClock(text[at+1:])) {
+	if at := strings.LastIndex(text, "-"); end == "" && at >= 0 && (strings.Count(text, "-") == 1 || periods.IsClock(text[at+1:])) {
 		start, end = text[:at], text[at+1:]
 	}
 	if start == "" || end == "" {
@@ -82,7 +84,7 @@ func (c *NextCmd) between(now time.Time) (plan.Window, error) {
 		return plan.Window{}, err
 	}
 	from, to := cmdutil.TimeFlag{Text: start}, cmdutil.TimeFlag{Text: end}
-	if !admin.IsClock(from.Text) || !admin.IsClock(to.Text) {
+	if !periods.IsClock(from.Text) || !periods.IsClock(to.Text) {
 		return cmdutil.WindowOf(from, to, zone, now)
 	}
 	for day := -1; ; day++ {
@@ -103,7 +105,7 @@ func (c *NextCmd) selected(ctx context.Context, s *cmdutil.Session) (jobs, known
 }
 
 // installed returns the jobs of the installation that the argument and --job select, and at least those that they follow.
-func (c *NextCmd) installed(ctx context.Context, s *cmdutil.Session) (jobs, all []job.Job, err error) {
+func (c *NextCmd) installed(ctx context.Context, s *cmdutil.Session) (definitions, all []job.Job, err error) {
 	selector, err := c.Selector(slices.DeleteFunc(append([]string{c.What}, c.Job...), func(name string) bool { return name == "" })...)
 	if err != nil {
 		return nil, nil, err
@@ -116,11 +118,11 @@ func (c *NextCmd) installed(ctx context.Context, s *cmdutil.Session) (jobs, all 
 	s.Progress.Say("reading the jobs")
 	filter := selector.Filter()
 	filter.WithLinked = true
-	found, err := k.Jobs(ctx, filter)
+	found, err := k.Reader.Jobs(ctx, filter)
 	if err != nil {
 		return nil, nil, err
 	}
-	compiler := job.NewCompiler().Among(admin.GraphOf(found).Job)
+	compiler := job.NewCompiler().Among(jobs.GraphOf(found).Job)
 	for i := range found {
 		j := found[i].Job.Job
 		j.Paused = found[i].Paused
@@ -134,13 +136,13 @@ func (c *NextCmd) installed(ctx context.Context, s *cmdutil.Session) (jobs, all 
 		if found[i].Aside != "" {
 			s.Note("%s", cmdutil.SetAside(j.Name, found[i].Aside))
 		}
-		jobs = append(jobs, j)
+		definitions = append(definitions, j)
 	}
-	if len(jobs) == 0 && selector.String() != "" {
+	if len(definitions) == 0 && selector.String() != "" {
 		return nil, nil, cmdutil.NotFound("no job matches %s", selector)
 	}
-	c.readLive(ctx, k, jobs, all)
-	return jobs, all, nil
+	c.readLive(ctx, k.Reader, definitions, all)
+	return definitions, all, nil
 }
 
 // period lists the jobs that are due in w, by their first due time.
@@ -149,7 +151,7 @@ func (c *NextCmd) period(s *cmdutil.Session, jobs []job.Job, compiler *job.Compi
 	if err != nil {
 		return err
 	}
-	a := periodAnswer{Period: admin.NewPeriod(w.From, w.To, zone), Jobs: []dueJob{}, Pending: c.live.pending, Incomplete: c.live.gaps}
+	a := periodAnswer{Period: periods.New(w.From, w.To, zone), Jobs: []dueJob{}, Pending: c.live.pending, Incomplete: c.live.gaps}
 	if zone == time.Local {
 		a.Timezone, _ = a.From.Zone()
 	}
@@ -176,7 +178,7 @@ func (c *NextCmd) period(s *cmdutil.Session, jobs []job.Job, compiler *job.Compi
 	if len(a.Jobs) > 0 {
 		s.Note("%s due %s", cmdutil.Counted(a.countJobs(), "job"), period)
 	}
-	if _, offset := a.From.Zone(); offset != 0 && admin.IsClock(c.To.Text) && !strings.Contains(c.To.Text, " ") {
+	if _, offset := a.From.Zone(); offset != 0 && periods.IsClock(c.To.Text) && !strings.Contains(c.To.Text, " ") {
 		s.Note("--from and --to are interpreted as UTC. To give times in %s, use --between", a.Timezone)
 	}
 	if w.To.Before(time.Now()) {
@@ -191,14 +193,14 @@ func (c *NextCmd) dueJob(j *job.Job, compiler *job.Compiler, zone *time.Location
 	if err != nil {
 		return dueJob{}, err
 	}
-	in := admin.DueIn(due, c.span, maxCounted)
-	bound := admin.AtLeast(in.Count+in.Excluded, maxCounted)
+	in := periods.DueIn(due, c.span, maxCounted)
+	bound := phrase.AtLeast(in.Count+in.Excluded, maxCounted)
 	row := dueJob{Job: j.Name, Schedule: j.Schedule, Follows: j.Follows(), Timezone: originOf(j, compiler).Timezone, Paused: j.Paused, Excluded: in.Excluded}
 	if j.Paused {
 		row.note = "paused"
 	}
-	if holds := admin.OmissionsOf(compiler, j, c.live.omissions); len(holds) > 0 {
-		left := admin.DueIn(withOmissions(due, holds, c.now), c.span, maxCounted)
+	if holds := jobs.OmissionsOf(compiler, j, c.live.omissions); len(holds) > 0 {
+		left := periods.DueIn(withOmissions(due, holds, c.now), c.span, maxCounted)
 		row.Omitted = in.Count - left.Count
 		if c.All {
 			in, row.note = left, pauseNote(holds, c.span.From)
@@ -217,7 +219,7 @@ func (c *NextCmd) dueJob(j *job.Job, compiler *job.Compiler, zone *time.Location
 // pendingRows returns a row for each job and kind of pending run. First is zero if some start as soon as they can.
 func (c *NextCmd) pendingRows() []dueJob {
 	var rows []dueJob
-	for _, g := range admin.GroupPending(c.live.pending) {
+	for _, g := range jobs.GroupPending(c.live.pending) {
 		row := dueJob{Job: g.Job, Timezone: "-", Count: len(g.Times) + g.Untimed, note: c.live.kindNote(g.Job, g.Kind)}
 		if len(g.Times) > 0 {
 			row.Last = g.Times[len(g.Times)-1]

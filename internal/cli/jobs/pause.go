@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/adjustments"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/outcome"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 )
@@ -37,7 +39,7 @@ func (c *PauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	verb := "pause"
 	if c.Hold != "" {
 		verb = "hold"
-		if err := admin.CheckHoldName(c.Hold); err != nil {
+		if err := adjustments.CheckHoldName(c.Hold); err != nil {
 			return err
 		}
 	}
@@ -46,26 +48,26 @@ func (c *PauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	jobs, err := c.Choose(ctx, s, k, verb)
+	statuses, err := c.Choose(ctx, s, k.Reader, verb)
 	if err != nil {
 		return err
 	}
-	act := func(j *admin.JobStatus) (cmdutil.JobResult, error) { return c.pause(ctx, s, k, j, until) }
+	act := func(j *jobs.JobStatus) (cmdutil.JobResult, error) { return c.pause(ctx, s, k.Writer, j, until) }
 	if c.Hold != "" {
-		holds := &holdSender{targets: &c.JobTargets, to: k, request: admin.AdjustRequest{Verb: admin.AdjustHold, Name: c.Hold, Reason: c.Reason, Until: until}}
-		holds.sendAll(ctx, s, jobs)
-		act = func(j *admin.JobStatus) (cmdutil.JobResult, error) { return c.hold(ctx, s, holds, j.Job.Job.Name) }
+		holds := &holdSender{targets: &c.JobTargets, to: k.Writer, request: adjustments.Request{Verb: adjustments.Hold, Name: c.Hold, Reason: c.Reason, Until: until}}
+		holds.sendAll(ctx, s, statuses)
+		act = func(j *jobs.JobStatus) (cmdutil.JobResult, error) { return c.hold(ctx, s, holds, j.Job.Job.Name) }
 	}
-	err = c.Each(ctx, s, verb, jobs, act)
+	err = c.Each(ctx, s, verb, statuses, act)
 	if err != nil || c.DryRun || !c.WaitForRuns {
 		return err
 	}
-	return awaitRuns(ctx, s, k, jobs, stop{verb: verb, hold: c.Hold})
+	return awaitRuns(ctx, s, k.Reader, statuses, stop{verb: verb, hold: c.Hold})
 }
 
-func (c *PauseCmd) pause(ctx context.Context, s *cmdutil.Session, to admin.Writer, j *admin.JobStatus, until time.Time) (cmdutil.JobResult, error) {
+func (c *PauseCmd) pause(ctx context.Context, s *cmdutil.Session, to admin.Writer, j *jobs.JobStatus, until time.Time) (cmdutil.JobResult, error) {
 	name := j.Job.Job.Name
-	h := c.AdjustRequest(admin.AdjustPause, name)
+	h := c.AdjustRequest(adjustments.Pause, name)
 	h.Reason, h.Until = c.Reason, until
 	if !h.Bulk && j.Pause != nil {
 		h.Reason = cmp.Or(c.Reason, j.Pause.Reason)
@@ -96,7 +98,7 @@ func (c *PauseCmd) hold(ctx context.Context, s *cmdutil.Session, holds *holdSend
 	case !until.IsZero():
 		r.Until = until.UTC()
 	case c.Single():
-		r.Text += fmt.Sprintf(`. To end the hold, run "%s"`, admin.ReleaseCommand(name, c.Hold))
+		r.Text += fmt.Sprintf(`. To end the hold, run "%s"`, jobs.ReleaseCommand(name, c.Hold))
 	}
 	return r, err
 }

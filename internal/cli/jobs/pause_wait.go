@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/clock"
@@ -23,7 +24,7 @@ const runsPollEvery = time.Second
 type stop struct{ verb, hold string }
 
 // applies reports whether the shard of j has carried out the request.
-func (st stop) applies(j *admin.JobState) bool {
+func (st stop) applies(j *jobs.JobState) bool {
 	if st.hold == "" {
 		return j.Paused
 	}
@@ -31,7 +32,7 @@ func (st stop) applies(j *admin.JobState) bool {
 }
 
 // leavesRuns reports whether a command of j is running or can start.
-func (st stop) leavesRuns(j *admin.JobState) bool {
+func (st stop) leavesRuns(j *jobs.JobState) bool {
 	if slices.ContainsFunc(j.LostCommands, st.awaitsLost) {
 		return true
 	}
@@ -46,13 +47,13 @@ func (st stop) leavesRuns(j *admin.JobState) bool {
 
 // awaitsLost reports whether to wait for a command that may have outlived its run. A deployment must not begin beside
 // one whose worker is only cut off. Scripts of earlier releases expect a pause to return if a worker has died.
-func (st stop) awaitsLost(c admin.LostCommand) bool {
+func (st stop) awaitsLost(c jobs.LostCommand) bool {
 	mayRun := st.hold != "" && !c.Cancelled
 	return c.Running || mayRun
 }
 
 // noteLost names the lost commands of j that told does not have yet, and adds them.
-func noteLost(s *cmdutil.Session, j *admin.JobState, told map[run.ID]bool) {
+func noteLost(s *cmdutil.Session, j *jobs.JobState, told map[run.ID]bool) {
 	for _, c := range j.LostCommands {
 		if !told[c.Run] && !c.Cancelled {
 			s.Note(`run %.8s of %s was lost, but its command may still be running on %s. To give it up, run "%s"`,
@@ -63,15 +64,15 @@ func noteLost(s *cmdutil.Session, j *admin.JobState, told map[run.ID]bool) {
 }
 
 // awaitRuns waits until the jobs are paused or held, and idle. It outlasts errors, because the wait may take hours.
-func awaitRuns(ctx context.Context, s *cmdutil.Session, from admin.Inspector, jobs []admin.JobStatus, st stop) error {
+func awaitRuns(ctx context.Context, s *cmdutil.Session, from admin.Inspector, statuses []jobs.JobStatus, st stop) error {
 	s.Progress.Stop()
 	wasPaused := map[string]bool{} // has the jobs to wait for
-	for i := range jobs {
-		wasPaused[jobs[i].Job.Job.Name] = false
+	for i := range statuses {
+		wasPaused[statuses[i].Job.Job.Name] = false
 	}
 	told, toldLost := map[string]run.WaitKind{}, map[run.ID]bool{}
 	for last, again := "", true; again; again = clock.Sleep(ctx, runsPollEvery) {
-		states, err := from.JobStates(ctx, admin.JobFilter{Names: slices.Collect(maps.Keys(wasPaused))})
+		states, err := from.JobStates(ctx, jobs.Filter{Names: slices.Collect(maps.Keys(wasPaused))})
 		var unpaused, busy, backfilling, causes []string
 		for i := range states.Jobs {
 			j := &states.Jobs[i]
@@ -122,7 +123,7 @@ func awaitRuns(ctx context.Context, s *cmdutil.Session, from admin.Inspector, jo
 
 // newCause says why a run of j does not proceed, unless told already has that kind of wait for the job.
 // It adds the kind to told. The text of a wait has counts, which may change every second.
-func newCause(j *admin.JobState, told map[string]run.WaitKind) []string {
+func newCause(j *jobs.JobState, told map[string]run.WaitKind) []string {
 	name, wait := j.Job.Job.Name, j.Wait
 	if wait == nil || wait.For == run.WaitPause || wait.For == told[name] {
 		return nil

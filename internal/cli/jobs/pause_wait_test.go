@@ -5,19 +5,19 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 )
 
 func TestWaitForRunsIncludesLostCommands(t *testing.T) {
 	for name, c := range map[string]struct {
-		lost        admin.LostCommand
+		lost        jobs.LostCommand
 		pause, hold bool
 	}{
-		"its worker is silent":     {admin.LostCommand{}, false, true},
-		"it was cancelled":         {admin.LostCommand{Cancelled: true}, false, false},
-		"its worker still runs it": {admin.LostCommand{Running: true, Cancelled: true}, true, true},
+		"its worker is silent":     {jobs.LostCommand{}, false, true},
+		"it was cancelled":         {jobs.LostCommand{Cancelled: true}, false, false},
+		"its worker still runs it": {jobs.LostCommand{Running: true, Cancelled: true}, true, true},
 	} {
-		j := &admin.JobState{JobStatus: admin.JobStatus{LostCommands: admin.LostCommands{c.lost}}}
+		j := &jobs.JobState{JobStatus: jobs.JobStatus{LostCommands: jobs.LostCommands{c.lost}}}
 		require.Equal(t, c.pause, stop{}.leavesRuns(j), name)
 		require.Equal(t, c.hold, stop{hold: "deploy"}.leavesRuns(j), name)
 	}

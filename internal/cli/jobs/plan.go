@@ -11,7 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/plan"
@@ -76,13 +76,13 @@ func (c *PlanCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	defer k.Close()
 	s.Progress.Say("reading the jobs")
-	if err := c.checkPrune(ctx, s, k, set); err != nil {
+	if err := c.checkPrune(ctx, s, k.Reader, set); err != nil {
 		return err
 	}
-	if err := c.keepLegacyWindows(ctx, s, k); err != nil {
+	if err := c.keepLegacyWindows(ctx, s, k.Reader); err != nil {
 		return err
 	}
-	a, err := k.Plan(ctx, set, window)
+	a, err := k.Writer.Plan(ctx, set, window)
 	if err != nil {
 		return cmdutil.PlaceProblems(err, files)
 	}
@@ -111,7 +111,7 @@ func (c *PlanCmd) window(zone *time.Location) (plan.Window, error) {
 	return plan.Window{From: from, To: from.Add(time.Duration(c.Hours) * time.Hour)}, err
 }
 
-func (c *PlanCmd) show(s *cmdutil.Session, a admin.Forecast, zone *time.Location) {
+func (c *PlanCmd) show(s *cmdutil.Session, a edits.Forecast, zone *time.Location) {
 	for i := range a.Jobs {
 		c.showJob(s, &a.Jobs[i], zone)
 	}
@@ -138,13 +138,13 @@ func (c *PlanCmd) show(s *cmdutil.Session, a admin.Forecast, zone *time.Location
 		cmdutil.Counted(len(a.Jobs), "job"), cmdutil.Counted(a.Added, "due time"), a.Removed, a.Moved)
 }
 
-func (c *PlanCmd) showJob(s *cmdutil.Session, j *admin.JobChange, zone *time.Location) {
-	mark := map[admin.ChangeKind]string{admin.Added: "+", admin.Changed: "~", admin.Removed: "-"}[j.Change]
+func (c *PlanCmd) showJob(s *cmdutil.Session, j *edits.JobChange, zone *time.Location) {
+	mark := map[edits.ChangeKind]string{edits.Added: "+", edits.Changed: "~", edits.Removed: "-"}[j.Change]
 	what, was, now := "", dueText(j.Was, j.Followed), dueText(j.Now, j.Follows)
 	switch {
-	case j.Change == admin.Added, was == now && j.Follows != "":
+	case j.Change == edits.Added, was == now && j.Follows != "":
 		what = now
-	case j.Change == admin.Removed:
+	case j.Change == edits.Removed:
 		what = was
 	case was != now:
 		what = was + " → " + now
@@ -192,7 +192,7 @@ func (c *PlanCmd) showJob(s *cmdutil.Session, j *admin.JobChange, zone *time.Loc
 	}
 }
 
-func plannedWorkers(p *admin.Placement) string {
+func plannedWorkers(p *edits.Placement) string {
 	switch {
 	case p.AwaitsUp:
 		return `none yet; "belfry up" starts one on its own machine`
@@ -281,7 +281,7 @@ func fireLine(f plan.Fire, zone *time.Location) string {
 
 // showLoad draws the due times per minute, before and after the change, with
 // the same scale.
-func (c *PlanCmd) showLoad(s *cmdutil.Session, a admin.Forecast, zone *time.Location) {
+func (c *PlanCmd) showLoad(s *cmdutil.Session, a edits.Forecast, zone *time.Location) {
 	minutes := columnMinutes(len(a.Before), cmp.Or(s.Width, pipedWidth))
 	const layout = "Mon 2006-01-02 15:04"
 	s.Printf("scheduled runs per minute, %s to %s %s\neach column covers %s, and shows its busiest minute\n",

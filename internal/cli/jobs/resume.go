@@ -5,7 +5,10 @@ import (
 	"errors"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/adjustments"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/outcome"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 )
@@ -27,18 +30,18 @@ func (c *ResumeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if c.Hold != "" {
 		return c.releaseAll(ctx, s)
 	}
-	return c.Act(ctx, s, "resume", func(k admin.Backend, j *admin.JobStatus) (_ cmdutil.JobResult, err error) {
+	return c.Act(ctx, s, "resume", func(k *admin.Backend, j *jobs.JobStatus) (_ cmdutil.JobResult, err error) {
 		withState := c.KnowsState()
 		if c.Single() {
-			*j, withState, err = statusInTime(ctx, k, c.Jobs[0])
+			*j, withState, err = statusInTime(ctx, k.Reader, c.Jobs[0])
 			if err != nil {
 				return cmdutil.JobResult{}, err
 			}
 		}
 		// The request is sent whatever the state says, because a pause may be on its way.
-		h := c.AdjustRequest(admin.AdjustResume, j.Job.Job.Name)
+		h := c.AdjustRequest(adjustments.Resume, j.Job.Job.Name)
 		h.Reason = c.Reason
-		sent, err := k.Adjust(ctx, h)
+		sent, err := k.Writer.Adjust(ctx, h)
 		s.NoteAll(sent.Warnings)
 		r := adjusted(&c.JobTargets, outcome.Adjustment{Request: &h, Sent: &sent, Before: j, StateKnown: withState}, "resumed")
 		r.Held, r.Skipped = sent.Held, sent.Skipped
@@ -60,13 +63,13 @@ func (c *ResumeCmd) releaseAll(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	jobs, err := c.Choose(ctx, s, k, "resume")
+	statuses, err := c.Choose(ctx, s, k.Reader, "resume")
 	if err != nil {
 		return err
 	}
-	holds := &holdSender{targets: &c.JobTargets, to: k, request: admin.AdjustRequest{Verb: admin.AdjustRelease, Name: c.Hold}}
-	holds.sendAll(ctx, s, jobs)
-	return c.Each(ctx, s, "resume", jobs, func(j *admin.JobStatus) (cmdutil.JobResult, error) { return c.release(ctx, s, holds, j.Job.Job.Name) })
+	holds := &holdSender{targets: &c.JobTargets, to: k.Writer, request: adjustments.Request{Verb: adjustments.Release, Name: c.Hold}}
+	holds.sendAll(ctx, s, statuses)
+	return c.Each(ctx, s, "resume", statuses, func(j *jobs.JobStatus) (cmdutil.JobResult, error) { return c.release(ctx, s, holds, j.Job.Job.Name) })
 }
 
 func (c *ResumeCmd) release(ctx context.Context, s *cmdutil.Session, holds *holdSender, name string) (cmdutil.JobResult, error) {
@@ -78,9 +81,9 @@ func (c *ResumeCmd) release(ctx context.Context, s *cmdutil.Session, holds *hold
 }
 
 // statusInTime returns only the definition of a job if its state takes too long to read.
-func statusInTime(ctx context.Context, from admin.Inspector, name string) (j admin.JobStatus, withState bool, err error) {
-	found, err := admin.AdvisoryRead(ctx, from.JobStatus, name)
-	if !errors.Is(err, admin.ErrAdvisoryTimeout) {
+func statusInTime(ctx context.Context, from admin.Inspector, name string) (j jobs.JobStatus, withState bool, err error) {
+	found, err := scan.AdvisoryRead(ctx, from.JobStatus, name)
+	if !errors.Is(err, scan.ErrAdvisoryTimeout) {
 		return found.JobStatus, true, err
 	}
 	j.Job, err = from.Job(ctx, name)

@@ -10,6 +10,9 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/explain"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/expiry"
@@ -37,16 +40,16 @@ func (ShowCmd) Help() string {
 
 // showAnswer is the answer of show.
 type showAnswer struct {
-	admin.JobStatus
+	jobs.JobStatus
 	Version string `json:"version"`
 	// Failure is the last run that failed, if the job is failing. Waiting is the oldest one that is
 	// due and has not started.
 	Failure       *ledger.Run       `json:"failure,omitempty"`
-	Waiting       *admin.WaitingRun `json:"waiting,omitempty"`
+	Waiting       *waits.WaitingRun `json:"waiting,omitempty"`
 	Running       int               `json:"running"`
 	PendingTimers int               `json:"pending_timers,omitzero"`
-	wait          *admin.Wait
-	Runs          []admin.WaitingRun `json:"runs"`
+	wait          *waits.Wait
+	Runs          []waits.WaitingRun `json:"runs"`
 
 	// Workers are the live workers that can run the job.
 	Workers []string `json:"workers"`
@@ -63,45 +66,45 @@ func (c *ShowCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	j, err := k.JobStatus(ctx, c.Job)
+	j, err := k.Reader.JobStatus(ctx, c.Job)
 	if err != nil {
 		return err
 	}
 	for _, upstream := range j.UnreadUpstream {
 		s.Note("cannot read from Kafka whether %s is paused or skips a run, so the next run of %s may be later than shown", upstream, c.Job)
 	}
-	runs, err := c.readRuns(ctx, k, &j)
+	runs, err := c.readRuns(ctx, k.Reader, &j)
 	if err != nil {
 		return err
 	}
 	now := time.Now()
 	a, shown := showAnswer{JobStatus: j.JobStatus, health: j.Health(), Version: j.Job.Job.Version()}, runs[:min(len(runs), max(c.Limit, 0))]
 	a.PendingTimers, a.wait, a.failures = j.PendingTimers, j.Wait, j.FailuresInRow
-	waits, err := explain.FindWaits(ctx, k, runs, now)
+	found, err := explain.FindWaits(ctx, k.Reader, runs, now)
 	if err != nil {
 		return err
 	}
-	a.Workers, err = workersOf(ctx, k, &j.Job.Job)
+	a.Workers, err = workersOf(ctx, k.Reader, &j.Job.Job)
 	if err != nil {
 		return err
 	}
 	var waiting []ledger.Run
 	for i := range runs { // newest first
 		r := &runs[i]
-		if phase := admin.RunPhase(r, now).Given(waits[r.ID]); phase == admin.PhaseRunning || phase == admin.PhaseUnknown {
+		if phase := waits.RunPhase(r, now).Given(found[r.ID]); phase == waits.PhaseRunning || phase == waits.PhaseUnknown {
 			a.Running++
-		} else if phase == admin.PhaseWaiting && explainsMore(r, waiting, a.health.Late) {
+		} else if phase == waits.PhaseWaiting && explainsMore(r, waiting, a.health.Late) {
 			waiting = runs[i : i+1]
 		}
-		if waits[r.ID].Unknown() {
+		if found[r.ID].Unknown() {
 			a.unknown++
 		}
 		if a.health.Failing && r.State == run.StateDead && (a.Failure == nil || r.EndedAt.After(a.Failure.EndedAt)) {
 			a.Failure = r
 		}
 	}
-	if a.Runs = waits.With(shown); len(waiting) > 0 {
-		a.Waiting = &waits.With(waiting)[0]
+	if a.Runs = found.With(shown); len(waiting) > 0 {
+		a.Waiting = &found.With(waiting)[0]
 	}
 	if c.Output == "json" {
 		return s.PrintJSON(a)
@@ -114,8 +117,8 @@ const firstLook = 20
 
 // readRuns returns the latest runs of a job, with the unfinished ones and its last failure. If the latest few
 // have all of those, it does not read the whole day, which is half a million events in a busy shard.
-func (c *ShowCmd) readRuns(ctx context.Context, from admin.Reader, j *admin.JobState) ([]ledger.Run, error) {
-	f := admin.RunFilter{Job: c.Job, Brief: c.Output != "json"}
+func (c *ShowCmd) readRuns(ctx context.Context, from admin.Reader, j *jobs.JobState) ([]ledger.Run, error) {
+	f := runs.Filter{Job: c.Job, Brief: c.Output != "json"}
 	if j.EndedBefore.IsZero() || j.Failing() {
 		return cmdutil.RecentRuns(ctx, from, f, hasResult)
 	}
@@ -124,11 +127,11 @@ func (c *ShowCmd) readRuns(ctx context.Context, from admin.Reader, j *admin.JobS
 	if err != nil {
 		return nil, err
 	}
-	runs := latest.Runs
-	wholeDayWithResult := len(runs) < f.Limit && slices.ContainsFunc(runs, func(r ledger.Run) bool { return hasResult(&r) })
-	restHasEnded := len(runs) == f.Limit && runs[len(runs)-1].Due.Before(j.EndedBefore)
+	all := latest.Runs
+	wholeDayWithResult := len(all) < f.Limit && slices.ContainsFunc(all, func(r ledger.Run) bool { return hasResult(&r) })
+	restHasEnded := len(all) == f.Limit && all[len(all)-1].Due.Before(j.EndedBefore)
 	if wholeDayWithResult || restHasEnded {
-		return runs, nil
+		return all, nil
 	}
 	return cmdutil.RecentRuns(ctx, from, f, hasResult)
 }
@@ -172,7 +175,7 @@ func (a *showAnswer) print(s *cmdutil.Session, now time.Time) error {
 		if o := last.Outcome; o != nil && !o.StartedAt.IsZero() {
 			took = render.Span(o.Duration())
 		}
-		t.Add(render.RunCell(r.ID), r.Due, string(admin.ShownPhase(r, now).Given(a.Runs[i].Wait)), took, cmp.Or(a.Runs[i].Wait.String(), render.WhyCell(r.Reason, last.Outcome)))
+		t.Add(render.RunCell(r.ID), r.Due, string(waits.ShownPhase(r, now).Given(a.Runs[i].Wait)), took, cmp.Or(a.Runs[i].Wait.String(), render.WhyCell(r.Reason, last.Outcome)))
 	}
 	return s.Table(t, "")
 }
@@ -219,7 +222,7 @@ func (a *showAnswer) facts(s *cmdutil.Session) [][2]string {
 		add("Paused", "%s", strings.TrimPrefix(a.Pause.Text(render.When), "paused "))
 	}
 	for i := range a.NamedHolds {
-		add("Held", "%s", strings.TrimPrefix(admin.HoldText(&a.NamedHolds[i], time.Now(), render.When), "held "))
+		add("Held", "%s", strings.TrimPrefix(jobs.HoldText(&a.NamedHolds[i], time.Now(), render.When), "held "))
 	}
 	if a.Adjustments.Muted() {
 		add("Muted", "until %s", render.When(a.Adjustments.MutedUntil))
@@ -239,12 +242,12 @@ func (a *showAnswer) facts(s *cmdutil.Session) [][2]string {
 		add("Lost run", "%s", note)
 	}
 	if b := a.Blocked; b != nil {
-		add("Blocked", "%s", admin.BlockedText(b))
+		add("Blocked", "%s", jobs.BlockedText(b))
 		add("", "\"belfry explain %s\" says why, and what to do", cmp.Or(fmt.Sprintf("%.8s", b.Run), def.Name))
 	}
 	if a.Stall != nil {
-		add("Stalled", "since %s: %s", render.When(a.Stall.Since), admin.StallText(a.Stall))
-		add("", "%s", admin.StallRemedy(&a.Job.Job, a.Stall).Text)
+		add("Stalled", "since %s: %s", render.When(a.Stall.Since), jobs.StallText(a.Stall))
+		add("", "%s", jobs.StallRemedy(&a.Job.Job, a.Stall).Text)
 	}
 	if a.health.NotInTime {
 		add("Overdue", "no run has succeeded by the job's deadline (expect_success_within or done_by); \"belfry explain\" shows why")
@@ -262,7 +265,7 @@ func (a *showAnswer) facts(s *cmdutil.Session) [][2]string {
 		add("Next", "%s", render.WhenIn(a.Next, s.ShownZone(zone)))
 	}
 	if a.CalendarEnded != "" {
-		add("Next", "never: %s", admin.CalendarEndedText(a.CalendarEnded))
+		add("Next", "never: %s", jobs.CalendarEndedText(a.CalendarEnded))
 		add("", "%s", expiry.CalendarRemedy)
 	}
 	if a.PendingTimers > 0 || def.Timers != nil {
@@ -283,7 +286,7 @@ func (a *showAnswer) schedule() (string, *time.Location) {
 	times, err := c.Schedule(def)
 	prefix := ""
 	if def.Follows() != "" {
-		prefix = admin.ScheduleText(def) + ", "
+		prefix = jobs.ScheduleText(def) + ", "
 	}
 	if a.Inherited != nil {
 		times, _, err = c.Inherit(def, *a.Inherited, nil)
@@ -292,7 +295,7 @@ func (a *showAnswer) schedule() (string, *time.Location) {
 	case err != nil:
 		return "invalid: " + err.Error(), time.Local
 	case times == nil:
-		return cmp.Or(admin.ScheduleText(def), "only on request"), time.Local
+		return cmp.Or(jobs.ScheduleText(def), "only on request"), time.Local
 	}
 	return prefix + times.Describe() + ", " + times.Location().String(), times.Location()
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/core/job"
 )
 
@@ -14,11 +15,11 @@ const shownWorkers = 20
 
 // workersOf returns the live workers that can run a job.
 func workersOf(ctx context.Context, from admin.Reader, j *job.Job) ([]string, error) {
-	roster, err := from.Members(ctx, admin.MemberFilter{})
+	roster, err := from.Members(ctx, members.Filter{})
 	if err != nil {
 		return nil, err
 	}
-	return admin.WorkersOf(j, roster.Members), nil
+	return members.WorkersOf(j, roster.Members), nil
 }
 
 func workersText(names []string, cluster string) string {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/adjustments"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/outcome"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
@@ -28,23 +30,23 @@ func (c *SkipCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if c.Undo {
 		verb, act = "unskip", c.unskip
 	}
-	return c.Act(ctx, s, verb, func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
-		r, err := act(ctx, k, j)
+	return c.Act(ctx, s, verb, func(k *admin.Backend, j *jobs.JobStatus) (cmdutil.JobResult, error) {
+		r, err := act(ctx, k.Writer, j)
 		s.NoteAll(r.Warnings)
 		return r, err
 	})
 }
 
-func (c *SkipCmd) skip(ctx context.Context, k admin.Writer, j *admin.JobStatus) (cmdutil.JobResult, error) {
-	h := c.AdjustRequest(admin.AdjustSkip, j.Job.Job.Name)
+func (c *SkipCmd) skip(ctx context.Context, k admin.Writer, j *jobs.JobStatus) (cmdutil.JobResult, error) {
+	h := c.AdjustRequest(adjustments.Skip, j.Job.Job.Name)
 	sent, err := k.Adjust(ctx, h)
 	r := adjusted(&c.JobTargets, outcome.Adjustment{Request: &h, Sent: &sent, Before: j}, "skipped")
 	r.Result, r.Due = "skipped", sent.Skip // also if it was requested before, because programs rely on it
 	return r, err
 }
 
-func (c *SkipCmd) unskip(ctx context.Context, k admin.Writer, j *admin.JobStatus) (cmdutil.JobResult, error) {
-	h := c.AdjustRequest(admin.AdjustUnskip, j.Job.Job.Name)
+func (c *SkipCmd) unskip(ctx context.Context, k admin.Writer, j *jobs.JobStatus) (cmdutil.JobResult, error) {
+	h := c.AdjustRequest(adjustments.Unskip, j.Job.Job.Name)
 	sent, err := k.Adjust(ctx, h)
 	r := adjusted(&c.JobTargets, outcome.Adjustment{Request: &h, Sent: &sent}, "unskipped")
 	if r.Result == unchanged {

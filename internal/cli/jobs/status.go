@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/health"
@@ -54,36 +56,36 @@ func (c *StatusCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	status, err := k.Status(ctx)
+	summary, err := k.Reader.Status(ctx)
 	switch {
 	case err != nil:
 		return err
 	case c.Watch:
-		return c.watch(ctx, s, k, status)
+		return c.watch(ctx, s, k.Reader, summary)
 	case c.Output == "json":
-		err = s.PrintJSON(status)
+		err = s.PrintJSON(summary)
 	default:
-		err = printStatus(s, &status)
+		err = printStatus(s, &summary)
 	}
 	if err != nil {
 		return err
 	}
-	switch status.Level {
-	case admin.LevelOK, admin.LevelEmpty:
+	switch summary.Level {
+	case status.LevelOK, status.LevelEmpty:
 		return nil
-	case admin.LevelWarning:
+	case status.LevelWarning:
 		return cmdutil.WithExitCode(cmdutil.ExitWarning, errors.New(""))
-	case admin.LevelError:
+	case status.LevelError:
 	}
 	return cmdutil.WithExitCode(cmdutil.ExitUnhealthy, errors.New(""))
 }
 
 // watch prints the status until ctx ends. It outlasts errors, because it is used when things go wrong.
-func (c *StatusCmd) watch(ctx context.Context, s *cmdutil.Session, from admin.Inspector, status admin.Status) (err error) {
+func (c *StatusCmd) watch(ctx context.Context, s *cmdutil.Session, from admin.Inspector, summary status.Status) (err error) {
 	redraws := s.OutTTY && c.Output != "json"
 	for last := ""; ; {
-		if seen := fingerprint(&status); redraws || seen != last {
-			if last, err = seen, c.frame(s, &status, redraws); err != nil {
+		if seen := fingerprint(&summary); redraws || seen != last {
+			if last, err = seen, c.frame(s, &summary, redraws); err != nil {
 				return err
 			}
 		}
@@ -92,16 +94,16 @@ func (c *StatusCmd) watch(ctx context.Context, s *cmdutil.Session, from admin.In
 			return ctx.Err()
 		case <-time.After(c.Interval):
 		}
-		if status, err = from.Status(ctx); ctx.Err() != nil {
+		if summary, err = from.Status(ctx); ctx.Err() != nil {
 			return ctx.Err()
 		} else if err != nil {
-			status = admin.Status{Level: admin.LevelError, Sentence: "The status is unknown: " + cmdutil.Explain(err).Error()}
+			summary = status.Status{Level: status.LevelError, Sentence: "The status is unknown: " + cmdutil.Explain(err).Error()}
 		}
 	}
 }
 
 // fingerprint differs between statuses unless only runs have begun or ended.
-func fingerprint(status *admin.Status) string {
+func fingerprint(status *status.Status) string {
 	var text strings.Builder
 	fmt.Fprint(&text, status.Sentence, status.Problems, status.Counts.Paused, status.Drained, status.Expiring, status.Held)
 	for _, j := range status.Jobs {
@@ -111,13 +113,13 @@ func fingerprint(status *admin.Status) string {
 }
 
 // frame prints one status of --watch. In JSON that is one line.
-func (c *StatusCmd) frame(s *cmdutil.Session, status *admin.Status, redraws bool) error {
+func (c *StatusCmd) frame(s *cmdutil.Session, summary *status.Status, redraws bool) error {
 	s.Progress.Stop()
 	if c.Output == "json" {
 		line, err := topic.Marshal(struct {
 			At time.Time `json:"at"`
-			admin.Status
-		}{time.Now().UTC(), *status})
+			status.Status
+		}{time.Now().UTC(), *summary})
 		if err == nil {
 			_, err = fmt.Fprintf(s.Out, "%s\n", line)
 		}
@@ -126,39 +128,39 @@ func (c *StatusCmd) frame(s *cmdutil.Session, status *admin.Status, redraws bool
 	if redraws {
 		_, _ = fmt.Fprint(s.RawOut, "\x1b[H\x1b[2J")
 		s.Printf("%s, every %s. Press Ctrl-C to stop.\n\n", render.When(time.Now()), c.Interval)
-		return printStatus(s, status)
+		return printStatus(s, summary)
 	}
 	s.Printf("%s  ", render.When(time.Now()))
-	return printStatus(s, status)
+	return printStatus(s, summary)
 }
 
-func printStatus(s *cmdutil.Session, status *admin.Status) error {
-	s.Printf("%s\n", status.Sentence)
-	if n := &status.Counts; n.Jobs > 0 || n.Running > 0 {
+func printStatus(s *cmdutil.Session, summary *status.Status) error {
+	s.Printf("%s\n", summary.Sentence)
+	if n := &summary.Counts; n.Jobs > 0 || n.Running > 0 {
 		s.Printf("%s in progress, %s paused.\n", cmdutil.Counted(n.Running, "run"), cmdutil.Counted(n.Paused, "job"))
 	}
-	if status.RetryError != nil {
-		s.Printf("%s\n", render.OneLine(status.RetryError.Text()))
+	if summary.RetryError != nil {
+		s.Printf("%s\n", render.OneLine(summary.RetryError.Text()))
 	}
-	for _, l := range status.Locks {
+	for _, l := range summary.Locks {
 		s.Printf("Lock %s is held by %s, with %s waiting.\n", l.Name, l.HeldBy(), cmdutil.Counted(len(l.Waiting), "run"))
 	}
-	for _, d := range status.Drained {
+	for _, d := range summary.Drained {
 		s.Printf("Worker %s. Run \"%s\" to put it back in service.\n", d.Text(), member.UndrainCommand(d.Worker))
 	}
-	for _, p := range status.Problems {
+	for _, p := range summary.Problems {
 		s.Printf("\nProblem: %s\n     do: %s\n", p.Problem, p.Remedy)
 	}
-	printHeld(s, status.Held)
-	printExpiring(s, &status.Expiring)
-	if len(status.Stalled) > admin.MaxTroubled || status.Counts.Stalled > admin.MaxStalled {
+	printHeld(s, summary.Held)
+	printExpiring(s, &summary.Expiring)
+	if len(summary.Stalled) > jobs.MaxTroubled || summary.Counts.Stalled > jobs.MaxStalled {
 		s.Printf("\n… and more that are stalled: belfry jobs --health stalled\n")
 	}
-	if len(status.Jobs) == 0 {
+	if len(summary.Jobs) == 0 {
 		return nil
 	}
 	t := render.NewTable("JOB", "STATE", "WHY…")
-	for _, j := range status.Jobs {
+	for _, j := range summary.Jobs {
 		word := strings.ReplaceAll(string(j.Condition), "_", " ")
 		t.Add(j.Job, render.Wording{Piped: word, Shown: health.Label(word)}, j.Why)
 	}
@@ -166,25 +168,25 @@ func printStatus(s *cmdutil.Session, status *admin.Status) error {
 	if err := s.Table(t, ""); err != nil {
 		return err
 	}
-	if more := status.Counts.Failing - admin.MaxTroubled; more > 0 {
+	if more := summary.Counts.Failing - jobs.MaxTroubled; more > 0 {
 		s.Printf("… and %d more that are failing: belfry jobs --health failing\n", more)
 	}
-	if more := status.Counts.Blocked - admin.MaxTroubled; more > 0 {
+	if more := summary.Counts.Blocked - jobs.MaxTroubled; more > 0 {
 		s.Printf("… and %d more that are blocked: belfry jobs --health blocked\n", more)
 	}
-	if more := status.Counts.Late - admin.MaxTroubled; more > 0 {
+	if more := summary.Counts.Late - jobs.MaxTroubled; more > 0 {
 		s.Printf("… and %d more that are late: belfry jobs --health late\n", more)
 	}
-	if more := status.Counts.Unmet - admin.MaxTroubled; more > 0 {
+	if more := summary.Counts.Unmet - jobs.MaxTroubled; more > 0 {
 		s.Printf("… and %d more whose success is overdue: belfry jobs --health not_in_time\n", more)
 	}
-	if i := slices.IndexFunc(status.Jobs, func(j admin.JobTrouble) bool { return j.Condition == admin.ConditionBlocked && j.Run != "" }); i >= 0 {
-		s.Note("\"belfry explain %s\" says what blocks %s, and what to do", render.Short(status.Jobs[i].Run), status.Jobs[i].Job)
+	if i := slices.IndexFunc(summary.Jobs, func(j status.JobTrouble) bool { return j.Condition == status.ConditionBlocked && j.Run != "" }); i >= 0 {
+		s.Note("\"belfry explain %s\" says what blocks %s, and what to do", render.Short(summary.Jobs[i].Run), summary.Jobs[i].Job)
 	}
 	return nil
 }
 
-func printExpiring(s *cmdutil.Session, expiring *admin.Expiring) {
+func printExpiring(s *cmdutil.Session, expiring *status.Expiring) {
 	warnings, more := expiring.ToPrint()
 	for _, w := range warnings {
 		s.Printf("\nWarning: %s\n     do: %s\n", w.Text(render.When), w.Remedy)
@@ -194,7 +196,7 @@ func printExpiring(s *cmdutil.Session, expiring *admin.Expiring) {
 	}
 }
 
-func printHeld(s *cmdutil.Session, held []admin.HeldJobs) {
+func printHeld(s *cmdutil.Session, held []status.HeldJobs) {
 	for i := range held {
 		g := &held[i]
 		text := g.Text(time.Now(), render.When)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 )
 
@@ -23,7 +23,7 @@ func (f *untilFlags) end(now time.Time) (time.Time, error) {
 	if f.Until.Text != "" {
 		return time.Time{}, cmdutil.UsageError(errors.New("use --until or --for, not both"))
 	}
-	d, ok := admin.ParseSpan(*f.For)
+	d, ok := periods.ParseSpan(*f.For)
 	if !ok {
 		return time.Time{}, cmdutil.UsageError(fmt.Errorf("--for %.60q is not a duration above zero; write one such as 90m or 2d", *f.For))
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/app/jobsource"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -95,7 +95,7 @@ func (c *ValidateCmd) checkNeeds(set *jobfile.Set, found job.Problems) job.Probl
 	// A file that could not be read may have any job.
 	unread := slices.ContainsFunc(found, func(p job.Problem) bool { return p.Field == "" })
 	problems := set.CheckNeeds(func(name string) bool {
-		return unread || slices.ContainsFunc(c.External, func(pattern string) bool { return admin.MatchName(pattern, name) })
+		return unread || slices.ContainsFunc(c.External, func(pattern string) bool { return jobs.MatchName(pattern, name) })
 	})
 	for i := range problems {
 		if problems[i].Hint == "" { // an unknown job that resembles no other

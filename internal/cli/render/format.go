@@ -3,7 +3,7 @@ package render
 import (
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -34,7 +34,7 @@ func Span(d time.Duration) string {
 
 // ShortLength is the number of characters of a run ID that lists show. They are usually
 // unique.
-const ShortLength = admin.ShortID
+const ShortLength = runs.ShortID
 
 // Short returns the first characters of a run ID.
 func Short(id run.ID) string {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -119,4 +119,4 @@ func Abbreviate(short, whole string) any { return abbreviated{short, whole} }
 func RunCell(id run.ID) any { return Abbreviate(Short(id), string(id)) }
 
 // StateCell returns the exact state for a pipe, and its everyday word for people.
-func StateCell(state run.State) Wording { return Wording{string(state), admin.StateWord(state)} }
+func StateCell(state run.State) Wording { return Wording{string(state), waits.StateWord(state)} }

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -86,7 +86,7 @@ func (l *lines) scheduled(e run.Event) {
 		}
 		n.what, n.why = string(e.State), run.Why(e.Reason, e.Outcome)
 		if e.HostResults != nil && n.why == "" {
-			n.why = "on " + admin.HostsText(e.HostResults.Total())
+			n.why = "on " + runs.HostsText(e.HostResults.Total())
 		}
 	case run.EventEnqueued, run.EventRecalling, run.EventDeferred, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventClockSetBack, run.EventSignal, run.EventBackfill, run.EventClaimed, run.EventStarting, run.EventFinished, run.EventReturned, run.EventDropped:
 		fallthrough

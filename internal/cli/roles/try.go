@@ -13,7 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/app/workers"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/jobs"
@@ -120,7 +121,7 @@ func (c *TryCmd) dueTime(s *cmdutil.Session, j *job.Job, all map[string]*job.Job
 	if c.Due.Text == "" {
 		return time.Now(), nil
 	}
-	given, err := admin.ParseBound(c.Due.Text, zone, time.Now())
+	given, err := periods.ParseBound(c.Due.Text, zone, time.Now())
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -262,11 +263,11 @@ func (c *TryCmd) try(ctx context.Context, s *cmdutil.Session, trial *worker.Tria
 
 // verdict says how an attempt has ended.
 func verdict(name string, o *run.Outcome) string {
-	text := name + " " + admin.StateWord(o.State)
+	text := name + " " + waits.StateWord(o.State)
 	if !o.StartedAt.IsZero() {
 		text += " after " + render.Span(o.EndedAt.Sub(o.StartedAt))
 	}
-	if why := run.Why("", o); why != "" && why != admin.StateWord(o.State) {
+	if why := run.Why("", o); why != "" && why != waits.StateWord(o.State) {
 		text += ": " + why
 	}
 	return render.OneLine(text)

@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/chain"
@@ -71,26 +74,26 @@ func (c *backfillStartCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	zone, err := zoneOfJob(ctx, k, c.Jobs[0])
+	zone, err := zoneOfJob(ctx, k.Reader, c.Jobs[0])
 	if err != nil {
 		return err
 	}
-	from, err := admin.ParseLimit(c.From, zone, time.Now())
+	from, err := periods.ParseLimit(c.From, zone, time.Now())
 	if err != nil {
 		return cmdutil.UsageError(fmt.Errorf("--from: %w", err))
 	}
-	to, err := admin.ParseLimit(c.To, zone, time.Now())
+	to, err := periods.ParseLimit(c.To, zone, time.Now())
 	if err != nil {
 		return cmdutil.UsageError(fmt.Errorf("--to: %w", err))
 	}
-	b := admin.BackfillOptions{From: from.First, To: to.Last, OnlyMissed: c.OnlyMissed, Parallel: c.Parallel, DryRun: c.DryRun, Params: c.Param}
-	b.NeedsOptions = admin.NeedsOptions(c.needsFlags)
+	b := chains.BackfillOptions{From: from.First, To: to.Last, OnlyMissed: c.OnlyMissed, Parallel: c.Parallel, DryRun: c.DryRun, Params: c.Param}
+	b.NeedsOptions = requests.NeedsOptions(c.needsFlags)
 	b.IncludeUnknown = c.IncludeUnknown
-	asked, err := c.request(ctx, k, &b)
+	asked, err := c.request(ctx, k.Writer, &b)
 	if err != nil {
 		return err
 	}
-	asked.Period = admin.NewPeriod(b.From, b.To, zone) // servers of earlier releases leave it out
+	asked.Period = periods.New(b.From, b.To, zone) // servers of earlier releases leave it out
 	if c.Output == "json" {
 		err = s.PrintJSON(asked)
 	} else {
@@ -102,15 +105,15 @@ func (c *backfillStartCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	return watchChain(ctx, k, asked.Backfill, outputPrinter{s: s})
 }
 
-func (c *backfillStartCmd) request(ctx context.Context, to admin.Requester, o *admin.BackfillOptions) (admin.BackfillResult, error) {
+func (c *backfillStartCmd) request(ctx context.Context, to admin.Starter, o *chains.BackfillOptions) (chains.BackfillResult, error) {
 	if len(c.Jobs) == 1 { // which servers of earlier releases can do
 		return to.Backfill(ctx, c.Jobs[0], *o)
 	}
-	plan, err := to.StartChain(ctx, admin.ChainOptions{Kind: chain.Backfill, Jobs: c.Jobs, BackfillOptions: *o})
+	plan, err := to.StartChain(ctx, chains.Options{Kind: chain.Backfill, Jobs: c.Jobs, BackfillOptions: *o})
 	return plan.BackfillOf(c.Jobs[0]), err
 }
 
-func (c *backfillStartCmd) print(s *cmdutil.Session, asked *admin.BackfillResult, zone *time.Location) {
+func (c *backfillStartCmd) print(s *cmdutil.Session, asked *chains.BackfillResult, zone *time.Location) {
 	switch nothing := asked.DueTimes+len(asked.Downstream) == 0; {
 	case nothing && len(asked.Warnings) > 0:
 		s.Note("there is nothing to run %s", asked.Period)
@@ -162,7 +165,7 @@ func (c *backfillListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	all, err := k.Backfills(ctx, c.Job)
+	all, err := k.Reader.Backfills(ctx, c.Job)
 	if err != nil {
 		return err
 	}
@@ -196,31 +199,31 @@ type backfillStep struct {
 	ID  string `arg:"" optional:"" name:"backfill" help:"ID of the backfill, or its first characters."`
 }
 
-func (c *backfillStep) do(ctx context.Context, s *cmdutil.Session, step admin.BackfillStep, said string) error {
+func (c *backfillStep) do(ctx context.Context, s *cmdutil.Session, step chains.BackfillStep, said string) error {
 	k, err := c.Open(ctx, s)
 	if err != nil {
 		return err
 	}
 	defer k.Close()
-	_, err = k.Job(ctx, c.Job)
+	_, err = k.Reader.Job(ctx, c.Job)
 	switch {
 	case c.ID == "" && err == nil:
 		return cmdutil.UsageError(fmt.Errorf("name the backfill too; \"belfry backfill list %s\" shows them", c.Job))
 	case c.ID == "":
-		return changeChain(ctx, s, k, c.Job, step, said)
+		return changeChain(ctx, s, k.Writer, c.Job, step, said)
 	case err != nil:
 		return err
 	}
-	id, err := findBackfill(ctx, k, c.Job, c.ID)
+	id, err := findBackfill(ctx, k.Reader, c.Job, c.ID)
 	if err != nil {
 		// The job's own part may have ended, or have another ID than its chain.
-		status, _ := k.Chain(ctx, c.ID)
+		status, _ := k.Reader.Chain(ctx, c.ID)
 		if status.Done() < status.Total && slices.ContainsFunc(status.Steps, func(part chain.Step) bool { return part.Job == c.Job }) {
-			return changeChain(ctx, s, k, status.ID, step, said)
+			return changeChain(ctx, s, k.Writer, status.ID, step, said)
 		}
 		return err
 	}
-	sent, err := k.ChangeBackfill(ctx, c.Job, id, step)
+	sent, err := k.Writer.ChangeBackfill(ctx, c.Job, id, step)
 	if err != nil {
 		return err
 	}
@@ -240,7 +243,7 @@ func (backfillPauseCmd) Help() string {
 
 // Run pauses a backfill.
 func (c *backfillPauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	return c.do(ctx, s, admin.BackfillPause, "is being paused; runs that were already sent to workers continue")
+	return c.do(ctx, s, chains.BackfillPause, "is being paused; runs that were already sent to workers continue")
 }
 
 type backfillResumeCmd struct{ backfillStep }
@@ -252,7 +255,7 @@ func (backfillResumeCmd) Help() string {
 
 // Run resumes a backfill.
 func (c *backfillResumeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	return c.do(ctx, s, admin.BackfillResume, "is resumed")
+	return c.do(ctx, s, chains.BackfillResume, "is resumed")
 }
 
 type backfillCancelCmd struct{ backfillStep }
@@ -264,7 +267,7 @@ func (backfillCancelCmd) Help() string {
 
 // Run cancels a backfill.
 func (c *backfillCancelCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	return c.do(ctx, s, admin.BackfillCancel, "is being cancelled; runs that were already sent to workers continue")
+	return c.do(ctx, s, chains.BackfillCancel, "is being cancelled; runs that were already sent to workers continue")
 }
 
 // backfillWait is how long to look for a backfill. One that was just requested is not
@@ -273,10 +276,10 @@ const backfillWait = 2 * time.Second
 
 // findBackfill returns the full ID of the job's unfinished backfill that begins with prefix.
 func findBackfill(ctx context.Context, from admin.Inspector, name, prefix string) (string, error) {
-	var all []admin.Backfill
+	var all []chains.Backfill
 	err := cmdutil.Poll(ctx, backfillWait, func() (found bool, err error) {
 		all, err = from.Backfills(ctx, name)
-		all = slices.DeleteFunc(all, func(b admin.Backfill) bool { return !strings.HasPrefix(b.ID, strings.ToLower(prefix)) })
+		all = slices.DeleteFunc(all, func(b chains.Backfill) bool { return !strings.HasPrefix(b.ID, strings.ToLower(prefix)) })
 		return len(all) > 0, err
 	})
 	switch {

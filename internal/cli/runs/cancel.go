@@ -8,7 +8,10 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
 	"github.com/belfry-cron/belfry/internal/admin/outcome"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -51,33 +54,33 @@ func (c *CancelCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	defer k.Close()
 	if c.Timers { // first, or they would take the places of the cancelled runs
-		n, err := admin.CancelDueTimers(ctx, k, k, c.Job, time.Now())
+		n, err := timers.CancelDue(ctx, k.Reader, k.Writer, c.Job, time.Now())
 		s.Printf("cancelled %s of %s\n", cmdutil.Counted(n, "due timer"), c.Job)
 		if err != nil {
 			return err
 		}
 	}
 	if c.Job != "" {
-		return c.cancelBacklog(ctx, s, k)
+		return c.cancelBacklog(ctx, s, k.Writer)
 	}
-	f, err := k.Run(ctx, c.ID)
-	missing := errors.As(err, new(*admin.NoRunError))
+	f, err := k.Reader.Run(ctx, c.ID)
+	missing := errors.As(err, new(*runs.NotFoundError))
 	if missing || strings.HasPrefix(c.ID, "key-") { // as with an idempotency key
-		if err := changeChain(ctx, s, k, c.ID, admin.ChainStop, "is being cancelled"); !errors.As(err, new(*admin.NoChainError)) {
+		if err := changeChain(ctx, s, k.Writer, c.ID, chains.ChainStop, "is being cancelled"); !errors.As(err, new(*chains.NotFoundError)) {
 			return err
 		}
 	}
 	if missing && cmdutil.MayAppear(c.ID) { // otherwise a second search would only take as long again
-		f, err = cmdutil.FindRun(ctx, k, c.ID)
+		f, err = cmdutil.FindRun(ctx, k.Reader, c.ID)
 	}
 	if err != nil {
 		return err
 	}
-	if f.Ended() && !commandMayContinue(ctx, k, &f) {
+	if f.Ended() && !commandMayContinue(ctx, k.Reader, &f) {
 		s.Printf("%s\n", outcome.Ended(&f, cmdutil.StateWord(f.State, s.OutTTY)).Text)
 		return nil
 	}
-	sent, err := k.Cancel(ctx, admin.RefOf(&f), nil)
+	sent, err := k.Writer.Cancel(ctx, runs.RefOf(&f), nil)
 	if err != nil {
 		return err
 	}
@@ -88,7 +91,7 @@ func (c *CancelCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	for _, warning := range sent.Warnings {
 		s.Note("warning: %s", warning)
 	}
-	if j, err := k.Job(ctx, f.Job); err == nil { // the job may have been deleted
+	if j, err := k.Reader.Job(ctx, f.Job); err == nil { // the job may have been deleted
 		if note := cancelNote(&f, &j.Job.Action); note != "" {
 			s.Note("%s", note)
 		}
@@ -120,7 +123,7 @@ func cancelNote(r *ledger.Run, a *job.Action) string {
 	return ""
 }
 
-func (c *CancelCmd) cancelBacklog(ctx context.Context, s *cmdutil.Session, to admin.Requester) error {
+func (c *CancelCmd) cancelBacklog(ctx context.Context, s *cmdutil.Session, to admin.RunWriter) error {
 	sent, err := to.CancelBacklog(ctx, c.Job, nil)
 	if err != nil {
 		return err

@@ -8,6 +8,8 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/explain"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/phrase"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -15,7 +17,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// needsFlags are the flags for admin.NeedsOptions.
+// needsFlags are the flags for requests.NeedsOptions.
 type needsFlags struct {
 	Downstream  bool `help:"Include all jobs that depend on this one, directly or indirectly. They wait for the new results."`
 	IgnoreNeeds bool `help:"Do not wait for the jobs that it depends on. The values that they usually pass to it (outputs) are not set."`
@@ -76,7 +78,7 @@ func printNeeds(s *cmdutil.Session, r *ledger.Run, def *job.Job, zone *time.Loca
 		}
 	}
 	if outputs := r.Outputs(); len(outputs) > 0 {
-		s.Printf("  outputs %s\n", render.OneLine(admin.PairsText(outputs)))
+		s.Printf("  outputs %s\n", render.OneLine(phrase.Pairs(outputs)))
 	}
 }
 
@@ -86,7 +88,7 @@ func definitionOf(ctx context.Context, from admin.Reader, r *ledger.Run) (*job.J
 		return nil, nil
 	}
 	found, err := from.Job(ctx, r.Job)
-	if errors.As(err, new(*admin.NoJobError)) {
+	if errors.As(err, new(*jobs.NotFoundError)) {
 		return nil, nil
 	}
 	return &found.Job, err

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/chain"
@@ -39,7 +41,7 @@ func (c *ChainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if c.Follow {
 		return watchChain(ctx, k, c.ID, outputPrinter{s: s, json: c.Output == "json", raw: c.Raw})
 	}
-	status, err := k.Chain(ctx, c.ID)
+	status, err := k.Reader.Chain(ctx, c.ID)
 	if err != nil {
 		return err
 	}
@@ -71,8 +73,8 @@ type chainWatcher struct {
 }
 
 // watchChain shows the steps of a chain until it is over, and returns its result as an error.
-func watchChain(ctx context.Context, from admin.Backend, id string, out outputPrinter) error {
-	w, s := chainWatcher{from, out, map[run.ID]bool{}}, out.s
+func watchChain(ctx context.Context, from *admin.Backend, id string, out outputPrinter) error {
+	w, s := chainWatcher{from.Reader, out, map[run.ID]bool{}}, out.s
 	ctx = cmdutil.Following(ctx, s)
 	defer func() {
 		if ctx.Err() != nil {
@@ -82,7 +84,7 @@ func watchChain(ctx context.Context, from admin.Backend, id string, out outputPr
 	line, changed := "", time.Now()
 	for {
 		asked := time.Now()
-		status, err := from.Chain(ctx, id)
+		status, err := from.Reader.Chain(ctx, id)
 		if err != nil {
 			return err
 		}
@@ -115,7 +117,7 @@ func (w *chainWatcher) show(ctx context.Context, status *chain.Status) error {
 			case r.Started && status.Kind == chain.Run:
 				w.out.s.Note("%s has started (run %s)", step.Job, render.Short(r.ID))
 				out := w.out
-				end, err := out.follow(ctx, w.from, admin.RunRef{ID: r.ID, Job: step.Job, Due: r.Due, Cluster: r.Cluster}, 0)
+				end, err := out.follow(ctx, w.from, runs.Ref{ID: r.ID, Job: step.Job, Due: r.Due, Cluster: r.Cluster}, 0)
 				if err != nil {
 					return err
 				}
@@ -130,7 +132,7 @@ func (w *chainWatcher) show(ctx context.Context, status *chain.Status) error {
 	return nil
 }
 
-func chainResult(ctx context.Context, s *cmdutil.Session, k admin.Backend, status *chain.Status) error {
+func chainResult(ctx context.Context, s *cmdutil.Session, k *admin.Backend, status *chain.Status) error {
 	if status.State == chain.Succeeded {
 		s.Note("%s", chainLine(status))
 		return nil
@@ -142,9 +144,9 @@ func chainResult(ctx context.Context, s *cmdutil.Session, k admin.Backend, statu
 	}
 	text := chainLine(status)
 	if failed := status.Failed(); len(failed) > 0 {
-		o := admin.ChainOptions{Kind: chain.Repair, Jobs: failed}
+		o := chains.Options{Kind: chain.Repair, Jobs: failed}
 		o.DryRun = true
-		if plan, err := k.StartChain(ctx, o); err == nil && len(plan.Parts) > 0 {
+		if plan, err := k.Writer.StartChain(ctx, o); err == nil && len(plan.Parts) > 0 {
 			text += fmt.Sprintf(`. Fix the cause, then run "belfry repair %s" to retry and continue`, strings.Join(failed, " "))
 		} else {
 			s.NoteAll(plan.Warnings)
@@ -154,7 +156,7 @@ func chainResult(ctx context.Context, s *cmdutil.Session, k admin.Backend, statu
 }
 
 // changeChain pauses, resumes or cancels all steps of a chain.
-func changeChain(ctx context.Context, s *cmdutil.Session, to admin.Requester, id string, step admin.BackfillStep, said string) error {
+func changeChain(ctx context.Context, s *cmdutil.Session, to admin.Starter, id string, step chains.BackfillStep, said string) error {
 	status, err := to.ChangeChain(ctx, id, step)
 	if err != nil {
 		return err

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -42,7 +42,7 @@ func (c *deadListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	page, err := k.DeadLetters(ctx, admin.DeadFilter{Job: c.Job, Cluster: c.Cluster, TimerKey: c.TimerKey, Since: c.Since.Before(time.Now())})
+	page, err := k.Reader.DeadLetters(ctx, dead.Filter{Job: c.Job, Cluster: c.Cluster, TimerKey: c.TimerKey, Since: c.Since.Before(time.Now())})
 	if err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func (c *deadListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	letters := page.Letters
 	slices.Reverse(letters)
 	if !c.All {
-		letters = slices.DeleteFunc(letters, func(d admin.DeadLetter) bool { return d.Discarded || d.Marked || d.Run == nil && d.Requeued })
+		letters = slices.DeleteFunc(letters, func(d dead.Letter) bool { return d.Discarded || d.Marked || d.Run == nil && d.Requeued })
 	}
 	if c.Output == "json" {
 		return s.PrintJSON(letters)
@@ -77,7 +77,7 @@ func onlyShown(text string) render.Wording {
 }
 
 // recordText returns the reason of a letter without a run, and what it is about.
-func recordText(d *admin.DeadLetter) string {
+func recordText(d *dead.Letter) string {
 	text := d.Reason
 	if d.Timer != nil {
 		text += fmt.Sprintf(". It was a request to %s the timer %q of job %q", d.Timer.Type, d.Timer.Key, d.Job)
@@ -96,7 +96,7 @@ func kept(d run.DeadLetter) string {
 	return fmt.Sprintf("; the first %d of its %d bytes are kept", len(d.Value), d.ValueBytes)
 }
 
-func requeued(l *admin.DeadLetter) string {
+func requeued(l *dead.Letter) string {
 	switch {
 	case l.Requeued:
 		return "yes"

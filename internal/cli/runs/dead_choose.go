@@ -8,6 +8,9 @@ import (
 	"slices"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 )
 
@@ -21,7 +24,7 @@ type deadRuns struct {
 	Reason   string   `placeholder:"TEXT" help:"Only dead letters whose reason contains this text."`
 	cmdutil.BulkFlags
 
-	selector admin.DeadSelector
+	selector dead.Selector
 }
 
 // Validate is called by kong.
@@ -39,9 +42,9 @@ func (c *deadRuns) Validate() error {
 
 // open uses a local history only for runs and jobs that are named. A nightly "dead requeue '*'" should not
 // repeat runs that "dead list" stopped showing weeks ago.
-func (c *deadRuns) open(ctx context.Context, s *cmdutil.Session) (admin.Backend, error) {
+func (c *deadRuns) open(ctx context.Context, s *cmdutil.Session) (*admin.Backend, error) {
 	onlyLabels := len(c.Runs) == 0 && c.Job == ""
-	if onlyLabels || admin.IsPattern(c.Job) || slices.ContainsFunc(c.Runs, admin.IsPattern) {
+	if onlyLabels || jobs.IsPattern(c.Job) || slices.ContainsFunc(c.Runs, jobs.IsPattern) {
 		return c.Open(ctx, s)
 	}
 	return c.OpenWithHistory(ctx, s)
@@ -49,7 +52,7 @@ func (c *deadRuns) open(ctx context.Context, s *cmdutil.Session) (admin.Backend,
 
 // choose returns a request for each selected run, oldest first, once the user has approved of them.
 // There is at least one.
-func (c *deadRuns) choose(ctx context.Context, s *cmdutil.Session, from admin.Inspector, verb string) ([]admin.DeadRequest, error) {
+func (c *deadRuns) choose(ctx context.Context, s *cmdutil.Session, from admin.Inspector, verb string) ([]dead.Request, error) {
 	all, err := c.candidates(ctx, s, from)
 	if err != nil {
 		return nil, err
@@ -63,29 +66,29 @@ func (c *deadRuns) choose(ctx context.Context, s *cmdutil.Session, from admin.In
 		if err != nil {
 			return nil, err
 		}
-		confirmsItself := c.All && !admin.IsPattern(arg) // --all --job NAME
+		confirmsItself := c.All && !jobs.IsPattern(arg) // --all --job NAME
 		if !byID && !confirmsItself {
 			asks = true
 		}
 	}
-	all = slices.DeleteFunc(all, func(r admin.DeadRequest) bool { return !chosen[r.Letter.Name()] })
+	all = slices.DeleteFunc(all, func(r dead.Request) bool { return !chosen[r.Letter.Name()] })
 	if asks && verb == "discard" {
 		all = c.withoutUnconfirmed(s, all)
 	}
-	var jobs []string
+	var names []string
 	for i := 0; asks && i < len(all); i++ {
-		jobs = append(jobs, cmp.Or(all[i].Letter.Job, "no job"))
+		names = append(names, cmp.Or(all[i].Letter.Job, "no job"))
 	}
-	return all, c.Approve(ctx, s, verb, "dead run", jobs)
+	return all, c.Approve(ctx, s, verb, "dead run", names)
 }
 
 // chooseBy adds the names of the letters that one argument selects to chosen.
-func (c *deadRuns) chooseBy(ctx context.Context, s *cmdutil.Session, from admin.Reader, all []admin.DeadRequest, arg string, chosen map[string]bool) (byID bool, err error) {
+func (c *deadRuns) chooseBy(ctx context.Context, s *cmdutil.Session, from admin.Reader, all []dead.Request, arg string, chosen map[string]bool) (byID bool, err error) {
 	named := ""
 	if len(c.Runs) > 0 {
-		named, err = admin.LetterNamed(ctx, from, all, arg)
+		named, err = dead.LetterNamed(ctx, from, all, arg)
 	}
-	if errors.As(err, new(*admin.NoRunError)) {
+	if errors.As(err, new(*runs.NotFoundError)) {
 		return false, cmdutil.NotFound(`there is no dead run %q, and no job of that name; "belfry dead list" shows the dead runs`, arg)
 	}
 	if err != nil {
@@ -111,7 +114,7 @@ func (c *deadRuns) chooseBy(ctx context.Context, s *cmdutil.Session, from admin.
 }
 
 // candidates returns a request for each letter of the jobs with the labels, oldest first.
-func (c *deadRuns) candidates(ctx context.Context, s *cmdutil.Session, from admin.Inspector) ([]admin.DeadRequest, error) {
+func (c *deadRuns) candidates(ctx context.Context, s *cmdutil.Session, from admin.Inspector) ([]dead.Request, error) {
 	labelled := map[string]bool{}
 	if len(c.Label) > 0 {
 		sel, _ := c.Selector() // Validate has checked it
@@ -119,35 +122,35 @@ func (c *deadRuns) candidates(ctx context.Context, s *cmdutil.Session, from admi
 		if err != nil {
 			return nil, err
 		}
-		jobs, err := cmdutil.Select(all, sel)
+		statuses, err := cmdutil.Select(all, sel)
 		if err != nil {
 			return nil, err
 		}
-		for i := range jobs {
-			labelled[jobs[i].Job.Job.Name] = true
+		for i := range statuses {
+			labelled[statuses[i].Job.Job.Name] = true
 		}
 	}
-	f := admin.DeadFilter{TimerKey: c.TimerKey, Reason: c.Reason, Waiting: !slices.ContainsFunc(c.Runs, func(arg string) bool { return !admin.IsPattern(arg) })}
-	if !admin.IsPattern(c.Job) {
+	f := dead.Filter{TimerKey: c.TimerKey, Reason: c.Reason, Waiting: !slices.ContainsFunc(c.Runs, func(arg string) bool { return !jobs.IsPattern(arg) })}
+	if !jobs.IsPattern(c.Job) {
 		f.Job = c.Job
 	}
 	page, err := from.DeadLetters(ctx, f)
 	if page.Next != "" {
 		s.CutNote(len(page.Letters), "dead letters", "repeat the command for older ones")
 	}
-	var all []admin.DeadRequest
+	var all []dead.Request
 	seen := map[string]bool{}
 	for i := range slices.Backward(page.Letters) {
 		if l := &page.Letters[i]; !seen[l.Name()] && (len(c.Label) == 0 || labelled[l.Job]) {
-			seen[l.Name()], all = true, append(all, admin.DeadRequest{Letter: l})
+			seen[l.Name()], all = true, append(all, dead.Request{Letter: l})
 		}
 	}
 	return all, err
 }
 
 // withoutUnconfirmed leaves out the incidental letters if only they need a confirmation that nobody can give.
-func (c *deadRuns) withoutUnconfirmed(s *cmdutil.Session, all []admin.DeadRequest) []admin.DeadRequest {
-	runs := slices.DeleteFunc(slices.Clone(all), func(r admin.DeadRequest) bool { return r.Incidental() })
+func (c *deadRuns) withoutUnconfirmed(s *cmdutil.Session, all []dead.Request) []dead.Request {
+	runs := slices.DeleteFunc(slices.Clone(all), func(r dead.Request) bool { return r.Incidental() })
 	if c.Yes || c.DryRun || s.CanAsk() || len(all) <= cmdutil.MaxUnconfirmed || len(runs) == 0 || len(runs) > cmdutil.MaxUnconfirmed {
 		return all
 	}
@@ -158,7 +161,7 @@ func (c *deadRuns) withoutUnconfirmed(s *cmdutil.Session, all []admin.DeadReques
 func (c *deadRuns) noneOpen(arg string) error {
 	sel, _ := c.Selector(arg) // Validate has checked it
 	whose := fmt.Sprintf("job %q has", arg)
-	if admin.IsPattern(arg) || len(sel.Labels) > 0 {
+	if jobs.IsPattern(arg) || len(sel.Labels) > 0 {
 		whose = fmt.Sprintf("the jobs that match %s have", sel)
 	}
 	if c.Reason != "" {

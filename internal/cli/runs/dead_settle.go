@@ -9,7 +9,11 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
 	"github.com/belfry-cron/belfry/internal/admin/outcome"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -42,31 +46,31 @@ func (c *deadRequeueCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	c.selector = admin.DeadSelector{Requeue: true, ResendTimers: c.ResendTimers || c.To != "" || c.TimerKey != ""}
-	requests, err := c.choose(ctx, s, k, "requeue")
+	c.selector = dead.Selector{Requeue: true, ResendTimers: c.ResendTimers || c.To != "" || c.TimerKey != ""}
+	requests, err := c.choose(ctx, s, k.Reader, "requeue")
 	if err != nil {
 		return err
 	}
 	for _, r := range requests {
 		if !c.Again && !r.Letter.Open() {
-			return &admin.SettledError{Letter: r.Letter}
+			return &dead.SettledError{Letter: r.Letter}
 		}
 	}
 	if c.DryRun {
-		if err := admin.AddHostsLeft(ctx, k, requests); err != nil {
+		if err := dead.AddHostsLeft(ctx, k.Reader, requests); err != nil {
 			return err
 		}
-		accepted := warnOfRefusals(ctx, k, "requeue", requests, c.send)
+		accepted := warnOfRefusals(ctx, k.Writer, "requeue", requests, c.send)
 		return c.list(s, "requeue", requests, accepted)
 	}
 	began := time.Now()
 	s.Progress.Say("sending requests")
-	if err := c.send(ctx, k, requests); err != nil {
+	if err := c.send(ctx, k.Writer, requests); err != nil {
 		return err
 	}
-	err = awaitDecisions(ctx, s, k, requests, began, func(*ledger.Run) bool { return true })
+	err = awaitDecisions(ctx, s, k.Reader, requests, began, func(*ledger.Run) bool { return true })
 	count := map[string]int{}
-	err = cmp.Or(err, c.print(s, requests, func(r *admin.DeadRequest) (result, text string) {
+	err = cmp.Or(err, c.print(s, requests, func(r *dead.Request) (result, text string) {
 		result, text = requeueResult(r)
 		count[result]++
 		return result, text
@@ -81,18 +85,18 @@ func (c *deadRequeueCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	return fmt.Errorf("%d of %s not requeued; \"belfry dead list\" still shows them%s", count["skipped"]+count["refused"], cmdutil.Counted(len(requests), "dead run"), advice)
 }
 
-func (c *deadRequeueCmd) send(ctx context.Context, to admin.Writer, requests []admin.DeadRequest) error {
+func (c *deadRequeueCmd) send(ctx context.Context, to admin.Writer, all []dead.Request) error {
 	if c.Again {
-		o := admin.RerunOptions{IgnoreNeeds: c.IgnoreNeeds, SendOptions: admin.SendOptions{DryRun: c.DryRun}}
-		if err := admin.RequeueAgain(ctx, to, requests, o); err != nil {
+		o := requests.RerunOptions{IgnoreNeeds: c.IgnoreNeeds, SendOptions: requests.SendOptions{DryRun: c.DryRun}}
+		if err := dead.RequeueAgain(ctx, to, all, o); err != nil {
 			return err
 		}
 	}
-	return admin.SendDeadRequests(ctx, to, requests, admin.SettleOptions{IgnoreNeeds: c.IgnoreNeeds, To: c.To, DryRun: c.DryRun})
+	return dead.SendRequests(ctx, to, all, dead.SettleOptions{IgnoreNeeds: c.IgnoreNeeds, To: c.To, DryRun: c.DryRun})
 }
 
 // requeueResult returns what became of a requeue, as the word of the JSON output and as a sentence.
-func requeueResult(r *admin.DeadRequest) (result, text string) {
+func requeueResult(r *dead.Request) (result, text string) {
 	o := outcome.Requeue(r)
 	switch {
 	case o.Result == outcome.Done:
@@ -106,7 +110,7 @@ func requeueResult(r *admin.DeadRequest) (result, text string) {
 }
 
 // discardResult is like requeueResult for a discard.
-func discardResult(r *admin.DeadRequest) (result, text string) {
+func discardResult(r *dead.Request) (result, text string) {
 	o := outcome.Discard(r)
 	switch {
 	case o.Result == outcome.Done, r.Letter.Discarded:
@@ -133,40 +137,40 @@ func (c *deadDiscardCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	requests, err := c.choose(ctx, s, k, "discard")
+	requests, err := c.choose(ctx, s, k.Reader, "discard")
 	if err != nil {
 		return err
 	}
 	if c.DryRun {
-		accepted := warnOfRefusals(ctx, k, "discard", requests, c.send)
+		accepted := warnOfRefusals(ctx, k.Writer, "discard", requests, c.send)
 		return c.list(s, "discard", requests, accepted)
 	}
 	began := time.Now()
 	s.Progress.Say("sending requests")
-	if err := c.send(ctx, k, requests); err != nil {
+	if err := c.send(ctx, k.Writer, requests); err != nil {
 		return err
 	}
 	requests = withoutDenied(s, requests)
 	if len(requests) == 0 {
 		return cmdutil.NotFound("no dead run is selected, so nothing was done")
 	}
-	err = awaitDecisions(ctx, s, k, requests, began, func(r *ledger.Run) bool { return !r.DiscardedAt.IsZero() })
-	if slices.ContainsFunc(requests, func(r admin.DeadRequest) bool { return r.Err != nil }) {
+	err = awaitDecisions(ctx, s, k.Reader, requests, began, func(r *ledger.Run) bool { return !r.DiscardedAt.IsZero() })
+	if slices.ContainsFunc(requests, func(r dead.Request) bool { return r.Err != nil }) {
 		err = cmp.Or(err, errors.New("some dead runs are not discarded"))
 	}
 	return cmp.Or(err, c.print(s, requests, discardResult))
 }
 
-func (c *deadDiscardCmd) send(ctx context.Context, to admin.Writer, requests []admin.DeadRequest) error {
-	return admin.SendDeadRequests(ctx, to, requests, admin.SettleOptions{Discard: true, DryRun: c.DryRun})
+func (c *deadDiscardCmd) send(ctx context.Context, to admin.Writer, requests []dead.Request) error {
+	return dead.SendRequests(ctx, to, requests, dead.SettleOptions{Discard: true, DryRun: c.DryRun})
 }
 
 // warnOfRefusals calls send in a dry run. Programs rely on the exit code of that, so a refusal becomes a
 // warning of its request. The first request gets one that all share, such as a missing role.
-func warnOfRefusals(ctx context.Context, to admin.Writer, verb string, requests []admin.DeadRequest, send func(context.Context, admin.Writer, []admin.DeadRequest) error) (accepted int) {
+func warnOfRefusals(ctx context.Context, to admin.Writer, verb string, requests []dead.Request, send func(context.Context, admin.Writer, []dead.Request) error) (accepted int) {
 	checked := slices.Clone(requests) // the list must not show receipts for runs that will not exist
 	err := send(ctx, to, checked)
-	if err != nil && !errors.Is(err, admin.ErrWouldSend) {
+	if err != nil && !errors.Is(err, change.ErrWouldSend) {
 		requests[0].Warnings = []string{fmt.Sprintf("warning: could not %s %s: %v", verb, cmdutil.Counted(len(requests), "dead run"), cmdutil.Explain(err))}
 		return 0
 	}
@@ -201,7 +205,7 @@ type deadResult struct {
 }
 
 // print prints the results that describe gives.
-func (c *deadRuns) print(s *cmdutil.Session, requests []admin.DeadRequest, describe func(*admin.DeadRequest) (result, text string)) error {
+func (c *deadRuns) print(s *cmdutil.Session, requests []dead.Request, describe func(*dead.Request) (result, text string)) error {
 	s.Progress.Stop()
 	results := make([]deadResult, len(requests))
 	for i := range requests {
@@ -229,9 +233,9 @@ func (c *deadRuns) print(s *cmdutil.Session, requests []admin.DeadRequest, descr
 }
 
 // list prints the runs of a dry run.
-func (c *deadRuns) list(s *cmdutil.Session, verb string, requests []admin.DeadRequest, accepted int) error {
+func (c *deadRuns) list(s *cmdutil.Session, verb string, requests []dead.Request, accepted int) error {
 	defer s.Note("would %s %s", verb, cmdutil.CountedPart(accepted, len(requests), "dead run"))
-	return c.print(s, requests, func(r *admin.DeadRequest) (result, text string) {
+	return c.print(s, requests, func(r *dead.Request) (result, text string) {
 		if r.Letter.Run == nil {
 			return "selected", outcome.About(r.Letter, outcome.NothingToDo, "was written "+render.When(r.Letter.At)).Text
 		}
@@ -240,19 +244,19 @@ func (c *deadRuns) list(s *cmdutil.Session, verb string, requests []admin.DeadRe
 }
 
 // awaitDecisions waits until the runs of the receipts are decided. The requests were sent after began.
-func awaitDecisions(ctx context.Context, s *cmdutil.Session, from admin.Reader, requests []admin.DeadRequest, began time.Time, decided func(*ledger.Run) bool) error {
+func awaitDecisions(ctx context.Context, s *cmdutil.Session, from admin.Reader, requests []dead.Request, began time.Time, decided func(*ledger.Run) bool) error {
 	return cmdutil.Poll(ctx, decisionWait, func() (bool, error) {
-		left, err := admin.ReadDecisions(ctx, from, requests, began, decided)
+		left, err := dead.ReadDecisions(ctx, from, requests, began, decided)
 		s.Progress.Step("waiting for the scheduler", len(requests)-left, len(requests))
 		return left == 0, err
 	})
 }
 
 // withoutDenied leaves out the incidental letters that Kafka's ACLs have kept open.
-func withoutDenied(s *cmdutil.Session, all []admin.DeadRequest) []admin.DeadRequest {
+func withoutDenied(s *cmdutil.Session, all []dead.Request) []dead.Request {
 	why := ""
-	rest := slices.DeleteFunc(all, func(r admin.DeadRequest) bool {
-		refused, ok := errors.AsType[*admin.RerunError](r.Err)
+	rest := slices.DeleteFunc(all, func(r dead.Request) bool {
+		refused, ok := errors.AsType[*runs.RerunError](r.Err)
 		ok = ok && refused.Denied && r.Incidental()
 		if ok {
 			why = refused.Reason

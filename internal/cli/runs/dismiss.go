@@ -6,7 +6,10 @@ import (
 	"slices"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/outcome"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 )
@@ -30,23 +33,23 @@ func (c *DismissCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	jobs, err := k.Jobs(ctx, admin.Selector{Names: c.Jobs}.Filter())
+	statuses, err := k.Reader.Jobs(ctx, jobs.Selector{Names: c.Jobs}.Filter())
 	if err != nil {
 		return err
 	}
 	for _, name := range c.Jobs {
-		if !slices.ContainsFunc(jobs, func(j admin.JobStatus) bool { return admin.Selector{Names: []string{name}}.Match(&j.Job.Job) }) {
-			return &admin.NoJobError{Job: name}
+		if !slices.ContainsFunc(statuses, func(j jobs.JobStatus) bool { return jobs.Selector{Names: []string{name}}.Match(&j.Job.Job) }) {
+			return &jobs.NotFoundError{Job: name}
 		}
 	}
-	jobs = slices.DeleteFunc(jobs, func(j admin.JobStatus) bool {
-		return j.Blocked == nil || !admin.Selector{Names: c.Jobs}.Match(&j.Job.Job)
+	statuses = slices.DeleteFunc(statuses, func(j jobs.JobStatus) bool {
+		return j.Blocked == nil || !jobs.Selector{Names: c.Jobs}.Match(&j.Job.Job)
 	})
-	if len(jobs) == 0 {
+	if len(statuses) == 0 {
 		s.Printf("there are no skipped runs to dismiss\n")
 	}
-	for i := range jobs {
-		if err := dismiss(ctx, s, k, jobs[i].Job.Job.Name, jobs[i].Blocked); err != nil {
+	for i := range statuses {
+		if err := dismiss(ctx, s, k, statuses[i].Job.Job.Name, statuses[i].Blocked); err != nil {
 			return err
 		}
 	}
@@ -54,20 +57,20 @@ func (c *DismissCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 }
 
 // dismiss sends the request for one job, and waits for the shard's decision.
-func dismiss(ctx context.Context, s *cmdutil.Session, k admin.Backend, name string, b *jobstate.Blocked) error {
+func dismiss(ctx context.Context, s *cmdutil.Session, k *admin.Backend, name string, b *jobstate.Blocked) error {
 	if b.Waiting > 0 {
 		s.Note("%s still has %s; \"belfry cancel --job %[1]s\" cancels the waiting ones", name, cmdutil.Counted(b.Waiting, "blocked run"))
 	}
 	if b.LastLost == "" {
 		return nil
 	}
-	ref, done := admin.RunRef{ID: b.LastLost, Job: name, Due: b.LastLostDue}, false
-	if _, err := k.Discard(ctx, ref, admin.SendOptions{}); err != nil {
+	ref, done := runs.Ref{ID: b.LastLost, Job: name, Due: b.LastLostDue}, false
+	if _, err := k.Writer.Discard(ctx, ref, requests.SendOptions{}); err != nil {
 		return err
 	}
 	err := cmdutil.Poll(ctx, decisionWait, func() (bool, error) {
-		r, err := admin.FindRun(ctx, k, ref)
-		if done = !r.DiscardedAt.IsZero(); errors.As(err, new(*admin.NoRunError)) { // its events have been deleted
+		r, err := runs.Find(ctx, k.Reader, ref)
+		if done = !r.DiscardedAt.IsZero(); errors.As(err, new(*runs.NotFoundError)) { // its events have been deleted
 			return false, nil
 		}
 		return done, err

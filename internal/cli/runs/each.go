@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/verdicts"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -18,14 +21,14 @@ import (
 // This file shows the runs of jobs with each, host by host.
 
 // verdictOf returns a run with its children. Its Run is nil if the ledger has no such run or it is a child.
-func verdictOf(ctx context.Context, from admin.Inspector, r admin.RunRef) (admin.Verdict, error) {
-	x, err := from.Explain(ctx, r.Job, admin.Span{From: r.Due, To: r.Due})
+func verdictOf(ctx context.Context, from admin.Inspector, r runs.Ref) (verdicts.Verdict, error) {
+	x, err := from.Explain(ctx, r.Job, verdicts.Span{From: r.Due, To: r.Due})
 	for _, v := range x.Verdicts {
 		if v.Run != nil && v.Run.ID == r.ID {
 			return v, err
 		}
 	}
-	return admin.Verdict{}, err
+	return verdicts.Verdict{}, err
 }
 
 func noSuchHost(r *ledger.Run, host string) error {
@@ -48,7 +51,7 @@ func childOn(ctx context.Context, from admin.Reader, r *ledger.Run, host string)
 
 // runsOnHost returns the children on a host of the job whose latest run is given.
 func runsOnHost(ctx context.Context, from admin.Reader, latest *ledger.Run, host string) ([]ledger.Run, error) {
-	list, err := from.Runs(ctx, admin.RunFilter{Job: latest.Job, Host: host, Limit: admin.MaxRunsPerJob, Brief: true})
+	list, err := from.Runs(ctx, runs.Filter{Job: latest.Job, Host: host, Limit: runs.MaxPerJob, Brief: true})
 	if err == nil && len(list.Runs) == 0 {
 		err = noSuchHost(latest, host)
 	}
@@ -56,16 +59,16 @@ func runsOnHost(ctx context.Context, from admin.Reader, latest *ledger.Run, host
 }
 
 // hostResult says how a child stands, and why.
-func hostResult(c *admin.WaitingRun) string {
+func hostResult(c *waits.WaitingRun) string {
 	if c.Wait != nil {
 		return c.Wait.Text
 	}
 	last, _ := c.Last()
-	return strings.TrimSuffix(fmt.Sprintf("%s: %s", admin.ShownPhase(&c.Run, time.Now()), run.Why(c.Reason, last.Outcome)), ": ")
+	return strings.TrimSuffix(fmt.Sprintf("%s: %s", waits.ShownPhase(&c.Run, time.Now()), run.Why(c.Reason, last.Outcome)), ": ")
 }
 
 // printHosts prints a line for each child of a run.
-func printHosts(s *cmdutil.Session, children []admin.WaitingRun) {
+func printHosts(s *cmdutil.Session, children []waits.WaitingRun) {
 	width := 0
 	for i := range children {
 		width = max(width, render.TextWidth(children[i].Host))
@@ -77,7 +80,7 @@ func printHosts(s *cmdutil.Session, children []admin.WaitingRun) {
 }
 
 // showHost prints the output of a child under the name of its host, and its result unless that is a success.
-func (p *outputPrinter) showHost(ctx context.Context, from admin.Inspector, c *admin.WaitingRun, attempt int, follow bool) (err error) {
+func (p *outputPrinter) showHost(ctx context.Context, from admin.Inspector, c *waits.WaitingRun, attempt int, follow bool) (err error) {
 	if p.host, p.at = c.Host, 0; !p.json {
 		p.s.Printf("==> %s <==\n", render.OneLine(c.Host))
 	}
@@ -85,9 +88,9 @@ func (p *outputPrinter) showHost(ctx context.Context, from admin.Inspector, c *a
 	case len(c.Attempts) == 0:
 	case follow:
 		c.Wait = nil
-		c.Run, err = from.Follow(ctx, admin.RefOf(&c.Run), attempt, p.show)
+		c.Run, err = from.Follow(ctx, runs.RefOf(&c.Run), attempt, p.show)
 	case c.LastToWrite() > 0:
-		err = from.Output(ctx, admin.OutputRefOf(&c.Run), attempt, p.show)
+		err = from.Output(ctx, runs.OutputRefOf(&c.Run), attempt, p.show)
 	}
 	if p.midLine {
 		p.midLine = false
@@ -100,7 +103,7 @@ func (p *outputPrinter) showHost(ctx context.Context, from admin.Inspector, c *a
 }
 
 // showHosts prints what the children of a run have written so far.
-func (p *outputPrinter) showHosts(ctx context.Context, from admin.Inspector, r admin.RunRef, attempt int) error {
+func (p *outputPrinter) showHosts(ctx context.Context, from admin.Inspector, r runs.Ref, attempt int) error {
 	v, err := verdictOf(ctx, from, r)
 	if err == nil && len(v.Hosts) == 0 {
 		return cmdutil.NotFound("the history no longer has the hosts of %s", render.Short(r.ID))
@@ -112,7 +115,7 @@ func (p *outputPrinter) showHosts(ctx context.Context, from admin.Inspector, r a
 }
 
 // follow prints the output of a run or of its children until it has ended, and returns it.
-func (p *outputPrinter) follow(ctx context.Context, from admin.Inspector, ref admin.RunRef, attempt int) (ledger.Run, error) {
+func (p *outputPrinter) follow(ctx context.Context, from admin.Inspector, ref runs.Ref, attempt int) (ledger.Run, error) {
 	ctx = cmdutil.Following(ctx, p.s)
 	j, _ := from.Job(ctx, ref.Job) // the run of a deleted job can be followed too
 	for j.Job.Each != "" {
@@ -121,7 +124,7 @@ func (p *outputPrinter) follow(ctx context.Context, from admin.Inspector, ref ad
 		case err != nil && !isMissing(err):
 			return r, err
 		case r.IsParent():
-			return p.followHosts(ctx, from, admin.RefOf(&r), attempt)
+			return p.followHosts(ctx, from, runs.RefOf(&r), attempt)
 		case r.IsChild() || r.Ended() || len(r.Attempts) > 0:
 			return from.Follow(ctx, ref, attempt, p.show)
 		}
@@ -134,14 +137,14 @@ func (p *outputPrinter) follow(ctx context.Context, from admin.Inspector, ref ad
 
 // followHosts prints each host when it ends, so that one that hangs hides no other. A host that is
 // the only one running is printed as it writes.
-func (p *outputPrinter) followHosts(ctx context.Context, from admin.Inspector, ref admin.RunRef, attempt int) (ledger.Run, error) {
+func (p *outputPrinter) followHosts(ctx context.Context, from admin.Inspector, ref runs.Ref, attempt int) (ledger.Run, error) {
 	shown := map[string]bool{}
 	for {
 		v, err := verdictOf(ctx, from, ref)
 		if err != nil || v.Run == nil {
-			return ledger.Run{}, cmp.Or[error](err, &admin.NoRunError{Prefix: string(ref.ID)})
+			return ledger.Run{}, cmp.Or[error](err, &runs.NotFoundError{Prefix: string(ref.ID)})
 		}
-		left := slices.DeleteFunc(v.Hosts, func(c admin.WaitingRun) bool { return shown[c.Host] || c.State == run.StateWaiting })
+		left := slices.DeleteFunc(v.Hosts, func(c waits.WaitingRun) bool { return shown[c.Host] || c.State == run.StateWaiting })
 		for i := range left {
 			if c := &left[i]; c.Ended() || len(left) == 1 && c.State == run.StateStarted {
 				shown[c.Host] = true

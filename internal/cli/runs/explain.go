@@ -11,6 +11,12 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/explain"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
+	"github.com/belfry-cron/belfry/internal/admin/phrase"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/verdicts"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -55,7 +61,7 @@ type verdict struct {
 	// DoubleStart is set if an attempt of the run may have started twice.
 	DoubleStart string `json:"double_start,omitempty"`
 	// Wait is set if the run has not started.
-	Wait *admin.Wait `json:"wait,omitempty"`
+	Wait *waits.Wait `json:"wait,omitempty"`
 
 	// Through is the last of consecutive due times without events, and Count
 	// their number. Both are zero for a single one.
@@ -63,7 +69,7 @@ type verdict struct {
 	Count   int       `json:"count,omitzero"`
 
 	// Hosts has the children of the run, if a single due time is explained.
-	Hosts []admin.WaitingRun `json:"hosts,omitempty"`
+	Hosts []waits.WaitingRun `json:"hosts,omitempty"`
 	// Chain is set if explain has followed the needs of the run.
 	Chain *explain.ExplainedChain `json:"chain,omitempty"`
 }
@@ -71,7 +77,7 @@ type verdict struct {
 // state returns the exact verdict for a pipe, and its everyday word for people.
 func (v *verdict) state(now time.Time) render.Wording {
 	if v.Entry.Run != nil {
-		return render.Wording{Piped: v.Verdict, Shown: admin.ShownPhase(v.Entry.Run, now).Given(v.Wait)}
+		return render.Wording{Piped: v.Verdict, Shown: waits.ShownPhase(v.Entry.Run, now).Given(v.Wait)}
 	}
 	plain := map[string]string{"pending": "scheduled", "undecided": "waiting", "unrecorded": "unknown"}
 	return render.Wording{Piped: v.Verdict, Shown: cmp.Or(plain[v.Verdict], v.Verdict)}
@@ -86,9 +92,9 @@ func (c *ExplainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	defer k.Close()
 	now := time.Now()
 	since := c.Since.Before(now)
-	span := admin.Span{From: since, To: now.Add(now.Sub(since) / 24), Limit: cmdutil.OneMore(c.Limit)}
-	x, err := k.Explain(ctx, c.Job, span)
-	if _, none := errors.AsType[*admin.NoJobError](err); none && admin.MayBeRun(c.Job) {
+	span := verdicts.Span{From: since, To: now.Add(now.Sub(since) / 24), Limit: cmdutil.OneMore(c.Limit)}
+	x, err := k.Reader.Explain(ctx, c.Job, span)
+	if _, none := errors.AsType[*jobs.NotFoundError](err); none && runs.MayBeID(c.Job) {
 		return c.explainRun(ctx, s, k)
 	}
 	if err != nil {
@@ -100,12 +106,12 @@ func (c *ExplainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	at := time.Time{}
 	if c.At != "" {
-		bound, err := admin.ParseBound(c.At, zone, now)
+		bound, err := periods.ParseBound(c.At, zone, now)
 		if err != nil {
 			return cmdutil.UsageError(fmt.Errorf("--at: %w", err))
 		}
 		at = bound.First
-		if x, err = k.Explain(ctx, c.Job, admin.Span{From: at, To: at}); err != nil {
+		if x, err = k.Reader.Explain(ctx, c.Job, verdicts.Span{From: at, To: at}); err != nil {
 			return err
 		}
 	}
@@ -119,58 +125,58 @@ func (c *ExplainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		s.Note("%s", cmdutil.SetAside(c.Job, x.Aside))
 	}
 	noteAction(s, &x)
-	noteLostCommands(ctx, s, k, &x)
-	if err := notePause(ctx, s, k, &x, s.ShownZone(zone)); err != nil {
+	noteLostCommands(ctx, s, k.Reader, &x)
+	if err := notePause(ctx, s, k.Reader, &x, s.ShownZone(zone)); err != nil {
 		return err
 	}
 	if c.At != "" {
-		return c.explainOne(ctx, s, k, &x, at.In(zone))
+		return c.explainOne(ctx, s, k.Reader, &x, at.In(zone))
 	}
-	if err := c.explainAll(ctx, s, k, &x, s.ShownZone(zone)); err != nil {
+	if err := c.explainAll(ctx, s, k.Reader, &x, s.ShownZone(zone)); err != nil {
 		return err
 	}
 	if now.In(zone).Format("-0700") != now.In(s.ShownZone(zone)).Format("-0700") {
 		s.Note("times are local; the job's schedule and --at use %s", zone)
 	}
-	return noteEarlierBlocked(ctx, s, k, &x, since)
+	return noteEarlierBlocked(ctx, s, k.Reader, &x, since)
 }
 
 // explainAll lists the due times, and follows the chain of the latest run that its needs hold up.
-func (c *ExplainCmd) explainAll(ctx context.Context, s *cmdutil.Session, from admin.Inspector, x *admin.Explained, zone *time.Location) error {
-	if len(x.Verdicts) > 0 && x.Verdicts[0].Fate == admin.Superseded && c.Output != "json" { // the job did not have these due times
+func (c *ExplainCmd) explainAll(ctx context.Context, s *cmdutil.Session, from admin.Inspector, x *verdicts.Explained, zone *time.Location) error {
+	if len(x.Verdicts) > 0 && x.Verdicts[0].Fate == verdicts.Superseded && c.Output != "json" { // the job did not have these due times
 		x.Verdicts = x.Verdicts[1:]
 	}
 	if over := len(x.Verdicts) - c.Limit; c.Limit > 0 && over > 0 {
 		x.Verdicts = x.Verdicts[over:]
 		defer s.CutNote(c.Limit, "due times", "-n 0 shows all")
 	}
-	verdicts := worded(x, zone)
-	held := latestHeld(verdicts)
+	all := worded(x, zone)
+	held := latestHeld(all)
 	if err := followChain(ctx, from, held, zone); err != nil {
 		return err
 	}
 	if c.Output == "json" {
-		return s.PrintJSON(verdicts)
+		return s.PrintJSON(all)
 	}
 	due := "DUE (" + zone.String() + ")"
 	t := render.NewTable(due, "BECAME", "RUN", "ATTEMPTS", "LATE", "EXIT", "WHY…")
 	t.Minor("EXIT", "ATTEMPTS", "LATE")
 	t.Rename(due, "DUE")
 	t.Rename("BECAME", "STATE")
-	for _, v := range verdicts {
+	for _, v := range all {
 		t.Add(verdictRow(&v, zone)...)
 	}
 	if err := s.Table(t, fmt.Sprintf("%s had no due time %s", c.Job, c.Since.Phrase())); err != nil {
 		return err
 	}
-	for _, v := range verdicts {
+	for _, v := range all {
 		if v.DoubleStart != "" {
 			s.Note("warning: run %s: %s", render.Short(v.Entry.Run.ID), v.DoubleStart)
 		}
 	}
-	for _, v := range slices.Backward(verdicts) {
+	for _, v := range slices.Backward(all) {
 		if r := v.Entry.Run; r != nil && r.IsParent() {
-			latest, err := verdictOf(ctx, from, admin.RefOf(r))
+			latest, err := verdictOf(ctx, from, runs.RefOf(r))
 			if err != nil {
 				return err
 			}
@@ -188,53 +194,53 @@ func (c *ExplainCmd) explainAll(ctx context.Context, s *cmdutil.Session, from ad
 }
 
 // explainRun explains the due time of the run whose ID is the argument.
-func (c *ExplainCmd) explainRun(ctx context.Context, s *cmdutil.Session, k admin.Backend) error {
-	f, err := cmdutil.FindRun(ctx, k, c.Job)
+func (c *ExplainCmd) explainRun(ctx context.Context, s *cmdutil.Session, k *admin.Backend) error {
+	f, err := cmdutil.FindRun(ctx, k.Reader, c.Job)
 	if err != nil {
 		return err
 	}
 	c.Job = f.Job
-	x, err := k.Explain(ctx, f.Job, admin.Span{From: f.Due, To: f.Due})
+	x, err := k.Reader.Explain(ctx, f.Job, verdicts.Span{From: f.Due, To: f.Due})
 	if err != nil {
 		return err
 	}
 	for _, v := range x.Verdicts {
-		if i := slices.IndexFunc(v.Hosts, func(c admin.WaitingRun) bool { return c.ID == f.ID }); i >= 0 {
+		if i := slices.IndexFunc(v.Hosts, func(c waits.WaitingRun) bool { return c.ID == f.ID }); i >= 0 {
 			child := &v.Hosts[i]
-			x.Verdicts = []admin.Verdict{{Entry: ledger.Entry{Due: f.Due, Run: &child.Run}, Fate: admin.Fate(child.State), Wait: child.Wait}}
+			x.Verdicts = []verdicts.Verdict{{Entry: ledger.Entry{Due: f.Due, Run: &child.Run}, Fate: verdicts.Fate(child.State), Wait: child.Wait}}
 		}
 	}
-	x.Verdicts = slices.DeleteFunc(x.Verdicts, func(v admin.Verdict) bool { return v.Entry.Run == nil || v.Entry.Run.ID != f.ID })
+	x.Verdicts = slices.DeleteFunc(x.Verdicts, func(v verdicts.Verdict) bool { return v.Entry.Run == nil || v.Entry.Run.ID != f.ID })
 	zone, err := tzdata.Load(x.Zone)
 	if err != nil {
 		return err
 	}
 	noteAction(s, &x)
-	noteLostCommands(ctx, s, k, &x)
-	if err := notePause(ctx, s, k, &x, s.ShownZone(zone)); err != nil {
+	noteLostCommands(ctx, s, k.Reader, &x)
+	if err := notePause(ctx, s, k.Reader, &x, s.ShownZone(zone)); err != nil {
 		return err
 	}
-	return c.explainOne(ctx, s, k, &x, f.Due.In(s.ShownZone(zone)))
+	return c.explainOne(ctx, s, k.Reader, &x, f.Due.In(s.ShownZone(zone)))
 }
 
 // noteAction says what the job does, unless that is a command on any worker.
-func noteAction(s *cmdutil.Session, x *admin.Explained) {
+func noteAction(s *cmdutil.Session, x *verdicts.Explained) {
 	if x.Definition == nil {
 		return
 	}
-	if text := admin.ActionText(&x.Definition.Job.Action); text != "" {
+	if text := jobs.ActionText(&x.Definition.Job.Action); text != "" {
 		s.Note("the action of job %s is: %s", x.Job, render.OneLine(text))
 	}
 }
 
 // noteEarlierBlocked points to blocked or lost due times before the period that was listed.
-func noteEarlierBlocked(ctx context.Context, s *cmdutil.Session, from admin.Reader, x *admin.Explained, since time.Time) error {
+func noteEarlierBlocked(ctx context.Context, s *cmdutil.Session, from admin.Reader, x *verdicts.Explained, since time.Time) error {
 	if x.Definition == nil || !x.Definition.Job.Waits() {
 		return nil
 	}
-	jobs, err := from.Jobs(ctx, admin.JobFilter{Names: []string{x.Job}})
-	for i := range jobs {
-		if b := jobs[i].Blocked; b != nil && b.Since.Before(since) {
+	statuses, err := from.Jobs(ctx, jobs.Filter{Names: []string{x.Job}})
+	for i := range statuses {
+		if b := statuses[i].Blocked; b != nil && b.Since.Before(since) {
 			s.Note(`earlier runs are blocked, or were skipped because of a dependency; "belfry explain %s" says why`, render.Short(b.Run))
 		}
 	}
@@ -242,8 +248,8 @@ func noteEarlierBlocked(ctx context.Context, s *cmdutil.Session, from admin.Read
 }
 
 // notePause says who paused or held the job, if that has kept one of the due times from running and still applies.
-func notePause(ctx context.Context, s *cmdutil.Session, from admin.Reader, x *admin.Explained, zone *time.Location) error {
-	stopped := func(v admin.Verdict) bool {
+func notePause(ctx context.Context, s *cmdutil.Session, from admin.Reader, x *verdicts.Explained, zone *time.Location) error {
+	stopped := func(v verdicts.Verdict) bool {
 		if r := v.Entry.Run; r != nil {
 			return r.Reason == run.ReasonPaused || run.Reason(r.Reason).Is(run.ReasonHeld)
 		}
@@ -253,27 +259,27 @@ func notePause(ctx context.Context, s *cmdutil.Session, from admin.Reader, x *ad
 		return nil
 	}
 	when := func(at time.Time) string { return render.WhenIn(at, zone) }
-	jobs, err := from.Jobs(ctx, admin.JobFilter{Names: []string{x.Job}})
-	for i := range jobs {
-		if j := &jobs[i]; j.Pause != nil {
+	statuses, err := from.Jobs(ctx, jobs.Filter{Names: []string{x.Job}})
+	for i := range statuses {
+		if j := &statuses[i]; j.Pause != nil {
 			s.Note("%s is %s", x.Job, j.Pause.Text(when))
 		}
-		for _, h := range jobs[i].NamedHolds {
-			s.Note("%s is %s", x.Job, admin.HoldText(&h, time.Now(), when))
+		for _, h := range statuses[i].NamedHolds {
+			s.Note("%s is %s", x.Job, jobs.HoldText(&h, time.Now(), when))
 		}
 	}
 	return err
 }
 
 // worded adds explanations to verdicts, with times in zone.
-func worded(x *admin.Explained, zone *time.Location) []verdict {
+func worded(x *verdicts.Explained, zone *time.Location) []verdict {
 	verdicts := make([]verdict, 0, len(x.Verdicts))
 	for i := range x.Verdicts {
 		v := &x.Verdicts[i]
 		w := verdict{Entry: v.Entry, Wait: v.Wait, Hosts: v.Hosts, Through: v.Through, Count: v.Count}
 		w.Verdict, w.Why = words(v, x, zone)
 		if v.Entry.Run != nil {
-			w.DoubleStart = explain.DoubleStart(v.Entry.Run)
+			w.DoubleStart = runs.DoubleStart(v.Entry.Run)
 		}
 		verdicts = append(verdicts, w)
 	}
@@ -281,7 +287,7 @@ func worded(x *admin.Explained, zone *time.Location) []verdict {
 }
 
 // words says what happened to a due time, and why.
-func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, because string) {
+func words(v *verdicts.Verdict, x *verdicts.Explained, zone *time.Location) (became, because string) {
 	became = string(v.Fate)
 	switch {
 	case v.Skip != nil:
@@ -312,20 +318,20 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 		}[v.Entry.Run.Trigger]
 	}
 	switch v.Fate {
-	case admin.Pending:
+	case verdicts.Pending:
 		return became, "not due yet"
-	case admin.Superseded:
+	case verdicts.Superseded:
 		return "unrecorded", "before " + render.WhenIn(x.Definition.AppliedAt, zone) + ", when the current definition was applied"
-	case admin.Forgotten:
+	case verdicts.Forgotten:
 		return "unrecorded", whyForgotten(v.Gap)
-	case admin.Undecided:
+	case verdicts.Undecided:
 		if x.Postponed {
 			return became, "postponed until the job has fewer waiting runs"
 		}
 		return became, `no scheduler has processed this due time yet. Check that one is running with "belfry members"`
-	case admin.SetAside:
+	case verdicts.SetAside:
 		return "undecided", cmdutil.SetAside(x.Job, x.Aside)
-	case admin.Skipped:
+	case verdicts.Skipped:
 	}
 	return became, ""
 }
@@ -365,7 +371,7 @@ func verdictRow(v *verdict, zone *time.Location) []any {
 }
 
 // explainOne prints everything about the requested due time. All times get the zone of local.
-func (c *ExplainCmd) explainOne(ctx context.Context, s *cmdutil.Session, from admin.Reader, x *admin.Explained, local time.Time) error {
+func (c *ExplainCmd) explainOne(ctx context.Context, s *cmdutil.Session, from admin.Reader, x *verdicts.Explained, local time.Time) error {
 	verdicts := worded(x, local.Location())
 	if len(verdicts) == 0 {
 		neighbour := ""
@@ -460,6 +466,6 @@ func printRunValues(s *cmdutil.Session, r *ledger.Run) {
 		s.Printf("  for the timer %q\n", r.TimerKey)
 	}
 	if len(r.Params) > 0 {
-		s.Printf("  with %s\n", admin.PairsText(r.Params))
+		s.Printf("  with %s\n", phrase.Pairs(r.Params))
 	}
 }

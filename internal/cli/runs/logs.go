@@ -9,6 +9,10 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/output"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -57,30 +61,30 @@ func (c *LogsCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	r, err := c.find(ctx, s, k)
+	r, err := c.find(ctx, s, k.Reader)
 	if err == nil && c.Host != "" {
-		r, err = childOn(ctx, k, &r, c.Host)
+		r, err = childOn(ctx, k.Reader, &r, c.Host)
 	}
 	if err != nil {
 		return err
 	}
-	f := admin.OutputRefOf(&r)
+	f := runs.OutputRefOf(&r)
 	if f.Cluster == "" {
 		return fmt.Errorf("%s of %s never started, so it has no output", render.Short(f.ID), render.OneLine(f.Job))
 	}
 	if c.Delete {
-		return c.delete(ctx, s, k, &r)
+		return c.delete(ctx, s, k.Writer, &r)
 	}
 	p := &outputPrinter{s: s, json: c.Output == "json", raw: c.Raw}
 	if c.Follow && !r.Ended() {
-		_, err = p.follow(ctx, k, f, c.Attempt)
+		_, err = p.follow(ctx, k.Reader, f, c.Attempt)
 		return err
 	}
 	if r.IsParent() {
-		return p.showHosts(ctx, k, f, c.Attempt)
+		return p.showHosts(ctx, k.Reader, f, c.Attempt)
 	}
-	var start admin.LogStart
-	err = k.Output(ctx, f, c.Attempt, func(o run.Output) error {
+	var start output.LogStart
+	err = k.Reader.Output(ctx, f, c.Attempt, func(o run.Output) error {
 		start.Add(&o)
 		return p.show(o)
 	})
@@ -88,7 +92,7 @@ func (c *LogsCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	if start.Expired {
-		s.Note("%s", admin.StartExpired)
+		s.Note("%s", output.StartExpired)
 	}
 	if p.chunks == 0 {
 		return c.noOutput(&r)
@@ -105,7 +109,7 @@ func (c *LogsCmd) find(ctx context.Context, s *cmdutil.Session, from admin.Reade
 	switch {
 	case c.Failed, strings.Trim(strings.ToLower(c.ID), "0123456789abcdef-") != "": // a server refuses such an ID
 		return byJob()
-	case admin.MayBeRun(c.ID):
+	case runs.MayBeID(c.ID):
 		first, second = byID, byJob
 	}
 	r, err := first()
@@ -119,7 +123,7 @@ func (c *LogsCmd) find(ctx context.Context, s *cmdutil.Session, from admin.Reade
 }
 
 func isMissing(err error) bool {
-	return errors.As(err, new(*admin.NoRunError)) || errors.As(err, new(*admin.NoJobError))
+	return errors.As(err, new(*runs.NotFoundError)) || errors.As(err, new(*jobs.NotFoundError))
 }
 
 // lastOfJob returns the run of the job that started last. With --follow, one that is due but has not
@@ -127,32 +131,32 @@ func isMissing(err error) bool {
 func (c *LogsCmd) lastOfJob(ctx context.Context, s *cmdutil.Session, from admin.Reader) (ledger.Run, error) {
 	now := time.Now()
 	wanted := func(r *ledger.Run) bool {
-		phase := admin.RunPhase(r, now)
+		phase := waits.RunPhase(r, now)
 		if c.Failed {
-			return phase == admin.PhaseFailed
+			return phase == waits.PhaseFailed
 		}
-		return !cmdutil.StartOf(r).IsZero() || phase == admin.PhaseFailed || c.Follow && phase == admin.PhaseWaiting
+		return !cmdutil.StartOf(r).IsZero() || phase == waits.PhaseFailed || c.Follow && phase == waits.PhaseWaiting
 	}
 	_, gone := from.Job(ctx, c.ID)
-	if gone != nil && !errors.As(gone, new(*admin.NoJobError)) {
+	if gone != nil && !errors.As(gone, new(*jobs.NotFoundError)) {
 		return ledger.Run{}, gone
 	}
-	runs, err := cmdutil.RecentRuns(ctx, from, admin.RunFilter{Job: c.ID, Brief: true}, wanted)
-	if c.Host != "" && err == nil && len(runs) > 0 {
-		runs, err = runsOnHost(ctx, from, &runs[0], c.Host)
+	all, err := cmdutil.RecentRuns(ctx, from, runs.Filter{Job: c.ID, Brief: true}, wanted)
+	if c.Host != "" && err == nil && len(all) > 0 {
+		all, err = runsOnHost(ctx, from, &all[0], c.Host)
 	}
-	runs = slices.DeleteFunc(runs, func(r ledger.Run) bool { return !wanted(&r) })
+	all = slices.DeleteFunc(all, func(r ledger.Run) bool { return !wanted(&r) })
 	switch {
-	case len(runs) == 0 && gone != nil:
+	case len(all) == 0 && gone != nil:
 		return ledger.Run{}, gone
 	case err != nil:
 		return ledger.Run{}, err
-	case len(runs) == 0 && c.Failed:
+	case len(all) == 0 && c.Failed:
 		return ledger.Run{}, cmdutil.NotFound("no run of %s has failed in the retained history", c.ID)
-	case len(runs) == 0:
+	case len(all) == 0:
 		return ledger.Run{}, cmdutil.NotFound("no run of %[1]s has started in the retained history; \"belfry show %[1]s\" says when one will", c.ID)
 	}
-	r := slices.MaxFunc(runs, func(a, b ledger.Run) int {
+	r := slices.MaxFunc(all, func(a, b ledger.Run) int {
 		if c.Follow && a.Ended() != b.Ended() {
 			return b.EndedAt.Compare(a.EndedAt) // the unfinished one has no end
 		}
@@ -161,7 +165,7 @@ func (c *LogsCmd) lastOfJob(ctx context.Context, s *cmdutil.Session, from admin.
 		}
 		return cmdutil.ByStart(a, b)
 	})
-	s.Note("run %s of %s, due %s: %s", render.Short(r.ID), r.Job, render.When(r.Due), admin.ShownPhase(&r, now))
+	s.Note("run %s of %s, due %s: %s", render.Short(r.ID), r.Job, render.When(r.Due), waits.ShownPhase(&r, now))
 	return r, nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -24,7 +25,7 @@ func (c *LogsCmd) delete(ctx context.Context, s *cmdutil.Session, to admin.Write
 			return cmp.Or(err, errors.New("nothing was deleted"))
 		}
 	}
-	deleted, err := to.DeleteOutput(ctx, admin.RefOf(r))
+	deleted, err := to.DeleteOutput(ctx, runs.RefOf(r))
 	if err != nil {
 		return err
 	}

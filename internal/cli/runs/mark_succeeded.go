@@ -3,8 +3,8 @@ package runs
 import (
 	"context"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/outcome"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 )
@@ -30,25 +30,25 @@ func (c *MarkSucceededCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	r, err := cmdutil.FindRun(ctx, k, c.ID)
+	r, err := cmdutil.FindRun(ctx, k.Reader, c.ID)
 	if r.IsChild() {
 		s.Note("%s is the part of run %s on %s; the mark is for all hosts", render.Short(r.ID), render.Short(r.Parent), r.Host)
-		r, err = cmdutil.FindRun(ctx, k, string(r.Parent))
+		r, err = cmdutil.FindRun(ctx, k.Reader, string(r.Parent))
 	}
 	if err != nil {
 		return err
 	}
-	sent, err := k.MarkSucceeded(ctx, admin.RefOf(&r), c.Output)
+	sent, err := k.Writer.MarkSucceeded(ctx, runs.RefOf(&r), c.Output)
 	if err != nil {
 		return err
 	}
 	defer s.NoteAll(sent.Warnings)
 	marked := false
 	err = cmdutil.Poll(ctx, decisionWait, func() (bool, error) {
-		now, err := admin.FindRun(ctx, k, admin.RefOf(&r))
+		now, err := runs.Find(ctx, k.Reader, runs.RefOf(&r))
 		marked = now.Marked != nil && (r.Marked == nil || !now.Marked.At.Equal(r.Marked.At))
 		return marked, err
 	})
-	s.Printf("%s\n", outcome.Mark(admin.RefOf(&r), marked).Text)
+	s.Printf("%s\n", outcome.Mark(runs.RefOf(&r), marked).Text)
 	return err
 }

@@ -10,6 +10,9 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/notices"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -41,17 +44,17 @@ func (c *noticesListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	f := admin.EntryFilter{Job: c.Job, Since: c.Since.Before(time.Now())}
-	if admin.IsPattern(c.Job) {
+	f := entries.Filter{Job: c.Job, Since: c.Since.Before(time.Now())}
+	if jobs.IsPattern(c.Job) {
 		f.Job = ""
 	}
-	page, err := k.Notices(ctx, f)
+	page, err := k.Reader.Notices(ctx, f)
 	if err != nil {
 		return err
 	}
-	all := admin.JoinNotices(page.Entries)
-	if admin.IsPattern(c.Job) {
-		all = slices.DeleteFunc(all, func(n admin.Notice) bool { return !admin.MatchName(c.Job, n.Job) })
+	all := notices.Join(page.Entries)
+	if jobs.IsPattern(c.Job) {
+		all = slices.DeleteFunc(all, func(n notices.Notice) bool { return !jobs.MatchName(c.Job, n.Job) })
 	}
 	if page.Next != "" {
 		defer s.CutNote(len(all), "notices", "name a job to see its older ones")
@@ -68,8 +71,8 @@ func (c *noticesListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	for i := range all {
 		t.Add(all[i].At, all[i].Job, string(all[i].When), whom(&all[i]), all[i].Text)
 	}
-	if slices.ContainsFunc(all, func(n admin.Notice) bool { return len(n.Settled) < len(n.To) }) {
-		defer noteUndelivered(ctx, s, k)
+	if slices.ContainsFunc(all, func(n notices.Notice) bool { return len(n.Settled) < len(n.To) }) {
+		defer noteUndelivered(ctx, s, k.Reader)
 	}
 	return s.Table(t, "there are no notices")
 }
@@ -85,7 +88,7 @@ func noteUndelivered(ctx context.Context, s *cmdutil.Session, from admin.Reader)
 }
 
 // whom lists the targets of a notice with the result of the delivery.
-func whom(n *admin.Notice) string {
+func whom(n *notices.Notice) string {
 	var all []string
 	for _, name := range n.To {
 		became := "on its way"

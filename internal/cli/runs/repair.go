@@ -8,6 +8,10 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
+	"github.com/belfry-cron/belfry/internal/admin/phrase"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/chain"
@@ -44,14 +48,14 @@ func (c *RepairCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	o := admin.ChainOptions{Kind: chain.Repair, Jobs: c.Jobs, ExcludePaused: c.ExcludePaused, IncludeMissed: c.IncludeMissed}
+	o := chains.Options{Kind: chain.Repair, Jobs: c.Jobs, ExcludePaused: c.ExcludePaused, IncludeMissed: c.IncludeMissed}
 	o.Parallel, o.DryRun = c.Parallel, c.DryRun
 	if c.Since != "" {
-		zone, err := zoneOfJob(ctx, k, c.Jobs[0])
+		zone, err := zoneOfJob(ctx, k.Reader, c.Jobs[0])
 		if err != nil {
 			return err
 		}
-		since, err := admin.ParseLimit(c.Since, zone, time.Now())
+		since, err := periods.ParseLimit(c.Since, zone, time.Now())
 		if err != nil {
 			return cmdutil.UsageError(fmt.Errorf("--since: %w", err))
 		}
@@ -60,7 +64,7 @@ func (c *RepairCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err := c.approve(ctx, s, k, o); err != nil {
 		return err
 	}
-	plan, err := k.StartChain(ctx, o)
+	plan, err := k.Writer.StartChain(ctx, o)
 	if err != nil {
 		return err
 	}
@@ -71,12 +75,12 @@ func (c *RepairCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 }
 
 // approve asks before a large repair, and before one that runs what a pause may have called off.
-func (c *RepairCmd) approve(ctx context.Context, s *cmdutil.Session, k admin.Backend, o admin.ChainOptions) error {
+func (c *RepairCmd) approve(ctx context.Context, s *cmdutil.Session, k *admin.Backend, o chains.Options) error {
 	if c.Yes || c.DryRun || !s.TypedAtPrompt() {
 		return nil
 	}
 	o.DryRun = true
-	plan, err := k.StartChain(ctx, o)
+	plan, err := k.Writer.StartChain(ctx, o)
 	asks := plan.Total() > cmdutil.MaxUnconfirmed || plan.IncludesPaused
 	if err != nil || !asks {
 		return err
@@ -91,7 +95,7 @@ func (c *RepairCmd) approve(ctx context.Context, s *cmdutil.Session, k admin.Bac
 	return errors.New("nothing was done")
 }
 
-func (c *RepairCmd) print(s *cmdutil.Session, plan *admin.ChainPlan) error {
+func (c *RepairCmd) print(s *cmdutil.Session, plan *chains.Plan) error {
 	if c.Output == "json" {
 		return s.PrintJSON(plan)
 	}
@@ -99,7 +103,7 @@ func (c *RepairCmd) print(s *cmdutil.Session, plan *admin.ChainPlan) error {
 	for _, part := range plan.Parts {
 		zone, _ := tzdata.Load(part.Zone)
 		for _, at := range part.First {
-			t.Add(part.Job, render.WhenIn(at, cmp.Or(zone, time.UTC)), admin.PairsText(part.Params))
+			t.Add(part.Job, render.WhenIn(at, cmp.Or(zone, time.UTC)), phrase.Pairs(part.Params))
 		}
 		if more := part.DueTimes - len(part.First); more > 0 {
 			t.Add(part.Job, fmt.Sprintf("and %d more", more), "")
@@ -121,5 +125,5 @@ func zoneOfJob(ctx context.Context, from admin.Reader, name string) (*time.Locat
 	if err != nil {
 		return nil, err
 	}
-	return admin.JobZone(ctx, from, &j.Job)
+	return jobs.Zone(ctx, from, &j.Job)
 }

@@ -9,8 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/client"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/reports"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -40,7 +41,7 @@ func (c *ReportCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return err
 	}
-	request := admin.ReportRequest{Since: c.Since, Month: c.Month, By: c.By, Jobs: jobs}
+	request := reports.Request{Since: c.Since, Month: c.Month, By: c.By, Jobs: jobs}
 	if _, _, err := request.Periods(time.Now()); err != nil {
 		return cmdutil.UsageError(err)
 	}
@@ -90,7 +91,7 @@ func (c *ReportCmd) readJobs(ctx context.Context, read func(context.Context) (ma
 // lacks reports whether it is known that no job matches a name or a pattern.
 func (d definedJobs) lacks(pattern string) bool {
 	for name := range d {
-		if admin.MatchName(pattern, name) {
+		if jobs.MatchName(pattern, name) {
 			return false
 		}
 	}
@@ -98,10 +99,10 @@ func (d definedJobs) lacks(pattern string) bool {
 }
 
 // noteUnmatched names the arguments that add nothing to a report. They are not errors, because reports also cover deleted jobs.
-func (c *ReportCmd) noteUnmatched(s *cmdutil.Session, report *admin.Report, defined definedJobs) {
-	listsJobs := c.By == admin.ByJob
+func (c *ReportCmd) noteUnmatched(s *cmdutil.Session, report *reports.Report, defined definedJobs) {
+	listsJobs := c.By == reports.ByJob
 	for _, name := range c.Names {
-		listed := slices.ContainsFunc(report.Groups, func(g admin.ReportGroup) bool { return admin.MatchName(name, g.Name) })
+		listed := slices.ContainsFunc(report.Groups, func(g reports.Group) bool { return jobs.MatchName(name, g.Name) })
 		if listsJobs && listed {
 			continue
 		}
@@ -113,23 +114,23 @@ func (c *ReportCmd) noteUnmatched(s *cmdutil.Session, report *admin.Report, defi
 	}
 }
 
-func (c *ReportCmd) fromServer(ctx context.Context, s *cmdutil.Session, request admin.ReportRequest) (admin.Report, definedJobs, error) {
+func (c *ReportCmd) fromServer(ctx context.Context, s *cmdutil.Session, request reports.Request) (reports.Report, definedJobs, error) {
 	backend, err := c.Open(ctx, s)
 	if err != nil {
-		return admin.Report{}, nil, err
+		return reports.Report{}, nil, err
 	}
 	defer backend.Close()
-	server, _ := backend.(*client.Client) // --server is set
+	server, _ := backend.Reader.(client.Reader) // --server is set
 	defined := c.readJobs(ctx, server.Definitions)
 	report, err := server.Report(ctx, request)
 	return report, defined, err
 }
 
 // fromLocalHistory reads the history file of a "belfry up" or a server on this machine.
-func (c *ReportCmd) fromLocalHistory(ctx context.Context, s *cmdutil.Session, request admin.ReportRequest) (admin.Report, definedJobs, error) {
+func (c *ReportCmd) fromLocalHistory(ctx context.Context, s *cmdutil.Session, request reports.Request) (reports.Report, definedJobs, error) {
 	k, err := c.Connect(ctx, s)
 	if err != nil {
-		return admin.Report{}, nil, err
+		return reports.Report{}, nil, err
 	}
 	defer k.Close()
 	h, err := c.FindHistory(ctx, &k.Topics)
@@ -138,29 +139,31 @@ func (c *ReportCmd) fromLocalHistory(ctx context.Context, s *cmdutil.Session, re
 			"Use --server URL, with a token in BELFRY_TOKEN"))
 	}
 	if err != nil {
-		return admin.Report{}, nil, err
+		return reports.Report{}, nil, err
 	}
 	defer h.Close()
 	caughtUp, err := h.AwaitTopic(ctx, k.Names.Events())
 	if err != nil {
-		return admin.Report{}, nil, err
+		return reports.Report{}, nil, err
 	}
 	report, err := history.ReportIn(ctx, h.Path, k.Names, request, time.Now())
 	if errors.Is(err, history.ErrNoTotals) {
 		return report, nil, errors.New("the running \"belfry up\" or server is too old for reports; restart it with this release")
 	}
 	if !caughtUp {
-		report.Incomplete = append(report.Incomplete, admin.CatchingUp(report.Period))
+		report.Incomplete = append(report.Incomplete, reports.CatchingUp(report.Period))
 	}
-	return report, c.readJobs(ctx, k.Definitions), err
+	return report, c.readJobs(ctx, func(ctx context.Context) (map[string]topic.Job, error) {
+		return jobs.Definitions(ctx, &k.Topics)
+	}), err
 }
 
-func printReport(s *cmdutil.Session, r *admin.Report) error {
-	days := admin.DaysText(r.Period.From, r.Period.To)
+func printReport(s *cmdutil.Session, r *reports.Report) error {
+	days := reports.DaysText(r.Period.From, r.Period.To)
 	if len(r.Groups) == 0 {
 		return s.Table(render.NewTable(), fmt.Sprintf("no matching job was due or ran %s (UTC)", days))
 	}
-	s.Printf("Due times %s (UTC). CHANGE compares with those %s.\n\n", days, admin.DaysText(r.Previous.From, r.Previous.To))
+	s.Printf("Due times %s (UTC). CHANGE compares with those %s.\n\n", days, reports.DaysText(r.Previous.From, r.Previous.To))
 	if err := s.Table(groupsTable(r), ""); err != nil || len(r.WorstJobs) == 0 {
 		return err
 	}
@@ -173,13 +176,13 @@ func printReport(s *cmdutil.Session, r *admin.Report) error {
 	return s.Table(t, "")
 }
 
-func groupsTable(r *admin.Report) *render.Table {
+func groupsTable(r *reports.Report) *render.Table {
 	// A label's key could equal another heading, so the column only gets it as its title.
 	t := render.NewTable("NAME", "DUE", "SUCCEEDED", "FAILED", "MISSED", "SKIPPED", "CANCELLED", "UNFINISHED", "SUCCESS", "CHANGE",
 		"RETRIES", "MISSED_DEADLINES", "LATE_P95", "TOOK_P95", "MANUAL", "TIMERS")
 	t.Rename("NAME", render.OneLine(strings.ToUpper(r.By)))
 	t.Minor("TOOK_P95", "LATE_P95", "MISSED_DEADLINES", "RETRIES", "TIMERS", "MANUAL", "CANCELLED", "UNFINISHED")
-	add := func(name string, g *admin.ReportGroup) {
+	add := func(name string, g *reports.Group) {
 		t.Add(name, g.Due, g.Succeeded, g.Failed, g.Missed, g.Skipped, g.Cancelled, g.Unfinished, g.RateText(), g.ChangeText(),
 			g.Retries, g.MissedDeadlines, quantileCell(g.LatenessP95), quantileCell(g.DurationP95), g.Manual.Runs, g.Timers.Runs)
 	}

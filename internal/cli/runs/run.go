@@ -8,6 +8,10 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/chain"
@@ -60,26 +64,26 @@ func (c *RunCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	defer k.Close()
 	followsChain := c.Follow && c.Downstream && !c.FollowFirst
 	c.Yes = c.Yes || c.Follow && !followsChain // there is no need to ask about many jobs, which are refused
-	jobs, err := c.Choose(ctx, s, k, "run")
+	statuses, err := c.Choose(ctx, s, k.Reader, "run")
 	switch {
 	case err != nil:
 		return err
 	case c.Downstream && len(c.Host) > 0:
 		return cmdutil.UsageError(errors.New("use --host or --downstream, not both: the jobs downstream need the result of all hosts"))
-	case c.Downstream && c.DryRun, followsChain, c.Downstream && len(jobs) > 1 && !c.Follow: // servers of earlier releases can do the rest
-		return c.runChain(ctx, s, k, jobs)
-	case c.Follow && len(jobs) > 1:
-		return cmdutil.UsageError(fmt.Errorf("--follow is for one job, but %d are selected", len(jobs)))
+	case c.Downstream && c.DryRun, followsChain, c.Downstream && len(statuses) > 1 && !c.Follow: // servers of earlier releases can do the rest
+		return c.runChain(ctx, s, k, statuses)
+	case c.Follow && len(statuses) > 1:
+		return cmdutil.UsageError(fmt.Errorf("--follow is for one job, but %d are selected", len(statuses)))
 	case c.Follow && !c.DryRun:
-		return c.follow(ctx, s, k, &jobs[0].Job.Job)
+		return c.follow(ctx, s, k, &statuses[0].Job.Job)
 	}
-	return c.Each(ctx, s, "run", jobs, func(j *admin.JobStatus) (cmdutil.JobResult, error) {
+	return c.Each(ctx, s, "run", statuses, func(j *jobs.JobStatus) (cmdutil.JobResult, error) {
 		began, err := c.trigger(ctx, s, k, &j.Job.Job)
 		return c.result(&began), err
 	})
 }
 
-func (c *RunCmd) result(began *admin.Receipt) cmdutil.JobResult {
+func (c *RunCmd) result(began *requests.Receipt) cmdutil.JobResult {
 	r := cmdutil.JobResult{Result: "requested", Run: began.Run, Downstream: began.Downstream, Chain: began.Chain, Warnings: began.Warnings, Text: string(began.Run)}
 	r.RunSkipped = !began.Skip.IsZero()
 	if r.Timer = began.Timer; r.Timer != nil {
@@ -92,15 +96,15 @@ func (c *RunCmd) result(began *admin.Receipt) cmdutil.JobResult {
 }
 
 // runChain runs jobs and those downstream of them as one chain.
-func (c *RunCmd) runChain(ctx context.Context, s *cmdutil.Session, k admin.Backend, jobs []admin.JobStatus) error {
-	o := admin.ChainOptions{Kind: chain.Run, Env: c.Env}
-	o.Params, o.DryRun, o.NeedsOptions = c.Param, c.DryRun, admin.NeedsOptions(c.needsFlags)
-	for i := range jobs {
-		o.Jobs = append(o.Jobs, jobs[i].Job.Job.Name)
-		c.noteSigned(ctx, s, k, &jobs[i].Job.Job)
+func (c *RunCmd) runChain(ctx context.Context, s *cmdutil.Session, k *admin.Backend, statuses []jobs.JobStatus) error {
+	o := chains.Options{Kind: chain.Run, Env: c.Env}
+	o.Params, o.DryRun, o.NeedsOptions = c.Param, c.DryRun, requests.NeedsOptions(c.needsFlags)
+	for i := range statuses {
+		o.Jobs = append(o.Jobs, statuses[i].Job.Job.Name)
+		c.noteSigned(ctx, s, k.Reader, &statuses[i].Job.Job)
 	}
-	plan, err := k.StartChain(ctx, o)
-	if c.Follow && errors.As(err, new(*admin.SkippedError)) {
+	plan, err := k.Writer.StartChain(ctx, o)
+	if c.Follow && errors.As(err, new(*runs.SkippedError)) {
 		return cmdutil.WithExitCode(cmdutil.ExitRunFailed, err)
 	}
 	if err != nil {
@@ -118,7 +122,7 @@ func (c *RunCmd) runChain(ctx context.Context, s *cmdutil.Session, k admin.Backe
 	if c.Follow {
 		return watchChain(ctx, k, plan.Chain, outputPrinter{s: s, json: c.Output == "json", raw: c.Raw})
 	}
-	return c.Each(ctx, s, "run", jobs, func(j *admin.JobStatus) (cmdutil.JobResult, error) {
+	return c.Each(ctx, s, "run", statuses, func(j *jobs.JobStatus) (cmdutil.JobResult, error) {
 		return c.result(new(plan.ReceiptOf(j.Job.Job.Name))), nil
 	})
 }
@@ -131,7 +135,7 @@ func noteChain(s *cmdutil.Session, id string, warnings []string) {
 }
 
 // listChain prints the jobs of a dry run, in the order in which they would run.
-func (c *RunCmd) listChain(s *cmdutil.Session, plan *admin.ChainPlan) error {
+func (c *RunCmd) listChain(s *cmdutil.Session, plan *chains.Plan) error {
 	defer s.Note("would run %s", cmdutil.Counted(len(plan.Parts), "job"))
 	defer s.NoteAll(plan.Warnings)
 	results := make([]cmdutil.JobResult, len(plan.Parts))
@@ -158,15 +162,15 @@ func (c *RunCmd) noteSigned(ctx context.Context, s *cmdutil.Session, k admin.Rea
 	}
 }
 
-func (c *RunCmd) trigger(ctx context.Context, s *cmdutil.Session, k admin.Backend, j *job.Job) (admin.Receipt, error) {
-	c.noteSigned(ctx, s, k, j)
+func (c *RunCmd) trigger(ctx context.Context, s *cmdutil.Session, k *admin.Backend, j *job.Job) (requests.Receipt, error) {
+	c.noteSigned(ctx, s, k.Reader, j)
 	at, err := c.At.Later(time.Now())
 	if err != nil {
-		return admin.Receipt{}, err
+		return requests.Receipt{}, err
 	}
-	began, err := k.Trigger(ctx, j.Name, admin.RunOptions{
+	began, err := k.Writer.Trigger(ctx, j.Name, requests.RunOptions{
 		Env: c.Env, Params: c.Param, Hosts: c.Host, At: at,
-		NeedsOptions: admin.NeedsOptions(c.needsFlags), SendOptions: c.SendOptions(),
+		NeedsOptions: requests.NeedsOptions(c.needsFlags), SendOptions: c.SendOptions(),
 	})
 	if began.Timer != nil {
 		s.Note("%s", timerText(j.Name, began.Timer))
@@ -179,9 +183,9 @@ func (c *RunCmd) trigger(ctx context.Context, s *cmdutil.Session, k admin.Backen
 }
 
 // follow requests a run and prints its output.
-func (c *RunCmd) follow(ctx context.Context, s *cmdutil.Session, k admin.Backend, j *job.Job) error {
+func (c *RunCmd) follow(ctx context.Context, s *cmdutil.Session, k *admin.Backend, j *job.Job) error {
 	began, err := c.trigger(ctx, s, k, j)
-	if errors.As(err, new(*admin.SkippedError)) {
+	if errors.As(err, new(*runs.SkippedError)) {
 		return cmdutil.WithExitCode(cmdutil.ExitRunFailed, err)
 	}
 	if err != nil {
@@ -194,7 +198,7 @@ func (c *RunCmd) follow(ctx context.Context, s *cmdutil.Session, k admin.Backend
 	defer hint.Stop()
 	out := &outputPrinter{s: s, json: c.Output == "json", raw: c.Raw}
 	out.onOutput = func() { hint.Stop() }
-	end, err := out.follow(ctx, k, began.Ref(), 0)
+	end, err := out.follow(ctx, k.Reader, began.Ref(), 0)
 	if ctx.Err() != nil {
 		s.Note(`the run continues. Follow it with "belfry logs -f %[1]s", or stop it with "belfry cancel %[1]s"`, render.Short(began.Run))
 	}

@@ -8,8 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/explain"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -50,7 +51,7 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		runs = runs[:c.Limit]
 		defer s.CutNote(c.Limit, "runs", "-n 0 shows all")
 	}
-	waits, err := explain.FindWaits(ctx, k, runs, now)
+	waits, err := explain.FindWaits(ctx, k.Reader, runs, now)
 	if err != nil {
 		return err
 	}
@@ -63,11 +64,11 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	return s.Table(runsTable(runs, waits, now), "no matching runs "+search.period)
 }
 
-func runsTable(runs []ledger.Run, waits admin.Waits, now time.Time) *render.Table {
+func runsTable(all []ledger.Run, found waits.ByRun, now time.Time) *render.Table {
 	t := render.NewTable("RUN", "JOB", "DUE", "STATE", "ATTEMPT", "WORKER", "LATE", "TOOK", "EXIT", "TIMER", "WHY…")
 	t.Minor("EXIT", "ATTEMPT", "LATE", "WORKER", "TOOK")
-	for i := range runs {
-		r := &runs[i]
+	for i := range all {
+		r := &all[i]
 		a, tried := r.Last()
 		attempt, late, took := "-", "-", "-"
 		if tried {
@@ -79,8 +80,8 @@ func runsTable(runs []ledger.Run, waits admin.Waits, now time.Time) *render.Tabl
 		if o := a.Outcome; o != nil && !o.StartedAt.IsZero() {
 			took = render.Span(o.Duration())
 		}
-		why := cmp.Or(explain.NeedsText(r, render.When), waits[r.ID].String(), render.WhyCell(r.Reason, a.Outcome))
-		t.Add(render.RunCell(r.ID), r.Job, r.Due, render.Wording{Piped: r.State, Shown: admin.ShownPhase(r, now).Given(waits[r.ID])}, attempt, render.OrDash(cmp.Or(a.Worker, r.Host, admin.HostsText(len(r.Hosts)))), late, took, render.Exit(a.Outcome), render.OrDash(r.TimerKey), why)
+		why := cmp.Or(explain.NeedsText(r, render.When), found[r.ID].String(), render.WhyCell(r.Reason, a.Outcome))
+		t.Add(render.RunCell(r.ID), r.Job, r.Due, render.Wording{Piped: r.State, Shown: waits.ShownPhase(r, now).Given(found[r.ID])}, attempt, render.OrDash(cmp.Or(a.Worker, r.Host, runs.HostsText(len(r.Hosts)))), late, took, render.Exit(a.Outcome), render.OrDash(r.TimerKey), why)
 	}
 	t.ExtraIfUsed("TIMER")
 	return t
@@ -89,7 +90,7 @@ func runsTable(runs []ledger.Run, waits admin.Waits, now time.Time) *render.Tabl
 // fate says how a run ended, as in "report failed (run 2c375471, 2 attempts): exit code 1".
 func fate(s *cmdutil.Session, r *ledger.Run) string {
 	details := []string{"run " + render.Short(r.ID)}
-	result := admin.StateWord(r.State)
+	result := waits.StateWord(r.State)
 	if state := cmdutil.StateWord(r.State, s.ErrTTY); state != result {
 		details = append(details, "state "+state)
 	}

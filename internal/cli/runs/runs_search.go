@@ -10,6 +10,10 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/output"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -42,7 +46,7 @@ type runFilters struct {
 
 // runSearch finds the runs that runFilters select. Backends apply all of them but --text.
 type runSearch struct {
-	filter admin.RunFilter
+	filter runs.Filter
 	text   string
 	period string // the end of a sentence
 }
@@ -50,7 +54,7 @@ type runSearch struct {
 // search checks the flags, and returns their search at now.
 func (f *runFilters) search(now time.Time) (*runSearch, error) {
 	q := &runSearch{text: f.Text, period: f.Since.Phrase()}
-	q.filter = admin.RunFilter{Cluster: f.Cluster, Worker: f.Worker, ExitCode: f.Exit, Trigger: run.Trigger(f.Trigger), TimerKey: f.TimerKey}
+	q.filter = runs.Filter{Cluster: f.Cluster, Worker: f.Worker, ExitCode: f.Exit, Trigger: run.Trigger(f.Trigger), TimerKey: f.TimerKey}
 	names := f.Names
 	if f.Job != "" {
 		names = append(slices.Clone(names), f.Job)
@@ -59,10 +63,10 @@ func (f *runFilters) search(now time.Time) (*runSearch, error) {
 	if q.filter.Jobs, err = f.Selector(names...); err != nil {
 		return nil, err
 	}
-	if len(names) == 1 && !admin.IsPattern(names[0]) {
+	if len(names) == 1 && !jobs.IsPattern(names[0]) {
 		q.filter.Job, q.filter.Jobs.Names = names[0], nil
 	}
-	if q.filter.States, err = admin.ParseStates(f.State...); err != nil {
+	if q.filter.States, err = runs.ParseStates(f.State...); err != nil {
 		return nil, cmdutil.UsageError(fmt.Errorf("--state: %w", err))
 	}
 	due, err := cmdutil.WindowOf(f.From, f.To, time.Local, now)
@@ -71,38 +75,38 @@ func (f *runFilters) search(now time.Time) (*runSearch, error) {
 	}
 	q.filter.DueFrom, q.filter.DueBefore = due.From, due.To
 	if q.filter.Host = f.Host; f.Host == "" && (f.Worker+f.Text != "" || f.Exit != nil) { // a parent has none of these
-		q.filter.Host = admin.AllHosts
+		q.filter.Host = runs.AllHosts
 	}
 	q.filter.Since = f.Since.Before(now)
 	if due == (plan.Window{}) {
 		return q, nil
 	}
 	from := cmp.Or(due.From, f.Since.Before(instant.Earliest(due.To, now)))
-	q.filter.Since = instant.Earliest(from, now).Add(-admin.ClockMargin) // runs are dispatched before they are due
+	q.filter.Since = instant.Earliest(from, now).Add(-dead.ClockMargin) // runs are dispatched before they are due
 	q.period = fmt.Sprintf("due from %s to %s", render.When(from), render.When(cmp.Or(due.To, now)))
 	return q, nil
 }
 
 // find returns the latest matching runs: at most limit, or all if that is 0.
-func (q *runSearch) find(ctx context.Context, s *cmdutil.Session, k admin.Backend, limit int) ([]ledger.Run, error) {
+func (q *runSearch) find(ctx context.Context, s *cmdutil.Session, k *admin.Backend, limit int) ([]ledger.Run, error) {
 	filter := q.filter
 	if q.text == "" {
 		filter.Limit = limit
-		return readRuns(ctx, s, k, filter)
+		return readRuns(ctx, s, k.Reader, filter)
 	}
 	filter.Limit = maxTextCandidates
-	runs, err := readRuns(ctx, s, k, filter)
+	runs, err := readRuns(ctx, s, k.Reader, filter)
 	if err != nil {
 		return nil, err
 	}
-	return withOutput(ctx, s, k, runs, q.text, limit)
+	return withOutput(ctx, s, k.Reader, runs, q.text, limit)
 }
 
 // readRuns asks a backend for runs, and says what it could not return.
-func readRuns(ctx context.Context, s *cmdutil.Session, from admin.Reader, f admin.RunFilter) ([]ledger.Run, error) {
+func readRuns(ctx context.Context, s *cmdutil.Session, from admin.Reader, f runs.Filter) ([]ledger.Run, error) {
 	var gone error
 	if f.Job != "" {
-		if _, gone = from.Job(ctx, f.Job); gone != nil && !errors.As(gone, new(*admin.NoJobError)) {
+		if _, gone = from.Job(ctx, f.Job); gone != nil && !errors.As(gone, new(*jobs.NotFoundError)) {
 			return nil, gone
 		}
 	}
@@ -129,37 +133,37 @@ func readRuns(ctx context.Context, s *cmdutil.Session, from admin.Reader, f admi
 }
 
 // withOutput returns the first runs whose output contains text: at most limit, or all if that is 0.
-func withOutput(ctx context.Context, s *cmdutil.Session, k admin.Inspector, runs []ledger.Run, text string, limit int) ([]ledger.Run, error) {
-	hasOlder := len(runs) == maxTextCandidates
-	runs = slices.DeleteFunc(runs, func(r ledger.Run) bool {
+func withOutput(ctx context.Context, s *cmdutil.Session, k admin.Inspector, all []ledger.Run, text string, limit int) ([]ledger.Run, error) {
+	hasOlder := len(all) == maxTextCandidates
+	all = slices.DeleteFunc(all, func(r ledger.Run) bool {
 		return r.IsParent() || !slices.ContainsFunc(r.Attempts, func(a ledger.Attempt) bool { return !a.StartedAt.IsZero() })
 	})
 	s.Progress.Say("searching the output")
 	found := []ledger.Run{}
 	var cut, expired []string
-	searched := min(len(runs), maxOutputsSearched)
+	searched := min(len(all), maxOutputsSearched)
 	wantsMore := func() bool { return limit <= 0 || len(found) < limit }
 	for i := 0; i < searched && wantsMore(); i++ {
-		result, err := searchOutput(ctx, k, admin.OutputRefOf(&runs[i]), text)
+		result, err := searchOutput(ctx, k, runs.OutputRefOf(&all[i]), text)
 		if err != nil {
 			return nil, err
 		}
-		allExpired := !result.start.Seen && admin.WroteOutput(&runs[i])
+		allExpired := !result.start.Seen && output.WroteOutput(&all[i])
 		switch {
 		case result.found:
-			found = append(found, runs[i])
+			found = append(found, all[i])
 		case allExpired, result.start.Expired:
-			expired = append(expired, render.Short(runs[i].ID))
+			expired = append(expired, render.Short(all[i].ID))
 		case result.cut:
-			cut = append(cut, render.Short(runs[i].ID))
+			cut = append(cut, render.Short(all[i].ID))
 		}
 	}
 	switch {
 	case !wantsMore():
 	case hasOlder:
 		s.Note("--text searched the latest %d runs; add filters to search others", searched)
-	case searched < len(runs):
-		s.Note("--text searched the latest %d of %d runs; add filters to search others", searched, len(runs))
+	case searched < len(all):
+		s.Note("--text searched the latest %d of %d runs; add filters to search others", searched, len(all))
 	}
 	if len(expired) > 0 {
 		s.Note("Kafka does not have all the output of %s, so --text could not search all of it", run.JobList(expired))
@@ -173,11 +177,11 @@ func withOutput(ctx context.Context, s *cmdutil.Session, k admin.Inspector, runs
 // searchResult says whether an output contains a text, and whether a part of the output was not kept.
 type searchResult struct {
 	found, cut bool
-	start      admin.LogStart
+	start      output.LogStart
 }
 
 // searchOutput looks for text in the output of a run, ignoring case.
-func searchOutput(ctx context.Context, k admin.Inspector, r admin.RunRef, text string) (result searchResult, err error) {
+func searchOutput(ctx context.Context, k admin.Inspector, r runs.Ref, text string) (result searchResult, err error) {
 	want := bytes.ToLower([]byte(text))
 	tails := map[string][]byte{} // by stream, for a text that spans records
 	err = k.Output(ctx, r, 0, func(o run.Output) error {

@@ -9,7 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -44,7 +46,7 @@ func (c *timerArgs) change(ctx context.Context, s *cmdutil.Session, r run.TimerR
 	}
 	defer k.Close()
 	r.Key = c.Key
-	results, err := k.ChangeTimers(ctx, c.Job, []run.TimerRequest{r})
+	results, err := k.Writer.ChangeTimers(ctx, c.Job, []run.TimerRequest{r})
 	if err != nil {
 		return err
 	}
@@ -57,15 +59,15 @@ func (c *timerArgs) change(ctx context.Context, s *cmdutil.Session, r run.TimerR
 }
 
 // timerText describes the result of a request that was not refused.
-func timerText(job string, r *admin.TimerResult) string {
+func timerText(job string, r *timers.Result) string {
 	name := fmt.Sprintf("timer %q of %s", r.Key, job)
 	var sentences []string
 	for _, hold := range r.Held {
-		sentences = append(sentences, fmt.Sprintf(`. The job is held for %s. To end the hold, run "%s"`, hold, admin.ReleaseCommand(job, hold)))
+		sentences = append(sentences, fmt.Sprintf(`. The job is held for %s. To end the hold, run "%s"`, hold, jobs.ReleaseCommand(job, hold)))
 	}
 	holds := strings.Join(sentences, "")
 	switch {
-	case r.Result == admin.TimerAccepted:
+	case r.Result == timers.Accepted:
 		return "the request for " + name + ` is stored, but no scheduler has answered yet; "belfry timer show" shows its result`
 	case r.State == timer.StateFired:
 		return name + " has already fired, as run " + render.Short(r.Run)
@@ -137,15 +139,15 @@ func (timerListCmd) Help() string {
 
 // Run lists timers.
 func (c *timerListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	if c.Limit < 1 || c.Limit > admin.MaxTimerList {
-		return cmdutil.UsageError(fmt.Errorf("--limit must be from 1 to %d", admin.MaxTimerList))
+	if c.Limit < 1 || c.Limit > timers.MaxList {
+		return cmdutil.UsageError(fmt.Errorf("--limit must be from 1 to %d", timers.MaxList))
 	}
 	k, err := c.Open(ctx, s)
 	if err != nil {
 		return err
 	}
 	defer k.Close()
-	list, err := k.Timers(ctx, admin.TimerFilter{Job: c.Job, Prefix: c.KeyPrefix, State: timer.State(strings.TrimPrefix(c.State, "all")), Limit: c.Limit})
+	list, err := k.Reader.Timers(ctx, timers.Filter{Job: c.Job, Prefix: c.KeyPrefix, State: timer.State(strings.TrimPrefix(c.State, "all")), Limit: c.Limit})
 	if err != nil {
 		return err
 	}
@@ -155,7 +157,7 @@ func (c *timerListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if c.Output == "json" {
 		return s.PrintJSON(list.Timers)
 	}
-	unprocessed := admin.UnprocessedNote(ctx, k, time.Now())
+	unprocessed := members.UnprocessedNote(ctx, k.Reader, time.Now())
 	if unprocessed != "" {
 		defer s.Note("%s", unprocessed)
 	}
@@ -180,7 +182,7 @@ func (c *timerShowCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	one, err := admin.FindTimer(ctx, k, c.Job, c.Key)
+	one, err := timers.Find(ctx, k.Reader, c.Job, c.Key)
 	if err != nil {
 		return err
 	}
@@ -195,7 +197,7 @@ func (c *timerShowCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		defer s.Note(`the timer is due, but waits while its job is paused, in a blackout, busy or without a worker; see "belfry show %s"`, one.Job)
 	}
 	if one.State == timer.StateFired {
-		if r, err := k.Run(ctx, string(one.Run)); err == nil && r.Ended() { // a token for timers may not read runs
+		if r, err := k.Reader.Run(ctx, string(one.Run)); err == nil && r.Ended() { // a token for timers may not read runs
 			defer s.Note("%s", fate(s, &r))
 		}
 	}

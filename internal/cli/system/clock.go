@@ -4,7 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 )
 
@@ -34,7 +35,7 @@ func (c *ClockAcceptCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	accepted, err := k.AcceptClock(ctx)
+	accepted, err := k.Writer.AcceptClock(ctx)
 	switch {
 	case err != nil:
 		return err
@@ -48,7 +49,7 @@ func (c *ClockAcceptCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return nil
 	}
 	s.Printf("no job is waiting for a clock, so nothing was changed\n")
-	roster, err := admin.AdvisoryRead(ctx, k.Members, admin.MemberFilter{})
+	roster, err := scan.AdvisoryRead(ctx, k.Reader.Members, members.Filter{})
 	if err == nil && len(roster.Unowned) > 0 {
 		s.Note("some jobs have no scheduler. Start one, and run this command again")
 	}

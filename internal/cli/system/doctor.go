@@ -11,10 +11,15 @@ import (
 	"sync"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/hosts"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/notices"
+	"github.com/belfry-cron/belfry/internal/admin/standby"
 	"github.com/belfry-cron/belfry/internal/admin/status"
+	"github.com/belfry-cron/belfry/internal/admin/topics"
 	"github.com/belfry-cron/belfry/internal/app/embedded"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
@@ -156,7 +161,7 @@ func (c *DoctorCmd) examine(ctx context.Context, s *cmdutil.Session, k *cmdutil.
 	var waiting topicadmin.Finding
 	var wg sync.WaitGroup
 	wg.Go(func() { brokers = k.Admin.Inspect(ctx, c.Clusters) })
-	wg.Go(func() { waiting = queues(k.ListTopics(ctx)) })
+	wg.Go(func() { waiting = queues(direct.NewReader(&k.Topics).ListTopics(ctx)) })
 	var output []topicadmin.Finding
 	if !c.embedded() { // up has --max-size
 		wg.Go(func() { output = outputSize(ctx, k) })
@@ -191,29 +196,29 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 		return []topicadmin.Finding{topicadmin.Unchecked("members and jobs", err)}
 	}
 	facts := diagnosis.Facts{Now: time.Now(), WantStandby: !c.embedded()}
-	var sample query.JobSample
+	var sample jobs.Sample
 	var troubled troubledJobs
 	var membersErr, jobsErr, kafkaErr, deliveryErr error
 	var wg sync.WaitGroup
-	wg.Go(func() { facts.Members, membersErr = k.Members(ctx, admin.MemberFilter{Listen: true}) })
-	var hosts, hooks, offline []topicadmin.Finding
+	wg.Go(func() { facts.Members, membersErr = members.Read(ctx, &k.Topics, members.Filter{Listen: true}) })
+	var registry, hooks, offline []topicadmin.Finding
 	wg.Go(func() { offline = k.Admin.CheckQueues(ctx, c.Clusters) })
-	wg.Go(func() { hosts = k.CheckHosts(ctx) })
-	var access admin.AccessEnds
-	wg.Go(func() { access = k.AccessEnds(ctx) })
-	wg.Go(func() { hooks = k.CheckServers(ctx) })
-	wg.Go(func() { facts.Standby, _ = k.Standby(ctx) }) // without it, the passive mark is still reported
+	wg.Go(func() { registry = hosts.Check(ctx, &k.Topics) })
+	var access status.AccessEnds
+	wg.Go(func() { access = status.ReadAccessEnds(ctx, &k.Topics) })
+	wg.Go(func() { hooks = status.CheckServers(ctx, &k.Topics) })
+	wg.Go(func() { facts.Standby, _ = standby.Read(ctx, &k.Topics) }) // without it, the passive mark is still reported
 	now := facts.Now
 	ends := expiry.NewList(now)
 	wg.Go(func() {
-		sample, jobsErr = k.SampleJobs(ctx, func(j *admin.JobState) diagnosis.Job {
+		sample, jobsErr = jobs.ReadSample(ctx, &k.Topics, func(j *jobs.JobState) diagnosis.Job {
 			troubled.add(j)
 			ends.AddJob(&j.Job.Job, j.AppliedAt)
 			return jobFacts(j, now)
 		})
 	})
 	wg.Go(func() { facts.Kafka, kafkaErr = k.Admin.Blockers(ctx) })
-	wg.Go(func() { facts.Delivery, deliveryErr = k.Delivery(ctx) })
+	wg.Go(func() { facts.Delivery, deliveryErr = notices.Delivery(ctx, &k.Topics) })
 	wg.Wait()
 	for i := range sample.Jobs {
 		facts.Jobs = append(facts.Jobs, jobFacts(&sample.Jobs[i], facts.Now))
@@ -238,17 +243,17 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 	for _, note := range troubled.notes(sample.Jobs) {
 		s.Note("%s", note)
 	}
-	noteExpiring(s, status.Expiring(ends, &facts, access))
+	noteExpiring(s, status.ExpiringOf(ends, &facts, access))
 	if note := facts.UncheckedStarts(); note != "" {
 		s.Note("%s", note)
 	}
 	if ready := facts.StandbyReady(); ready != "" {
 		s.Note("%s", ready)
 	}
-	return slices.Concat(diagnosis.Check(&facts), findings, hosts, hooks)
+	return slices.Concat(diagnosis.Check(&facts), findings, registry, hooks)
 }
 
-func noteExpiring(s *cmdutil.Session, expiring admin.Expiring) {
+func noteExpiring(s *cmdutil.Session, expiring status.Expiring) {
 	warnings, more := expiring.ToPrint()
 	for _, w := range warnings {
 		s.Note("warning: %s %s", w.Text(render.When), w.Remedy)
@@ -258,7 +263,7 @@ func noteExpiring(s *cmdutil.Session, expiring admin.Expiring) {
 	}
 }
 
-func jobFacts(s *admin.JobState, now time.Time) diagnosis.Job {
+func jobFacts(s *jobs.JobState, now time.Time) diagnosis.Job {
 	overdue := slices.ContainsFunc(s.Active, func(a jobstate.Active) bool {
 		dispatched := a.Phase == phase.Dispatched || a.Phase == phase.Claimed
 		return dispatched && now.Sub(a.NotBefore) > overdueAfter
@@ -324,7 +329,7 @@ func crashes(now time.Time) topicadmin.Finding {
 	return f
 }
 
-func queues(topics []admin.Topic, err error) topicadmin.Finding {
+func queues(topics []topics.Topic, err error) topicadmin.Finding {
 	f := topicadmin.Finding{Check: "queues"}
 	if err != nil {
 		return topicadmin.Unchecked(f.Check, err)

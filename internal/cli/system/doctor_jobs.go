@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -16,7 +16,7 @@ type troubledJobs struct {
 	late                      int
 }
 
-func (t *troubledJobs) add(j *admin.JobState) {
+func (t *troubledJobs) add(j *jobs.JobState) {
 	name, health := j.Job.Job.Name, j.Health()
 	if health.Failing {
 		t.failing = append(t.failing, name)
@@ -33,13 +33,13 @@ func (t *troubledJobs) add(j *admin.JobState) {
 }
 
 // notes describes the jobs. sample has the first late ones, with their waits.
-func (t *troubledJobs) notes(sample []admin.JobState) (notes []string) {
+func (t *troubledJobs) notes(sample []jobs.JobState) (notes []string) {
 	for i := range sample {
-		if j := &sample[i]; j.Late && len(notes) < admin.MaxTroubled {
+		if j := &sample[i]; j.Late && len(notes) < jobs.MaxTroubled {
 			notes = append(notes, fmt.Sprintf("job %s is late: %s", j.Job.Job.Name, status.WhyLate(j)))
 		}
 	}
-	if t.late > admin.MaxTroubled {
+	if t.late > jobs.MaxTroubled {
 		notes = append(notes, fmt.Sprintf(`%d jobs are late in total. Run "belfry jobs --health late" to list them`, t.late))
 	}
 	list := func(title string, names []string) {

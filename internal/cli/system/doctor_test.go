@@ -7,7 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/phase"
@@ -59,7 +60,7 @@ func TestJudgeMembersAllowsForASlowRead(t *testing.T) {
 func TestJobFactsFindOverdueRuns(t *testing.T) {
 	now := time.Date(2026, 3, 29, 3, 0, 0, 0, time.UTC)
 	late := func(state phase.Phase, by time.Duration) bool {
-		return jobFacts(&admin.JobState{Active: []jobstate.Active{{Phase: state, NotBefore: now.Add(-by)}}}, now).Late
+		return jobFacts(&jobs.JobState{Active: []jobstate.Active{{Phase: state, NotBefore: now.Add(-by)}}}, now).Late
 	}
 	require.True(t, late(phase.Claimed, 15*time.Second))
 	require.True(t, late(phase.Dispatched, 15*time.Second))
@@ -68,27 +69,27 @@ func TestJobFactsFindOverdueRuns(t *testing.T) {
 }
 
 func TestDoctorNamesTheJobsThatStatusLists(t *testing.T) {
-	jobNotes := func(jobs []admin.JobState) []string {
+	jobNotes := func(statuses []jobs.JobState) []string {
 		var troubled troubledJobs
-		for i := range jobs {
-			troubled.add(&jobs[i])
+		for i := range statuses {
+			troubled.add(&statuses[i])
 		}
-		return troubled.notes(jobs)
+		return troubled.notes(statuses)
 	}
-	jobs := make([]admin.JobState, 4)
+	all := make([]jobs.JobState, 4)
 	for i, name := range []string{"fine", "stuck", "broken", "slow"} {
-		jobs[i].Job.Job.Name = name
+		all[i].Job.Job.Name = name
 	}
-	jobs[1].Late, jobs[1].Wait = true, &admin.Wait{Text: "waiting for an earlier run"}
-	jobs[2].Failed = new(true)
-	jobs[3].NotInTime = true
+	all[1].Late, all[1].Wait = true, &waits.Wait{Text: "waiting for an earlier run"}
+	all[2].Failed = new(true)
+	all[3].NotInTime = true
 	require.Equal(t, []string{
 		"job stuck is late: waiting for an earlier run",
 		`failing jobs: broken. Run "belfry status" for details`,
 		`jobs whose success is overdue: slow. Run "belfry status" for details`,
-	}, jobNotes(jobs))
+	}, jobNotes(all))
 
-	notes := jobNotes(slices.Repeat(jobs[1:2], 20))
-	require.Len(t, notes, admin.MaxTroubled+1)
-	require.Contains(t, notes[admin.MaxTroubled], "20 jobs are late")
+	notes := jobNotes(slices.Repeat(all[1:2], 20))
+	require.Len(t, notes, jobs.MaxTroubled+1)
+	require.Contains(t, notes[jobs.MaxTroubled], "20 jobs are late")
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -57,11 +59,11 @@ func (c *DrainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	if err := k.Drain(ctx, c.Worker); err != nil {
+	if err := k.Writer.Drain(ctx, c.Worker); err != nil {
 		return err
 	}
 	// The request is stored whether or not the members can be read.
-	roster, err := admin.AdvisoryRead(ctx, k.Members, admin.MemberFilter{})
+	roster, err := scan.AdvisoryRead(ctx, k.Reader.Members, members.Filter{})
 	drain := member.Drain{Worker: c.Worker}
 	if w := roster.Worker(c.Worker); w != nil && w.Status == member.StatusLive {
 		drain.Running = w.Running()
@@ -72,12 +74,12 @@ func (c *DrainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	s.Printf("%s%s not start new runs. Undo this with \"%s\"\n", drain.Text(), joiner, member.UndrainCommand(c.Worker))
 	if c.WaitIdle {
-		return c.awaitIdle(ctx, s, k)
+		return c.awaitIdle(ctx, s, k.Reader)
 	}
 	if drain.Running > 0 {
 		s.Note("list what it runs with \"belfry runs --worker %[1]s --state running\", or wait for that with \"belfry drain %[1]s --wait\"", c.Worker)
 	}
-	if warning := admin.NoSchedulerWarning(&roster, time.Now()); err == nil && warning != "" {
+	if warning := members.NoSchedulerWarning(&roster, time.Now()); err == nil && warning != "" {
 		s.Note("%s", warning)
 	}
 	return nil
@@ -88,7 +90,7 @@ func (c *DrainCmd) awaitIdle(ctx context.Context, s *cmdutil.Session, from admin
 	s.Progress.Stop()
 	wasDrained := false
 	for last, again := "", true; again; again = clock.Sleep(ctx, drainPollEvery) {
-		roster, err := from.Members(ctx, admin.MemberFilter{})
+		roster, err := from.Members(ctx, members.Filter{})
 		waitsFor := whyNotIdle(&roster, c.Worker)
 		drained := member.FindDrain(roster.Drained, c.Worker) != nil
 		wasDrained = wasDrained || drained
@@ -147,7 +149,7 @@ func (c *UndrainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	if err := k.Undrain(ctx, c.Worker); err != nil {
+	if err := k.Writer.Undrain(ctx, c.Worker); err != nil {
 		return err
 	}
 	s.Printf("%s can start runs again\n", c.Worker)

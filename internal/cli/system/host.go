@@ -8,8 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/hosts"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/host"
@@ -26,18 +29,18 @@ type HostCmd struct {
 	RevokeOld hostRevokeOldCmd `cmd:"" help:"Revoke the join files that were replaced with a grace period."`
 }
 
-// changeHosts connects to Kafka and calls change.
-func changeHosts(ctx context.Context, c *cmdutil.Connection, s *cmdutil.Session, change func(*cmdutil.Connected, *mutate.Hosts) error) error {
+// changeHosts connects to Kafka and calls act.
+func changeHosts(ctx context.Context, c *cmdutil.Connection, s *cmdutil.Session, act func(*cmdutil.Connected, *hosts.Writer) error) error {
 	k, err := c.Connect(ctx, s)
 	if err != nil {
 		return err
 	}
 	defer k.Close()
-	hosts, err := mutate.New(mutate.Options{Topics: &k.Topics}).Hosts(ctx, cmdutil.LocalPrincipal())
+	writer, err := hosts.NewWriter(ctx, change.NewAuthor(&k.Topics, cmdutil.LocalPrincipal(), change.Options{}))
 	if err != nil {
 		return err
 	}
-	return change(k, hosts)
+	return act(k, writer)
 }
 
 type hostListCmd struct {
@@ -100,15 +103,15 @@ func (c *hostListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	r, err := k.Hosts(ctx)
+	r, err := hosts.Read(ctx, &k.Topics)
 	if err != nil {
 		return err
 	}
-	roster, err := k.Members(ctx, admin.MemberFilter{All: true})
+	roster, err := members.Read(ctx, &k.Topics, members.Filter{All: true})
 	if err != nil {
 		return err
 	}
-	for _, name := range slices.Sorted(maps.Keys(k.UnlistedHosts(ctx, &r))) {
+	for _, name := range slices.Sorted(maps.Keys(hosts.Unlisted(ctx, &k.Topics, &r))) {
 		s.Note(`host %[1]s is no longer registered, but its Kafka user still has access. To revoke that, run "belfry host remove %[1]s" without --keep-user`, name)
 	}
 	all := listHosts(&r, roster.Members, time.Now())
@@ -156,9 +159,9 @@ func (c *hostRenewCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return cmdutil.UsageError(err)
 	}
-	return changeHosts(ctx, &c.Connection, s, func(_ *cmdutil.Connected, hosts *mutate.Hosts) error {
+	return changeHosts(ctx, &c.Connection, s, func(_ *cmdutil.Connected, writer *hosts.Writer) error {
 		for _, name := range c.Names {
-			if err := hosts.Renew(ctx, name, endsAt); err != nil {
+			if err := writer.Renew(ctx, name, endsAt); err != nil {
 				return err
 			}
 			s.Printf("the join file of host %s is valid %s\n", name, until(endsAt))
@@ -180,22 +183,22 @@ func (hostRemoveCmd) Help() string {
 
 // Run removes a host.
 func (c *hostRemoveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	return changeHosts(ctx, &c.Connection, s, func(k *cmdutil.Connected, hosts *mutate.Hosts) error {
-		_, joined := hosts.Registry.Hosts[c.Name]
+	return changeHosts(ctx, &c.Connection, s, func(k *cmdutil.Connected, writer *hosts.Writer) error {
+		_, joined := writer.Registry.Hosts[c.Name]
 		warning := ""
 		if joined {
-			warning = admin.LostRunsWarning(ctx, k, c.Name)
+			warning = hosts.LostRunsWarning(ctx, direct.NewReader(&k.Topics), c.Name)
 		}
-		unlisted, err := c.revokeUnlisted(ctx, hosts)
+		unlisted, err := c.revokeUnlisted(ctx, writer)
 		if err != nil {
 			return err
 		}
-		h, err := hosts.Remove(ctx, c.Name, c.KeepUser)
+		h, err := writer.Remove(ctx, c.Name, c.KeepUser)
 		if err != nil && joined {
 			return err
 		}
 		warnOfLostRuns(s, warning)
-		jobs, errJobs := mutate.New(mutate.Options{Topics: &k.Topics}).RemoveHost(ctx, cmdutil.LocalPrincipal(), c.Name)
+		jobs, errJobs := hosts.RemoveFromJobs(ctx, change.NewAuthor(&k.Topics, cmdutil.LocalPrincipal(), change.Options{}), c.Name)
 		if errJobs == nil {
 			errJobs = c.nameJobs(ctx, s, k, jobs)
 		}
@@ -214,7 +217,7 @@ func (c *hostRemoveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		}
 		s.Printf("host %s is removed\n", h.Name)
 		noteRemainingUsers(s, h.Files(), c.KeepUser)
-		if h.Certificate != "" && hosts.Registry.Listener.UpChooses() && !slices.Contains(hosts.Registry.Clusters(), h.Cluster) {
+		if h.Certificate != "" && writer.Registry.Listener.UpChooses() && !slices.Contains(writer.Registry.Clusters(), h.Cluster) {
 			s.Note(`cluster %s has no hosts left, so after its next restart, "belfry up" will run that cluster's jobs itself. To prevent that, add a host or pause the jobs`, h.Cluster)
 			s.Note(`there is one exception: if a job with "each: worker" would match this machine, "belfry up" only runs the cluster's jobs after you add %s to --clusters`, h.Cluster)
 		}
@@ -222,7 +225,7 @@ func (c *hostRemoveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	})
 }
 
-func (c *hostRemoveCmd) revokeUnlisted(ctx context.Context, hosts *mutate.Hosts) ([]string, error) {
+func (c *hostRemoveCmd) revokeUnlisted(ctx context.Context, hosts *hosts.Writer) ([]string, error) {
 	if c.KeepUser {
 		return nil, nil
 	}
@@ -234,10 +237,10 @@ func (c *hostRemoveCmd) nameJobs(ctx context.Context, s *cmdutil.Session, k *cmd
 	if len(expecting) > 0 {
 		s.Note("these jobs no longer run on %s: %s", c.Name, strings.Join(expecting, ", "))
 	}
-	all, err := k.Jobs(ctx, admin.JobFilter{Mention: c.Name})
+	all, err := jobs.List(ctx, &k.Topics, jobs.Filter{Mention: c.Name})
 	var naming []string
 	for _, j := range all {
-		if (&admin.JobState{JobStatus: j}).BoundTo(c.Name) {
+		if (&jobs.JobState{JobStatus: j}).BoundTo(c.Name) {
 			naming = append(naming, j.Job.Job.Name)
 		}
 	}

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/hosts"
+	"github.com/belfry-cron/belfry/internal/admin/tokens"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/host"
@@ -54,7 +56,7 @@ func (c *hostAddCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if name, set := labels[host.Label]; set && name != c.Name {
 		return cmdutil.UsageError(fmt.Errorf("--label: %s is the host's name; choose another label", host.Label))
 	}
-	o := mutate.NewHost{File: host.File{Name: c.Name, Cluster: c.Cluster, Labels: labels, Brokers: c.Address}, Replace: c.Replace}
+	o := hosts.NewHost{File: host.File{Name: c.Name, Cluster: c.Cluster, Labels: labels, Brokers: c.Address}, Replace: c.Replace}
 	if o.Grace, err = c.grace(); err != nil {
 		return cmdutil.UsageError(err)
 	}
@@ -65,13 +67,13 @@ func (c *hostAddCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		}
 		o.Topics = p.Topics
 	}
-	return changeHosts(ctx, &c.Connection, s, func(k *cmdutil.Connected, hosts *mutate.Hosts) error {
+	return changeHosts(ctx, &c.Connection, s, func(k *cmdutil.Connected, writer *hosts.Writer) error {
 		embedded, err := k.Admin.Embedded(ctx)
 		switch {
 		case err != nil:
 			return err
 		case embedded:
-			err = c.forUp(&o, hosts.Registry.Listener)
+			err = c.forUp(&o, writer.Registry.Listener)
 		default:
 			err = c.forKafka(&o, k.Kafka.TLS.Enabled)
 		}
@@ -79,26 +81,26 @@ func (c *hostAddCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			return cmdutil.UsageError(err)
 		}
 		if embedded {
-			err = c.confirmMove(ctx, s, k, &hosts.Registry)
+			err = c.confirmMove(ctx, s, direct.NewReader(&k.Topics), &writer.Registry)
 		}
 		if err != nil {
 			return err
 		}
-		lostRuns := lostRunsWarning(ctx, k, &hosts.Registry, &o)
-		f, err := hosts.Add(ctx, o)
+		lostRuns := lostRunsWarning(ctx, direct.NewReader(&k.Topics), &writer.Registry, &o)
+		f, err := writer.Add(ctx, o)
 		if err != nil {
 			return err
 		}
 		if err := printJoinFile(s, &f); err != nil {
 			return fmt.Errorf("host %s has joined, but its file was not written; repeat this with --replace: %w", f.Name, err)
 		}
-		noteJoined(s, &f, o.EndsAt, hosts.Registry.Listener)
-		noteGrace(s, hosts.Registry.Hosts[c.Name])
+		noteJoined(s, &f, o.EndsAt, writer.Registry.Listener)
+		noteGrace(s, writer.Registry.Hosts[c.Name])
 		warnOfLostRuns(s, lostRuns)
 		if lostRuns != "" && o.Grace == 0 {
 			s.Note("unless a file was stolen, replace it with --grace, so that running commands keep their results")
 		}
-		for _, warning := range hosts.Warnings {
+		for _, warning := range writer.Warnings {
 			s.Note("%s", warning)
 		}
 		return nil
@@ -112,7 +114,7 @@ func (c *hostAddCmd) grace() (time.Duration, error) {
 	if !c.Replace {
 		return 0, errors.New("--grace needs --replace, because it applies to the file that is replaced")
 	}
-	grace, err := admin.ParseGrace(c.Grace)
+	grace, err := tokens.ParseGrace(c.Grace)
 	if err != nil {
 		return 0, fmt.Errorf("--grace: %w", err)
 	}
@@ -120,7 +122,7 @@ func (c *hostAddCmd) grace() (time.Duration, error) {
 }
 
 // lostRunsWarning names the runs of a host if adding it revokes the file that its worker may be using.
-func lostRunsWarning(ctx context.Context, from admin.Reader, r *host.Registry, o *mutate.NewHost) string {
+func lostRunsWarning(ctx context.Context, from admin.Reader, r *host.Registry, o *hosts.NewHost) string {
 	earlier, taken := r.Hosts[o.File.Name]
 	if !taken || !o.Replace {
 		return ""
@@ -130,10 +132,10 @@ func lostRunsWarning(ctx context.Context, from admin.Reader, r *host.Registry, o
 		return ""
 	}
 	revokesLatest := revoked[0].User == earlier.User
-	if !revokesLatest && !admin.MayUseOldFile(ctx, from, &earlier) {
+	if !revokesLatest && !hosts.MayUseOldFile(ctx, from, &earlier) {
 		return ""
 	}
-	return admin.LostRunsWarning(ctx, from, earlier.Name)
+	return hosts.LostRunsWarning(ctx, from, earlier.Name)
 }
 
 func noteGrace(s *cmdutil.Session, h host.Host) {
@@ -147,7 +149,7 @@ func noteGrace(s *cmdutil.Session, h host.Host) {
 	}
 }
 
-func (c *hostAddCmd) forUp(o *mutate.NewHost, l *host.Listener) (err error) {
+func (c *hostAddCmd) forUp(o *hosts.NewHost, l *host.Listener) (err error) {
 	switch {
 	case l == nil:
 		return errors.New(`"belfry up" does not listen for hosts; start it with --hosts-listen, such as --hosts-listen :9397`)
@@ -168,7 +170,7 @@ func joinFileEnd(expires string) (time.Time, error) {
 }
 
 // forKafka lets the host connect as this command does, with a credential of its own.
-func (c *hostAddCmd) forKafka(o *mutate.NewHost, secure bool) error {
+func (c *hostAddCmd) forKafka(o *hosts.NewHost, secure bool) error {
 	switch {
 	case c.Expires != "" && c.Expires != "never":
 		return errors.New(`--expires is for "belfry up"; users of a Kafka do not expire`)

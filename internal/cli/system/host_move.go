@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -21,16 +22,16 @@ func (c *hostAddCmd) confirmMove(ctx context.Context, s *cmdutil.Session, from a
 	if c.Yes || !movesJobs || !s.StartedOnTerminal() {
 		return nil
 	}
-	jobs, err := from.Jobs(ctx, admin.JobFilter{Cluster: c.Cluster})
+	statuses, err := from.Jobs(ctx, jobs.Filter{Cluster: c.Cluster})
 	if err != nil {
 		return fmt.Errorf("listing the jobs that would move: %w", err)
 	}
-	if len(jobs) == 0 {
+	if len(statuses) == 0 {
 		return nil
 	}
 	var names []string
-	for i := range jobs {
-		names = append(names, jobs[i].Job.Job.Name)
+	for i := range statuses {
+		names = append(names, statuses[i].Job.Job.Name)
 	}
 	s.Note("%s of cluster %s would move from this machine to %s: %s", cmdutil.Counted(len(names), "job"), c.Cluster, c.Name, run.JobList(names))
 	s.Note(`running commands finish here. To keep the jobs here, give the host another cluster, or list this one in "belfry up --clusters"`)

@@ -4,7 +4,8 @@ import (
 	"context"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/hosts"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/host"
 )
@@ -23,9 +24,9 @@ func (hostRevokeOldCmd) Help() string {
 
 // Run revokes the replaced join files of hosts.
 func (c *hostRevokeOldCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	return changeHosts(ctx, &c.Connection, s, func(k *cmdutil.Connected, hosts *mutate.Hosts) error {
+	return changeHosts(ctx, &c.Connection, s, func(k *cmdutil.Connected, writer *hosts.Writer) error {
 		for _, name := range c.Names {
-			if err := c.revoke(ctx, s, k, hosts, name); err != nil {
+			if err := c.revoke(ctx, s, direct.NewReader(&k.Topics), writer, name); err != nil {
 				return err
 			}
 		}
@@ -33,12 +34,12 @@ func (c *hostRevokeOldCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	})
 }
 
-func (c *hostRevokeOldCmd) revoke(ctx context.Context, s *cmdutil.Session, from admin.Reader, hosts *mutate.Hosts, name string) error {
+func (c *hostRevokeOldCmd) revoke(ctx context.Context, s *cmdutil.Session, from admin.Reader, writer *hosts.Writer, name string) error {
 	warning := ""
-	if h := hosts.Registry.Hosts[name]; len(h.OldFiles) > 0 && admin.MayUseOldFile(ctx, from, &h) {
-		warning = admin.LostRunsWarning(ctx, from, name)
+	if h := writer.Registry.Hosts[name]; len(h.OldFiles) > 0 && hosts.MayUseOldFile(ctx, from, &h) {
+		warning = hosts.LostRunsWarning(ctx, from, name)
 	}
-	revoked, err := hosts.RevokeOld(ctx, name, c.KeepUser)
+	revoked, err := writer.RevokeOld(ctx, name, c.KeepUser)
 	if err != nil {
 		return err
 	}

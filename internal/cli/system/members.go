@@ -7,9 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
-	"github.com/belfry-cron/belfry/internal/admin/explain"
+	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -35,7 +34,7 @@ func (c *MembersCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	a, err := k.Members(ctx, admin.MemberFilter{All: c.All, Runs: c.Output == "json", Listen: true})
+	a, err := k.Reader.Members(ctx, members.Filter{All: c.All, Runs: c.Output == "json", Listen: true})
 	if err != nil {
 		return err
 	}
@@ -50,14 +49,14 @@ func (c *MembersCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	t.Rename("HOLDS", "RUNS")
 	for _, m := range a.Members {
 		t.Add(m.ID, string(m.Role), string(m.Status), render.OrDash(m.Cluster), render.OrDash(numbers(m.Shards)),
-			render.Wording{Piped: slots(m.Role, m.Runs), Shown: render.OrDash(explain.Load(&m.Heartbeat))}, otherSlots(&m, m.Retries), otherSlots(&m, m.Heavy), holds(&m), render.Span(time.Since(m.HeardAt()))+" ago", render.OrDash(m.Host), render.OrDash(m.Version), render.OrDash(m.Zones),
+			render.Wording{Piped: slots(m.Role, m.Runs), Shown: render.OrDash(members.Load(&m.Heartbeat))}, otherSlots(&m, m.Retries), otherSlots(&m, m.Heavy), holds(&m), render.Span(time.Since(m.HeardAt()))+" ago", render.OrDash(m.Host), render.OrDash(m.Version), render.OrDash(m.Zones),
 			otherSlots(&m, m.Calls), render.OrDash(m.ExecutorList()), render.OrDash(string(member.NewSelector(m.Labels))))
 	}
 	if err := s.Table(t, "no schedulers or workers are running. Start \"belfry scheduler\" and \"belfry worker\""); err != nil {
 		return err
 	}
 	for i := range a.Members {
-		if m := &a.Members[i]; explain.Full(m) {
+		if m := &a.Members[i]; members.Full(m) {
 			s.Note("all slots of %[1]s are busy. List its runs with \"belfry runs --worker %[1]s --state running\"", m.ID)
 		} else if m.Stopping {
 			s.Note("%s is stopping, and is waiting for %s to finish", m.ID, cmdutil.Counted(m.Running(), "run"))
@@ -97,7 +96,7 @@ func otherSlots(m *member.Listed, s member.Slots) render.Wording {
 	text := slots(m.Role, s)
 	closed := m.Drained || m.Stopping
 	if closed && s.Total > 0 {
-		return render.Wording{Piped: text, Shown: explain.Load(&m.Heartbeat)}
+		return render.Wording{Piped: text, Shown: members.Load(&m.Heartbeat)}
 	}
 	return render.Wording{Piped: text, Shown: text}
 }

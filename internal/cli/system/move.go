@@ -9,8 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/phrase"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/recovery"
@@ -57,7 +58,7 @@ func (c *MoveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		if done.Timers > 0 {
 			s.Printf("Moved %s. Point the applications that set timers at the new Kafka.\n", cmdutil.Counted(done.Timers, "pending timer"))
 		}
-		s.Printf("Past runs, chains, logs, the audit log and the dead letters (%s%d unresolved) have moved too.\n", admin.AtLeast(done.DeadLetters, admin.MaxTotal), done.DeadLetters)
+		s.Printf("Past runs, chains, logs, the audit log and the dead letters (%s%d unresolved) have moved too.\n", phrase.AtLeast(done.DeadLetters, dead.MaxTotal), done.DeadLetters)
 		s.Printf("The new Kafka is active. To run jobs, it needs a scheduler, and workers for these clusters: %s\n", render.OrDash(strings.Join(done.Clusters, ", ")))
 	}
 	flags := diagnosis.Flags(c.Brokers, c.Prefix)

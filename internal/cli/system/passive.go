@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
+	"github.com/belfry-cron/belfry/internal/admin/standby"
+	"github.com/belfry-cron/belfry/internal/admin/states"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -64,18 +66,18 @@ func (c *PassiveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 
 // approveOff says what removing the mark would lose, and asks on a terminal.
 func (c *PassiveCmd) approveOff(ctx context.Context, s *cmdutil.Session, k *cmdutil.Connected) error {
-	standby, err := k.Standby(ctx)
+	passive, err := standby.Read(ctx, &k.Topics)
 	switch {
 	case err != nil:
 		s.Warn("it is not known whether a copy has pauses and timers that this would lose: " + err.Error())
-	case standby == nil:
+	case passive == nil:
 		return nil
-	case standby.Move != nil && !standby.Move.Done:
-		s.Warn("the move to " + standby.Move.To + ` is not complete, so the jobs could run on both Kafkas; run the same "belfry move" again instead`)
-	case standby.Copy != nil:
-		mirror := &query.Topics{Kafka: k.Kafka, Client: k.Client, Names: topic.Names{Prefix: standby.Copy.Prefix}}
+	case passive.Move != nil && !passive.Move.Done:
+		s.Warn("the move to " + passive.Move.To + ` is not complete, so the jobs could run on both Kafkas; run the same "belfry move" again instead`)
+	case passive.Copy != nil:
+		mirror := &scan.Topics{Kafka: k.Kafka, Client: k.Client, Names: topic.Names{Prefix: passive.Copy.Prefix}}
 		s.Warn(fmt.Sprintf("this would lose what the copy %s* has: %s. Paused jobs would run, and you cannot recover into a Kafka that has jobs. To keep it all, run instead: %s",
-			standby.Copy.Prefix, cmp.Or(describeState(ctx, mirror), "its run history"), standby.RecoverCommand()))
+			passive.Copy.Prefix, cmp.Or(describeState(ctx, mirror), "its run history"), passive.RecoverCommand()))
 	default:
 		s.Note(`if your jobs have run on another Kafka, this does not copy their pauses or timers. To bring them here, run "belfry move" or "belfry recover" before you apply any jobs`)
 		return nil
@@ -97,20 +99,20 @@ func noteWhatStays(ctx context.Context, s *cmdutil.Session, k *cmdutil.Connected
 }
 
 // describeState lists what topics have beyond the definitions. It returns "" if they have no jobs.
-func describeState(ctx context.Context, t *query.Topics) string {
-	var states query.States
+func describeState(ctx context.Context, t *scan.Topics) string {
+	var stored states.Set
 	_, err := t.Admin().Shards(ctx)
 	if err == nil {
-		states, err = t.States(ctx, "")
+		stored, err = states.Read(ctx, t, "")
 	}
 	switch {
 	case err != nil && !errors.Is(err, topicadmin.ErrNoTopics):
 		return "pauses, timers, locks, unfinished runs and the run history"
-	case len(states.Jobs) == 0:
+	case len(stored.Jobs) == 0:
 		return ""
 	}
 	var paused, timers, runs int
-	for _, st := range states.Jobs {
+	for _, st := range stored.Jobs {
 		timers += st.Timers.Count()
 		runs += len(health.Unfinished(&st))
 		if st.Paused {
@@ -118,6 +120,6 @@ func describeState(ctx context.Context, t *query.Topics) string {
 		}
 	}
 	return strings.Join([]string{
-		cmdutil.Counted(paused, "paused job"), cmdutil.Counted(timers, "pending timer"), cmdutil.Counted(len(states.Locks), "held lock"), cmdutil.Counted(runs, "unfinished run"),
+		cmdutil.Counted(paused, "paused job"), cmdutil.Counted(timers, "pending timer"), cmdutil.Counted(len(stored.Locks), "held lock"), cmdutil.Counted(runs, "unfinished run"),
 	}, ", ") + " and the run history"
 }

@@ -10,7 +10,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
+	"github.com/belfry-cron/belfry/internal/admin/tokens"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/access"
@@ -48,7 +50,7 @@ func (l *scopeLabels) Decode(ctx *kong.DecodeContext) (err error) {
 	for name, value := range *l {
 		pairs = append(pairs, name+"="+value)
 	}
-	*l, err = admin.LabelsOf(append(pairs, kong.SplitEscaped(text, ';')...))
+	*l, err = jobs.LabelsOf(append(pairs, kong.SplitEscaped(text, ';')...))
 	return err
 }
 
@@ -88,7 +90,7 @@ func (c *tokenCreateCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	t, text, err := k.CreateToken(ctx, t)
+	t, text, err := k.Writer.CreateToken(ctx, t)
 	if err != nil {
 		return err
 	}
@@ -106,7 +108,7 @@ func (c *tokenCreateCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		}{t, text})
 	}
 	s.Printf("%s\n", text)
-	s.Note("created token %s for %s (role %s), valid %s. Copy it now, because it is not shown again", t.ID, t.Name, admin.RightsText(t.Role, t.Scope), until(t.EndsAt))
+	s.Note("created token %s for %s (role %s), valid %s. Copy it now, because it is not shown again", t.ID, t.Name, tokens.RightsText(t.Role, t.Scope), until(t.EndsAt))
 	return nil
 }
 
@@ -134,7 +136,7 @@ func (c *tokenListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	all, err := k.Tokens(ctx)
+	all, err := k.Reader.Tokens(ctx)
 	if err != nil {
 		return err
 	}
@@ -159,7 +161,7 @@ func (c *tokenListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		if !k.LastUsedAt.IsZero() {
 			used = k.LastUsedAt
 		}
-		t.Add(k.ID, k.Name, string(k.Role), render.OrDash(admin.ScopeText(k.Scope)), k.MadeAt, render.OrDash(k.MadeBy), ends, used)
+		t.Add(k.ID, k.Name, string(k.Role), render.OrDash(tokens.ScopeText(k.Scope)), k.MadeAt, render.OrDash(k.MadeBy), ends, used)
 	}
 	return s.Table(t, "there are no tokens; \"belfry token create NAME --role ROLE\" creates one")
 }
@@ -189,17 +191,17 @@ func (c *tokenRotateCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	all, err := k.Tokens(ctx)
+	all, err := k.Reader.Tokens(ctx)
 	if err != nil {
 		return err
 	}
 	// During a grace period, the name means the new token.
-	current := slices.DeleteFunc(all, func(t admin.Token) bool { return t.ReplacedBy != "" && t.ID != c.Name })
+	current := slices.DeleteFunc(all, func(t tokens.Token) bool { return t.ReplacedBy != "" && t.ID != c.Name })
 	old, err := findToken(current, c.Name)
 	if err != nil {
 		return err
 	}
-	t, err := k.RotateToken(ctx, old.ID, rotation)
+	t, err := k.Writer.RotateToken(ctx, old.ID, rotation)
 	if err != nil {
 		return err
 	}
@@ -207,7 +209,7 @@ func (c *tokenRotateCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return s.PrintJSON(t)
 	}
 	s.Printf("%s\n", t.Text)
-	s.Note("created token %s for %s (role %s), valid %s. Copy it now, because it is not shown again", t.ID, t.Name, admin.RightsText(t.Role, t.Scope), until(t.EndsAt))
+	s.Note("created token %s for %s (role %s), valid %s. Copy it now, because it is not shown again", t.ID, t.Name, tokens.RightsText(t.Role, t.Scope), until(t.EndsAt))
 	if t.ReplacedEndsAt.After(time.Now()) {
 		s.Note("the old token %s works %s", t.Replaces, until(t.ReplacedEndsAt))
 	} else {
@@ -219,14 +221,14 @@ func (c *tokenRotateCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	return nil
 }
 
-func (c *tokenRotateCmd) rotation(now time.Time) (r admin.Rotation, err error) {
-	if r.Grace, err = admin.ParseGrace(c.Grace); err != nil {
+func (c *tokenRotateCmd) rotation(now time.Time) (r tokens.Rotation, err error) {
+	if r.Grace, err = tokens.ParseGrace(c.Grace); err != nil {
 		return r, fmt.Errorf("--grace: %w", err)
 	}
 	if c.Expires == "" {
 		return r, nil
 	}
-	lasts, ok := admin.ParseSpan(c.Expires)
+	lasts, ok := periods.ParseSpan(c.Expires)
 	if !ok {
 		return r, errors.New("--expires must be a duration such as 12h or 90d")
 	}
@@ -235,19 +237,19 @@ func (c *tokenRotateCmd) rotation(now time.Time) (r admin.Rotation, err error) {
 }
 
 // findToken returns the only token with a name or an ID.
-func findToken(all []admin.Token, nameOrID string) (admin.Token, error) {
-	found := admin.TokensNamed(all, nameOrID, time.Now())
+func findToken(all []tokens.Token, nameOrID string) (tokens.Token, error) {
+	found := tokens.Named(all, nameOrID, time.Now())
 	switch len(found) {
 	case 0:
-		return admin.Token{}, &access.NoTokenError{ID: nameOrID}
+		return tokens.Token{}, &access.NoTokenError{ID: nameOrID}
 	case 1:
 		return found[0], nil
 	}
 	var lines strings.Builder
 	for _, t := range found {
-		fmt.Fprintf(&lines, "\n%s  role %s, valid %s", t.ID, admin.RightsText(t.Role, t.Scope), until(t.EndsAt))
+		fmt.Fprintf(&lines, "\n%s  role %s, valid %s", t.ID, tokens.RightsText(t.Role, t.Scope), until(t.EndsAt))
 	}
-	return admin.Token{}, cmdutil.NotFound("%d tokens have the name %q. Use the ID of one of them:%s", len(found), nameOrID, lines.String())
+	return tokens.Token{}, cmdutil.NotFound("%d tokens have the name %q. Use the ID of one of them:%s", len(found), nameOrID, lines.String())
 }
 
 type tokenRevokeCmd struct {
@@ -267,7 +269,7 @@ func (c *tokenRevokeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	all, err := k.Tokens(ctx)
+	all, err := k.Reader.Tokens(ctx)
 	if err != nil {
 		return err
 	}
@@ -275,14 +277,14 @@ func (c *tokenRevokeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return err
 	}
-	if err := k.RevokeToken(ctx, t.ID); err != nil {
+	if err := k.Writer.RevokeToken(ctx, t.ID); err != nil {
 		return err
 	}
 	s.Printf("token %s is revoked\n", t.ID)
 	// A rotation may have finished since the name was looked up.
-	after, _ := k.Tokens(ctx) // fails if the caller has just revoked its own token
+	after, _ := k.Reader.Tokens(ctx) // fails if the caller has just revoked its own token
 	for _, other := range after {
-		isNew := !slices.ContainsFunc(all, func(known admin.Token) bool { return known.ID == other.ID })
+		isNew := !slices.ContainsFunc(all, func(known tokens.Token) bool { return known.ID == other.ID })
 		if isNew && other.Name == t.Name {
 			s.Note("warning: token %s was created under the same name meanwhile, and is not revoked", other.ID)
 		}

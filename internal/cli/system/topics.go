@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/topics"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -167,15 +167,15 @@ func (c *topicsListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	defer k.Close()
 	s.Progress.Say("asking for the topics")
-	topics, err := k.ListTopics(ctx)
+	listed, err := k.Reader.ListTopics(ctx)
 	if err != nil {
 		return err
 	}
-	var misplaced admin.Topic
+	var misplaced topics.Topic
 	answers := []topicAnswer{}
 	table := render.NewTable("TOPIC", "PARTITIONS", "REPLICAS", "RECORDS", "WAITING")
 	table.Minor("RECORDS", "REPLICAS")
-	for _, t := range topics {
+	for _, t := range listed {
 		a := topicAnswer{
 			Name: t.Name, Cluster: t.Cluster, Partitions: t.Partitions,
 			Replication: t.Replication, Offsets: t.Offsets, Group: t.Group, Wrong: t.Wrong, Do: t.Do,

@@ -16,7 +16,7 @@ type Unstarted struct {
 
 // Backlog returns the runs of the state that wait for an attempt, without those that are only staged
 // ahead, and without those of backfills, which would replace them. If they are cancelled in this order,
-// none is dispatched in place of another. query.Topics.Backlog adds what waits among the timers.
+// none is dispatched in place of another. requests.ReadBacklog adds what waits among the timers.
 func (st *JobState) Backlog(now time.Time) []Unstarted {
 	var all []Unstarted
 	add := func(a *Active) {

@@ -20,8 +20,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -37,7 +38,7 @@ type Options struct {
 	// Reader answers the common questions quickly; in a server it is the history.
 	Reader admin.Reader
 	// Kafka answers what must be up to date, or what only Kafka knows.
-	Kafka *query.Topics
+	Kafka *direct.Reader
 	// Client asks Kafka how far the history must have read to check a scope.
 	Client *kgo.Client
 	// Writer returns the writer of a principal.
@@ -63,7 +64,7 @@ type server struct {
 	mux  *http.ServeMux
 	sets [setSlots]chan struct{} // each contains a token while a large set is handled
 
-	batches admin.SharedReads
+	batches scan.SharedReads
 }
 
 // Handler serves the API and its OpenAPI document.
@@ -159,8 +160,11 @@ func name(t reflect.Type, hint string) string {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice || t.Kind() == reflect.Array || t.Kind() == reflect.Map {
 		t = t.Elem()
 	}
-	released := strings.NewReplacer("/jobstate", "/shard", "/admin/explain", "/admin", "/history/model", "/history", "/history/read", "/history") // their types have moved since
+	released := strings.NewReplacer("/jobstate", "/shard", "/history/model", "/history", "/history/read", "/history") // their types have moved since
 	path := released.Replace(t.PkgPath())
+	if noun, ofAdmin := strings.CutPrefix(path, adminPath); ofAdmin {
+		return cmp.Or(releasedNames()[noun+"."+base], "Admin"+base)
+	}
 	if at := strings.LastIndexByte(path, '/'); at >= 0 && !strings.HasSuffix(path, "/internal/server/api") && strings.Contains(path, "belfry") {
 		pkg := []rune(path[at+1:])
 		pkg[0] = unicode.ToUpper(pkg[0])
@@ -169,17 +173,39 @@ func name(t reflect.Type, hint string) string {
 	return cmp.Or(releasedNames()[base], base)
 }
 
-// releasedNames maps the names that types would get to those of the released document.
+// adminPath begins the import paths of the packages below admin. Their schemas are all named as if they were in admin.
+const adminPath = "github.com/belfry-cron/belfry/internal/admin/"
+
+// releasedNames maps the names that types would get to those of the released document. The types of admin are listed with their packages.
 func releasedNames() map[string]string {
 	return map[string]string{
-		"AdminBackfill": "QueryBackfill", "AdminBackfillResult": "BackfillBody",
-		"AdminChange": "SteerChange", "AdminForecast": "SteerForecast", "AdminJobChange": "SteerJobChange",
-		"AdminDeadLetter": "HistoryDeadLetter", "AdminDeadPage": "HistoryDeadPage",
-		"AdminEntry": "HistoryLogEntry", "AdminEntryPage": "HistoryAuditPage", "NoticePage": "HistoryNoticePage",
-		"AdminExplained": "QueryExplained", "AdminVerdict": "QueryVerdict", "AdminRunList": "QueryRuns",
-		"AdminJobState": "QueryStatus", "AdminJobStates": "QueryStatuses",
-		"AdminReceipt": "AskedBody", "AdminTopic": "TopicBody", "NotifyInfo": "NoticeInfo", "ShardOverride": "ShardOwn",
-		"ShardAdjustments": "ShardHolds",
+		"NoticePage": "HistoryNoticePage", "NotifyInfo": "NoticeInfo", "ShardOverride": "ShardOwn", "ShardAdjustments": "ShardHolds",
+
+		"chains.Backfill":       "QueryBackfill",
+		"chains.BackfillResult": "BackfillBody",
+		"chains.Part":           "AdminChainPart",
+		"chains.Plan":           "AdminChainPlan",
+		"dead.Letter":           "HistoryDeadLetter",
+		"dead.Page":             "HistoryDeadPage",
+		"edits.Change":          "SteerChange",
+		"edits.Forecast":        "SteerForecast",
+		"edits.JobChange":       "SteerJobChange",
+		"entries.Entry":         "HistoryLogEntry",
+		"entries.Page":          "HistoryAuditPage",
+		"jobs.JobState":         "QueryStatus",
+		"jobs.JobStates":        "QueryStatuses",
+		"output.Deleted":        "AdminOutputDeleted",
+		"reports.Day":           "AdminReportDay",
+		"reports.Group":         "AdminReportGroup",
+		"reports.Job":           "AdminReportJob",
+		"requests.Receipt":      "AskedBody",
+		"runs.List":             "QueryRuns",
+		"timers.Change":         "AdminTimerChange",
+		"timers.List":           "AdminTimerList",
+		"timers.Result":         "AdminTimerResult",
+		"topics.Topic":          "TopicBody",
+		"verdicts.Explained":    "QueryExplained",
+		"verdicts.Verdict":      "QueryVerdict",
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
@@ -22,19 +22,19 @@ type backfillInputBody struct {
 	To   bound `json:"to" doc:"End of the time range, inclusive."`
 
 	Params paramValues `json:"params,omitempty" doc:"Values for the job's parameters, for all runs of the backfill."`
-	admin.BackfillOptions
+	chains.BackfillOptions
 }
 
 type backfillOutput struct {
 	Status int
-	Body   admin.BackfillResult
+	Body   chains.BackfillResult
 }
 
 type backfillsInput struct {
 	Job string `query:"job" maxLength:"200" doc:"Only backfills of this job."`
 }
 
-type backfillsOutput struct{ Body []admin.Backfill }
+type backfillsOutput struct{ Body []chains.Backfill }
 
 type stepInput struct {
 	Named
@@ -64,13 +64,13 @@ func (s *server) backfills() {
 			v.ConcealBackfill(&all[i].Progress)
 			all[i].BlockedBy = slices.DeleteFunc(all[i].BlockedBy, func(name string) bool { return !v.Job(name) })
 		}
-		return &backfillsOutput{slices.DeleteFunc(all, func(b admin.Backfill) bool { return !v.Job(b.Job) || !v.At(b.Job, b.At) })}, nil
+		return &backfillsOutput{slices.DeleteFunc(all, func(b chains.Backfill) bool { return !v.Job(b.Job) || !v.At(b.Job, b.At) })}, nil
 	})
 	register(s, operation{
 		id: "steer-backfill", route: routes.ChangeBackfill, tag: tag, role: access.Operator, status: http.StatusAccepted,
 		summary: "Pause, resume or cancel a backfill", errors: []int{http.StatusNotFound},
 	}, func(ctx context.Context, who access.Principal, in *stepInput) (*receiptOutput, error) {
-		return receiptResponse(s.Writer(who).ChangeBackfill(ctx, in.Job, in.Backfill, admin.BackfillStep(in.Step)))
+		return receiptResponse(s.Writer(who).ChangeBackfill(ctx, in.Job, in.Backfill, chains.BackfillStep(in.Step)))
 	})
 }
 

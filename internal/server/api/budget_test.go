@@ -7,13 +7,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
 
 func TestReadsBeyondTheBudgetAreRefused(t *testing.T) {
 	w := newWorld(t)
-	w.topics.Searches = query.NewBudget(1, 10*time.Millisecond)
+	w.topics.Searches = scan.NewBudget(1, 10*time.Millisecond)
 	w.settled()
 	const list = "/api/v1/ledger?since=2000-01-01T00:00:00Z"
 	viewer := as(access.Viewer)

@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
 
@@ -49,7 +49,7 @@ func (s *server) chains() {
 		if in.Body != nil {
 			outputs = in.Body.Outputs
 		}
-		return receiptResponse(s.Writer(who).MarkSucceeded(ctx, admin.RefOf(&r), outputs))
+		return receiptResponse(s.Writer(who).MarkSucceeded(ctx, runs.RefOf(&r), outputs))
 	})
 }
 

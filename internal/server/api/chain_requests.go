@@ -5,7 +5,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/chain"
@@ -22,12 +22,12 @@ type startChainBody struct {
 	To   bound  `json:"to,omitempty" doc:"End of a backfill, inclusive."`
 
 	Params paramValues `json:"params,omitempty" doc:"Values for parameters. Each goes to all jobs that declare it."`
-	admin.ChainOptions
+	chains.Options
 }
 
 type startChainOutput struct {
 	Status int
-	Body   admin.ChainPlan
+	Body   chains.Plan
 }
 
 // ChainNamed is the path of a chain.
@@ -62,7 +62,7 @@ func (s *server) chainRequests() {
 	}, func(ctx context.Context, who access.Principal, in *chainStepInput) (*chainStatusOutput, error) {
 		before, err := s.visibleChain(ctx, in.Chain)
 		if err == nil {
-			_, err = s.Writer(who).ChangeChain(ctx, before.Body.ID, admin.BackfillStep(in.Step))
+			_, err = s.Writer(who).ChangeChain(ctx, before.Body.ID, chains.BackfillStep(in.Step))
 		}
 		return before, err
 	})
@@ -75,13 +75,13 @@ func (s *server) visibleChain(ctx context.Context, prefix string) (*chainStatusO
 	}
 	v, err := s.visibility(ctx)
 	if err == nil && !v.ConcealChain(&status) {
-		return nil, &admin.NoChainError{Prefix: prefix}
+		return nil, &chains.NotFoundError{Prefix: prefix}
 	}
 	return &chainStatusOutput{status}, err
 }
 
 func (s *server) startChain(ctx context.Context, who access.Principal, in *startChainInput) (*startChainOutput, error) {
-	o := in.Body.ChainOptions
+	o := in.Body.Options
 	if len(o.Jobs) == 0 {
 		return nil, field("body.jobs", "must name a job", "")
 	}

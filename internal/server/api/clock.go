@@ -4,12 +4,12 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
 
-type acceptedClockOutput struct{ Body admin.AcceptedClock }
+type acceptedClockOutput struct{ Body members.AcceptedClock }
 
 // clock adds the route that continues the jobs that wait for a clock.
 func (s *server) clock() {

@@ -11,8 +11,12 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -20,7 +24,7 @@ import (
 )
 
 // maxBulk is the maximum number of dead runs in one request.
-const maxBulk = admin.MaxSettled
+const maxBulk = dead.MaxSettled
 
 type deadInput struct {
 	Page
@@ -33,7 +37,7 @@ type deadInput struct {
 	Waiting  bool   `query:"waiting" doc:"Omit those that were requeued or discarded."`
 }
 
-type deadOutput struct{ Body admin.DeadPage }
+type deadOutput struct{ Body dead.Page }
 
 type bulkInput struct {
 	Keyed
@@ -60,11 +64,11 @@ type bulkOutput struct {
 }
 
 type bulkBody struct {
-	Count   int             `json:"count" doc:"Number of matching runs."`
-	More    bool            `json:"more,omitzero" doc:"The filter matches more runs than one request takes. Repeat it for the others."`
-	Asked   []admin.Receipt `json:"asked" doc:"The result for each run; empty for a dry run."`
-	LeftOut int             `json:"left_out,omitempty" doc:"Number of runs that were left out because their job was deleted."`
-	Refused []refusedRun    `json:"refused,omitempty" doc:"Runs that cannot be repeated with their custom variables or definition, or whose timers were set again or cancelled since."`
+	Count   int                `json:"count" doc:"Number of matching runs."`
+	More    bool               `json:"more,omitzero" doc:"The filter matches more runs than one request takes. Repeat it for the others."`
+	Asked   []requests.Receipt `json:"asked" doc:"The result for each run; empty for a dry run."`
+	LeftOut int                `json:"left_out,omitempty" doc:"Number of runs that were left out because their job was deleted."`
+	Refused []refusedRun       `json:"refused,omitempty" doc:"Runs that cannot be repeated with their custom variables or definition, or whose timers were set again or cancelled since."`
 }
 
 type refusedRun struct {
@@ -88,7 +92,7 @@ func (s *server) dead() {
 			"the dead letter stays open. POST /runs/{run}/requeue repeats a run that was requeued or discarded before. " + keepsEnv +
 			" If only some runs can be requeued, the others are listed in the field \"refused\".",
 	}, func(ctx context.Context, who access.Principal, in *bulkInput) (*bulkOutput, error) {
-		return s.bulk(ctx, who, in, admin.SettleOptions{IgnoreNeeds: in.Body.IgnoreNeeds, To: in.Body.To})
+		return s.bulk(ctx, who, in, dead.SettleOptions{IgnoreNeeds: in.Body.IgnoreNeeds, To: in.Body.To})
 	})
 	register(s, operation{
 		id: "discard-dead", route: routes.DiscardDead, tag: tag, role: access.Operator, status: http.StatusAccepted,
@@ -98,7 +102,7 @@ func (s *server) dead() {
 		if in.Body.To != "" {
 			return nil, field("body.to", "only applies to a requeue", "")
 		}
-		return s.bulk(ctx, who, in, admin.SettleOptions{Discard: true})
+		return s.bulk(ctx, who, in, dead.SettleOptions{Discard: true})
 	})
 }
 
@@ -107,7 +111,7 @@ func (s *server) listDead(ctx context.Context, who access.Principal, in *deadInp
 	if err != nil {
 		return nil, err
 	}
-	f := admin.DeadFilter{Job: in.Job, Run: run.ID(in.Run), Cluster: in.Cluster, Reason: in.Reason, TimerKey: in.TimerKey, Since: since, Waiting: in.Waiting, Page: admin.Page(in.Page)}
+	f := dead.Filter{Job: in.Job, Run: run.ID(in.Run), Cluster: in.Cluster, Reason: in.Reason, TimerKey: in.TimerKey, Since: since, Waiting: in.Waiting, Page: paging.Page(in.Page)}
 	page, err := s.Reader.DeadLetters(ctx, f)
 	if err != nil {
 		return nil, err
@@ -135,14 +139,14 @@ func hideRun(d *run.DeadLetter) {
 }
 
 // bulk settles the selected letters. A requeue of runs does nothing if one was discarded.
-func (s *server) bulk(ctx context.Context, who access.Principal, in *bulkInput, o admin.SettleOptions) (*bulkOutput, error) {
+func (s *server) bulk(ctx context.Context, who access.Principal, in *bulkInput, o dead.SettleOptions) (*bulkOutput, error) {
 	chosen, err := s.chosen(ctx, in)
 	if err != nil {
 		return nil, err
 	}
 	more, byLetters := len(chosen) > maxBulk, len(in.Body.Letters) > 0
 	chosen = chosen[:min(len(chosen), maxBulk)]
-	out := &bulkOutput{Status: http.StatusOK, Body: bulkBody{Count: len(chosen), More: more, Asked: []admin.Receipt{}}}
+	out := &bulkOutput{Status: http.StatusOK, Body: bulkBody{Count: len(chosen), More: more, Asked: []requests.Receipt{}}}
 	if in.Body.DryRun {
 		return out, nil
 	}
@@ -150,8 +154,8 @@ func (s *server) bulk(ctx context.Context, who access.Principal, in *bulkInput, 
 		return nil, huma.Error409Conflict("the number of matching dead runs has changed; check them again",
 			&huma.ErrorDetail{Message: "differs from the current number", Location: "body.expect", Value: len(chosen)})
 	}
-	if i := slices.IndexFunc(chosen, func(l admin.DeadLetter) bool { return !l.Open() && !l.Requeued }); i >= 0 && !o.Discard && !byLetters {
-		return nil, &admin.SettledError{Letter: &chosen[i]}
+	if i := slices.IndexFunc(chosen, func(l dead.Letter) bool { return !l.Open() && !l.Requeued }); i >= 0 && !o.Discard && !byLetters {
+		return nil, &dead.SettledError{Letter: &chosen[i]}
 	}
 	o.DryRun = in.CheckOnly
 	results, err := s.Writer(who).SettleDead(ctx, chosen, o)
@@ -166,15 +170,15 @@ func (s *server) bulk(ctx context.Context, who access.Principal, in *bulkInput, 
 }
 
 // add lists the results for letters, and returns the last refusal.
-func (b *bulkBody) add(letters []admin.DeadLetter, results []admin.Settled, byLetters bool) (refusal error) {
+func (b *bulkBody) add(letters []dead.Letter, results []dead.Settled, byLetters bool) (refusal error) {
 	for i, r := range results {
-		switch l, noJob := &letters[i], errors.As(r.Err, new(*admin.NoJobError)); {
+		switch l, noJob := &letters[i], errors.As(r.Err, new(*jobs.NotFoundError)); {
 		case r.Err == nil:
 			b.Asked = append(b.Asked, r.Receipt)
 		case noJob && !byLetters:
 			b.LeftOut++
 		case l.Requeued && l.Run != nil && !noJob:
-			b.Asked = append(b.Asked, admin.Receipt{Job: l.Job, Request: run.RequeueID(l.Run.ID, l.SkippedRequeues), Run: l.RequeuedAs, Again: true})
+			b.Asked = append(b.Asked, requests.Receipt{Job: l.Job, Request: run.RequeueID(l.Run.ID, l.SkippedRequeues), Run: l.RequeuedAs, Again: true})
 		default:
 			b.Refused, refusal = append(b.Refused, refusedRun{cmp.Or(l.Run, &run.Run{}).ID, r.Why(), l.ID, noJob}), r.Err
 		}
@@ -183,7 +187,7 @@ func (b *bulkBody) add(letters []admin.DeadLetter, results []admin.Settled, byLe
 }
 
 // filter returns the filter of a request, and the name of a field that is there but empty.
-func (in *bulkInput) filter() (f admin.DeadFilter, empty string) {
+func (in *bulkInput) filter() (f dead.Filter, empty string) {
 	b := &in.Body
 	if b.Runs != nil && len(b.Runs) == 0 {
 		empty = "runs"
@@ -197,13 +201,13 @@ func (in *bulkInput) filter() (f admin.DeadFilter, empty string) {
 		}
 		return *value
 	}
-	f = admin.DeadFilter{Waiting: true, OnlyRuns: true, Page: admin.Page{Limit: maxBulk + 1}}
+	f = dead.Filter{Waiting: true, OnlyRuns: true, Page: paging.Page{Limit: maxBulk + 1}}
 	f.Job, f.Cluster, f.Reason = text("job", b.Job), text("cluster", b.Cluster), text("reason", b.Reason)
 	return f, empty
 }
 
 // chosen returns the dead runs that a request names or that match its filter. If those are too many, it returns one more than maxBulk.
-func (s *server) chosen(ctx context.Context, in *bulkInput) ([]admin.DeadLetter, error) {
+func (s *server) chosen(ctx context.Context, in *bulkInput) ([]dead.Letter, error) {
 	b := &in.Body
 	since, err := optionalTime("body.since", b.Since)
 	if err != nil {
@@ -224,9 +228,9 @@ func (s *server) chosen(ctx context.Context, in *bulkInput) ([]admin.DeadLetter,
 	case len(b.Runs) == 0 && !filtered:
 		return nil, field("body.runs", "or a filter is required", "")
 	}
-	var chosen []admin.DeadLetter
+	var chosen []dead.Letter
 	seen := map[run.ID]bool{}
-	add := func(l admin.DeadLetter) {
+	add := func(l dead.Letter) {
 		if l.Run != nil && !seen[l.Run.ID] && len(chosen) <= maxBulk {
 			seen[l.Run.ID], chosen = true, append(chosen, l)
 		}
@@ -252,12 +256,12 @@ func (s *server) chosen(ctx context.Context, in *bulkInput) ([]admin.DeadLetter,
 }
 
 // lettersNamed returns the letters with the IDs, in their order.
-func (s *server) lettersNamed(ctx context.Context, ids []string) ([]admin.DeadLetter, error) {
-	page, err := s.Reader.DeadLetters(ctx, admin.DeadFilter{IDs: ids})
+func (s *server) lettersNamed(ctx context.Context, ids []string) ([]dead.Letter, error) {
+	page, err := s.Reader.DeadLetters(ctx, dead.Filter{IDs: ids})
 	if err != nil {
 		return nil, err
 	}
-	byID, letters := map[string]admin.DeadLetter{}, make([]admin.DeadLetter, len(ids))
+	byID, letters := map[string]dead.Letter{}, make([]dead.Letter, len(ids))
 	for _, l := range page.Letters {
 		byID[l.ID] = l
 	}
@@ -270,25 +274,25 @@ func (s *server) lettersNamed(ctx context.Context, ids []string) ([]admin.DeadLe
 }
 
 // deadRun returns the letter of a dead run.
-func (s *server) deadRun(ctx context.Context, id string) (admin.DeadLetter, error) {
+func (s *server) deadRun(ctx context.Context, id string) (dead.Letter, error) {
 	d, err := s.History.RunDetail(ctx, id)
 	switch {
-	case errors.As(err, new(*admin.NoRunError)):
+	case errors.As(err, new(*runs.NotFoundError)):
 		return s.letterOf(ctx, id)
 	case err != nil:
-		return admin.DeadLetter{}, err
+		return dead.Letter{}, err
 	case d.Run.State != run.StateDead:
-		return admin.DeadLetter{}, huma.Error409Conflict("run " + string(d.Run.ID) + " is not dead but " + string(d.Run.State))
+		return dead.Letter{}, huma.Error409Conflict("run " + string(d.Run.ID) + " is not dead but " + string(d.Run.State))
 	}
-	return admin.LetterOf(ctx, s.Reader, admin.RefOf(&d.Run))
+	return dead.LetterOf(ctx, s.Reader, runs.RefOf(&d.Run))
 }
 
 // letterOf returns the letter of a run that the history does not have. Letters are kept
 // longer than the runs of a job that has many.
-func (s *server) letterOf(ctx context.Context, id string) (admin.DeadLetter, error) {
-	page, err := s.Reader.DeadLetters(ctx, admin.DeadFilter{Run: run.ID(id), Page: admin.Page{Limit: 1}})
+func (s *server) letterOf(ctx context.Context, id string) (dead.Letter, error) {
+	page, err := s.Reader.DeadLetters(ctx, dead.Filter{Run: run.ID(id), Page: paging.Page{Limit: 1}})
 	if err != nil || id == "" || len(page.Letters) == 0 {
-		return admin.DeadLetter{}, cmp.Or[error](err, &admin.NoRunError{Prefix: id})
+		return dead.Letter{}, cmp.Or[error](err, &runs.NotFoundError{Prefix: id})
 	}
 	return page.Letters[0], nil
 }

@@ -4,7 +4,7 @@
 //
 // Lists and details come from the run history, which is slightly behind Kafka; see
 // /progress. /ledger waits until it has caught up (ledger.go). The operations in states.go
-// read from Kafka, within the budget of query.Topics. Both answer through the
+// read from Kafka, within the budget of scan.Topics. Both answer through the
 // interfaces of package admin, and changes go through its Writer.
 //
 // Each operation requires a role (register). What is outside the scope of the principal

@@ -8,7 +8,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
 
@@ -23,21 +23,21 @@ func TestReceiptOfADryRunSaysWhatWouldHappen(t *testing.T) {
 	withEnd := `{"until":"` + until.Format(time.RFC3339) + `"}`
 	for _, c := range []struct {
 		path, body string
-		want       admin.Receipt
+		want       requests.Receipt
 	}{
-		{"a/pause", "", admin.Receipt{Job: "a"}},
-		{"a/pause", withEnd, admin.Receipt{Job: "a", Until: until}},
-		{"a/mute", withEnd, admin.Receipt{Job: "a", Until: until}},
-		{"off/pause", "", admin.Receipt{Job: "off", Unchanged: true}},
-		{"a/resume", "", admin.Receipt{Job: "a", Unchanged: true}},
-		{"a/unmute", "", admin.Receipt{Job: "a", Unchanged: true}},
-		{"a/unskip", "", admin.Receipt{Job: "a", Unchanged: true}},
-		{"a/run", `{"env":{"A":"1"}}`, admin.Receipt{Job: "a", EnvNames: []string{"A"}}},
-		{"a/run", `{"downstream":true}`, admin.Receipt{Job: "a", Downstream: []admin.Receipt{{Job: "b"}}}},
+		{"a/pause", "", requests.Receipt{Job: "a"}},
+		{"a/pause", withEnd, requests.Receipt{Job: "a", Until: until}},
+		{"a/mute", withEnd, requests.Receipt{Job: "a", Until: until}},
+		{"off/pause", "", requests.Receipt{Job: "off", Unchanged: true}},
+		{"a/resume", "", requests.Receipt{Job: "a", Unchanged: true}},
+		{"a/unmute", "", requests.Receipt{Job: "a", Unchanged: true}},
+		{"a/unskip", "", requests.Receipt{Job: "a", Unchanged: true}},
+		{"a/run", `{"env":{"A":"1"}}`, requests.Receipt{Job: "a", EnvNames: []string{"A"}}},
+		{"a/run", `{"downstream":true}`, requests.Receipt{Job: "a", Downstream: []requests.Receipt{{Job: "b"}}}},
 	} {
 		got := w.ask(who, "POST", "/api/v1/jobs/"+c.path+"?dry_run=true", c.body)
 		require.Equal(t, http.StatusAccepted, got.status, got.body)
-		var receipt admin.Receipt
+		var receipt requests.Receipt
 		require.NoError(t, json.Unmarshal([]byte(got.body), &receipt))
 		receipt.Warnings = nil // no scheduler and no worker is running
 		require.Equal(t, c.want, receipt, c.path)

@@ -3,7 +3,8 @@ package api
 import (
 	"context"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
@@ -15,7 +16,7 @@ type auditInput struct {
 	Since string `query:"since" format:"date-time" doc:"Only changes at this time or later."`
 }
 
-type auditOutput struct{ Body admin.EntryPage }
+type auditOutput struct{ Body entries.Page }
 
 type noticesInput struct {
 	Page
@@ -27,7 +28,7 @@ type noticesInput struct {
 type noticesOutput struct{ Body noticePage }
 
 // noticePage has a schema of its own.
-type noticePage admin.EntryPage
+type noticePage entries.Page
 
 func (s *server) entries() {
 	register(s, operation{
@@ -38,7 +39,7 @@ func (s *server) entries() {
 		if err != nil {
 			return nil, err
 		}
-		all, err := s.Reader.Audit(ctx, admin.EntryFilter{Job: in.Job, By: in.By, Since: since, Page: admin.Page(in.Page)})
+		all, err := s.Reader.Audit(ctx, entries.Filter{Job: in.Job, By: in.By, Since: since, Page: paging.Page(in.Page)})
 		return &auditOutput{all}, err
 	})
 	register(s, operation{
@@ -49,7 +50,7 @@ func (s *server) entries() {
 		if err != nil {
 			return nil, err
 		}
-		all, err := s.Reader.Notices(ctx, admin.EntryFilter{Job: in.Job, By: in.By, Since: since, Page: admin.Page(in.Page)})
+		all, err := s.Reader.Notices(ctx, entries.Filter{Job: in.Job, By: in.By, Since: since, Page: paging.Page(in.Page)})
 		return &noticesOutput{noticePage(all)}, err
 	})
 }

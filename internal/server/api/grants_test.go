@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/admin/direct"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 )
@@ -21,7 +22,7 @@ func team(name string) access.Scope { return access.Scope{Labels: map[string]str
 
 // written returns how many records all topics have.
 func (w *world) written() (records int64) {
-	all, err := w.topics.ListTopics(w.t.Context())
+	all, err := direct.NewReader(w.topics).ListTopics(w.t.Context())
 	require.NoError(w.t, err)
 	for _, one := range all {
 		records += one.Offsets
@@ -90,7 +91,7 @@ func TestEachGrantWorks(t *testing.T) {
 		require.Equal(t, edits, strings.Contains(w.ask(eve, "GET", "/api/v1/jobs/"+name, "").body, secret), name)
 		require.Equal(t, edits, succeeds("GET", "/edit/"+name, ""), name)
 		w.ask(eve, "POST", "/act", "action=delete&confirm=1&job="+name, form)
-		_, err := w.topics.Job(t.Context(), name)
+		_, err := direct.NewReader(w.topics).Job(t.Context(), name)
 		require.Equal(t, edits, err != nil, name)
 	}
 }

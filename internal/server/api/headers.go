@@ -10,7 +10,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/timer"
@@ -147,7 +147,7 @@ func (s *server) checkTimer(ctx context.Context, c conditions, name string, r *r
 	if len(c) == 0 {
 		return nil
 	}
-	list, err := s.readTimers(ctx, access.Of(ctx), admin.TimerFilter{Job: name, Key: r.Key, Limit: 1})
+	list, err := s.readTimers(ctx, access.Of(ctx), timers.Filter{Job: name, Key: r.Key, Limit: 1})
 	if err != nil {
 		return err
 	}

@@ -7,7 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/adjustments"
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
+	"github.com/belfry-cron/belfry/internal/admin/recalls"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -31,12 +34,12 @@ type Hurried struct {
 	Prefer string `header:"Prefer" maxLength:"1000" doc:"The response waits up to 5 seconds for workers to give back the affected runs, and warns if they do not. With respond-async, it does neither."`
 }
 
-func (h *Hurried) async() bool { return strings.Contains(h.Prefer, admin.PreferAsync) }
+func (h *Hurried) async() bool { return strings.Contains(h.Prefer, routes.PreferAsync) }
 
 // recalls returns a collector for which nobody waits, if the caller has asked for that.
-func (h *Hurried) recalls() *admin.Recalls {
+func (h *Hurried) recalls() *recalls.Set {
 	if h.async() {
-		return &admin.Recalls{}
+		return &recalls.Set{}
 	}
 	return nil
 }
@@ -76,16 +79,16 @@ func (e *HoldEnd) at(now time.Time) (time.Time, error) {
 	if e.Until != nil {
 		until = *e.Until
 	}
-	d, ok := admin.ParseSpan(*e.For)
+	d, ok := periods.ParseSpan(*e.For)
 	switch {
 	case *e.For == "" && until.IsZero(): // such as an unset variable, which must not pause a job for ever
 		return time.Time{}, emptyLimit("body.for")
 	case *e.For == "":
 		return until, nil
 	case !until.IsZero():
-		return time.Time{}, &admin.InvalidError{Problems: job.Problems{{Field: "for", Message: "cannot be combined with until"}}}
+		return time.Time{}, &change.InvalidError{Problems: job.Problems{{Field: "for", Message: "cannot be combined with until"}}}
 	case !ok:
-		return time.Time{}, &admin.InvalidError{Problems: job.Problems{{Field: "for", Message: "is not a duration above zero", Hint: "such as 90m or 2d"}}}
+		return time.Time{}, &change.InvalidError{Problems: job.Problems{{Field: "for", Message: "is not a duration above zero", Hint: "such as 90m or 2d"}}}
 	}
 	return now.Add(d).Round(time.Second), nil
 }
@@ -108,10 +111,10 @@ func adjustOperation(id string, route routes.Route, summary, about string) opera
 
 // adjustments adds the routes that pause, skip and mute, and those that undo that.
 func (s *server) adjustments() {
-	request := func(verb admin.AdjustVerb, name, key string, c Checked) admin.AdjustRequest {
-		return admin.AdjustRequest{Verb: verb, Job: name, Key: key, SendOptions: s.sendOptions(c)}
+	request := func(verb adjustments.Verb, name, key string, c Checked) adjustments.Request {
+		return adjustments.Request{Verb: verb, Job: name, Key: key, SendOptions: s.sendOptions(c)}
 	}
-	withoutBody := func(verb admin.AdjustVerb, route routes.Route, summary string) {
+	withoutBody := func(verb adjustments.Verb, route routes.Route, summary string) {
 		register(s, adjustOperation(string(verb)+"-job", route, summary, ""), func(ctx context.Context, who access.Principal, in *undoInput) (*receiptOutput, error) {
 			return receiptResponse(s.Writer(who).Adjust(ctx, request(verb, in.Job, in.Key, in.Checked)))
 		})
@@ -126,13 +129,13 @@ func (s *server) adjustments() {
 		if err != nil {
 			return nil, err
 		}
-		h := request(admin.AdjustPause, in.Job, in.Key, in.Checked)
+		h := request(adjustments.Pause, in.Job, in.Key, in.Checked)
 		h.Reason, h.Until, h.Recalls = body.Reason, until, in.recalls()
-		h.Bulk = strings.Contains(in.Prefer, admin.PreferKeepLonger)
+		h.Bulk = strings.Contains(in.Prefer, routes.PreferKeepLonger)
 		return receiptResponse(s.Writer(who).Adjust(ctx, h))
 	})
 	register(s, adjustOperation("resume-job", routes.ResumeJob, "Resume a paused job", ""), func(ctx context.Context, who access.Principal, in *resumeInput) (*receiptOutput, error) {
-		h := request(admin.AdjustResume, in.Job, in.Key, in.Checked)
+		h := request(adjustments.Resume, in.Job, in.Key, in.Checked)
 		h.Reason = in.Reason
 		return receiptResponse(s.Writer(who).Adjust(ctx, h))
 	})
@@ -140,11 +143,11 @@ func (s *server) adjustments() {
 	skip := adjustOperation("skip-job", routes.SkipJob, "Skip the next due time of a job",
 		"The response has that time. Until it has passed, repeating the request does not skip another run.")
 	register(s, skip, func(ctx context.Context, who access.Principal, in *skipInput) (*receiptOutput, error) {
-		h := request(admin.AdjustSkip, in.Job, in.Key, in.Checked)
+		h := request(adjustments.Skip, in.Job, in.Key, in.Checked)
 		h.Recalls = in.recalls()
 		return receiptResponse(s.Writer(who).Adjust(ctx, h))
 	})
-	withoutBody(admin.AdjustUnskip, routes.UnskipJob, "Undo the skip of a job's next run")
+	withoutBody(adjustments.Unskip, routes.UnskipJob, "Undo the skip of a job's next run")
 
 	mute := adjustOperation("mute-job", routes.MuteJob, "Mute the notices of a job",
 		"The notices are recorded as muted. What is still wrong when the mute ends is sent then.")
@@ -153,10 +156,10 @@ func (s *server) adjustments() {
 		if err != nil {
 			return nil, err
 		}
-		h := request(admin.AdjustMute, in.Job, in.Key, in.Checked)
-		h.Until, h.Bulk = until, strings.Contains(in.Prefer, admin.PreferKeepLonger)
+		h := request(adjustments.Mute, in.Job, in.Key, in.Checked)
+		h.Until, h.Bulk = until, strings.Contains(in.Prefer, routes.PreferKeepLonger)
 		return receiptResponse(s.Writer(who).Adjust(ctx, h))
 	})
-	withoutBody(admin.AdjustUnmute, routes.UnmuteJob, "Unmute a job")
+	withoutBody(adjustments.Unmute, routes.UnmuteJob, "Unmute a job")
 	s.namedHolds()
 }

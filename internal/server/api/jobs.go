@@ -12,8 +12,11 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/recalls"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
@@ -164,7 +167,7 @@ func (s *server) getJob(ctx context.Context, who access.Principal, in *Named) (*
 func (s *server) listDefinitions(ctx context.Context, who access.Principal, in *Named) (*definitionsOutput, error) {
 	all, err := s.History.Definitions(ctx, in.Job)
 	if err == nil && len(all) == 0 {
-		err = &admin.NoJobError{Job: in.Job}
+		err = &jobs.NotFoundError{Job: in.Job}
 	}
 	for i := range all {
 		hideValues(who, &all[i].Job.Job)
@@ -209,14 +212,14 @@ func (s *server) deleteJob(ctx context.Context, who access.Principal, in *delete
 	}
 	var warnings []string
 	if n, err := s.History.TimersLostWith(ctx, in.Job); err == nil && n > 0 {
-		warnings = append(warnings, admin.LostTimersText(in.Job, n))
+		warnings = append(warnings, timers.LostText(in.Job, n))
 	}
-	var recalls admin.Recalls
-	if err := s.Writer(who).DeleteJob(ctx, in.Job, seen, &recalls); err != nil {
+	var pending recalls.Set
+	if err := s.Writer(who).DeleteJob(ctx, in.Job, seen, &pending); err != nil {
 		return nil, err
 	}
 	if !in.async() {
-		warnings = append(warnings, recalls.Warnings(ctx)...)
+		warnings = append(warnings, pending.Warnings(ctx)...)
 	}
 	out := &deleteOutput{}
 	if len(warnings) > 0 {
@@ -249,14 +252,14 @@ func precondition(match, none string) (string, error) {
 	case match != "" && none != "":
 		return "", huma.Error400BadRequest("use either If-Match or If-None-Match, not both")
 	case none == "*":
-		return admin.NoVersion, nil
+		return edits.NoVersion, nil
 	case none != "":
 		return "", huma.Error400BadRequest("If-None-Match must be *")
 	case match == "":
 		return "", huma.NewError(http.StatusPreconditionRequired,
 			"set If-Match to the ETag of the job (* for any version), or use If-None-Match: * for a new job")
 	case match == "*":
-		return admin.AnyVersion, nil
+		return edits.AnyVersion, nil
 	}
 	version, ok := strings.CutPrefix(match, `"`)
 	version, closed := strings.CutSuffix(version, `"`)

@@ -11,7 +11,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -40,9 +41,9 @@ type ledgerInput struct {
 	Limit     int      `query:"limit" minimum:"0" maximum:"100000" default:"20" doc:"Maximum number, newest first; 0 means no limit."`
 }
 
-func (in *ledgerInput) filter() (f admin.RunFilter, err error) {
-	f = admin.RunFilter{
-		Job: in.Job, Jobs: admin.Selector{Names: in.Jobs}, Host: in.Host, Cluster: in.Cluster, Worker: in.Worker,
+func (in *ledgerInput) filter() (f runs.Filter, err error) {
+	f = runs.Filter{
+		Job: in.Job, Jobs: jobs.Selector{Names: in.Jobs}, Host: in.Host, Cluster: in.Cluster, Worker: in.Worker,
 		TimerKey: in.TimerKey, Trigger: run.Trigger(in.Trigger), Brief: in.Brief, Limit: in.Limit,
 	}
 	if f.Since, err = parseTime(in.Since, "query.since"); err != nil {
@@ -69,12 +70,12 @@ type ledgerOutput struct {
 	Body ledgerBody
 }
 
-// ledgerBody writes an admin.RunList while it is being read.
+// ledgerBody writes a runs.List while it is being read.
 type ledgerBody struct{ writeTo func(io.Writer) error }
 
 // Schema implements huma.SchemaProvider.
 func (ledgerBody) Schema(r huma.Registry) *huma.Schema {
-	return r.Schema(reflect.TypeFor[admin.RunList](), true, "")
+	return r.Schema(reflect.TypeFor[runs.List](), true, "")
 }
 
 func (s *server) ledger(ctx context.Context, who access.Principal, in *ledgerInput) (*ledgerOutput, error) {
@@ -88,7 +89,7 @@ func (s *server) ledger(ctx context.Context, who access.Principal, in *ledgerInp
 		}
 	}
 	fromHistory := s.Ingester.AwaitRuns(ctx, s.Client, in.Job, s.Shards)
-	pages := &ledgerPages{s: s, f: f, fromHistory: fromHistory, quota: admin.RunQuota{}}
+	pages := &ledgerPages{s: s, f: f, fromHistory: fromHistory, quota: runs.Quota{}}
 	first, err := pages.next(ctx, firstPage)
 	if err != nil {
 		return nil, err
@@ -96,7 +97,7 @@ func (s *server) ledger(ctx context.Context, who access.Principal, in *ledgerInp
 	more := pages.more
 	if !pages.done() {
 		var release func()
-		if ctx, release, err = s.Kafka.Searches.Take(ctx); err != nil {
+		if ctx, release, err = s.Kafka.Topics.Searches.Take(ctx); err != nil {
 			return nil, err
 		}
 		context.AfterFunc(ctx, release) // the body is written after this function has returned
@@ -117,11 +118,11 @@ func (s *server) ledger(ctx context.Context, who access.Principal, in *ledgerInp
 // ledgerPages reads the answer to a filter.
 type ledgerPages struct {
 	s *server
-	f admin.RunFilter // its After moves on
+	f runs.Filter // its After moves on
 	// fromHistory says that the history had caught up with Kafka when the request began.
 	fromHistory bool
 
-	quota           admin.RunQuota
+	quota           runs.Quota
 	listed, dropped int
 	known           bool
 	more            bool // whether there are runs after the last page
@@ -157,7 +158,7 @@ func (p *ledgerPages) next(ctx context.Context, size int) ([]ledger.Run, error) 
 }
 
 // read answers from the history if that has all runs that may match, and otherwise from Kafka.
-func (p *ledgerPages) read(ctx context.Context, f admin.RunFilter) (admin.RunList, error) {
+func (p *ledgerPages) read(ctx context.Context, f runs.Filter) (runs.List, error) {
 	if p.fromHistory {
 		list, complete, err := p.s.History.RunsIfKept(ctx, f)
 		switch {
@@ -166,12 +167,12 @@ func (p *ledgerPages) read(ctx context.Context, f admin.RunFilter) (admin.RunLis
 		case complete && f.Brief:
 			return list, nil
 		case complete:
-			return list, p.s.Kafka.AddTails(ctx, list.Runs)
+			return list, runs.AddTails(ctx, p.s.Kafka.Topics, list.Runs)
 		}
 	}
 	v, err := p.s.visibility(ctx)
 	if err != nil {
-		return admin.RunList{}, err
+		return runs.List{}, err
 	}
 	f.Hidden = func(r *ledger.Run) bool {
 		revealsLabels := len(f.Jobs.Labels) > 0 && !v.Job(r.Job) // of a job that has left the scope
@@ -199,7 +200,7 @@ func (p *ledgerPages) exceedsLimit(ctx context.Context) (bool, error) {
 	return ahead.more, nil
 }
 
-// write sends a page and all later ones as one admin.RunList.
+// write sends a page and all later ones as one runs.List.
 func (p *ledgerPages) write(ctx context.Context, w io.Writer, page []ledger.Run) error {
 	text, separator := []byte(`{"runs":[`), ""
 	for {

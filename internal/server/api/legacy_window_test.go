@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/admin/direct"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -19,7 +20,7 @@ func TestPlanOfAFileKeepsALegacyWindow(t *testing.T) {
 	const file = "jobs:\n  - {name: a, cluster: cluster-a, schedule: '@hourly', start_deadline: 1m, command: 'true', env: {KEY: s3cret}}\n"
 	applied := w.ask(as(access.Editor), "POST", "/api/v1/apply", file, yaml)
 	require.Equal(t, http.StatusOK, applied.status, applied.body)
-	stored, err := w.topics.Job(t.Context(), "a")
+	stored, err := direct.NewReader(w.topics).Job(t.Context(), "a")
 	require.NoError(t, err)
 	stored.Job = stored.Job.WithLegacyWindow()
 	value, err := topic.EncodeJob(stored)

@@ -13,8 +13,9 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/output"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -51,14 +52,14 @@ func (s *server) logs() {
 	}, s.deleteLog)
 }
 
-type deleteLogOutput struct{ Body admin.OutputDeleted }
+type deleteLogOutput struct{ Body output.Deleted }
 
 func (s *server) deleteLog(ctx context.Context, who access.Principal, in *RunNamed) (*deleteLogOutput, error) {
 	r, err := s.Reader.Run(ctx, in.Run)
 	if err != nil {
 		return nil, err
 	}
-	deleted, err := s.Writer(who).DeleteOutput(ctx, admin.OutputRefOf(&r))
+	deleted, err := s.Writer(who).DeleteOutput(ctx, runs.OutputRefOf(&r))
 	return &deleteLogOutput{deleted}, err
 }
 
@@ -82,7 +83,7 @@ func (s *server) log(ctx context.Context, _ access.Principal, in *logsInput) (*h
 	if in.Follow {
 		return &huma.StreamResponse{Body: func(hc huma.Context) { s.followLog(hc, in, d, after) }}, nil
 	}
-	ctx, release, err := s.Kafka.Downloads.Take(ctx) // now, because a stream cannot be refused
+	ctx, release, err := s.Kafka.Topics.Downloads.Take(ctx) // now, because a stream cannot be refused
 	if err != nil {
 		return nil, err
 	}
@@ -99,7 +100,7 @@ func (s *server) appeared(ctx context.Context, in *logsInput) (history.RunDetail
 	defer again.Stop()
 	for {
 		d, err := s.History.RunDetail(ctx, in.Run)
-		if !in.Follow || !errors.As(err, new(*admin.NoRunError)) {
+		if !in.Follow || !errors.As(err, new(*runs.NotFoundError)) {
 			return d, err
 		}
 		select {
@@ -126,11 +127,11 @@ func (s *server) wholeLog(ctx context.Context, hc huma.Context, in *logsInput, d
 	if d.Run.Cluster == "" {
 		return // it was never enqueued and wrote nothing
 	}
-	var start admin.LogStart
-	err := s.Kafka.WithHistory(s.History).Output(ctx, admin.OutputRefOf(&d.Run), in.Attempt, func(o run.Output) error {
+	var start output.LogStart
+	err := s.Kafka.WithHistory(s.History).Output(ctx, runs.OutputRefOf(&d.Run), in.Attempt, func(o run.Output) error {
 		afterGap := start.Add(&o)
 		if afterGap && in.Format != "chunks" { // chunks have their numbers
-			w.Header().Add("Warning", warningHeader(admin.StartExpired))
+			w.Header().Add("Warning", warningHeader(output.StartExpired))
 		}
 		_ = rc.SetWriteDeadline(time.Now().Add(streamWait)) // as in stream.write
 		if in.Format == "chunks" {
@@ -152,8 +153,8 @@ func (s *server) wholeLog(ctx context.Context, hc huma.Context, in *logsInput, d
 		s.Log.Warn("the download of a run's output was interrupted. The stored output is not affected, so the client can try again", "run", d.Run.ID, "error", err)
 		panic(http.ErrAbortHandler) // so that the reader notices
 	}
-	if !start.Seen && in.Attempt == 0 && in.Format != "chunks" && admin.WroteOutput(&d.Run) {
-		w.Header().Add("Warning", warningHeader(admin.OutputExpired))
+	if !start.Seen && in.Attempt == 0 && in.Format != "chunks" && output.WroteOutput(&d.Run) {
+		w.Header().Add("Warning", warningHeader(output.OutputExpired))
 	}
 }
 
@@ -209,7 +210,7 @@ func (s *server) followLog(hc huma.Context, in *logsInput, d history.RunDetail, 
 	}
 	// The run history only keeps the end of long output.
 	if live.Before() > 0 && d.Run.Cluster != "" {
-		if err := s.Kafka.Output(ctx, admin.RefOf(&d.Run), in.Attempt, func(o run.Output) error { return f.send(ctx, o) }); err != nil {
+		if err := s.Kafka.Output(ctx, runs.RefOf(&d.Run), in.Attempt, func(o run.Output) error { return f.send(ctx, o) }); err != nil {
 			return
 		}
 	}

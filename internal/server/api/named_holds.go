@@ -5,8 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/adjustments"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
 
@@ -63,7 +65,7 @@ type releaseAllBody struct {
 type receiptsOutput struct{ Body receiptsBody }
 
 type receiptsBody struct {
-	Receipts []admin.Receipt `json:"receipts" doc:"One for each job."`
+	Receipts []requests.Receipt `json:"receipts" doc:"One for each job."`
 }
 
 // namedHolds adds the routes that begin and end a named hold.
@@ -75,13 +77,13 @@ func (s *server) namedHolds() {
 		if err != nil {
 			return nil, err
 		}
-		h := admin.AdjustRequest{Verb: admin.AdjustHold, Job: in.Job, Name: in.Body.Name, Key: in.Key, SendOptions: s.sendOptions(in.Checked)}
+		h := adjustments.Request{Verb: adjustments.Hold, Job: in.Job, Name: in.Body.Name, Key: in.Key, SendOptions: s.sendOptions(in.Checked)}
 		h.Reason, h.Until, h.Recalls = in.Body.Reason, until, in.recalls()
-		h.Bulk = strings.Contains(in.Prefer, admin.PreferKeepLonger)
+		h.Bulk = strings.Contains(in.Prefer, routes.PreferKeepLonger)
 		return receiptResponse(s.Writer(who).Adjust(ctx, h))
 	})
 	register(s, adjustOperation("release-job", routes.ReleaseJob, "End a hold of a job", ""), func(ctx context.Context, who access.Principal, in *releaseInput) (*receiptOutput, error) {
-		h := admin.AdjustRequest{Verb: admin.AdjustRelease, Job: in.Job, Name: in.Body.Name, Key: in.Key, SendOptions: s.sendOptions(in.Checked)}
+		h := adjustments.Request{Verb: adjustments.Release, Job: in.Job, Name: in.Body.Name, Key: in.Key, SendOptions: s.sendOptions(in.Checked)}
 		return receiptResponse(s.Writer(who).Adjust(ctx, h))
 	})
 	s.holdsOfMany()
@@ -89,16 +91,16 @@ func (s *server) namedHolds() {
 
 // holdsOfMany adds the routes for a deployment. With a request for each job, the limit on a token's requests would take minutes.
 func (s *server) holdsOfMany() {
-	send := func(ctx context.Context, who access.Principal, h admin.AdjustRequest, jobs []string) (*receiptsOutput, error) {
-		if err := admin.CheckHoldName(h.Name); err != nil {
+	send := func(ctx context.Context, who access.Principal, h adjustments.Request, jobs []string) (*receiptsOutput, error) {
+		if err := adjustments.CheckHoldName(h.Name); err != nil {
 			return nil, err
 		}
-		h.Batch = admin.NewBatch()
+		h.Batch = scan.NewBatch()
 		writer := s.Writer(who)
 		receipts := writer.HoldAll(ctx, h, jobs)
 		// A deployment must not take a job for held that is not. Adjust says what is wrong with it.
 		for _, h.Job = range jobs {
-			if slices.ContainsFunc(receipts, func(r admin.Receipt) bool { return r.Job == h.Job }) {
+			if slices.ContainsFunc(receipts, func(r requests.Receipt) bool { return r.Job == h.Job }) {
 				continue
 			}
 			receipt, err := writer.Adjust(ctx, h)
@@ -115,12 +117,12 @@ func (s *server) holdsOfMany() {
 		if err != nil {
 			return nil, err
 		}
-		h := admin.AdjustRequest{Verb: admin.AdjustHold, Name: in.Body.Name, Reason: in.Body.Reason, Until: until}
-		h.Bulk = strings.Contains(in.Prefer, admin.PreferKeepLonger)
+		h := adjustments.Request{Verb: adjustments.Hold, Name: in.Body.Name, Reason: in.Body.Reason, Until: until}
+		h.Bulk = strings.Contains(in.Prefer, routes.PreferKeepLonger)
 		return send(ctx, who, h, in.Body.Jobs)
 	})
 	release := adjustOperation("release-jobs", routes.ReleaseJobs, "End a hold of many jobs", "")
 	register(s, release, func(ctx context.Context, who access.Principal, in *releaseAllInput) (*receiptsOutput, error) {
-		return send(ctx, who, admin.AdjustRequest{Verb: admin.AdjustRelease, Name: in.Body.Name}, in.Body.Jobs)
+		return send(ctx, who, adjustments.Request{Verb: adjustments.Release, Name: in.Body.Name}, in.Body.Jobs)
 	})
 }

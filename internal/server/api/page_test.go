@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/admin/direct"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
@@ -114,7 +115,7 @@ func TestPlanAndApplyTakeAJobFile(t *testing.T) {
 	require.Contains(t, planned.body, `"a/b"`)
 	applied := w.ask(ann, "POST", "/api/v1/apply", file, yaml)
 	require.Equal(t, http.StatusOK, applied.status, applied.body)
-	stored, err := w.topics.Job(t.Context(), "a/b")
+	stored, err := direct.NewReader(w.topics).Job(t.Context(), "a/b")
 	require.NoError(t, err)
 	require.Equal(t, "1m0s", stored.Job.Timeout.String())
 	require.Empty(t, stored.Job.Source)

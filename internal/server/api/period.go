@@ -7,11 +7,12 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
 	"github.com/belfry-cron/belfry/internal/core/time/tzdata"
 )
 
-// bound is a start or an end of a time range, as admin.ParseBound reads it.
+// bound is a start or an end of a time range, as periods.ParseBound reads it.
 type bound string
 
 // Schema implements huma.SchemaProvider.
@@ -24,16 +25,16 @@ func (bound) Schema(huma.Registry) *huma.Schema {
 }
 
 // bounds reads the fields from and to of the query or the body. Empty ones are zero.
-func (s *server) bounds(in string, from, to bound, zone *time.Location) (start time.Time, end admin.Bound, err error) {
-	parse := admin.ParseBound
+func (s *server) bounds(in string, from, to bound, zone *time.Location) (start time.Time, end periods.Bound, err error) {
+	parse := periods.ParseBound
 	if in == "body" { // of a request that writes
-		parse = admin.ParseLimit
+		parse = periods.ParseLimit
 	}
-	read := func(name string, text bound) (admin.Bound, error) {
+	read := func(name string, text bound) (periods.Bound, error) {
 		b, err := parse(string(text), zone, s.Now())
 		switch {
 		case text == "":
-		case errors.Is(err, admin.ErrZeroTime):
+		case errors.Is(err, periods.ErrZeroTime):
 			return b, zeroTime(in + "." + name)
 		case err != nil:
 			return b, field(in+"."+name, err.Error(), "")
@@ -64,8 +65,8 @@ func (z *Zoned) zone() (*time.Location, error) {
 // zoneOf returns the time zone of a job, or UTC if it was deleted.
 func (s *server) zoneOf(ctx context.Context, name string) (*time.Location, error) {
 	j, err := s.Reader.Job(ctx, name)
-	if err != nil && !errors.As(err, new(*admin.NoJobError)) {
+	if err != nil && !errors.As(err, new(*jobs.NotFoundError)) {
 		return nil, err
 	}
-	return admin.JobZone(ctx, s.Kafka, &j.Job)
+	return jobs.Zone(ctx, s.Kafka, &j.Job)
 }

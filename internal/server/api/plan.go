@@ -13,7 +13,8 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/jsonlimit"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
@@ -75,15 +76,15 @@ func (s *server) decodeSet(ctx context.Context, in *setInput) (setBody, error) {
 	if err != nil {
 		return b, err
 	}
-	_, err = admin.KeepLegacyWindows(&b.file, func() (map[string]topic.Job, error) { return s.visibleDefinitions(ctx) })
+	_, err = edits.KeepLegacyWindows(&b.file, func() (map[string]topic.Job, error) { return s.visibleDefinitions(ctx) })
 	return b, err
 }
 
-type forecastOutput struct{ Body admin.Forecast }
+type forecastOutput struct{ Body edits.Forecast }
 
 type changesOutput struct {
 	Body struct {
-		Changes []admin.Change `json:"changes"`
+		Changes []edits.Change `json:"changes"`
 	}
 }
 
@@ -185,7 +186,7 @@ func (s *server) plan(ctx context.Context, who access.Principal, in *setInput) (
 	}
 	w.From = w.From.Truncate(time.Second)
 	w.To = w.From.Add(time.Duration(b.Hours) * time.Hour)
-	f, err := s.Writer(who).Plan(ctx, admin.JobSet{Jobs: b.Jobs, Prune: b.Prune}, w)
+	f, err := s.Writer(who).Plan(ctx, edits.JobSet{Jobs: b.Jobs, Prune: b.Prune}, w)
 	for i := range f.Jobs {
 		c := &f.Jobs[i]
 		c.Warning = warnOfEmptyLimits(c.Warning, b.emptyLimits[c.Job])
@@ -199,7 +200,7 @@ func (s *server) apply(ctx context.Context, who access.Principal, in *setInput) 
 		return nil, err
 	}
 	out := &changesOutput{}
-	out.Body.Changes, err = s.Writer(who).Apply(ctx, admin.JobSet{Jobs: b.Jobs, Prune: b.Prune, Clusters: b.Clusters, Commit: b.Commit}, b.DryRun)
+	out.Body.Changes, err = s.Writer(who).Apply(ctx, edits.JobSet{Jobs: b.Jobs, Prune: b.Prune, Clusters: b.Clusters, Commit: b.Commit}, b.DryRun)
 	for i := range out.Body.Changes {
 		c := &out.Body.Changes[i]
 		c.Warning = warnOfEmptyLimits(c.Warning, b.emptyLimits[c.Name])
@@ -244,7 +245,7 @@ func (s *server) next(ctx context.Context, who access.Principal, in *nextInput) 
 	}
 	j := row.Body.Job.Job
 	out := &nextOutput{nextBody{Job: j.Name, Schedule: j.Schedule, Timezone: j.Timezone, Paused: row.Body.Paused, Due: []nextDue{}}}
-	g, err := admin.FollowedGraph(ctx, s.Kafka, &j)
+	g, err := jobs.FollowedGraph(ctx, s.Kafka, &j)
 	if err != nil {
 		return nil, err
 	}
@@ -294,14 +295,14 @@ type loadBody struct {
 
 // load counts the due times of the next minutes.
 func (s *server) load(ctx context.Context, who access.Principal, in *loadInput) (*loadOutput, error) {
-	have, err := s.Kafka.Jobs(ctx, admin.JobFilter{}) // a job can follow one of another cluster
+	have, err := s.Kafka.Jobs(ctx, jobs.Filter{}) // a job can follow one of another cluster
 	if err != nil {
 		return nil, err
 	}
 	w := plan.Window{From: s.Now().Truncate(time.Minute)}
 	w.To = w.From.Add(time.Duration(in.Hours) * time.Hour)
 	byCluster := map[string][]plan.Job{}
-	compiler := job.NewCompiler().Among(admin.GraphOf(have).Job)
+	compiler := job.NewCompiler().Among(jobs.GraphOf(have).Job)
 	for i := range have {
 		st := &have[i]
 		c := st.Job.Job.Cluster
@@ -315,8 +316,8 @@ func (s *server) load(ctx context.Context, who access.Principal, in *loadInput) 
 		byCluster[c] = append(byCluster[c], plan.Job{Name: st.Job.Job.Name, Same: true, Before: due})
 	}
 	out := &loadOutput{loadBody{From: w.From.UTC(), Clusters: map[string][]int{}}}
-	for c, jobs := range byCluster {
-		out.Body.Clusters[c] = plan.Compare(jobs, w).Before.PerMinute
+	for c, all := range byCluster {
+		out.Body.Clusters[c] = plan.Compare(all, w).Before.PerMinute
 	}
 	return out, nil
 }

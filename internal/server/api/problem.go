@@ -8,8 +8,17 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
+	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -18,18 +27,18 @@ import (
 	"github.com/belfry-cron/belfry/internal/server/ingest"
 )
 
-// busyRetrySeconds is the Retry-After of admin.ErrBusy. It is short, because the next request waits for its turn too.
+// busyRetrySeconds is the Retry-After of scan.ErrBusy. It is short, because the next request waits for its turn too.
 const busyRetrySeconds = "2"
 
 // problem converts an error to a problem document.
 func (s *server) problem(err error) error {
 	var known huma.StatusError
 	var denied *access.DeniedError
-	var stale *admin.VersionError
-	var invalid *admin.InvalidError
-	var unsure *admin.UnsureError
-	var rerun *admin.RerunError
-	var skipped *admin.SkippedError
+	var stale *edits.VersionError
+	var invalid *change.InvalidError
+	var unsure *edits.UnsureError
+	var rerun *runs.RerunError
+	var skipped *runs.SkippedError
 	switch {
 	case errors.As(err, &known):
 		return err
@@ -47,18 +56,18 @@ func (s *server) problem(err error) error {
 		return unprocessable(invalid.Problems)
 	case errors.As(err, &unsure):
 		return newProblem(http.StatusServiceUnavailable, routes.CodeResultUnknown, unsure.Error())
-	case errors.As(err, new(*admin.SettledError)):
+	case errors.As(err, new(*dead.SettledError)):
 		return newProblem(http.StatusConflict, routes.CodeLetterClosed, err.Error()+"; POST /runs/{run}/requeue repeats it anyway")
 	case errors.As(err, new(*auth.TooManyStreamsError)):
 		return huma.ErrorWithHeaders(huma.Error429TooManyRequests(err.Error()), http.Header{"Connection": {"close"}})
-	case errors.Is(err, admin.ErrBusy):
-		busy := newProblem(http.StatusServiceUnavailable, routes.CodeBusy, admin.ErrBusy.Error())
+	case errors.Is(err, scan.ErrBusy):
+		busy := newProblem(http.StatusServiceUnavailable, routes.CodeBusy, scan.ErrBusy.Error())
 		return huma.ErrorWithHeaders(busy, http.Header{"Retry-After": {busyRetrySeconds}})
-	case errors.Is(err, admin.ErrMoved):
+	case errors.Is(err, change.ErrMoved):
 		return newProblem(http.StatusServiceUnavailable, routes.CodeMoved, err.Error())
 	case errors.Is(err, ingest.ErrBehind):
 		return huma.Error503ServiceUnavailable(err.Error())
-	case errors.As(err, new(*admin.CursorError)):
+	case errors.As(err, new(*paging.CursorError)):
 		return field("query.after", "is not a cursor of this list; use the field next of the previous page, with the same filter", "")
 	}
 	if p := notFound(err); p != nil {
@@ -68,7 +77,7 @@ func (s *server) problem(err error) error {
 }
 
 // cannotRepeat returns the problem document of a refused requeue or replay. Its status is 403 if a higher role could do it.
-func cannotRepeat(e *admin.RerunError) *problemDocument {
+func cannotRepeat(e *runs.RerunError) *problemDocument {
 	status := http.StatusConflict
 	if e.Denied {
 		status = http.StatusForbidden
@@ -81,20 +90,20 @@ func cannotRepeat(e *admin.RerunError) *problemDocument {
 // notFound returns the problem document if an error says that something does not exist, and otherwise nil.
 func notFound(err error) *problemDocument {
 	p := newProblem(http.StatusNotFound, "", err.Error())
-	var noJob *admin.NoJobError
-	var several *admin.AmbiguousError
+	var noJob *jobs.NotFoundError
+	var several *runs.AmbiguousError
 	switch {
 	case errors.As(err, &noJob):
 		p.Code, p.Job = routes.CodeNoJob, noJob.Job
-	case errors.As(err, new(*admin.NoRunError)):
+	case errors.As(err, new(*runs.NotFoundError)):
 		p.Code = routes.CodeNoRun
 	case errors.As(err, new(*access.NoTokenError)):
 		p.Code = routes.CodeNoToken
-	case errors.As(err, new(*admin.NoWorkerError)):
+	case errors.As(err, new(*members.NoWorkerError)):
 		p.Code = routes.CodeNoWorker
-	case errors.As(err, new(*admin.NoChainError)):
+	case errors.As(err, new(*chains.NotFoundError)):
 		p.Code = routes.CodeNoChain
-	case errors.As(err, new(*admin.NoTimerError)):
+	case errors.As(err, new(*timers.NotFoundError)):
 		p.Code = routes.CodeNoTimer
 	case errors.As(err, &several):
 		p.Code = routes.CodeAmbiguousRun
@@ -157,7 +166,7 @@ func field(where, what, value string) error {
 
 // etagOf returns the ETag header for the version of a job, if the job exists.
 func etagOf(version string) http.Header {
-	if version == admin.NoVersion {
+	if version == edits.NoVersion {
 		return http.Header{}
 	}
 	return http.Header{"Etag": {quoted(version)}}

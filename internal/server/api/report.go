@@ -5,7 +5,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/reports"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
@@ -18,7 +19,7 @@ type reportInput struct {
 	By    string   `query:"by" maxLength:"200" default:"job" doc:"What to group by: job, cluster, or the key of a label."`
 }
 
-type reportOutput struct{ Body admin.Report }
+type reportOutput struct{ Body reports.Report }
 
 func (s *server) report() {
 	register(s, operation{
@@ -30,7 +31,7 @@ func (s *server) report() {
 		if err != nil {
 			return nil, err
 		}
-		request := admin.ReportRequest{Since: in.Since, Month: in.Month, By: in.By, Jobs: admin.Selector{Names: in.Jobs, Labels: labels}}
+		request := reports.Request{Since: in.Since, Month: in.Month, By: in.By, Jobs: jobs.Selector{Names: in.Jobs, Labels: labels}}
 		now := s.Now()
 		if _, _, err := request.Periods(now); err != nil {
 			return nil, huma.Error422UnprocessableEntity(err.Error())
@@ -38,7 +39,7 @@ func (s *server) report() {
 		caughtUp := s.Ingester.AwaitRuns(ctx, s.Client, "", s.Shards)
 		report, err := s.History.Report(ctx, request, now)
 		if !caughtUp {
-			report.Incomplete = append(report.Incomplete, admin.CatchingUp(report.Period))
+			report.Incomplete = append(report.Incomplete, reports.CatchingUp(report.Period))
 		}
 		return &reportOutput{report}, err
 	})

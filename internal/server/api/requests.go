@@ -6,7 +6,9 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -18,10 +20,10 @@ type Keyed struct {
 }
 
 // receiptOutput is the response to a request that is sent to a shard.
-type receiptOutput struct{ Body admin.Receipt }
+type receiptOutput struct{ Body requests.Receipt }
 
-func receiptResponse(a admin.Receipt, err error) (*receiptOutput, error) {
-	if errors.Is(err, admin.ErrWouldSend) {
+func receiptResponse(a requests.Receipt, err error) (*receiptOutput, error) {
+	if errors.Is(err, change.ErrWouldSend) {
 		return &receiptOutput{a.Unsent()}, nil
 	}
 	return &receiptOutput{a}, err
@@ -34,8 +36,8 @@ type Checked struct {
 	BatchAge int32 `header:"Belfry-Batch-Age" minimum:"0" doc:"If you send this request for many jobs in a row, the milliseconds since you began. The server then reuses the states of jobs that it has read since, for up to a minute."`
 }
 
-func (s *server) sendOptions(c Checked) admin.SendOptions {
-	o := admin.SendOptions{DryRun: c.DryRun}
+func (s *server) sendOptions(c Checked) requests.SendOptions {
+	o := requests.SendOptions{DryRun: c.DryRun}
 	if c.BatchAge > 0 {
 		o.Batch = s.batches.JoinBatch(time.Duration(c.BatchAge) * time.Millisecond)
 	}
@@ -52,7 +54,7 @@ type runInput struct {
 		Params paramValues `json:"params,omitempty" doc:"Values for the parameters that the job declares. The role operator is enough, also for signed jobs. They are not secret."`
 		Hosts  []string    `json:"hosts,omitempty" maxItems:"300" doc:"For a job that runs on every worker (each: worker), run only on these hosts. The run must succeed on all of them."`
 		At     time.Time   `json:"at,omitzero" doc:"Run at this time instead of now, by a timer. It can only be combined with params."`
-		admin.NeedsOptions
+		requests.NeedsOptions
 	}
 }
 
@@ -72,7 +74,7 @@ func (s *server) requests() {
 		summary: "Run a job now", errors: []int{http.StatusNotFound, http.StatusConflict},
 		about: "The job's overlap policy, retries and cluster apply as for any other run. If the run is skipped because of that policy or a full queue, the status is 409.",
 	}, func(ctx context.Context, who access.Principal, in *runInput) (*receiptOutput, error) {
-		o := admin.RunOptions{Key: in.Key, SendOptions: s.sendOptions(in.Checked)}
+		o := requests.RunOptions{Key: in.Key, SendOptions: s.sendOptions(in.Checked)}
 		if in.Body != nil {
 			o.Hosts, o.At = in.Body.Hosts, in.Body.At
 			o.Env, o.Params, o.NeedsOptions = in.Body.Env, in.Body.Params.texts(), in.Body.NeedsOptions
@@ -95,7 +97,7 @@ func (s *server) checkEmptyHosts(ctx context.Context, who access.Principal, name
 		return nil
 	}
 	stored, err := s.Kafka.Job(ctx, name)
-	if err != nil && !errors.As(err, new(*admin.NoJobError)) {
+	if err != nil && !errors.As(err, new(*jobs.NotFoundError)) {
 		return err
 	}
 	visible := err == nil && who.Scope.Covers(stored.Job.Cluster, stored.Job.Labels)

@@ -7,8 +7,11 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -25,7 +28,7 @@ type InStates struct {
 }
 
 func (in *InStates) states() ([]run.State, error) {
-	states, err := admin.ParseStates(in.State...)
+	states, err := runs.ParseStates(in.State...)
 	if err != nil {
 		return nil, huma.Error422UnprocessableEntity(err.Error(), &huma.ErrorDetail{Message: err.Error(), Location: "query.state"})
 	}
@@ -62,8 +65,8 @@ type replayInput struct {
 	IgnoreNeeds bool `query:"ignore_needs" doc:"Do not wait for the jobs that the run's job needs. Their outputs are not set."`
 }
 
-func (s *server) rerunOptions(in *replayInput) admin.RerunOptions {
-	return admin.RerunOptions{Key: in.Key, IgnoreNeeds: in.IgnoreNeeds, SendOptions: s.sendOptions(in.Checked)}
+func (s *server) rerunOptions(in *replayInput) requests.RerunOptions {
+	return requests.RerunOptions{Key: in.Key, IgnoreNeeds: in.IgnoreNeeds, SendOptions: s.sendOptions(in.Checked)}
 }
 
 // keepsEnv ends the descriptions of the operations that repeat runs.
@@ -95,7 +98,7 @@ func (s *server) runs() {
 		if d.Run.Ended() && !row.LostCommands.Has(d.Run.ID) {
 			return nil, huma.Error409Conflict("run " + string(d.Run.ID) + " has already ended and is " + string(d.Run.State))
 		}
-		return receiptResponse(s.Writer(who).Cancel(ctx, admin.RefOf(&d.Run), nil))
+		return receiptResponse(s.Writer(who).Cancel(ctx, runs.RefOf(&d.Run), nil))
 	})
 	register(s, operation{
 		id: "requeue-run", route: routes.RequeueRun, tag: tag, role: access.Operator, status: http.StatusAccepted,
@@ -104,9 +107,9 @@ func (s *server) runs() {
 			"A run that was itself a replay is repeated with the definition that it had. " + keepsEnv,
 	}, func(ctx context.Context, who access.Principal, in *replayInput) (*receiptOutput, error) {
 		d, err := s.ended(ctx, in.Run)
-		r := admin.RefOf(&d.Run)
-		if errors.As(err, new(*admin.NoRunError)) {
-			var l admin.DeadLetter
+		r := runs.RefOf(&d.Run)
+		if errors.As(err, new(*runs.NotFoundError)) {
+			var l dead.Letter
 			if l, err = s.letterOf(ctx, in.Run); err == nil {
 				r = l.Ref()
 			}
@@ -139,7 +142,7 @@ func (s *server) discardRun(ctx context.Context, who access.Principal, in *disca
 		return receiptResponse(s.Writer(who).Discard(ctx, l.Ref(), s.sendOptions(in.Checked)))
 	}
 	if d, unknown := s.ended(ctx, in.Run); unknown == nil && d.Run.LostToNeeds() {
-		return receiptResponse(s.Writer(who).Discard(ctx, admin.RefOf(&d.Run), s.sendOptions(in.Checked)))
+		return receiptResponse(s.Writer(who).Discard(ctx, runs.RefOf(&d.Run), s.sendOptions(in.Checked)))
 	}
 	return nil, err
 }
@@ -160,7 +163,7 @@ func (s *server) listRuns(ctx context.Context, _ access.Principal, in *runsInput
 	f.From, f.To = from, to.Before
 	page, err := s.History.SearchRuns(ctx, f)
 	if in.From != "" || in.To != "" {
-		page.Period = admin.NewPeriod(f.From, f.To, zone)
+		page.Period = periods.New(f.From, f.To, zone)
 	}
 	if f.Text != "" {
 		page.Warning = history.TextSearchLimits()
@@ -212,5 +215,5 @@ func (s *server) replay(ctx context.Context, who access.Principal, in *replayInp
 	if d.Definition == nil {
 		return nil, huma.Error409Conflict("the definition of " + string(d.Run.ID) + " is no longer known; requeue it to use the current definition of its job")
 	}
-	return receiptResponse(s.Writer(who).Replay(ctx, admin.RefOf(&d.Run), d.Definition.Job.Job, s.rerunOptions(in)))
+	return receiptResponse(s.Writer(who).Replay(ctx, runs.RefOf(&d.Run), d.Definition.Job.Job, s.rerunOptions(in)))
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 )
@@ -54,7 +54,7 @@ func correctSchemas(doc *huma.OpenAPI) {
 // describeStates lists the words for states in the parameters of InStates.
 func describeStates(doc *huma.OpenAPI) {
 	var words []any
-	for _, word := range admin.StateWords() {
+	for _, word := range runs.StateWords() {
 		words = append(words, word)
 	}
 	for _, path := range []string{"/runs", "/ledger"} {

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/admin/direct"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -26,7 +27,7 @@ func limited(scope access.Scope) access.Principal {
 // settled waits until the history has read everything that was written.
 func (w *world) settled() {
 	w.t.Helper()
-	all, err := w.topics.ListTopics(w.t.Context())
+	all, err := direct.NewReader(w.topics).ListTopics(w.t.Context())
 	require.NoError(w.t, err)
 	w.until(func() bool {
 		read, err := w.history.Offsets(w.t.Context())

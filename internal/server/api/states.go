@@ -7,8 +7,9 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/verdicts"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 )
@@ -18,7 +19,7 @@ type statesInput struct {
 	Jobs    []string `query:"job,explode" maxItems:"100" doc:"Only the jobs with these names, which is much faster."`
 }
 
-type statesOutput struct{ Body admin.JobStates }
+type statesOutput struct{ Body jobs.JobStates }
 
 // oneMore returns the limit with which to read a list in order to learn whether it is longer. 0 is no limit.
 func oneMore(limit int) int {
@@ -37,7 +38,7 @@ type explainInput struct {
 
 type explainOutput struct {
 	More bool `header:"Belfry-More" doc:"True if the limit leaves out older entries."`
-	Body admin.Explained
+	Body verdicts.Explained
 }
 
 // states adds the operations that read from Kafka.
@@ -60,7 +61,7 @@ func (s *server) states() {
 }
 
 func (s *server) listStates(ctx context.Context, who access.Principal, in *statesInput) (*statesOutput, error) {
-	all, err := s.Kafka.JobStates(ctx, admin.JobFilter{Cluster: in.Cluster, Names: in.Jobs})
+	all, err := s.Kafka.JobStates(ctx, jobs.Filter{Cluster: in.Cluster, Names: in.Jobs})
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +72,7 @@ func (s *server) listStates(ctx context.Context, who access.Principal, in *state
 	if !who.Scope.Whole() {
 		all.Unlisted = 0
 	}
-	all.Jobs = slices.DeleteFunc(all.Jobs, func(j admin.JobState) bool {
+	all.Jobs = slices.DeleteFunc(all.Jobs, func(j jobs.JobState) bool {
 		return !v.Job(j.Job.Job.Name) || !who.Scope.Covers(j.Job.Job.Cluster, j.Job.Job.Labels)
 	})
 	for i := range all.Jobs {
@@ -117,19 +118,19 @@ func (s *server) explain(ctx context.Context, who access.Principal, in *explainI
 		return nil, err
 	}
 	if !v.Past(in.Job) {
-		return nil, &admin.NoJobError{Job: in.Job}
+		return nil, &jobs.NotFoundError{Job: in.Job}
 	}
 	hidden := func(e ledger.Entry) bool { return e.Run != nil && !v.Run(e.Run) || e.Skip != nil && !v.Skip(e.Skip) }
-	x, err := s.Kafka.WithHistory(s.History).Explain(ctx, in.Job, admin.Span{From: from, To: to, Limit: oneMore(in.Limit), Hidden: hidden, AsDeleted: !v.Job(in.Job)})
+	x, err := s.Kafka.WithHistory(s.History).Explain(ctx, in.Job, verdicts.Span{From: from, To: to, Limit: oneMore(in.Limit), Hidden: hidden, AsDeleted: !v.Job(in.Job)})
 	if err != nil {
 		return nil, err
 	}
 	if !v.Job(in.Job) && len(x.Verdicts) == 0 { // otherwise the answer would depend on hidden runs
-		return nil, &admin.NoJobError{Job: in.Job, Since: from}
+		return nil, &jobs.NotFoundError{Job: in.Job, Since: from}
 	}
 	if d := x.Definition; d != nil {
 		if !who.Scope.Covers(d.Job.Cluster, d.Job.Labels) { // it has just changed
-			return nil, &admin.NoJobError{Job: in.Job}
+			return nil, &jobs.NotFoundError{Job: in.Job}
 		}
 		hideValues(who, &d.Job)
 		if v != nil && d.Job.Follows() != "" && x.Invalid != "" { // it may name hidden jobs

@@ -7,8 +7,10 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
+	"github.com/belfry-cron/belfry/internal/admin/reports"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
@@ -29,9 +31,9 @@ type statsInput struct {
 
 type statsOutput struct {
 	Body struct {
-		Buckets    []history.Bucket `json:"buckets"`
-		Period     admin.Period     `json:"period" doc:"The time range, which excludes its end."`
-		Incomplete []admin.DataGap  `json:"incomplete,omitempty" doc:"Parts of the time range for which counts may be too low. /report keeps its totals for longer."`
+		Buckets    []history.Bucket  `json:"buckets"`
+		Period     periods.Period    `json:"period" doc:"The time range, which excludes its end."`
+		Incomplete []reports.DataGap `json:"incomplete,omitempty" doc:"Parts of the time range for which counts may be too low. /report keeps its totals for longer."`
 	}
 }
 
@@ -39,14 +41,14 @@ type calendarInput struct{ Period }
 
 type calendarOutput struct {
 	Body struct {
-		Days   []history.Day `json:"days"`
-		Period admin.Period  `json:"period" doc:"The time range. The days of both ends are included."`
+		Days   []history.Day  `json:"days"`
+		Period periods.Period `json:"period" doc:"The time range. The days of both ends are included."`
 	}
 }
 
 type overviewOutput struct{ Body history.Overview }
 
-type statusOutput struct{ Body admin.Status }
+type statusOutput struct{ Body status.Status }
 
 func (s *server) statistics() {
 	const tag = "Figures"
@@ -68,7 +70,7 @@ func (s *server) statistics() {
 		id: "stats", route: routes.GetStats, tag: tag, role: access.Viewer, errors: []int{http.StatusNotFound},
 		summary: "Count the results of runs over time, with quantiles of duration and lateness",
 	}, func(ctx context.Context, who access.Principal, in *statsInput) (*statsOutput, error) {
-		p, err := s.period(ctx, who, &in.Period, 24*time.Hour, func(end admin.Bound) time.Time { return end.Before })
+		p, err := s.period(ctx, who, &in.Period, 24*time.Hour, func(end periods.Bound) time.Time { return end.Before })
 		if err != nil {
 			return nil, err
 		}
@@ -80,7 +82,7 @@ func (s *server) statistics() {
 		}
 		out.Body.Incomplete, err = s.History.StatsGaps(ctx, in.Job, in.Cluster, p.From, p.To)
 		if !s.Ingester.Progress().Ready {
-			out.Body.Incomplete = append(out.Body.Incomplete, admin.CatchingUp(p))
+			out.Body.Incomplete = append(out.Body.Incomplete, reports.CatchingUp(p))
 		}
 		return out, err
 	})
@@ -88,7 +90,7 @@ func (s *server) statistics() {
 		id: "calendar", route: routes.GetCalendar, tag: tag, role: access.Viewer, errors: []int{http.StatusNotFound},
 		summary: "Count the runs in each hour of each day",
 	}, func(ctx context.Context, who access.Principal, in *calendarInput) (*calendarOutput, error) {
-		p, err := s.period(ctx, who, &in.Period, 31*24*time.Hour, func(end admin.Bound) time.Time { return end.Last })
+		p, err := s.period(ctx, who, &in.Period, 31*24*time.Hour, func(end periods.Bound) time.Time { return end.Last })
 		if err != nil {
 			return nil, err
 		}
@@ -104,14 +106,14 @@ func (s *server) statistics() {
 
 // period returns the requested time, or the last part of it up to now. A
 // principal with a scope must name a job or one of its clusters.
-func (s *server) period(ctx context.Context, who access.Principal, p *Period, long time.Duration, endOf func(admin.Bound) time.Time) (admin.Period, error) {
+func (s *server) period(ctx context.Context, who access.Principal, p *Period, long time.Duration, endOf func(periods.Bound) time.Time) (periods.Period, error) {
 	zone, err := p.zone()
 	if err != nil {
-		return admin.Period{}, err
+		return periods.Period{}, err
 	}
 	from, end, err := s.bounds("query", p.From, p.To, zone)
 	if err != nil {
-		return admin.Period{}, err
+		return periods.Period{}, err
 	}
 	to := endOf(end)
 	if to.IsZero() {
@@ -120,7 +122,7 @@ func (s *server) period(ctx context.Context, who access.Principal, p *Period, lo
 	if from.IsZero() {
 		from = to.Add(-long)
 	}
-	period := admin.NewPeriod(from, to, zone)
+	period := periods.New(from, to, zone)
 	if !from.Before(to) {
 		return period, field("query.to", "must be after from", string(p.To))
 	}

@@ -4,8 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/topics"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -32,7 +33,7 @@ type shardBody struct {
 
 type topicsOutput struct {
 	Body struct {
-		Topics []admin.Topic `json:"topics"`
+		Topics []topics.Topic `json:"topics"`
 	}
 }
 
@@ -96,12 +97,12 @@ func (s *server) system() {
 }
 
 func (s *server) members(ctx context.Context, _ access.Principal, in *membersInput) (*membersOutput, error) {
-	all, err := s.Reader.Members(ctx, admin.MemberFilter{All: in.All, Runs: true})
+	all, err := s.Reader.Members(ctx, members.Filter{All: in.All, Runs: true})
 	return &membersOutput{all}, err
 }
 
 func (s *server) shards(ctx context.Context, _ access.Principal, _ *nothing) (*shardsOutput, error) {
-	all, err := s.Reader.Members(ctx, admin.MemberFilter{})
+	all, err := s.Reader.Members(ctx, members.Filter{})
 	if err != nil {
 		return nil, err
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/admin/notices"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/server/notify"
@@ -45,7 +45,7 @@ func (s *server) targets() {
 		}
 		var errAudit error
 		err := s.Notices.AuditedTest(ctx, in.Target, func() error {
-			errAudit = mutate.AuditTestNotice(ctx, s.Kafka, who, in.Target)
+			errAudit = notices.AuditTest(ctx, s.Kafka.Topics, who, in.Target)
 			return errAudit
 		})
 		if errAudit != nil {

@@ -10,8 +10,9 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
@@ -78,15 +79,15 @@ type timersInput struct {
 
 type timerResultsOutput struct {
 	Body struct {
-		Results []admin.TimerResult `json:"results" doc:"One for each request, in their order."`
-		Warning string              `json:"warning,omitempty" doc:"Set if a cancel has fields that only a set uses."`
+		Results []timers.Result `json:"results" doc:"One for each request, in their order."`
+		Warning string          `json:"warning,omitempty" doc:"Set if a cancel has fields that only a set uses."`
 	}
 }
 
 type (
-	timerResultOutput struct{ Body admin.TimerResult }
-	timerOutput       struct{ Body admin.Timer }
-	timersOutput      struct{ Body admin.TimerList }
+	timerResultOutput struct{ Body timers.Result }
+	timerOutput       struct{ Body timers.Timer }
+	timersOutput      struct{ Body timers.List }
 )
 
 func (s *server) timers() {
@@ -121,9 +122,9 @@ func (s *server) timers() {
 		id: "get-timer", route: routes.GetTimer, tag: tag, role: access.Viewer, timers: true, noHistory: true, errors: missing,
 		summary: "Get a timer with its recent changes",
 	}, func(ctx context.Context, who access.Principal, in *TimerNamed) (*timerOutput, error) {
-		list, err := s.readTimers(ctx, who, admin.TimerFilter{Job: in.Job, Key: in.Timer, Limit: 1})
+		list, err := s.readTimers(ctx, who, timers.Filter{Job: in.Job, Key: in.Timer, Limit: 1})
 		if err != nil || len(list.Timers) == 0 {
-			return nil, cmp.Or[error](err, &admin.NoTimerError{Job: in.Job, Key: in.Timer})
+			return nil, cmp.Or[error](err, &timers.NotFoundError{Job: in.Job, Key: in.Timer})
 		}
 		return &timerOutput{list.Timers[0]}, nil
 	})
@@ -131,7 +132,7 @@ func (s *server) timers() {
 		id: "list-timers", route: routes.ListTimers, tag: tag, role: access.Viewer, timers: true, noHistory: true, errors: missing,
 		summary: "List the timers of a job, the earliest first",
 	}, func(ctx context.Context, who access.Principal, in *timersInput) (*timersOutput, error) {
-		list, err := s.readTimers(ctx, who, admin.TimerFilter{Job: in.Job, Key: in.Key, Prefix: in.Prefix, State: timer.State(in.State), After: in.After, Limit: in.Limit})
+		list, err := s.readTimers(ctx, who, timers.Filter{Job: in.Job, Key: in.Key, Prefix: in.Prefix, State: timer.State(in.State), After: in.After, Limit: in.Limit})
 		return &timersOutput{list}, err
 	})
 }
@@ -205,11 +206,11 @@ func ignoredByCancel(requests []run.TimerRequest) string {
 }
 
 // readTimers lists the timers that the principal may see.
-func (s *server) readTimers(ctx context.Context, who access.Principal, f admin.TimerFilter) (admin.TimerList, error) {
+func (s *server) readTimers(ctx context.Context, who access.Principal, f timers.Filter) (timers.List, error) {
 	if !who.Scope.Whole() {
 		v, err := s.visibility(ctx)
 		if err != nil || !v.Job(f.Job) {
-			return admin.TimerList{}, cmp.Or[error](err, &admin.NoJobError{Job: f.Job})
+			return timers.List{}, cmp.Or[error](err, &jobs.NotFoundError{Job: f.Job})
 		}
 		f.Visible = v.At
 	}

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/tokens"
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
 
@@ -71,15 +71,15 @@ type rotatedOutput struct {
 		Replaces       string    `json:"replaces" doc:"ID of the old token."`
 		ReplacedEndsAt time.Time `json:"replaced_ends_at" doc:"When the old token expires."`
 
-		Shortened []admin.ShortenedToken `json:"shortened,omitempty" doc:"The tokens of earlier rotations whose grace period now ends sooner."`
+		Shortened []tokens.ShortenedToken `json:"shortened,omitempty" doc:"The tokens of earlier rotations whose grace period now ends sooner."`
 	}
 }
 
 func (s *server) rotateToken(ctx context.Context, who access.Principal, in *rotateInput) (*rotatedOutput, error) {
-	r := admin.Rotation{Grace: admin.DefaultGrace}
+	r := tokens.Rotation{Grace: tokens.DefaultGrace}
 	if in.Body != nil {
 		text := *cmp.Or(in.Body.Grace, new(r.Grace.String()))
-		grace, err := admin.ParseGrace(text)
+		grace, err := tokens.ParseGrace(text)
 		if err != nil {
 			return nil, field("body.grace", err.Error(), text)
 		}
@@ -87,7 +87,7 @@ func (s *server) rotateToken(ctx context.Context, who access.Principal, in *rota
 		if err != nil {
 			return nil, err
 		}
-		r = admin.Rotation{Grace: grace, EndsAt: endsAt}
+		r = tokens.Rotation{Grace: grace, EndsAt: endsAt}
 	}
 	rotated, err := s.Writer(who).RotateToken(ctx, in.ID, r)
 	if err != nil {

@@ -4,7 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/verdicts"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -23,11 +25,11 @@ func (s *server) visibility(ctx context.Context) (*history.Visibility, error) {
 	return s.History.Visibility(ctx)
 }
 
-// needJob returns an *admin.NoJobError if the principal has a scope that has never covered the job.
+// needJob returns a *jobs.NotFoundError if the principal has a scope that has never covered the job.
 func (s *server) needJob(ctx context.Context, name string) error {
 	v, err := s.History.Visibility(ctx)
 	if err == nil && !v.Past(name) {
-		return &admin.NoJobError{Job: name}
+		return &jobs.NotFoundError{Job: name}
 	}
 	return err
 }
@@ -57,8 +59,8 @@ func (s *server) visibleDefinitions(ctx context.Context) (map[string]topic.Job, 
 
 // concealHosts removes the hidden children of a verdict, and takes the waits of the others from the
 // history, because Kafka's may name hidden jobs.
-func (s *server) concealHosts(ctx context.Context, v *history.Visibility, of *admin.Verdict) {
-	of.Hosts = slices.DeleteFunc(of.Hosts, func(c admin.WaitingRun) bool { return !v.Run(&c.Run) })
+func (s *server) concealHosts(ctx context.Context, v *history.Visibility, of *verdicts.Verdict) {
+	of.Hosts = slices.DeleteFunc(of.Hosts, func(c waits.WaitingRun) bool { return !v.Run(&c.Run) })
 	for i := range of.Hosts {
 		if c := &of.Hosts[i]; v != nil && c.Wait != nil {
 			d, _ := s.History.RunDetail(ctx, string(c.ID)) // zero if the run is too new
@@ -68,7 +70,7 @@ func (s *server) concealHosts(ctx context.Context, v *history.Visibility, of *ad
 }
 
 // hideRuns removes the hidden runs from the state of a job.
-func hideRuns(v *history.Visibility, j *admin.JobState) {
+func hideRuns(v *history.Visibility, j *jobs.JobState) {
 	name := j.Job.Job.Name
 	j.Active = slices.DeleteFunc(j.Active, func(a jobstate.Active) bool {
 		r := ledger.Run{Job: name, Cluster: a.Cluster, Due: a.Due, State: a.State(), Attempts: []ledger.Attempt{{StartedAt: a.Started}}}

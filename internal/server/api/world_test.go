@@ -16,8 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -33,7 +35,7 @@ import (
 // request contains the principal.
 type world struct {
 	t      *testing.T
-	topics *query.Topics
+	topics *scan.Topics
 	server *httptest.Server
 	api    *api.Handler
 	pages  *web.Site
@@ -56,7 +58,7 @@ func newWorldWith(t *testing.T, now func() time.Time, notices *notify.Service) *
 	require.NoError(t, err)
 	t.Cleanup(broker.Close)
 	log := slog.New(slog.DiscardHandler)
-	w := &world{t: t, topics: &query.Topics{
+	w := &world{t: t, topics: &scan.Topics{
 		Kafka: kafka.Options{Brokers: broker.ListenAddrs()},
 		Names: topic.Names{Prefix: topic.DefaultPrefix}, Shards: 4, Now: now,
 	}}
@@ -76,14 +78,18 @@ func newWorldWith(t *testing.T, now func() time.Time, notices *notify.Service) *
 	w.history, w.ingester, w.stopHistory = db, follower, func() { cancel(); <-done }
 	t.Cleanup(w.stopHistory)
 	noteWrites := func(_ context.Context, records []*kgo.Record) { follower.NoteWrites(records) }
-	mutator := mutate.New(mutate.Options{Topics: w.topics, OnWritten: noteWrites, History: db.RanBy, HiddenSkip: db.HiddenSkip, Now: now, Ensure: func(ctx context.Context, clusters []string) error {
-		_, err := brokers.EnsureTopics(ctx, clusters, 0, topicadmin.EnsureOptions{})
-		return err
-	}})
-	w.pages, err = web.New(web.Options{Reader: db, History: db, Ingester: follower, Topics: w.topics, Writer: mutator.As, Now: now, Notices: notices})
+	mutator := direct.NewWriters(direct.WriterOptions{
+		Topics: w.topics, RanBy: db.RanBy, HiddenSkip: db.HiddenSkip,
+		Changes: change.Options{OnWritten: noteWrites, Now: now},
+		Edits: edits.Options{Ensure: func(ctx context.Context, clusters []string) error {
+			_, err := brokers.EnsureTopics(ctx, clusters, 0, topicadmin.EnsureOptions{})
+			return err
+		}},
+	})
+	w.pages, err = web.New(web.Options{Reader: db, History: db, Ingester: follower, Direct: direct.NewReader(w.topics), Writer: mutator.As, Now: now, Notices: notices})
 	require.NoError(t, err)
 	w.api, err = api.New(api.Options{
-		Reader: db, Kafka: w.topics, Client: w.topics.Client, History: db, Ingester: follower, Shards: w.topics.Shards, Version: "test", Log: log,
+		Reader: db, Kafka: direct.NewReader(w.topics), Client: w.topics.Client, History: db, Ingester: follower, Shards: w.topics.Shards, Version: "test", Log: log,
 		Writer: mutator.As, Now: now, Notices: notices,
 	})
 	require.NoError(t, err)

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/change"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -230,7 +230,7 @@ func (g *Authenticator) authenticate(w http.ResponseWriter, r *http.Request, fro
 	if r.Method == http.MethodGet {
 		ctx, done = g.watchCredentials(ctx, r, from)
 	} else {
-		ctx, done = admin.CompleteChange(ctx, completeWithin)
+		ctx, done = change.Complete(ctx, completeWithin)
 	}
 	defer done()
 	next.ServeHTTP(w, r.WithContext(ctx))

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/tokens"
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -20,7 +20,7 @@ import (
 // Tokens contains the tokens and logouts of the topic "access" and follows changes.
 type Tokens struct {
 	mu  sync.RWMutex
-	set *admin.TokenSet
+	set *tokens.Set
 	// used has the last recorded use of each token, by ID.
 	used map[string]time.Time
 	// logouts are by owner and session.
@@ -34,7 +34,7 @@ type Tokens struct {
 // NewTokens returns a Tokens without any token. Follow reads them.
 func NewTokens() *Tokens {
 	return &Tokens{
-		set: admin.NewTokenSet(), used: map[string]time.Time{}, logouts: map[string]map[string]logout{}, loaded: make(chan struct{}),
+		set: tokens.NewSet(), used: map[string]time.Time{}, logouts: map[string]map[string]logout{}, loaded: make(chan struct{}),
 	}
 }
 

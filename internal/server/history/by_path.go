@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/reports"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/history/fold"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
@@ -46,15 +46,15 @@ func (s *Shared) Close() error { return s.file.Close() }
 var ErrNoTotals = errors.New("the history has no daily totals")
 
 // ReportIn is like DB.Report, for the file at path, which a server has open.
-func ReportIn(ctx context.Context, path string, names topic.Names, request admin.ReportRequest, now time.Time) (_ admin.Report, err error) {
+func ReportIn(ctx context.Context, path string, names topic.Names, request reports.Request, now time.Time) (_ reports.Report, err error) {
 	s, err := OpenShared(path, names)
 	if err != nil {
-		return admin.Report{}, err
+		return reports.Report{}, err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
 	hasTotals, err := s.file.HasTotals(ctx)
 	if !hasTotals {
-		return admin.Report{}, cmp.Or(err, ErrNoTotals)
+		return reports.Report{}, cmp.Or(err, ErrNoTotals)
 	}
 	return s.Report(ctx, request, now)
 }

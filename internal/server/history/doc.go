@@ -45,7 +45,7 @@
 //	                       job; up to twice as much until it is trimmed
 //	definitions of a job   200; backfills 100
 //	notes and attempts     the limits of package ledger
-//	totals, deleted jobs   admin.ReportDays
+//	totals, deleted jobs   reports.KeptDays
 //	everything else        Options.KeepFor; heartbeats as in the view of members
 //	a page                 500 rows; a query searches at most 20,000 rows, or the output
 //	                       of 500 runs, and its cursor continues from there

@@ -10,7 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -232,15 +234,15 @@ func keys(rows []history.RunRow) []string {
 // accepted.
 func TestForeignCursorsAreErrors(t *testing.T) {
 	d := open(t, fresh(t, t.TempDir()))
-	var wrong *admin.CursorError
+	var wrong *paging.CursorError
 	for _, after := range []string{"!", "AAAA", "zzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzz"} {
 		_, err := d.SearchRuns(context.Background(), history.RunSearch{After: after})
 		require.ErrorAs(t, err, &wrong, after)
 		_, err = d.SearchJobs(context.Background(), history.JobSearch{After: after}, noon())
 		require.ErrorAs(t, err, &wrong, after)
-		_, err = d.DeadLetters(context.Background(), admin.DeadFilter{Page: admin.Page{After: after}})
+		_, err = d.DeadLetters(context.Background(), dead.Filter{Page: paging.Page{After: after}})
 		require.ErrorAs(t, err, &wrong, after)
-		_, err = d.Audit(context.Background(), admin.EntryFilter{Page: admin.Page{After: after}})
+		_, err = d.Audit(context.Background(), entries.Filter{Page: paging.Page{After: after}})
 		require.ErrorAs(t, err, &wrong, after)
 	}
 }

@@ -10,7 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
+	"github.com/belfry-cron/belfry/internal/admin/reports"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -310,11 +314,11 @@ type answers struct {
 	Details     []history.RunDetail
 	Stats       [][]history.Bucket
 	Calendar    [][]history.Day
-	Report      admin.Report
-	Dead        []admin.DeadLetter
+	Report      reports.Report
+	Dead        []dead.Letter
 	Members     member.Roster
-	Audit       []admin.Entry
-	Notices     []admin.Entry
+	Audit       []entries.Entry
+	Notices     []entries.Entry
 	Overview    history.Overview
 	Unreadable  history.UnreadablePage
 	Offsets     map[string]map[int32]int64
@@ -350,16 +354,16 @@ func ask(t T, d *history.DB, l *log) answers {
 		require.NoError(t, err)
 		a.Calendar = append(a.Calendar, days)
 	}
-	a.Report, err = d.Report(ctx, admin.ReportRequest{Since: "1d", By: "team"}, now)
+	a.Report, err = d.Report(ctx, reports.Request{Since: "1d", By: "team"}, now)
 	require.NoError(t, err)
-	dead, err := d.DeadLetters(ctx, admin.DeadFilter{Page: admin.Page{Limit: 500}})
+	letter, err := d.DeadLetters(ctx, dead.Filter{Page: paging.Page{Limit: 500}})
 	require.NoError(t, err)
-	a.Dead = dead.Letters
-	a.Members, err = d.Members(ctx, admin.MemberFilter{All: true})
+	a.Dead = letter.Letters
+	a.Members, err = d.Members(ctx, members.Filter{All: true})
 	require.NoError(t, err)
-	audit, err := d.Audit(ctx, admin.EntryFilter{})
+	audit, err := d.Audit(ctx, entries.Filter{})
 	require.NoError(t, err)
-	notices, err := d.Notices(ctx, admin.EntryFilter{})
+	notices, err := d.Notices(ctx, entries.Filter{})
 	require.NoError(t, err)
 	a.Audit, a.Notices = audit.Entries, notices.Entries
 	a.Overview, err = d.Overview(ctx, now)

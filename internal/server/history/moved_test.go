@@ -6,7 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -20,7 +21,7 @@ func TestCopiesOfAMoveReplaceTheirOriginals(t *testing.T) {
 		return run.DeadLetter{At: day(), Reason: run.ReasonAttemptsUsed, Run: r}
 	}
 	letters := []run.DeadLetter{failed("a"), failed("b"), {At: day(), Reason: "first hook"}, {At: day(), Reason: "second hook"}}
-	var pages []admin.DeadPage
+	var pages []dead.Page
 	for _, prefix := range []string{"old.", "new."} {
 		names, moved := topic.Names{Prefix: prefix}, prefix == "new."
 		d, err := Open(t.Context(), Options{Path: path, Names: names})
@@ -34,7 +35,7 @@ func TestCopiesOfAMoveReplaceTheirOriginals(t *testing.T) {
 		_, err = d.Fold(t.Context(), records)
 		require.NoError(t, err)
 
-		page, err := d.DeadLetters(t.Context(), admin.DeadFilter{})
+		page, err := d.DeadLetters(t.Context(), dead.Filter{})
 		require.NoError(t, err)
 		require.Len(t, page.Letters, len(letters))
 		for _, l := range page.Letters {
@@ -42,12 +43,12 @@ func TestCopiesOfAMoveReplaceTheirOriginals(t *testing.T) {
 		}
 		require.Equal(t, 1, count(t, d, "entries"))
 
-		ofRuns, err := d.DeadLetters(t.Context(), admin.DeadFilter{OnlyRuns: true})
+		ofRuns, err := d.DeadLetters(t.Context(), dead.Filter{OnlyRuns: true})
 		require.NoError(t, err)
 		pages = append(pages, ofRuns)
 		require.NoError(t, d.Close())
 	}
-	_, completed, err := admin.CompleteLetters(pages[0], pages[1], admin.Page{})
+	_, completed, err := dead.CompletePage(pages[0], pages[1], paging.Page{})
 	require.NoError(t, err)
 	require.False(t, completed, "a command that reads the old topics lists each run once")
 }

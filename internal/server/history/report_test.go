@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/reports"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -20,9 +20,9 @@ import (
 func daysLater(n int) time.Time { return day().AddDate(0, 0, n) }
 
 // january returns the report about the month of day().
-func january(t *testing.T, d *DB, by string, now time.Time) admin.Report {
+func january(t *testing.T, d *DB, by string, now time.Time) reports.Report {
 	t.Helper()
-	r, err := d.Report(t.Context(), admin.ReportRequest{Month: "2026-01", By: by}, now)
+	r, err := d.Report(t.Context(), reports.Request{Month: "2026-01", By: by}, now)
 	require.NoError(t, err)
 	return r
 }
@@ -68,14 +68,14 @@ func TestTotalsOutliveRunsAndJobs(t *testing.T) {
 
 	foldEvent(t, d, run.Event{Type: run.EventDiscarded, Job: "a", Run: run.NewID("a", day(), ""), Due: day(), At: now, State: run.StateDead})
 	foldRecords(t, d, []Record{{Topic: "belfry.jobs", At: now, Key: []byte("a")}})
-	now = daysLater(admin.ReportDays)
+	now = daysLater(reports.KeptDays)
 	pruneAll(t, d, now)
 	require.Zero(t, count(t, d, "runs"))
 	got := january(t, d, "team", now)
 	require.Equal(t, want.Groups, got.Groups)
 	require.Equal(t, "The counts are incomplete from 2025-12-01 to 2026-01-09: daily totals are kept for 400 days.", got.Incomplete[0].String())
 
-	pruneAll(t, d, daysLater(admin.ReportDays+2))
+	pruneAll(t, d, daysLater(reports.KeptDays+2))
 	require.Zero(t, count(t, d, "totals")+count(t, d, "jobs"))
 }
 
@@ -122,7 +122,7 @@ func TestReportOfARebuiltHistoryIsIncomplete(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, gaps, 1)
 
-	later, err := d.Report(t.Context(), admin.ReportRequest{Since: "1d"}, daysLater(5))
+	later, err := d.Report(t.Context(), reports.Request{Since: "1d"}, daysLater(5))
 	require.NoError(t, err)
 	require.Empty(t, later.Incomplete)
 }
@@ -157,7 +157,7 @@ func TestAJobCountsForTheTeamThatHadIt(t *testing.T) {
 
 	due := func(scope map[string]string) map[string]int64 {
 		ctx := access.With(t.Context(), access.Principal{Role: access.Viewer, Scope: access.Scope{Labels: scope}})
-		r, err := d.Report(ctx, admin.ReportRequest{Month: "2026-01", By: "team"}, daysLater(4))
+		r, err := d.Report(ctx, reports.Request{Month: "2026-01", By: "team"}, daysLater(4))
 		require.NoError(t, err)
 		all := map[string]int64{}
 		for _, g := range r.Groups {
@@ -195,7 +195,7 @@ func BenchmarkReport(b *testing.B) {
 			b.ReportAllocs()
 			before := processor(b)
 			for b.Loop() {
-				r, err := d.Report(b.Context(), admin.ReportRequest{Month: "2026-01", By: by}, now)
+				r, err := d.Report(b.Context(), reports.Request{Month: "2026-01", By: by}, now)
 				require.NoError(b, err)
 				require.EqualValues(b, jobs*31*24, r.Total.Due)
 			}

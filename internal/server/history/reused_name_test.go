@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -49,7 +49,7 @@ func TestTheRunsOfADeletedJobAreListedButDoNotCountForItsSuccessor(t *testing.T)
 		end(createdAt, 3, run.StateDead)
 		require.Equal(t, 1, failures())
 
-		list, err := d.Runs(t.Context(), admin.RunFilter{Since: day(), Limit: 10})
+		list, err := d.Runs(t.Context(), runs.Filter{Since: day(), Limit: 10})
 		require.NoError(t, err)
 		orphaned := map[time.Duration]bool{}
 		for _, r := range list.Runs {

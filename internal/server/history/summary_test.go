@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -124,7 +124,7 @@ func TestARepeatedDeadRunWaitsNoLonger(t *testing.T) {
 		value, err := topic.EncodeDeadLetter(run.DeadLetter{At: day(), Run: &run.Run{ID: id, Job: "a", Cluster: "c1", Due: day(), Action: job.Action{Command: []string{"x"}}, Attempt: 1}})
 		foldIn(t, d, "belfry.dead.c1", string(id), value, err)
 		waiting := func() int {
-			page, err := d.DeadLetters(t.Context(), admin.DeadFilter{Run: id, Waiting: true})
+			page, err := d.DeadLetters(t.Context(), dead.Filter{Run: id, Waiting: true})
 			require.NoError(t, err)
 			return page.Total
 		}
@@ -143,11 +143,11 @@ func TestMarksOfAnEarlierRelease(t *testing.T) {
 		value, err := topic.EncodeDeadLetter(run.DeadLetter{At: day(), Run: &run.Run{ID: id, Job: how, Due: day()}})
 		foldIn(t, d, "belfry.dead.c1", string(id), value, err)
 		require.NoError(t, execSQL(t.Context(), d, "INSERT INTO settled VALUES (?, ?, ?)", model.KeyOf(id).Column(), how, model.Micros(day())))
-		page, err := d.DeadLetters(t.Context(), admin.DeadFilter{Job: how})
+		page, err := d.DeadLetters(t.Context(), dead.Filter{Job: how})
 		require.NoError(t, err)
 		require.Equal(t, want, page.Letters[0].Marks)
 	}
-	page, err := d.DeadLetters(t.Context(), admin.DeadFilter{Waiting: true})
+	page, err := d.DeadLetters(t.Context(), dead.Filter{Waiting: true})
 	require.NoError(t, err)
 	require.Empty(t, page.Letters)
 }

@@ -6,13 +6,13 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 // Faults returns what is wrong with the file of hooks, with their secrets, and with what they ask of their
-// jobs. find returns a job or an *admin.NoJobError; after another error, that job is not checked.
+// jobs. find returns a job or a *jobs.NotFoundError; after another error, that job is not checked.
 func (h *Handler) Faults(find func(name string) (topic.Job, error)) []string {
 	h.mu.Lock()
 	h.reload()
@@ -22,7 +22,7 @@ func (h *Handler) Faults(find func(name string) (topic.Job, error)) []string {
 		d := hooks[name]
 		var why string
 		switch stored, err := find(d.Job); {
-		case errors.As(err, new(*admin.NoJobError)):
+		case errors.As(err, new(*jobs.NotFoundError)):
 			why = fmt.Sprintf("there is no job %.200q", d.Job)
 		case err == nil:
 			why = d.mismatch(&stored.Job)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/hook"
@@ -21,7 +21,7 @@ import (
 func (r *receiver) faults() string {
 	return strings.Join(r.h.Faults(func(name string) (topic.Job, error) {
 		if name != "deploy" {
-			return topic.Job{}, &admin.NoJobError{Job: name}
+			return topic.Job{}, &jobs.NotFoundError{Job: name}
 		}
 		return topic.Job{Job: job.Job{Name: name, Action: job.Action{Timers: &job.Timers{}}}}, nil
 	}), "\n")

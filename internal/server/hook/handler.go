@@ -16,7 +16,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"golang.org/x/time/rate"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/blocking"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -49,7 +49,7 @@ type Options struct {
 	// File defines the hooks. Without it, all deliveries are refused.
 	File string
 	// Send returns once Kafka has the request.
-	Send func(context.Context, run.TimerRequest) (admin.TimerResult, error)
+	Send func(context.Context, run.TimerRequest) (timers.Result, error)
 	// Refuse writes a dead letter. request is nil if the delivery has none that could be requeued.
 	Refuse func(ctx context.Context, job string, request *run.TimerRequest, why string) error
 	Now    func() time.Time

@@ -15,10 +15,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+	"github.com/standard-webhooks/standard-webhooks/libraries/go"
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/hook"
 )
@@ -50,11 +50,11 @@ func newReceiver(t *testing.T, fields, secret string) *receiver {
 	r.define(fields, secret)
 	r.h = hook.New(hook.Options{
 		File: r.file, Now: func() time.Time { return r.now }, Log: slog.New(slog.DiscardHandler),
-		Send: func(_ context.Context, one run.TimerRequest) (admin.TimerResult, error) {
+		Send: func(_ context.Context, one run.TimerRequest) (timers.Result, error) {
 			if r.sent = append(r.sent, one); r.frozen {
 				<-t.Context().Done()
 			}
-			return admin.TimerResult{}, r.fail
+			return timers.Result{}, r.fail
 		},
 		Refuse: func(_ context.Context, _ string, request *run.TimerRequest, why string) error {
 			r.letters = append(r.letters, fmt.Sprint(why, ", request: ", request != nil))

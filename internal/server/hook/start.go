@@ -9,7 +9,8 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/timer"
 )
@@ -61,7 +62,7 @@ func (h *Handler) send(ctx context.Context, request run.TimerRequest) answer {
 	sent, err := h.o.Send(ctx, request)
 	a := answer{Result: "accepted", Key: request.Key, Why: sent.Warning, status: http.StatusAccepted}
 	switch {
-	case errors.As(err, new(*admin.InvalidError)), errors.As(err, new(*admin.NoJobError)):
+	case errors.As(err, new(*change.InvalidError)), errors.As(err, new(*jobs.NotFoundError)):
 		return refusal(http.StatusUnprocessableEntity, err.Error(), nil)
 	case err != nil:
 		return unavailable(err)
@@ -78,7 +79,7 @@ func (h *Handler) send(ctx context.Context, request run.TimerRequest) answer {
 }
 
 func unavailable(err error) answer {
-	if errors.Is(err, admin.ErrMoved) {
+	if errors.Is(err, change.ErrMoved) {
 		return refusal(http.StatusServiceUnavailable, err.Error(), nil)
 	}
 	return refusal(http.StatusServiceUnavailable, "Kafka has not confirmed the delivery; send it again", err)

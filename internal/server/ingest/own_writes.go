@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
@@ -195,7 +195,7 @@ func (t *Ingester) awaitEvents(ctx context.Context, cl *kgo.Client, requests map
 }
 
 func (t *Ingester) schedulerLives(ctx context.Context) bool {
-	roster, _ := t.o.History.Members(ctx, admin.MemberFilter{}) // only a list of runs can fail
+	roster, _ := t.o.History.Members(ctx, members.Filter{}) // only a list of runs can fail
 	return slices.ContainsFunc(roster.Members, func(m member.Listed) bool {
 		return m.Role == member.RoleScheduler && m.Status == member.StatusLive
 	})

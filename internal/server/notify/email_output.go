@@ -9,7 +9,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/text/terminal"
@@ -18,14 +19,14 @@ import (
 // maxMailOutput is how much of an attempt's output a mail carries, in bytes.
 const maxMailOutput = 256 << 10
 
-// OutputReader calls each for the output records of an attempt, like query.Topics.Output.
-type OutputReader func(ctx context.Context, ref admin.RunRef, attempt int, each func(run.Output) error) error
+// OutputReader calls each for the output records of an attempt, like output.Read.
+type OutputReader func(ctx context.Context, ref runs.Ref, attempt int, each func(run.Output) error) error
 
 // outputSource reads the output that a notice of job.WhenOutput is too small for, and knows which output
 // is deleted. Its functions may be nil.
 type outputSource struct {
 	read      OutputReader
-	deletions func(ctx context.Context, due time.Time) (admin.Deletions, error)
+	deletions func(ctx context.Context, due time.Time) (deletions.Set, error)
 	log       *slog.Logger
 }
 
@@ -94,7 +95,7 @@ func (s outputSource) head(ctx context.Context, n *run.Notice) (head []byte) {
 	if s.read == nil {
 		return nil
 	}
-	ref := admin.RunRef{ID: n.Run, Job: n.Job, Due: n.Due, Cluster: n.Cluster}
+	ref := runs.Ref{ID: n.Run, Job: n.Job, Due: n.Due, Cluster: n.Cluster}
 	err := s.read(ctx, ref, n.Attempt, func(chunk run.Output) error {
 		if chunk.CutBytes > 0 {
 			return errHeadRead

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -25,7 +25,7 @@ func printed(output string) run.Notice {
 
 // stored returns a reader that has this output for the attempt of printed, and then ends with err.
 func stored(output string, err error) OutputReader {
-	return func(_ context.Context, ref admin.RunRef, attempt int, each func(run.Output) error) error {
+	return func(_ context.Context, ref runs.Ref, attempt int, each func(run.Output) error) error {
 		if n := printed(""); ref.ID != n.Run || ref.Cluster != n.Cluster || attempt != n.Attempt {
 			return nil
 		}

@@ -14,7 +14,11 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/hosts"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/notices"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -38,7 +42,7 @@ type Monitor struct {
 	// Service is nil if this server delivers nothing, and History if it has none. History returns nil until that is open.
 	Service *Service
 	History func() *history.DB
-	Topics  *query.Topics
+	Topics  *scan.Topics
 	Log     *slog.Logger
 	// LowOnSpace returns since when the disk of belfry up is full, or zero. It is nil in other processes.
 	LowOnSpace func() time.Time
@@ -88,7 +92,7 @@ func (m *Monitor) logProblems(ctx context.Context) {
 		if report != nil {
 			facts.Delivery = &diagnosis.Delivery{Servers: 1, Reports: []run.DeliveryReport{*report}}
 		} else if len(facts.Jobs) > 0 {
-			facts.Delivery, _ = m.Topics.Delivery(ctx) // others log that Kafka does not answer
+			facts.Delivery, _ = notices.Delivery(ctx, m.Topics) // others log that Kafka does not answer
 		}
 		found := facts.Notices()
 		for _, f := range found {
@@ -117,7 +121,7 @@ func (m *Monitor) publishReports(ctx context.Context) {
 			continue
 		}
 		if published == nil {
-			stale, _ := m.Topics.StaleDeliveryReports(ctx) // they do no harm until the next start
+			stale, _ := notices.StaleDeliveryReports(ctx, m.Topics) // they do no harm until the next start
 			for _, r := range stale {
 				_ = m.writeReport(ctx, r.Server, nil)
 			}
@@ -185,17 +189,17 @@ func (m *Monitor) readHosts(ctx context.Context, f *hostFacts) (err error) {
 		f.ownHost, _ = os.Hostname() // the notice is of use without the name too
 		f.diskFullSince = m.LowOnSpace()
 	}
-	var from admin.Reader = m.Topics
+	var from admin.Reader = direct.NewReader(m.Topics)
 	var db *history.DB
 	if m.History != nil {
 		db = m.History()
 	}
-	f.joined, err = m.Topics.Hosts(ctx)
+	f.joined, err = hosts.Read(ctx, m.Topics)
 	if err == nil && db != nil {
 		from = db
 		f.missed, _, err = db.HostsAndLocks(ctx)
 	}
-	roster, errMembers := from.Members(ctx, admin.MemberFilter{All: true})
+	roster, errMembers := from.Members(ctx, members.Filter{All: true})
 	f.now, f.workers = time.Now(), map[string]member.Listed{}
 	hearing := false
 	for _, one := range roster.Members {

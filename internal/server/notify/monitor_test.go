@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -27,7 +27,7 @@ func TestUndeliveredNoticeIsOnlyRepeatedToTargetsThatItsJobStillHas(t *testing.T
 	settings := localSettings(r.target(t, "chat", KindSlack), r.target(t, "pager", KindPagerDuty))
 	m := Monitor{
 		Service: New(Options{Name: "server-1", Settings: settings}),
-		Topics:  &query.Topics{Kafka: w.kafka, Names: w.names},
+		Topics:  &scan.Topics{Kafka: w.kafka, Names: w.names},
 		Log:     slog.New(slog.DiscardHandler),
 	}
 	writer, err := w.kafka.NewWriter()

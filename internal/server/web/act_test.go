@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -145,7 +147,7 @@ func TestWhatCannotBeSavedIsNot(t *testing.T) {
 		"jobs:\n  - {name: other, schedule: \"@daily\", command: x, cluster: cluster-a}\n":            "A job keeps its name",
 		"jobs:\n  - {name: etl/partners, schedule: \"61 * * * *\", command: x, cluster: cluster-a}\n": "the definition has errors",
 	} {
-		p := post(t, h, "/edit/etl/partners", url.Values{"text": {text}, "seen": {admin.AnyVersion}})
+		p := post(t, h, "/edit/etl/partners", url.Values{"text": {text}, "seen": {edits.AnyVersion}})
 		require.Equal(t, http.StatusUnprocessableEntity, p.status)
 		require.Contains(t, words(p.one("[role=alert]")), want)
 		if strings.HasPrefix(want, "something") {
@@ -158,7 +160,7 @@ func TestWhatCannotBeSavedIsNot(t *testing.T) {
 	require.Contains(t, words(preview.one(".problems")), "line 2 schedule")
 	require.Empty(t, preview.all("main"), "a part of a page")
 
-	made := post(t, h, "/edit/", url.Values{"text": {"jobs:\n  - {name: new/one, schedule: \"@daily\", command: x, cluster: cluster-a}\n"}, "seen": {admin.NoVersion}})
+	made := post(t, h, "/edit/", url.Values{"text": {"jobs:\n  - {name: new/one, schedule: \"@daily\", command: x, cluster: cluster-a}\n"}, "seen": {edits.NoVersion}})
 	require.Equal(t, http.StatusSeeOther, made.status, made.text)
 	require.Equal(t, "/jobs/new/one", made.header.Get("Location"))
 	require.Equal(t, "@daily", l.current(t, "new/one").Schedule)
@@ -169,7 +171,7 @@ func TestWhatCannotBeSavedIsNot(t *testing.T) {
 func TestAllDeadLettersOfAFilter(t *testing.T) {
 	l := newLive(t)
 	h := as(access.Principal{Name: "x", Role: access.Operator}, l.site)
-	page, err := l.site.env.Reader.DeadLetters(t.Context(), admin.DeadFilter{Job: "etl/partners", Waiting: true})
+	page, err := l.site.env.Reader.DeadLetters(t.Context(), dead.Filter{Job: "etl/partners", Waiting: true})
 	require.NoError(t, err)
 	require.Greater(t, page.Total, 1)
 	asked := post(t, h, "/act", url.Values{"action": {forms.RequeueDead}, "letters": {"1"}, "job": {"etl/partners"}, "next": {"/dead"}})

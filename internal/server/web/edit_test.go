@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
@@ -118,7 +119,7 @@ func TestEditorKeepsTypedValues(t *testing.T) {
 		answer := submit(t, h, get(t, h, "/edit"), typed("jobs:\n  - name: a\n    command: cat\n    stdin: "+c.typed+"\n"))
 		require.Equal(t, http.StatusSeeOther, answer.status, "%q", c.typed)
 		require.Equal(t, c.want, l.current(t, "a").Stdin, "%q", c.typed)
-		require.NoError(t, l.steer.As(root()).DeleteJob(t.Context(), "a", admin.AnyVersion, nil))
+		require.NoError(t, l.steer.As(root()).DeleteJob(t.Context(), "a", edits.AnyVersion, nil))
 	}
 	const wrong = "\n\njobs: ["
 	require.Equal(t, wrong, submit(t, h, get(t, h, "/edit"), typed(wrong)).one("#text").FirstChild.Data, "errors name its lines")
@@ -148,7 +149,7 @@ func TestNewJobNeverReplacesAnother(t *testing.T) {
 func TestEditorKeepsFieldsOfLaterReleases(t *testing.T) {
 	l, w, h := newEditor(t)
 	j := job.Job{Name: "preview", Cluster: "cluster-a", Action: job.Action{Command: shell("true")}, Unknown: map[string]any{"nice": "low"}}
-	_, err := l.steer.As(root()).PutJob(t.Context(), w.job(j, w.now, "ci"), admin.NoVersion)
+	_, err := l.steer.As(root()).PutJob(t.Context(), w.job(j, w.now, "ci"), edits.NoVersion)
 	require.NoError(t, err)
 	w.fold()
 	page := get(t, h, "/edit/preview")
@@ -156,7 +157,7 @@ func TestEditorKeepsFieldsOfLaterReleases(t *testing.T) {
 	require.True(t, l.current(t, "preview").Paused)
 	require.Equal(t, j.Unknown, l.current(t, "preview").Unknown)
 
-	require.NoError(t, l.steer.As(root()).DeleteJob(t.Context(), "preview", admin.AnyVersion, nil))
+	require.NoError(t, l.steer.As(root()).DeleteJob(t.Context(), "preview", edits.AnyVersion, nil))
 	require.Contains(t, words(submit(t, h, page, strings.Clone).one("#conflict")), "This job was deleted while")
 }
 
@@ -177,7 +178,7 @@ func TestRestoreVersion(t *testing.T) {
 	first := w.job(job.Job{Name: "a", Schedule: "@daily", Cluster: "cluster-a", Action: job.Action{Command: shell("first")}}, w.now, "ci")
 	second := first
 	second.Command = shell("second")
-	_, err := l.steer.As(root()).PutJob(t.Context(), w.job(second, w.now, "ci"), admin.NoVersion)
+	_, err := l.steer.As(root()).PutJob(t.Context(), w.job(second, w.now, "ci"), edits.NoVersion)
 	require.NoError(t, err)
 	w.fold()
 	restore := func(links int) fetched {
@@ -192,7 +193,7 @@ func TestRestoreVersion(t *testing.T) {
 	require.Equal(t, first.Digest(), l.current(t, "a").Digest())
 	require.Equal(t, http.StatusNotFound, get(t, h, "/edit/a?version=0123").status)
 
-	require.NoError(t, l.steer.As(root()).DeleteJob(t.Context(), "a", admin.AnyVersion, nil))
+	require.NoError(t, l.steer.As(root()).DeleteJob(t.Context(), "a", edits.AnyVersion, nil))
 	w.remove("a", w.now)
 	w.fold()
 	require.Equal(t, http.StatusSeeOther, submit(t, h, restore(2), strings.Clone).status, "a deleted job comes back")
@@ -205,7 +206,7 @@ func TestPagesSayThatTheFileOverwritesAnEdit(t *testing.T) {
 	h := as(access.Principal{Name: "ann", Role: access.Editor, Via: access.Web}, l.site)
 	j := job.Job{Name: "a", Cluster: "cluster-a", Source: "/etc/jobs.yaml", Action: job.Action{Command: shell("true")}}.WithDefaults()
 	apply := func() {
-		_, err := l.steer.As(access.Principal{Name: "up", Role: access.Admin, Via: access.File}).Apply(t.Context(), admin.JobSet{Jobs: []job.Job{j}}, false)
+		_, err := l.steer.As(access.Principal{Name: "up", Role: access.Admin, Via: access.File}).Apply(t.Context(), edits.JobSet{Jobs: []job.Job{j}}, false)
 		require.NoError(t, err)
 	}
 	await := func(notes int) {

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/net/html"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -64,7 +65,7 @@ func TestCalendarListsEveryDueJob(t *testing.T) {
 		for i := range jobs {
 			d, err := plan.DueOf(job.NewCompiler(), &jobs[i])
 			require.NoError(t, err)
-			if times := admin.DueIn(d, plan.Window{From: from, To: from.Add(length)}, 2000); !times.First.IsZero() {
+			if times := periods.DueIn(d, plan.Window{From: from, To: from.Add(length)}, 2000); !times.First.IsZero() {
 				names, runs = append(names, jobs[i].Name), runs+times.Count
 			}
 		}

@@ -12,9 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -33,8 +34,8 @@ type liveTown struct {
 	*town
 	url    string
 	site   *Site
-	topics *query.Topics
-	steer  *mutate.Mutator
+	topics *scan.Topics
+	steer  *direct.Writers
 	client *kgo.Client
 
 	// The run that writes.
@@ -60,7 +61,7 @@ func liveOf(t testing.TB, w *town) *liveTown {
 	require.NoError(t, err)
 	t.Cleanup(broker.Close)
 	l := &liveTown{town: w}
-	l.topics = &query.Topics{Kafka: kafka.Options{Brokers: broker.ListenAddrs()}, Names: l.names, Shards: townShards}
+	l.topics = &scan.Topics{Kafka: kafka.Options{Brokers: broker.ListenAddrs()}, Names: l.names, Shards: townShards}
 	l.topics.Client, err = l.topics.Kafka.Client()
 	require.NoError(t, err)
 	t.Cleanup(l.topics.Client.Close)
@@ -72,7 +73,7 @@ func liveOf(t testing.TB, w *town) *liveTown {
 	t.Cleanup(l.client.Close)
 	l.produce(t)
 
-	l.steer = mutate.New(mutate.Options{Topics: l.topics})
+	l.steer = direct.NewWriters(direct.WriterOptions{Topics: l.topics})
 	db, err := history.Open(context.Background(), history.Options{Path: filepath.Join(t.TempDir(), "live.db"), Shards: townShards})
 	require.NoError(t, err)
 	follower := ingest.New(ingest.Options{Kafka: l.topics.Kafka, Names: l.names, History: db})
@@ -85,7 +86,7 @@ func liveOf(t testing.TB, w *town) *liveTown {
 		require.NoError(t, db.Close())
 	})
 	require.Eventually(t, func() bool { return follower.Progress().Ready }, patience, 20*time.Millisecond)
-	site, err := New(Options{Reader: db, History: db, Ingester: follower, Writer: l.steer.As, Hosts: l.steer, Topics: l.topics, DecisionWait: time.Millisecond}) // no scheduler answers
+	site, err := New(Options{Reader: db, History: db, Ingester: follower, Writer: l.steer.As, Hosts: l.steer, Direct: direct.NewReader(l.topics), DecisionWait: time.Millisecond}) // no scheduler answers
 	require.NoError(t, err)
 	server := httptest.NewServer(as(root(), site))
 	t.Cleanup(func() {
@@ -114,7 +115,7 @@ func (l *liveTown) heartbeat(t testing.TB) {
 	l.alive()
 	l.produce(t)
 	require.Eventually(t, func() bool {
-		roster, err := l.site.env.Reader.Members(t.Context(), admin.MemberFilter{})
+		roster, err := l.site.env.Reader.Members(t.Context(), members.Filter{})
 		return err == nil && len(roster.Members) > 0 && !slices.ContainsFunc(roster.Members, func(m member.Listed) bool { return m.Seq < l.heartbeats })
 	}, time.Minute, 20*time.Millisecond)
 }
@@ -134,7 +135,7 @@ func (l *liveTown) requests(t testing.TB) []run.Request {
 
 func (l *liveTown) current(t testing.TB, name string) job.Job {
 	t.Helper()
-	j, err := l.topics.Job(t.Context(), name)
+	j, err := direct.NewReader(l.topics).Job(t.Context(), name)
 	require.NoError(t, err)
 	return j.Job
 }
@@ -144,7 +145,7 @@ func (l *liveTown) putByAnother(t testing.TB, name string) {
 	t.Helper()
 	j := l.current(t, name)
 	j.Description = "changed by bob"
-	_, err := l.steer.As(access.Principal{Name: "bob@example.org", Role: access.Editor, Via: access.API}).PutJob(t.Context(), j, admin.AnyVersion)
+	_, err := l.steer.As(access.Principal{Name: "bob@example.org", Role: access.Editor, Via: access.API}).PutJob(t.Context(), j, edits.AnyVersion)
 	require.NoError(t, err)
 }
 

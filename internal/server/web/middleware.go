@@ -92,7 +92,7 @@ func actingAs(role access.Role, h http.HandlerFunc) http.HandlerFunc {
 func (s *Site) administering(h http.HandlerFunc) http.HandlerFunc {
 	return s.posting(access.Admin, func(w http.ResponseWriter, r *http.Request) {
 		err := access.Of(r.Context()).MayAll(access.Admin)
-		readOnly := s.env.Writer == nil || s.env.Topics == nil || s.env.Hosts == nil
+		readOnly := s.env.Writer == nil || s.env.Direct == nil || s.env.Hosts == nil
 		if err == nil && readOnly {
 			err = site.NotFound("This server is read-only.")
 		}

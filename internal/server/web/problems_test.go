@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -49,7 +49,7 @@ func TestOverviewShowsProblemsWithinTheScope(t *testing.T) {
 
 	// The API answers from these two.
 	ctx, concealed := access.With(t.Context(), who), &member.JobFiles{Reason: member.FilesBroken}
-	roster, err := w.db.Members(ctx, admin.MemberFilter{})
+	roster, err := w.db.Members(ctx, members.Filter{})
 	require.NoError(t, err)
 	require.Equal(t, concealed, roster.Members[0].JobFiles)
 	change, err := w.db.VisibleChange(ctx, &history.Change{Kind: history.KindMember, Heartbeat: &beat})

@@ -16,10 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/output"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
+	"github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -135,7 +135,7 @@ func TestSeparateServerInABrowser(t *testing.T) {
 		return value[bool](bob, `Boolean(document.querySelector("#log [data-before]"))`)
 	})
 	bob.click("#log [data-before]")
-	bob.shows("#log", admin.OutputExpired)
+	bob.shows("#log", output.OutputExpired)
 
 	s.belfry("token", "revoke", bobsToken)
 	bob.until(`location.pathname === "/login" && new URLSearchParams(location.search).get("next") === ` + strconv.Quote(dead))

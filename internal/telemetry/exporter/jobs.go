@@ -10,7 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/telemetry/metric"
@@ -82,7 +82,7 @@ func (m *jobMetrics) set(r *history.JobRow, now time.Time) {
 	if r.Job.Job.Waits() { // a tenth series for every job would exceed the sample_limit of 50,000
 		set(m.blocked, oneIf(health.Blocked))
 	}
-	if m.shownStalled[r.HasStall] < admin.MaxStalled {
+	if m.shownStalled[r.HasStall] < jobs.MaxStalled {
 		m.shownStalled[r.HasStall]++
 		set(m.stalled, oneIf(r.HasStall))
 	}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/states"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/telemetry/metric"
 )
@@ -29,9 +29,9 @@ func newLockMetrics(k *metric.Factory) lockMetrics {
 
 // set adds to a scrape how many runs hold each lock, how many wait for it, and for how long. Locks beyond maxShownLocks
 // are added up under one label, which bounds the number of series.
-func (m lockMetrics) set(locks []admin.Lock, now time.Time) {
+func (m lockMetrics) set(locks []states.Lock, now time.Time) {
 	longest := map[string]time.Duration{}
-	for i, l := range append(locks, admin.Lock{Name: run.LabelOther}) {
+	for i, l := range append(locks, states.Lock{Name: run.LabelOther}) {
 		if i >= maxShownLocks {
 			l.Name = run.LabelOther
 		}

@@ -50,7 +50,7 @@ type world struct {
 	token  string
 }
 
-const jobs = `
+const jobFile = `
 jobs:
   - name: backup
     command: echo done
@@ -66,7 +66,7 @@ func newWorld(t *testing.T) *world {
 	var err error
 	w.belfry, err = site.Binary(t.Context(), w.dir)
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(filepath.Join(w.dir, "jobs.yaml"), []byte(jobs), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(w.dir, "jobs.yaml"), []byte(jobFile), 0o600))
 	serving := site.FreeAddress(t)
 	w.url = "http://" + serving
 	w.runJobs()

@@ -7,8 +7,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/adjustments"
 	"github.com/belfry-cron/belfry/internal/admin/client"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 )
@@ -23,33 +27,33 @@ func TestAServerReadsItsOwnWrites(t *testing.T) {
 	server := connect(w.token)
 	w.run(nil, w.belfry, "run", "backup", "--follow") // so its shard has an owner
 	w.until(func() bool {
-		runs, err := server.Runs(ctx, admin.RunFilter{Job: "backup", Limit: 1})
-		return err == nil && len(runs.Runs) > 0
+		all, err := server.Reader().Runs(ctx, runs.Filter{Job: "backup", Limit: 1})
+		return err == nil && len(all.Runs) > 0
 	})
 	for round := range 5 {
 		edited := job.Job{Name: "backup", Cluster: "cluster-a", Description: fmt.Sprint("round ", round)}
 		edited.Command = []string{"true"}
-		_, err := server.PutJob(ctx, edited, admin.AnyVersion)
+		_, err := server.Writer().PutJob(ctx, edited, edits.AnyVersion)
 		require.NoError(t, err)
-		stored, err := server.Job(ctx, "backup")
+		stored, err := server.Reader().Job(ctx, "backup")
 		require.NoError(t, err)
 		require.Equal(t, edited.Description, stored.Job.Description)
 
-		receipt, err := server.Trigger(ctx, "backup", admin.RunOptions{})
+		receipt, err := server.Writer().Trigger(ctx, "backup", requests.RunOptions{})
 		require.NoError(t, err)
-		_, err = server.Run(ctx, string(receipt.Run))
+		_, err = server.Reader().Run(ctx, string(receipt.Run))
 		require.NoError(t, err)
 	}
 
-	_, err := server.Adjust(ctx, admin.AdjustRequest{Verb: admin.AdjustPause, Job: "backup"})
+	_, err := server.Writer().Adjust(ctx, adjustments.Request{Verb: adjustments.Pause, Job: "backup"})
 	require.NoError(t, err)
-	token, text, err := server.CreateToken(ctx, access.Token{Name: "reader", Role: access.Viewer})
+	token, text, err := server.Writer().CreateToken(ctx, access.Token{Name: "reader", Role: access.Viewer})
 	require.NoError(t, err)
-	jobs, err := connect(text).Jobs(ctx, admin.JobFilter{})
+	statuses, err := connect(text).Reader().Jobs(ctx, jobs.Filter{})
 	require.NoError(t, err)
-	require.True(t, jobs[0].Paused)
+	require.True(t, statuses[0].Paused)
 
-	require.NoError(t, server.RevokeToken(ctx, token.ID))
-	_, err = connect(text).Jobs(ctx, admin.JobFilter{})
+	require.NoError(t, server.Writer().RevokeToken(ctx, token.ID))
+	_, err = connect(text).Reader().Jobs(ctx, jobs.Filter{})
 	require.ErrorContains(t, err, access.ErrToken.Error())
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/job"
 )
 
@@ -34,7 +34,7 @@ func (w *world) verdicts(f *facts) map[job.When]verdict {
 }
 
 // judgeShown compares what commands and pages show with the verdicts.
-func (w *world) judgeShown(f *facts, shown *admin.JobState, v map[job.When]verdict) {
+func (w *world) judgeShown(f *facts, shown *jobs.JobState, v map[job.When]verdict) {
 	h := shown.Health()
 	w.stalls[v[job.WhenStalled]]++
 	w.must(v[job.WhenFailing] != must || h.Failing, f, "a failure is hidden")

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -256,7 +256,7 @@ func (w *world) judge(st jobstate.JobState) {
 	}
 	f := w.job(st.Job)
 	f.passUntil(w.now)
-	shown := admin.JobState{JobStatus: admin.JobStatus{Job: topic.Job{Job: f.def}, Paused: st.Paused || f.def.Paused}}
+	shown := jobs.JobState{JobStatus: jobs.JobStatus{Job: topic.Job{Job: f.def}, Paused: st.Paused || f.def.Paused}}
 	copied := shown
 	shown.Judge(w.compiler, &st, w.now)
 	v := w.verdicts(f)

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -61,7 +61,7 @@ func (b *batch) writeLetters() {
 		l := &b.letters[i]
 		body, err := topic.EncodeDeadLetter(l.value)
 		b.w.Check(err)
-		letter := admin.NewDeadLetter(b.w.o.Names, l.at.Place(), l.value)
+		letter := dead.NewLetter(b.w.o.Names, l.at.Place(), l.value)
 		if letter.Closes != nil {
 			b.storeSettlement(letter.Settlement(), letter.At)
 			continue
@@ -99,7 +99,7 @@ func contentOf(d *run.DeadLetter) letterContent {
 // deleteOriginal deletes the letter of which a move has made a copy. A server that keeps its folder
 // after a change of shards would otherwise list both. originals caches the IDs of the stored letters,
 // because thousands can have the same time.
-func (b *batch) deleteOriginal(copied *admin.DeadLetter, originals map[int64]map[letterContent]string) {
+func (b *batch) deleteOriginal(copied *dead.Letter, originals map[int64]map[letterContent]string) {
 	at := model.Micros(copied.At)
 	if originals[at] == nil {
 		originals[at] = b.lettersAt(at)

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -85,7 +85,7 @@ func overdueOf(s *jobstate.JobState) []jobstate.Deadline {
 func rosterRow(s *jobstate.JobState) []any {
 	r := model.Roster{
 		Hosts: cmp.Or(s.Roster, &jobstate.Roster{}).Hosts, Starved: s.Starved,
-		Unknown: diagnosis.UnknownRuns(s.Active), Lost: admin.LostCommandsOf(s),
+		Unknown: diagnosis.UnknownRuns(s.Active), Lost: jobs.LostCommandsOf(s),
 	}
 	return bodyIf(len(r.Hosts)+len(r.Unknown)+len(r.Lost) > 0 || r.Starved, r)
 }

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/entries"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -17,9 +17,9 @@ func (b *batch) entry(r *model.Record) error {
 	if r.Value == nil {
 		return nil
 	}
-	e, err := admin.NewEntry(r.Place(), r.At, r.Value)
+	e, err := entries.New(r.Place(), r.At, r.Value)
 	if err == nil {
-		b.entries = append(b.entries, logged[admin.Entry]{e, r})
+		b.entries = append(b.entries, logged[entries.Entry]{e, r})
 	}
 	return err
 }

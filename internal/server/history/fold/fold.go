@@ -6,7 +6,8 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/entries"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -64,11 +65,11 @@ type batch struct {
 	states     []logged[stateRecord]
 	shards     map[int32]logged[topic.ShardRecord] // the last record of each
 	letters    []logged[run.DeadLetter]
-	entries    []logged[admin.Entry]
+	entries    []logged[entries.Entry]
 	heartbeats []logged[member.Heartbeat]
 	output     map[run.ID][]logged[run.Output]
 	outputs    []run.ID // in the order of their first record
-	deletions  admin.Deletions
+	deletions  deletions.Set
 	unreadable []logged[error]
 
 	heartbeatRows map[heartbeatRow]*model.Record // those of heartbeats that the file keeps
@@ -84,7 +85,7 @@ type batch struct {
 func (w *Writer) newBatch() *batch {
 	return &batch{
 		w: w, offsets: map[topicPartition]int64{}, jobs: map[string]*jobBatch{}, output: map[run.ID][]logged[run.Output]{}, counts: newCounts(),
-		deletions: admin.Deletions{},
+		deletions: deletions.Set{},
 	}
 }
 

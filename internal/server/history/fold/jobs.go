@@ -3,7 +3,7 @@ package fold
 import (
 	"cmp"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -58,7 +58,7 @@ func (b *batch) define(d *logged[topic.Job]) {
 	row := &definitionRow{name: string(d.at.Key), job: j, applied: model.Micros(cmp.Or(d.value.AppliedAt, d.at.At))}
 	if j.Name != "" {
 		w.storeContent(row)
-	} else if w.isRemoved(row.name) { // schedulers repeat a tombstone, see mutate.RenewOverrides
+	} else if w.isRemoved(row.name) { // schedulers repeat a tombstone, see edits.Editor.RenewOverrides
 		return
 	}
 	id := w.storeJob(row)
@@ -108,7 +108,7 @@ func searched(j *job.Job) string {
 	if j.Name == "" {
 		return ""
 	}
-	return cut(admin.SearchText(j), maxSearch)
+	return cut(jobs.SearchText(j), maxSearch)
 }
 
 // plan returns when a job is due.

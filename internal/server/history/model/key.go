@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -98,7 +98,7 @@ func Cursor(parts ...any) string {
 func ParseCursor(text string, parts ...any) error {
 	body, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil {
-		return &admin.CursorError{Cursor: text}
+		return &paging.CursorError{Cursor: text}
 	}
 	r := &decoder{b: body}
 	for _, part := range parts {
@@ -110,7 +110,7 @@ func ParseCursor(text string, parts ...any) error {
 		}
 	}
 	if r.bad || len(r.b) > 0 {
-		return &admin.CursorError{Cursor: text}
+		return &paging.CursorError{Cursor: text}
 	}
 	return nil
 }

@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -32,9 +32,9 @@ type Options struct {
 	Now func() time.Time
 	Log *slog.Logger // nil discards messages
 	// KafkaProblems, if set, tells Status what keeps Kafka from taking records.
-	KafkaProblems func(context.Context) []admin.Problem
+	KafkaProblems func(context.Context) []status.Problem
 	// AccessEnds, if set, tells Status which tokens, join files and settings of servers expire.
-	AccessEnds func(context.Context) admin.AccessEnds
+	AccessEnds func(context.Context) status.AccessEnds
 	// Delivery answers for DB.Delivery. It may be nil.
 	Delivery func(context.Context) *diagnosis.Delivery
 	// Standby describes a passive Kafka. It may be nil, or return nil.

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -59,9 +61,9 @@ type Change struct {
 	Run     run.ID `json:"run,omitempty"`
 
 	Row       *RunRow           `json:"row,omitempty"`
-	Dead      *admin.DeadLetter `json:"dead,omitempty"`
+	Dead      *dead.Letter      `json:"dead,omitempty"`
 	Heartbeat *member.Heartbeat `json:"beat,omitempty"`
-	Entry     *admin.Entry      `json:"entry,omitempty"`
+	Entry     *entries.Entry    `json:"entry,omitempty"`
 	Output    *run.Output       `json:"output,omitempty"`
 }
 
@@ -124,7 +126,7 @@ type RunRow struct {
 	Orphaned bool `json:"orphaned,omitzero"`
 
 	// Wait says what the run waits for, unless it has started. Rows in changes do not have it.
-	Wait *admin.Wait `json:"wait,omitempty"`
+	Wait *waits.Wait `json:"wait,omitempty"`
 
 	Skip *ledger.Skip `json:"skip,omitempty"`
 }

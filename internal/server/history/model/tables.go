@@ -1,8 +1,8 @@
 package model
 
 import (
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -30,7 +30,7 @@ type Roster struct {
 	Hosts   []jobstate.Host        `json:"hosts,omitempty"`
 	Starved bool                   `json:"starved,omitzero"`
 	Unknown []diagnosis.UnknownRun `json:"unknown,omitempty"`
-	Lost    admin.LostCommands     `json:"lost,omitempty"`
+	Lost    jobs.LostCommands      `json:"lost,omitempty"`
 }
 
 // Verdict is the body of a row of the table verdicts.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/reports"
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -53,8 +53,8 @@ func (f *Figures) Add(more *Figures) {
 }
 
 // DueCounts returns the figures about due times.
-func (f *Figures) DueCounts() admin.DueCounts {
-	c := admin.DueCounts{
+func (f *Figures) DueCounts() reports.DueCounts {
+	c := reports.DueCounts{
 		Succeeded: f[DueSucceeded], Failed: f[DueFailed], Missed: f[DueMissed], Skipped: f[DueSkipped],
 		Cancelled: f[DueCancelled], Unfinished: f[DueUnfinished], Retries: f[Retries], MissedDeadlines: f[MissedDeadlines],
 	}
@@ -249,7 +249,7 @@ func (d DailyTotals) AddSkip(s *ledger.Skip, cluster string, by int64) {
 	}
 	step := (Micros(s.Through) - Micros(s.Due)) / max(left-1, 1)
 	first, last := DayOf(s.Due), DayOf(s.Through)
-	for day := last; step > 0 && day > max(first, last-admin.ReportDays); day-- {
+	for day := last; step > 0 && day > max(first, last-reports.KeptDays); day-- {
 		earlier := (Micros(StartOfDay(day)) - Micros(s.Due) + step - 1) / step
 		add(day, max(0, left-earlier))
 	}

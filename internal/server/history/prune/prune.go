@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/reports"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -188,7 +188,7 @@ func (p *Pruner) pruneCounts(now time.Time) (more bool) {
 
 // pruneRest removes old rows from the smaller tables.
 func (p *Pruner) pruneRest(now time.Time) (more bool) {
-	before, oldestTotals := now.Add(-p.o.KeepFor), admin.OldestReportDay(now)
+	before, oldestTotals := now.Add(-p.o.KeepFor), reports.OldestDay(now)
 	for _, r := range []struct {
 		query  string
 		before int64
@@ -232,7 +232,7 @@ func (p *Pruner) pruneMembers(time.Time) (more bool) {
 // pruneJobs removes the names of deleted jobs that have no rows and did not
 // change for as long as runs and totals are kept. Reports need their labels.
 func (p *Pruner) pruneJobs(now time.Time) (more bool) {
-	before := min(model.Micros(now.Add(-p.o.KeepFor)), model.Micros(admin.OldestReportDay(now)))
+	before := min(model.Micros(now.Add(-p.o.KeepFor)), model.Micros(reports.OldestDay(now)))
 	gone := schema.Column[int64](p.w.Query(`SELECT id FROM jobs j WHERE digest IS NULL AND applied < ? AND aside = ''
 		AND NOT EXISTS (SELECT 1 FROM runs WHERE job = j.id) LIMIT ?`, before, StepRows))
 	for _, id := range gone {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
 )
@@ -19,7 +19,7 @@ type indexScan struct {
 const maxJobScans = 100
 
 // scansFor returns index scans that together have each run of some jobs, or of all (nil), that the states of f may select.
-func scansFor(jobs []int64, f *admin.RunFilter) (scans []indexScan) {
+func scansFor(jobs []int64, f *runs.Filter) (scans []indexScan) {
 	switch {
 	case jobs != nil && len(jobs) <= maxJobScans:
 		for _, id := range jobs {
@@ -30,7 +30,7 @@ func scansFor(jobs []int64, f *admin.RunFilter) (scans []indexScan) {
 	case f.WantsState(run.StateSucceeded):
 		scans = append(scans, indexScan{"runs_due", &conditions{}})
 	default:
-		for _, s := range slices.Compact(slices.Sorted(slices.Values(admin.CandidateStates(f.States)))) {
+		for _, s := range slices.Compact(slices.Sorted(slices.Values(runs.CandidateStates(f.States)))) {
 			scans = append(scans, indexScan{"runs_state", inState(s)})
 		}
 	}
@@ -45,7 +45,7 @@ func inState(s run.State) *conditions {
 // inStates requires one of the candidates for the states, if there are any.
 func inStates(where *conditions, states []run.State) {
 	var args []any
-	for _, s := range admin.CandidateStates(states) {
+	for _, s := range runs.CandidateStates(states) {
 		args = append(args, model.StateColumn(s))
 	}
 	if len(args) > 0 {
@@ -54,7 +54,7 @@ func inStates(where *conditions, states []run.State) {
 }
 
 // narrow leaves out rows by their columns, so that fewer are decoded. It is only for speed: f.Matches decides.
-func narrow(where *conditions, f *admin.RunFilter) {
+func narrow(where *conditions, f *runs.Filter) {
 	inStates(where, f.States)
 	where.equal("r.cluster", f.Cluster)
 	where.equal("r.worker", f.Worker)
@@ -62,10 +62,10 @@ func narrow(where *conditions, f *admin.RunFilter) {
 	if f.ExitCode != nil {
 		where.and("r.exit = ?", *f.ExitCode)
 	}
-	if f.Host != admin.AllHosts {
+	if f.Host != runs.AllHosts {
 		where.equal("r.worker", f.Host)
 	}
-	if f.Host == "" && !admin.SelectsByAttempt(f.States) {
+	if f.Host == "" && !runs.SelectsByAttempt(f.States) {
 		where.and(model.NotChild)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 )
@@ -27,7 +27,7 @@ type CatalogJob struct {
 	Job     *job.Job
 	Stopped bool // it is paused or set aside
 	// Omission is its pause and skip. A job that is set aside counts as paused.
-	Omission admin.Omission
+	Omission jobs.Omission
 	digest   string
 }
 
@@ -75,7 +75,7 @@ func (c *Catalog) read(q *snapshot, known *Catalog, most int) {
 		if def == nil {
 			continue
 		}
-		hold := admin.OmissionOf(def, paused, decoded[jobstate.Adjustments](q, holds))
+		hold := jobs.OmissionOf(def, paused, decoded[jobstate.Adjustments](q, holds))
 		hold.Indefinite = hold.Indefinite || aside
 		c.Jobs = append(c.Jobs, CatalogJob{Job: def, Stopped: paused || aside, Omission: hold, digest: digest})
 	}

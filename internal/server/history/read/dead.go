@@ -4,7 +4,8 @@ import (
 	"context"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -13,36 +14,36 @@ import (
 )
 
 // DeadLetters implements admin.Reader.
-func (d *Reader) DeadLetters(ctx context.Context, f admin.DeadFilter) (page admin.DeadPage, err error) {
+func (d *Reader) DeadLetters(ctx context.Context, f dead.Filter) (page dead.Page, err error) {
 	start, err := f.Start()
 	if err != nil {
 		return page, err
 	}
 	where := deadConditions(&f)
 	where.and("(d.at, d.id) < (?, ?)", start.Micros, start.ID)
-	var letters []admin.DeadLetter
+	var letters []dead.Letter
 	err = d.view(ctx, func(q *snapshot) {
 		page.Total = q.countDead(&f)
-		q.eachLetter(where, f.TimerKey, f.Rows()+1, func(l admin.DeadLetter) {
+		q.eachLetter(where, f.TimerKey, f.Rows()+1, func(l dead.Letter) {
 			q.mark(&l)
 			letters = append(letters, l)
 		})
 	})
 	if err == nil {
-		page.Letters, page.Next, err = admin.Cut(letters, f.Page)
+		page.Letters, page.Next, err = paging.Cut(letters, f.Page)
 	}
 	return page, err
 }
 
 // eachLetter calls f for the newest visible letters d that match the conditions, and timerKey unless it is empty.
-func (q *snapshot) eachLetter(where *conditions, timerKey string, most int, f func(admin.DeadLetter)) {
+func (q *snapshot) eachLetter(where *conditions, timerKey string, most int, f func(dead.Letter)) {
 	q.everVisible(where, "d.job")
 	limit := q.sqlLimit(most)
 	if timerKey != "" {
 		limit = -1
 	}
 	query := "SELECT d.id, d.cluster, d.job, d.run IS NOT NULL, d.body, " + expired + " FROM dead d WHERE " + where.String() + " ORDER BY d.at DESC, d.id DESC LIMIT ?"
-	var columns admin.DeadLetter
+	var columns dead.Letter
 	var isRun bool
 	var body []byte
 	for range q.Query(query, append(where.args, limit)...).Rows(&columns.ID, &columns.Cluster, &columns.Job, &isRun, &body, &columns.Expired) {
@@ -66,19 +67,19 @@ func (q *snapshot) eachLetter(where *conditions, timerKey string, most int, f fu
 	}
 }
 
-// countDead counts the matching letters up to admin.MaxTotal.
-func (q *snapshot) countDead(f *admin.DeadFilter) (n int) {
+// countDead counts the matching letters up to dead.MaxTotal.
+func (q *snapshot) countDead(f *dead.Filter) (n int) {
 	where := deadConditions(f)
 	if q.visibility != nil || f.TimerKey != "" {
-		q.eachLetter(where, f.TimerKey, admin.MaxTotal, func(admin.DeadLetter) { n++ })
+		q.eachLetter(where, f.TimerKey, dead.MaxTotal, func(dead.Letter) { n++ })
 		return n
 	}
-	q.Query("SELECT count(*) FROM (SELECT 1 FROM dead d WHERE "+where.String()+" LIMIT ?)", append(where.args, admin.MaxTotal)...).First(&n)
+	q.Query("SELECT count(*) FROM (SELECT 1 FROM dead d WHERE "+where.String()+" LIMIT ?)", append(where.args, dead.MaxTotal)...).First(&n)
 	return n
 }
 
 // mark sets the marks of a letter.
-func (q *snapshot) mark(l *admin.DeadLetter) {
+func (q *snapshot) mark(l *dead.Letter) {
 	var all []ledger.Settlement
 	for _, how := range schema.Column[string](q.Query("SELECT how FROM settled WHERE run = ?", model.KeyOf(l.Subject()).Column())) {
 		decision, repeat, _ := strings.Cut(how, " ")
@@ -96,7 +97,7 @@ const (
 		AND NOT EXISTS (SELECT 1 FROM runs WHERE run = d.run) AND NOT ` + settled + ")"
 )
 
-func deadConditions(f *admin.DeadFilter) *conditions {
+func deadConditions(f *dead.Filter) *conditions {
 	where := &conditions{}
 	where.equal("d.job", f.Job)
 	where.hasWords("lower(d.job)", f.JobPart)

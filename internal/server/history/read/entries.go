@@ -3,22 +3,23 @@ package read
 import (
 	"context"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
 )
 
 // Audit implements admin.Reader.
-func (d *Reader) Audit(ctx context.Context, f admin.EntryFilter) (admin.EntryPage, error) {
+func (d *Reader) Audit(ctx context.Context, f entries.Filter) (entries.Page, error) {
 	return d.entries(ctx, model.KindAudit, &f)
 }
 
 // Notices implements admin.Reader.
-func (d *Reader) Notices(ctx context.Context, f admin.EntryFilter) (admin.EntryPage, error) {
+func (d *Reader) Notices(ctx context.Context, f entries.Filter) (entries.Page, error) {
 	return d.entries(ctx, model.KindNotice, &f)
 }
 
-func (d *Reader) entries(ctx context.Context, kind model.Kind, f *admin.EntryFilter) (page admin.EntryPage, err error) {
+func (d *Reader) entries(ctx context.Context, kind model.Kind, f *entries.Filter) (page entries.Page, err error) {
 	start, err := f.Start()
 	if err != nil {
 		return page, err
@@ -31,24 +32,24 @@ func (d *Reader) entries(ctx context.Context, kind model.Kind, f *admin.EntryFil
 	if f.HostChanges {
 		where.and("job = '' AND CAST(body AS TEXT) ->> '$.action' IN (?, ?)", string(audit.HostAdd), string(audit.HostRemove))
 	}
-	entries, err := view(ctx, d, func(q *snapshot) (entries []admin.Entry) {
+	all, err := view(ctx, d, func(q *snapshot) (rows []entries.Entry) {
 		q.everVisible(where, "job")
 		query := "SELECT id, at, job, by, body FROM entries WHERE " + where.String() + " ORDER BY at DESC, id DESC"
-		var e admin.Entry
+		var e entries.Entry
 		var at int64
 		for range q.Query(query, where.args...).Rows(&e.ID, &at, &e.Job, &e.By, (*[]byte)(&e.Record)) {
 			e.At = model.Instant(at)
 			if q.entryVisible(kind, &e) {
-				entries = append(entries, q.visibility.concealedEntry(kind, e))
+				rows = append(rows, q.visibility.concealedEntry(kind, e))
 			}
-			if len(entries) > f.Rows() {
+			if len(rows) > f.Rows() {
 				break
 			}
 		}
-		return entries
+		return rows
 	})
 	if err == nil {
-		page.Entries, page.Next, err = admin.Cut(entries, f.Page)
+		page.Entries, page.Next, err = paging.Cut(all, f.Page)
 	}
 	return page, err
 }

@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/access"
@@ -15,17 +14,17 @@ import (
 )
 
 // Expiring returns that part of the Status, without looking at the health of all jobs.
-func (d *Reader) Expiring(ctx context.Context) (admin.Expiring, error) {
+func (d *Reader) Expiring(ctx context.Context) (status.Expiring, error) {
 	now, ofAccess := d.o.Now(), d.accessEnds(ctx)
 	facts := diagnosis.Facts{Now: now, Members: d.members.Roster(0, false, now), Limited: access.Of(ctx).Scope.LimitsRights()}
-	return view(ctx, d, func(q *snapshot) admin.Expiring {
+	return view(ctx, d, func(q *snapshot) status.Expiring {
 		facts.Graph = q.links().Graph
-		return status.Expiring(q.endsOfJobs(&facts), &facts, ofAccess)
+		return status.ExpiringOf(q.endsOfJobs(&facts), &facts, ofAccess)
 	})
 }
 
 // accessEnds leaves out the tokens unless the principal may list them.
-func (d *Reader) accessEnds(ctx context.Context) (ends admin.AccessEnds) {
+func (d *Reader) accessEnds(ctx context.Context) (ends status.AccessEnds) {
 	if d.o.AccessEnds != nil {
 		ends = d.o.AccessEnds(ctx)
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/reports"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
 )
@@ -24,7 +24,7 @@ func gapWords(reason string) string {
 	case model.GapRecounting:
 		return "the history is still computing its daily totals after an upgrade"
 	case model.GapTooOld:
-		return fmt.Sprintf("daily totals are kept for %d days", admin.ReportDays)
+		return fmt.Sprintf("daily totals are kept for %d days", reports.KeptDays)
 	}
 	return (&run.Gap{Reason: reason}).Words()
 }
@@ -32,7 +32,7 @@ func gapWords(reason string) string {
 // gapList collects the gaps within a time range, one for each reason.
 type gapList struct {
 	from, to time.Time
-	all      []admin.DataGap
+	all      []reports.DataGap
 }
 
 // add adds a gap that includes its end, of a job or of all ("").
@@ -42,9 +42,9 @@ func (l *gapList) add(job string, first, last time.Time, reason string) {
 	}
 	clamp := func(at time.Time) int64 { return min(max(model.Micros(at), model.Micros(l.from)), model.Micros(l.to)) }
 	from, to, words := clamp(first), clamp(last.Add(time.Millisecond)), gapWords(reason)
-	i := slices.IndexFunc(l.all, func(g admin.DataGap) bool { return g.Reason == words && (g.Jobs == nil) == (job == "") })
+	i := slices.IndexFunc(l.all, func(g reports.DataGap) bool { return g.Reason == words && (g.Jobs == nil) == (job == "") })
 	if i < 0 {
-		i, l.all = len(l.all), append(l.all, admin.DataGap{From: model.Instant(from), To: model.Instant(to), Reason: words})
+		i, l.all = len(l.all), append(l.all, reports.DataGap{From: model.Instant(from), To: model.Instant(to), Reason: words})
 	}
 	g := &l.all[i]
 	g.From, g.To = model.Instant(min(from, model.Micros(g.From))), model.Instant(max(to, model.Micros(g.To)))
@@ -76,8 +76,8 @@ func (q *snapshot) prunedGap(l *gapList, job string, first, last time.Time) {
 }
 
 // StatsGaps returns the parts of a time range for which Stats may count too few runs.
-func (d *Reader) StatsGaps(ctx context.Context, job, cluster string, from, to time.Time) ([]admin.DataGap, error) {
-	return view(ctx, d, func(q *snapshot) []admin.DataGap {
+func (d *Reader) StatsGaps(ctx context.Context, job, cluster string, from, to time.Time) ([]reports.DataGap, error) {
+	return view(ctx, d, func(q *snapshot) []reports.DataGap {
 		l := &gapList{from: from, to: to}
 		if job != "" || !q.countsVisible(cluster) {
 			for _, name := range q.jobsNamed(job) {

@@ -7,9 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
-	"github.com/belfry-cron/belfry/internal/admin/explain"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
+	"github.com/belfry-cron/belfry/internal/admin/states"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -20,15 +22,15 @@ import (
 // jobsWithLostCommands returns the names of the jobs, also hidden ones, that have a lost command which is running.
 func (q *snapshot) jobsWithLostCommands() (names []string) {
 	for name, roster := range bodiesByName[model.Roster](q, "SELECT name, body FROM rosters") {
-		if slices.ContainsFunc(roster.Lost, func(c admin.LostCommand) bool { return c.Running }) {
+		if slices.ContainsFunc(roster.Lost, func(c jobs.LostCommand) bool { return c.Running }) {
 			names = append(names, name)
 		}
 	}
 	return names
 }
 
-func (q *snapshot) locks() []admin.Lock {
-	return admin.LocksOf(bodiesByName[lock.Queue](q, "SELECT name, body FROM locks"), q.visibility.Job)
+func (q *snapshot) locks() []states.Lock {
+	return states.LocksOf(bodiesByName[lock.Queue](q, "SELECT name, body FROM locks"), q.visibility.Job)
 }
 
 // hostFacts returns the visible jobs that have trouble with a host or a lock.
@@ -52,7 +54,7 @@ func (q *snapshot) hostFacts() (all []diagnosis.Job) {
 }
 
 // HostsAndLocks returns the expected hosts that are down and the held locks, as in Status.
-func (d *Reader) HostsAndLocks(ctx context.Context) (down []string, locks []admin.Lock, err error) {
+func (d *Reader) HostsAndLocks(ctx context.Context) (down []string, locks []states.Lock, err error) {
 	err = d.view(ctx, func(q *snapshot) {
 		facts := diagnosis.Facts{Jobs: q.hostFacts()}
 		down, locks = facts.HostsDown(), q.locks()
@@ -88,7 +90,7 @@ func (d *Reader) JobsOfHost(ctx context.Context, name string, now time.Time) ([]
 			if h := roster.Find(name); h != nil {
 				fails = h.Failed
 			}
-			if (&admin.JobState{JobStatus: admin.JobStatus{Job: row.Job}, Hosts: roster.Hosts}).BoundTo(name) {
+			if (&jobs.JobState{JobStatus: jobs.JobStatus{Job: row.Job}, Hosts: roster.Hosts}).BoundTo(name) {
 				all = append(all, HostJob{row, fails})
 			}
 		}
@@ -97,11 +99,11 @@ func (d *Reader) JobsOfHost(ctx context.Context, name string, now time.Time) ([]
 }
 
 // children returns the rows of the children of a run, by host.
-func (q *snapshot) children(parent *ledger.Run, waits *explain.Situation) (rows []model.RunRow) {
+func (q *snapshot) children(parent *ledger.Run, waits *waits.Situation) (rows []model.RunRow) {
 	if !parent.IsParent() {
 		return nil
 	}
-	runs := q.runs(condition("j.name = ? AND r.due = ? AND "+model.IsChild, parent.Job, model.Micros(parent.Due)), "r.worker", admin.MaxRows)
+	runs := q.runs(condition("j.name = ? AND r.due = ? AND "+model.IsChild, parent.Job, model.Micros(parent.Due)), "r.worker", paging.MaxRows)
 	for i := range runs {
 		if r := &runs[i]; r.Parent == parent.ID {
 			row := model.RowOf(r)

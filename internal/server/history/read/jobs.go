@@ -8,7 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -39,7 +40,7 @@ const (
 	HealthOK        Health = "ok"    // none of the others, except running
 )
 
-// JobSearch selects jobs by more than an admin.JobFilter can. Zero fields match everything.
+// JobSearch selects jobs by more than a jobs.Filter can. Zero fields match everything.
 type JobSearch struct {
 	Text    string   // a substring of the name, description or command; ignores case
 	Folder  string   // the start of the name, which ends in a slash
@@ -63,13 +64,13 @@ type JobRow struct {
 
 	// Pause is nil unless the job is paused. Wait is that of its earliest run whose phase is
 	// waiting, or nil.
-	Pause      *admin.Pause         `json:"pause,omitempty"`
-	Wait       *admin.Wait          `json:"wait,omitempty"`
+	Pause      *jobs.Pause          `json:"pause,omitempty"`
+	Wait       *waits.Wait          `json:"wait,omitempty"`
 	NamedHolds []jobstate.NamedHold `json:"held,omitempty" doc:"The holds that keep its commands from starting."`
-	// Adjustments is as in admin.JobStatus.
+	// Adjustments is as in jobs.JobStatus.
 	Adjustments jobstate.Adjustments `json:"holds,omitzero"`
 
-	LostCommands admin.LostCommands `json:"lost_commands,omitempty" doc:"Commands that may still be running, although their runs have ended as lost. They can be cancelled."`
+	LostCommands jobs.LostCommands `json:"lost_commands,omitempty" doc:"Commands that may still be running, although their runs have ended as lost. They can be cancelled."`
 
 	// Strip contains the last 30 runs by due time, oldest first.
 	Strip []model.StripRun `json:"strip"`
@@ -84,13 +85,13 @@ type JobRow struct {
 
 	PendingTimers int `json:"pending_timers,omitzero"`
 
-	// Blocked is as in admin.JobStatus.
+	// Blocked is as in jobs.JobStatus.
 	Blocked *jobstate.Blocked `json:"blocked,omitzero"`
 	// Late reports whether the job is late; see HealthLate.
 	Late bool `json:"late,omitzero"`
-	// NotInTime is as in admin.JobState.
+	// NotInTime is as in jobs.JobState.
 	NotInTime bool `json:"not_in_time,omitzero"`
-	// Deadline and Stall are as in admin.JobState.
+	// Deadline and Stall are as in jobs.JobState.
 	Deadline *jobstate.Deadline `json:"missed_deadline,omitzero"`
 	Stall    *jobstate.Stall    `json:"stalled,omitzero"`
 	// HasStall is also true if another condition hides the stall.
@@ -98,18 +99,18 @@ type JobRow struct {
 	// Next is the next due time that no calendar or blackout excludes. It is zero
 	// if the job is never due again, is paused or has an invalid definition.
 	Next time.Time `json:"next,omitzero"`
-	// CalendarEnded is as in admin.JobStatus.
+	// CalendarEnded is as in jobs.JobStatus.
 	CalendarEnded string `json:"calendar_ended,omitempty"`
 	// Inherited is the schedule and zone of a job that has the due times of another, or nil.
 	Inherited *job.Timing `json:"inherited,omitzero"`
-	// Omissions is as in admin.JobStatus.
-	Omissions admin.Omissions `json:"-"`
+	// Omissions is as in jobs.JobStatus.
+	Omissions jobs.Omissions `json:"-"`
 }
 
 // state returns the row without its runs.
-func (r *JobRow) state() admin.JobState {
-	return admin.JobState{
-		JobStatus: admin.JobStatus{
+func (r *JobRow) state() jobs.JobState {
+	return jobs.JobState{
+		JobStatus: jobs.JobStatus{
 			Job: r.Job, Next: r.Next, Paused: r.Paused, Pause: r.Pause, Adjustments: r.Adjustments, NamedHolds: r.NamedHolds, Aside: r.Aside,
 			Inherited: r.Inherited, Blocked: r.Blocked, Stall: r.Stall, LostCommands: r.LostCommands, CalendarEnded: r.CalendarEnded,
 		},
@@ -139,13 +140,13 @@ func (d *Reader) Job(ctx context.Context, name string) (topic.Job, error) {
 }
 
 // Jobs implements admin.Reader.
-func (d *Reader) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus, error) {
+func (d *Reader) Jobs(ctx context.Context, f jobs.Filter) ([]jobs.JobStatus, error) {
 	search, now := JobSearch{Cluster: f.Cluster}, d.o.Now()
 	if !f.WithLinked {
 		search.Names, search.Labels = f.Names, f.Among.Labels
 	}
-	return view(ctx, d, func(q *snapshot) []admin.JobStatus {
-		all := []admin.JobStatus{}
+	return view(ctx, d, func(q *snapshot) []jobs.JobStatus {
+		all := []jobs.JobStatus{}
 		for r := range q.matching(&search, now).rows(math.MaxInt, now) {
 			all = append(all, r.state().JobStatus)
 		}
@@ -203,7 +204,7 @@ func (d *Reader) JobRow(ctx context.Context, name string, now time.Time) (JobRow
 	return view(ctx, d, func(q *snapshot) JobRow {
 		rows := slices.Collect(q.matching(&JobSearch{Names: []string{name}}, now).rows(1, now))
 		if len(rows) == 0 {
-			q.Check(&admin.NoJobError{Job: name})
+			q.Check(&jobs.NotFoundError{Job: name})
 			return JobRow{}
 		}
 		q.addWaits(rows, now)
@@ -320,16 +321,16 @@ func (s *jobSet) rows(limit int, now time.Time) iter.Seq[JobRow] {
 	}
 }
 
-// addStatus completes the row with its admin.JobStatus.
-func (r *JobRow) addStatus(builder *admin.JobBuilder, pause *jobstate.Pause) {
+// addStatus completes the row with its jobs.JobStatus.
+func (r *JobRow) addStatus(builder *jobs.Builder, pause *jobstate.Pause) {
 	s := builder.Status(r.Job, &jobstate.JobState{Paused: r.Paused, Aside: r.Aside, Adjustments: r.Adjustments, Pause: pause})
 	r.Paused, r.Pause, r.Adjustments, r.Omissions = s.Paused, s.Pause, s.Adjustments, s.Omissions
 	r.Next, r.Inherited, r.CalendarEnded = s.Next, s.Inherited, s.CalendarEnded
 }
 
 // jobBuilder returns a builder whose errors fail the snapshot.
-func (q *snapshot) jobBuilder(now time.Time) *admin.JobBuilder {
-	return admin.JobSources{
+func (q *snapshot) jobBuilder(now time.Time) *jobs.Builder {
+	return jobs.Sources{
 		Job:       func(name string) (*job.Job, error) { return q.currentDefinition(name), nil },
 		LastPause: func(name string) (audit.Record, error) { return q.lastPause(name), nil },
 		Adjustments: func(name string) (jobstate.Adjustments, error) {

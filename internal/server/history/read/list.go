@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -21,14 +21,14 @@ const (
 )
 
 // Runs implements admin.Reader, like Run.
-func (d *Reader) Runs(ctx context.Context, f admin.RunFilter) (admin.RunList, error) {
+func (d *Reader) Runs(ctx context.Context, f runs.Filter) (runs.List, error) {
 	list, _, err := d.RunsIfKept(ctx, f)
 	return list, err
 }
 
 // RunsIfKept is like Runs. complete is false if a run that was pruned could be part of the answer.
-func (d *Reader) RunsIfKept(ctx context.Context, f admin.RunFilter) (list admin.RunList, complete bool, err error) {
-	selection, err := admin.NewRunSelection(ctx, d, f)
+func (d *Reader) RunsIfKept(ctx context.Context, f runs.Filter) (list runs.List, complete bool, err error) {
+	selection, err := runs.NewSelection(ctx, d.Jobs, f)
 	if err != nil {
 		return list, false, err
 	}
@@ -41,8 +41,8 @@ func (d *Reader) RunsIfKept(ctx context.Context, f admin.RunFilter) (list admin.
 	return list, complete, err
 }
 
-// RunsBefore implements query.HistoryReader.
-func (d *Reader) RunsBefore(ctx context.Context, f admin.RunFilter, before topic.Position) (admin.RunList, bool, error) {
+// RunsBefore implements runs.HistoryReader.
+func (d *Reader) RunsBefore(ctx context.Context, f runs.Filter, before topic.Position) (runs.List, bool, error) {
 	knowsEvents, err := view(ctx, d, func(q *snapshot) bool {
 		next := q.Query("SELECT next FROM offsets WHERE topic = ? AND partition = ?", before.Topic, before.Partition).Int()
 		unread := &gapList{from: f.DueFrom, to: d.o.Now()} // a due time may have been repeated long after
@@ -52,7 +52,7 @@ func (d *Reader) RunsBefore(ctx context.Context, f admin.RunFilter, before topic
 		return next >= before.Offset && len(unread.all) == 0 && q.visibility.seesAllDueAt(f.Job, model.Micros(f.DueFrom))
 	})
 	if err != nil {
-		return admin.RunList{}, false, err
+		return runs.List{}, false, err
 	}
 	list, kept, err := d.RunsIfKept(ctx, f)
 	return list, knowsEvents && kept && err == nil, err
@@ -61,8 +61,8 @@ func (d *Reader) RunsBefore(ctx context.Context, f admin.RunFilter, before topic
 // runLister passes the candidates for a list to its selection.
 type runLister struct {
 	*snapshot
-	f         *admin.RunFilter
-	selection *admin.RunSelection
+	f         *runs.Filter
+	selection *runs.Selection
 	jobs      []int64 // the wanted ones; nil for all
 }
 
@@ -84,7 +84,7 @@ func (l *runLister) findJobs() {
 	}
 }
 
-func (l *runLister) list() admin.RunList {
+func (l *runLister) list() runs.List {
 	for _, scan := range l.scans(l.f) {
 		for r := range l.candidates(scan, l.f) {
 			if r.Due.Before(l.selection.Cutoff()) {
@@ -99,7 +99,7 @@ func (l *runLister) list() admin.RunList {
 }
 
 func (l *runLister) coversAnyRun() bool {
-	all := &admin.RunFilter{Since: l.f.Since, Host: admin.AllHosts}
+	all := &runs.Filter{Since: l.f.Since, Host: runs.AllHosts}
 	for _, scan := range l.scans(all) {
 		for r := range l.candidates(scan, all) {
 			if l.selection.Covers(r) {
@@ -111,7 +111,7 @@ func (l *runLister) coversAnyRun() bool {
 }
 
 // scans returns index scans that together have every run with an event since f.Since, each once.
-func (l *runLister) scans(f *admin.RunFilter) []indexScan {
+func (l *runLister) scans(f *runs.Filter) []indexScan {
 	scans, edge := scansFor(l.jobs, f), model.Micros(f.Since.Add(-promptEnd))
 	for _, scan := range scans {
 		scan.where.and("r.due >= ?", edge)
@@ -122,7 +122,7 @@ func (l *runLister) scans(f *admin.RunFilter) []indexScan {
 }
 
 // candidates yields the visible runs of the wanted jobs in a scan that may match f, latest due time first.
-func (l *runLister) candidates(scan indexScan, f *admin.RunFilter) iter.Seq[*ledger.Run] {
+func (l *runLister) candidates(scan indexScan, f *runs.Filter) iter.Seq[*ledger.Run] {
 	where := scan.where
 	if l.jobs != nil {
 		where.and("+r.job IN (SELECT value FROM json_each(?))", model.JSONText(l.jobs))
@@ -157,7 +157,7 @@ func (l *runLister) complete() bool {
 		jobs = []int64{0}
 	}
 	f, earliest := l.f, l.selection.EarliestDue()
-	onlyUnfinished := len(f.States) > 0 && !slices.ContainsFunc(admin.CandidateStates(f.States), run.State.Final)
+	onlyUnfinished := len(f.States) > 0 && !slices.ContainsFunc(runs.CandidateStates(f.States), run.State.Final)
 	if onlyUnfinished {
 		return true
 	}
@@ -166,7 +166,7 @@ func (l *runLister) complete() bool {
 	return lacking == 0
 }
 
-// Skips implements query.HistoryReader.
+// Skips implements runs.HistoryReader.
 func (d *Reader) Skips(ctx context.Context, job string, from, to time.Time) ([]ledger.Skip, error) {
 	return view(ctx, d, func(q *snapshot) (skips []ledger.Skip) {
 		for row := range q.RunRows("", "j.name = ? AND r.count IS NOT NULL AND r.due <= ? ORDER BY r.due", job, model.Micros(to)) {

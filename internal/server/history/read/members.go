@@ -4,7 +4,8 @@ import (
 	"context"
 	"math"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/topics"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -12,7 +13,7 @@ import (
 
 // Members implements admin.Reader. Members that are gone are known for an hour. Unowned
 // shards are only included if Options.Shards is set.
-func (d *Reader) Members(ctx context.Context, f admin.MemberFilter) (roster member.Roster, err error) {
+func (d *Reader) Members(ctx context.Context, f members.Filter) (roster member.Roster, err error) {
 	roster = d.members.Roster(d.o.Shards, f.All, d.o.Now())
 	if access.Of(ctx).Scope.LimitsRights() {
 		for i := range roster.Members { // heartbeats of earlier releases list the runs of all jobs
@@ -49,11 +50,11 @@ func (d *Reader) Holdings(ctx context.Context) ([]member.Holding, error) {
 }
 
 // ClaimedRuns returns the runs that workers have claimed and not started.
-func (d *Reader) ClaimedRuns(ctx context.Context) ([]admin.ClaimedRun, error) {
-	return view(ctx, d, func(q *snapshot) (all []admin.ClaimedRun) {
+func (d *Reader) ClaimedRuns(ctx context.Context) ([]topics.ClaimedRun, error) {
+	return view(ctx, d, func(q *snapshot) (all []topics.ClaimedRun) {
 		for _, r := range q.runsIn(run.StateClaimed, math.MaxInt) {
 			last, _ := r.Last()
-			all = append(all, admin.ClaimedRun{Cluster: r.Cluster, Attempt: last.Number, NotBefore: r.NotBefore})
+			all = append(all, topics.ClaimedRun{Cluster: r.Cluster, Attempt: last.Number, NotBefore: r.NotBefore})
 		}
 		return all
 	})

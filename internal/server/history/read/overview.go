@@ -8,7 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -73,7 +74,7 @@ func (d *Reader) Overview(ctx context.Context, now time.Time) (Overview, error) 
 		}
 		o.RunningDeleted = q.countRunningDeleted()
 		o.Running += o.RunningDeleted
-		o.Dead = q.countDead(&admin.DeadFilter{Since: now.Add(-24 * time.Hour), Waiting: true})
+		o.Dead = q.countDead(&dead.Filter{Since: now.Add(-24 * time.Hour), Waiting: true})
 		for _, cluster := range slices.Sorted(maps.Keys(slots)) {
 			o.Slots = append(o.Slots, *slots[cluster])
 		}
@@ -125,10 +126,10 @@ func (o *Overview) countTroubled(name string, h health.Summary) {
 			o.First[word] = first[:min(len(first), most)]
 		}
 	}
-	count(&o.Failing, HealthFailing, h.Failing, admin.MaxTroubled)
-	count(&o.Blocked, HealthBlocked, h.Blocked, admin.MaxTroubled)
-	count(&o.NotInTime, HealthNotInTime, h.NotInTime, admin.MaxTroubled)
-	count(&o.Stalled, HealthStalled, h.Stalled, admin.MaxStalled)
+	count(&o.Failing, HealthFailing, h.Failing, jobs.MaxTroubled)
+	count(&o.Blocked, HealthBlocked, h.Blocked, jobs.MaxTroubled)
+	count(&o.NotInTime, HealthNotInTime, h.NotInTime, jobs.MaxTroubled)
+	count(&o.Stalled, HealthStalled, h.Stalled, jobs.MaxStalled)
 	count(&o.Aside, HealthAside, h.Suspended, diagnosedJobs)
 	count(&o.Late, HealthLate, h.Late, diagnosedJobs)
 	count(&o.Paused, HealthPaused, h.Paused, 0)

@@ -68,7 +68,7 @@ func (j *PastJob) add(first, last time.Time, skipped bool, n int64) {
 	}
 }
 
-// JobNames returns the first names of the visible jobs, also deleted ones, that match a search as in admin.HasWords.
+// JobNames returns the first names of the visible jobs, also deleted ones, that match a search as in phrase.HasWords.
 func (d *Reader) JobNames(ctx context.Context, search string, most int) ([]string, error) {
 	return view(ctx, d, func(q *snapshot) []string {
 		where := condition("name <> ''")

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
 )
@@ -14,7 +14,7 @@ const maxPendingRuns = 2000
 
 // PendingWork is what will run apart from the future due times of schedules.
 type PendingWork struct {
-	Runs []admin.PendingRun
+	Runs []jobs.PendingRun
 	Cut  bool // there are more runs
 	// Timers and Backfills are by job. Only running backfills are included.
 	Timers    map[string]TimerCount
@@ -35,7 +35,7 @@ func (d *Reader) PendingWork(ctx context.Context, name string, now time.Time) (P
 	return view(ctx, d, func(q *snapshot) PendingWork {
 		runs := q.runs(where, "r.id", maxPendingRuns+1)
 		return PendingWork{
-			Runs: admin.PendingRuns(runs, now), Cut: len(runs) > maxPendingRuns,
+			Runs: jobs.PendingRuns(runs, now), Cut: len(runs) > maxPendingRuns,
 			Timers: q.timers(name), Backfills: q.runningBackfills(name),
 		}
 	})

@@ -9,14 +9,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/reports"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
 )
 
 // Report adds up the daily totals. Callers check the request with its Periods first.
-func (d *Reader) Report(ctx context.Context, request admin.ReportRequest, now time.Time) (report admin.Report, err error) {
-	request.By = cmp.Or(request.By, admin.ByJob)
+func (d *Reader) Report(ctx context.Context, request reports.Request, now time.Time) (report reports.Report, err error) {
+	request.By = cmp.Or(request.By, reports.ByJob)
 	report.By = request.By
 	report.Period, report.Previous, err = request.Periods(now)
 	if err != nil {
@@ -29,8 +30,8 @@ func (d *Reader) Report(ctx context.Context, request admin.ReportRequest, now ti
 // reporter computes a report.
 type reporter struct {
 	*snapshot
-	request  *admin.ReportRequest
-	report   *admin.Report
+	request  *reports.Request
+	report   *reports.Report
 	now      time.Time
 	label    string // to group by, or ""
 	firstDay int64  // of the period
@@ -61,7 +62,7 @@ type reportedGroup struct {
 	previous model.Figures
 }
 
-func newReporter(q *snapshot, request *admin.ReportRequest, report *admin.Report, now time.Time) *reporter {
+func newReporter(q *snapshot, request *reports.Request, report *reports.Report, now time.Time) *reporter {
 	first := model.DayOf(report.Period.From)
 	return &reporter{
 		snapshot: q, request: request, report: report, now: now, label: request.Label(), firstDay: first,
@@ -76,7 +77,7 @@ func (r *reporter) run() {
 	if r.TotalsAreStale(r.d.o.Names) {
 		r.gaps.add("", r.gaps.from, r.now, model.GapRecounting)
 	}
-	oldest := admin.OldestReportDay(r.now)
+	oldest := reports.OldestDay(r.now)
 	r.gaps.add("", r.gaps.from, oldest.Add(-time.Millisecond), model.GapTooOld)
 	from, to := max(model.DayOf(r.gaps.from), model.DayOf(oldest)), r.firstDay+int64(len(r.days))
 	for day := from; day < to; day++ {
@@ -132,7 +133,7 @@ func (r *reporter) selects(j *reportedJob, day int64) bool {
 	if !j.wanted || len(r.request.Jobs.Labels) == 0 {
 		return j.wanted
 	}
-	return admin.Selector{Labels: r.request.Jobs.Labels}.Match(&job.Job{Labels: j.labelsOn(day)})
+	return jobs.Selector{Labels: r.request.Jobs.Labels}.Match(&job.Job{Labels: j.labelsOn(day)})
 }
 
 // addDay adds the rows of a day.
@@ -199,9 +200,9 @@ func (r *reporter) addBody(j *reportedJob, day int64, cluster, body []byte) {
 
 func (r *reporter) groupOf(j *reportedJob, day int64, cluster []byte) string {
 	switch r.request.By {
-	case admin.ByJob:
+	case reports.ByJob:
 		return j.name
-	case admin.ByCluster:
+	case reports.ByCluster:
 		return string(cluster)
 	default:
 		return j.labelsOn(day)[r.label]
@@ -255,7 +256,7 @@ func (r *reporter) wasMet(name string, due, until int64) bool {
 // finish writes the sums into the report.
 func (r *reporter) finish() {
 	var all reportedGroup
-	r.report.Groups = make([]admin.ReportGroup, 0, len(r.groups))
+	r.report.Groups = make([]reports.Group, 0, len(r.groups))
 	for _, name := range slices.Sorted(maps.Keys(r.groups)) {
 		g := r.groups[name]
 		all.Add(&g.Totals)
@@ -266,25 +267,25 @@ func (r *reporter) finish() {
 	}
 	r.report.Total = all.named("")
 
-	jobs := make([]admin.ReportJob, 0, len(r.jobs))
+	jobs := make([]reports.Job, 0, len(r.jobs))
 	for _, j := range r.jobs {
-		jobs = append(jobs, admin.ReportJob{Job: j.name, DueCounts: j.figures.DueCounts()})
+		jobs = append(jobs, reports.Job{Job: j.name, DueCounts: j.figures.DueCounts()})
 	}
-	r.report.WorstJobs = admin.WorstJobs(jobs)
+	r.report.WorstJobs = reports.WorstJobs(jobs)
 
 	for i := range r.days {
-		r.report.Days = append(r.report.Days, admin.ReportDay{Date: dateOf(model.StartOfDay(r.firstDay + int64(i))), DueCounts: r.days[i].DueCounts()})
+		r.report.Days = append(r.report.Days, reports.Day{Date: dateOf(model.StartOfDay(r.firstDay + int64(i))), DueCounts: r.days[i].DueCounts()})
 	}
 }
 
-func (g *reportedGroup) named(name string) admin.ReportGroup {
+func (g *reportedGroup) named(name string) reports.Group {
 	f := &g.Figures
-	out := admin.ReportGroup{
+	out := reports.Group{
 		Name: name, DueCounts: f.DueCounts(), Previous: g.previous.DueCounts(),
 		LatenessP50: g.Latenesses.Quantile(0.5), LatenessP95: g.Latenesses.Quantile(0.95),
 		DurationP50: g.Durations.Quantile(0.5), DurationP95: g.Durations.Quantile(0.95),
-		Manual: admin.RunCounts{Runs: f[model.ManualRuns], Succeeded: f[model.ManualSucceeded], Failed: f[model.ManualFailed]},
-		Timers: admin.RunCounts{Runs: f[model.TimerRuns], Succeeded: f[model.TimerSucceeded], Failed: f[model.TimerFailed]},
+		Manual: reports.RunCounts{Runs: f[model.ManualRuns], Succeeded: f[model.ManualSucceeded], Failed: f[model.ManualFailed]},
+		Timers: reports.RunCounts{Runs: f[model.TimerRuns], Succeeded: f[model.TimerSucceeded], Failed: f[model.TimerFailed]},
 	}
 	out.SetSums()
 	return out

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -64,12 +65,12 @@ func (q *snapshot) named(prefix string) ledger.Run {
 	for _, text := range slices.Compact([]string{lower, prefix}) {
 		ranges = append(ranges, [2]any{text, text + "\x7f"}) // IDs contain no byte above 0x7e
 	}
-	var runs []ledger.Run
+	var all []ledger.Run
 	for _, r := range ranges {
 		where := condition("r.run BETWEEN ? AND ? AND r.count IS NULL", r[0], r[1])
-		runs = append(runs, q.runs(where, "r.run", admin.MaxMatches)...)
+		all = append(all, q.runs(where, "r.run", runs.MaxMatches)...)
 	}
-	r, err := admin.OnlyRun(prefix, runs)
+	r, err := runs.Only(prefix, all)
 	q.Check(err)
 	return r
 }
@@ -127,7 +128,7 @@ func (d *Reader) Output(ctx context.Context, id run.ID) (Tail, error) {
 	})
 }
 
-// OutputTail implements query.HistoryReader.
+// OutputTail implements runs.HistoryReader.
 func (d *Reader) OutputTail(ctx context.Context, id run.ID) ([]run.Output, error) {
 	tail, err := d.Output(ctx, id)
 	if len(tail.Chunks) > 0 {
@@ -163,7 +164,7 @@ func (q *snapshot) tailOf(id run.ID) Tail {
 
 // placeholderOf returns what stands for the output of a run, or nothing if that is not deleted.
 func (q *snapshot) placeholderOf(id run.ID) []run.Output {
-	var d admin.Deletion
+	var d deletions.Deletion
 	var at int64
 	deleted := q.Query("SELECT by, at FROM deletions WHERE run = ? AND NOT parent", string(id)).First(&d.By, &at)
 	if !deleted {

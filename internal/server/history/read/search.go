@@ -8,8 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/explain"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
+	"github.com/belfry-cron/belfry/internal/admin/phrase"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/text/terminal"
@@ -60,7 +63,7 @@ func parseRunCursor(text string) (runCursor, error) {
 		return runCursor{}, err
 	}
 	if s.key.Text == "" && copy(s.key.Uuid[:], uuid) != len(s.key.Uuid) {
-		return runCursor{}, &admin.CursorError{Cursor: text}
+		return runCursor{}, &paging.CursorError{Cursor: text}
 	}
 	return s, nil
 }
@@ -76,10 +79,10 @@ func (s runCursor) cursor() string {
 type listing struct {
 	*snapshot
 	f           *RunSearch
-	filter      *admin.RunFilter
+	filter      *runs.Filter
 	limit       int
 	after       runCursor
-	waits       *explain.Situation
+	waits       *waits.Situation
 	definitions map[string][]applied // by job
 }
 
@@ -181,7 +184,7 @@ func (l *listing) mayPassOver(scan indexScan) bool {
 	answeredByIndex := RunSearch{Job: f.Job, From: f.From, To: f.To, After: f.After, Limit: f.Limit, WithSkips: true, States: f.States, Labels: f.Labels}
 	checksStates := len(f.States) > 0 && scan.index == "runs_due"
 	checksJobs := len(f.Labels) > 0 || l.visibility != nil
-	return checksStates || checksJobs || admin.SelectsByAttempt(f.States) || !reflect.DeepEqual(*f, answeredByIndex)
+	return checksStates || checksJobs || runs.SelectsByAttempt(f.States) || !reflect.DeepEqual(*f, answeredByIndex)
 }
 
 func (l *listing) matches(row model.Row) bool {
@@ -195,11 +198,11 @@ func (l *listing) matches(row model.Row) bool {
 }
 
 // filter returns what the search shares with a list. Its Worker differs: it also finds a child that still waits for its host.
-func (f *RunSearch) filter() *admin.RunFilter {
-	filter := &admin.RunFilter{States: f.States, Host: f.Host, Cluster: f.Cluster, TimerKey: f.TimerKey, Trigger: f.Trigger, ExitCode: f.ExitCode}
+func (f *RunSearch) filter() *runs.Filter {
+	filter := &runs.Filter{States: f.States, Host: f.Host, Cluster: f.Cluster, TimerKey: f.TimerKey, Trigger: f.Trigger, ExitCode: f.ExitCode}
 	findsChildren := f.Worker != "" || f.Text != "" || f.ExitCode != nil
 	if findsChildren && f.Host == "" {
-		filter.Host = admin.AllHosts
+		filter.Host = runs.AllHosts
 	}
 	return filter
 }
@@ -209,7 +212,7 @@ func (l *listing) narrow(where *conditions) {
 	f := l.f
 	where.equal("r.worker", f.Worker)
 	narrow(where, l.filter)
-	for _, word := range admin.SearchWords(f.JobPart) {
+	for _, word := range phrase.SearchWords(f.JobPart) {
 		where.and("+r.job IN (SELECT id FROM jobs WHERE instr(lower(name), ?) > 0)", word)
 	}
 	for name, value := range f.Labels {
@@ -267,10 +270,10 @@ func searchable(text string) string {
 	return folded(terminal.Plain(strings.ReplaceAll(text, "\r", "\n")))
 }
 
-// RunSearch selects runs by more than an admin.RunFilter can. Zero fields match everything.
+// RunSearch selects runs by more than a runs.Filter can. Zero fields match everything.
 type RunSearch struct {
 	Job, Cluster string
-	JobPart      string            // a search in the job's name, as in admin.HasWords
+	JobPart      string            // a search in the job's name, as in phrase.HasWords
 	Worker       string            // of the last attempt
 	Labels       map[string]string // all must match the current labels of the job
 	States       []run.State
@@ -299,7 +302,7 @@ type RunPage struct {
 	// Warning is set by the API, if the request has a text.
 	Warning string `json:"warning,omitempty" doc:"Says which output a search for text does not cover."`
 	// Period is set by the API, if the request has one.
-	Period admin.Period `json:"period,omitzero" doc:"The time range, which excludes its end."`
+	Period periods.Period `json:"period,omitzero" doc:"The time range, which excludes its end."`
 }
 
 // Tail is the end of the output of a run, over all attempts.

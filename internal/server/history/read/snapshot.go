@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/phrase"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
@@ -114,9 +114,9 @@ func (c *conditions) String() string {
 	return strings.Join(c.parts, " AND ")
 }
 
-// hasWords adds that a column in lower case matches a search, as in admin.HasWords.
+// hasWords adds that a column in lower case matches a search, as in phrase.HasWords.
 func (c *conditions) hasWords(column, search string) {
-	for _, word := range admin.SearchWords(search) {
+	for _, word := range phrase.SearchWords(search) {
 		c.and("instr("+column+", ?) > 0", word)
 	}
 }

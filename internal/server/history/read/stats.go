@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
 )
 
@@ -267,7 +267,7 @@ func daysOf(from, to time.Time) ([]Day, []*Hour) {
 	var days []Day
 	var hours []*Hour
 	midnight := func(t time.Time, more int) time.Time {
-		return admin.StartOfDay(t.Year(), t.Month(), t.Day()+more, t.Location())
+		return periods.StartOfDay(t.Year(), t.Month(), t.Day()+more, t.Location())
 	}
 	for at := midnight(from, 0); !at.After(to) && len(days) < MaxDays; at = midnight(from, len(days)) {
 		day := Day{Date: dateOf(at)}

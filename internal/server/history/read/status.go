@@ -8,8 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -26,20 +27,20 @@ const diagnosedJobs = 100
 const diagnosedRuns = 10_000
 
 // Status implements admin.Reader.
-func (d *Reader) Status(ctx context.Context) (admin.Status, error) {
+func (d *Reader) Status(ctx context.Context) (status.Status, error) {
 	now := d.o.Now()
 	o, err := d.Overview(ctx, now)
 	if err != nil {
-		return admin.Status{}, err
+		return status.Status{}, err
 	}
 	return d.StatusOf(ctx, &o, now)
 }
 
 // StatusOf is like Status for a caller that has the Overview.
-func (d *Reader) StatusOf(ctx context.Context, o *Overview, now time.Time) (admin.Status, error) {
+func (d *Reader) StatusOf(ctx context.Context, o *Overview, now time.Time) (status.Status, error) {
 	scope := access.Of(ctx).Scope
 	v := status.Survey{
-		Counts: admin.Counts{Jobs: o.Jobs, Failing: o.Failing, Blocked: o.Blocked, Late: o.Late, Unmet: o.NotInTime, Stalled: o.Stalled, Paused: o.Paused, Aside: o.Aside, Running: o.Running, Dead: o.Dead},
+		Counts: status.Counts{Jobs: o.Jobs, Failing: o.Failing, Blocked: o.Blocked, Late: o.Late, Unmet: o.NotInTime, Stalled: o.Stalled, Paused: o.Paused, Aside: o.Aside, Running: o.Running, Dead: o.Dead},
 		Facts:  diagnosis.Facts{Now: now, Limited: scope.LimitsRights(), Filtered: len(scope.Chosen) > 0, Delivery: d.Delivery(ctx)},
 	}
 	v.RunningDeleted = o.RunningDeleted
@@ -55,9 +56,9 @@ func (d *Reader) StatusOf(ctx context.Context, o *Overview, now time.Time) (admi
 		v.Facts.Standby = d.o.Standby(ctx)
 	}
 	v.Access = d.accessEnds(ctx)
-	members, membersErr := d.Members(ctx, admin.MemberFilter{})
+	all, membersErr := d.Members(ctx, members.Filter{})
 	surveyErr := d.view(ctx, func(q *snapshot) {
-		v.Facts.Graph, v.Facts.Members = q.links().Graph, members
+		v.Facts.Graph, v.Facts.Members = q.links().Graph, all
 		q.surveyTroubled(o, &v)
 		q.surveyDemanding(&v)
 		v.Facts.Jobs = append(v.Facts.Jobs, q.hostFacts()...)
@@ -71,7 +72,7 @@ func (d *Reader) StatusOf(ctx context.Context, o *Overview, now time.Time) (admi
 		v.Counts.Retrying, v.Retries = q.retrying()
 	})
 	if err := cmp.Or(membersErr, surveyErr); err != nil {
-		return admin.Status{}, fmt.Errorf("reading the status: %w", err)
+		return status.Status{}, fmt.Errorf("reading the status: %w", err)
 	}
 	return status.Of(ctx, d, &v)
 }
@@ -88,7 +89,7 @@ func (d *Reader) Delivery(ctx context.Context) *diagnosis.Delivery {
 func (q *snapshot) surveyTroubled(o *Overview, v *status.Survey) {
 	var searches []JobSearch
 	if lost := q.jobsWithLostCommands(); len(lost) > 0 {
-		searches = append(searches, JobSearch{Names: lost, Limit: admin.MaxTroubled})
+		searches = append(searches, JobSearch{Names: lost, Limit: jobs.MaxTroubled})
 	}
 	for _, names := range o.First {
 		searches = append(searches, JobSearch{Names: names, Limit: len(names)})
@@ -107,18 +108,18 @@ func (q *snapshot) surveyTroubled(o *Overview, v *status.Survey) {
 			rows[page.Jobs[i].Job.Job.Name] = &page.Jobs[i]
 		}
 	}
-	var jobs []admin.JobState
+	var statuses []jobs.JobState
 	for _, name := range slices.Sorted(maps.Keys(rows)) {
-		jobs = append(jobs, rows[name].state())
+		statuses = append(statuses, rows[name].state())
 	}
 	if c.Late > 0 {
-		q.addAttempts(jobs)
+		q.addAttempts(statuses)
 	}
-	v.SetJobs(jobs)
+	v.SetJobs(statuses)
 }
 
 // addAttempts sets Active of the jobs to their started runs, and for late ones the dispatched run that should start first.
-func (q *snapshot) addAttempts(jobs []admin.JobState) {
+func (q *snapshot) addAttempts(jobs []jobs.JobState) {
 	active := map[string][]jobstate.Active{}
 	add := func(runs []ledger.Run, p phase.Phase) {
 		for i := range runs {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
 )
@@ -39,15 +39,15 @@ func (q *snapshot) retrying() (jobs int, sample []ledger.Run) {
 		if _, counted := ids[row.Job]; counted || !q.visibility.Job(row.Job) {
 			continue
 		}
-		if r := q.visibleRun(row); r != nil && admin.AwaitsRetry(r) {
+		if r := q.visibleRun(row); r != nil && runs.AwaitsRetry(r) {
 			ids[row.Job] = row.JobID
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(ids))[:min(len(ids), admin.MaxRetrySample)] {
+	for _, name := range slices.Sorted(maps.Keys(ids))[:min(len(ids), runs.MaxRetrySample)] {
 		var latest *ledger.Run // a job can have thousands of timers that wait for a retry
 		for row := range q.RunRows("runs_waits", attempted+" AND r.job = ?", ids[name]) {
-			if r := q.visibleRun(row); r != nil && admin.AwaitsRetry(r) {
-				latest = admin.FailedLast(latest, r)
+			if r := q.visibleRun(row); r != nil && runs.AwaitsRetry(r) {
+				latest = runs.FailedLast(latest, r)
 			}
 		}
 		if latest != nil {

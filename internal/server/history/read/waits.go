@@ -3,8 +3,9 @@ package read
 import (
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/explain"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/states"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -18,11 +19,11 @@ import (
 // many unstarted runs of a job for the one that has waited longest.
 const maxWaitRuns = 1000
 
-// situation returns the explain.Situation in the snapshot. Its errors fail the snapshot.
-func (q *snapshot) situation(now time.Time) *explain.Situation {
-	return explain.WaitSources{
+// situation returns the waits.Situation in the snapshot. Its errors fail the snapshot.
+func (q *snapshot) situation(now time.Time) *waits.Situation {
+	return waits.Sources{
 		Members: func() (member.Roster, error) { return q.d.members.Roster(0, false, now), nil },
-		Locks:   func() ([]admin.Lock, error) { return q.locks(), nil },
+		Locks:   func() ([]states.Lock, error) { return q.locks(), nil },
 		Running: func() ([]ledger.Run, error) { return q.runsIn(run.StateStarted, maxWaitRuns), nil },
 		Job: func(name string) (*job.Job, error) {
 			if !q.visibility.Job(name) {
@@ -48,7 +49,7 @@ func (q *snapshot) addWaits(rows []JobRow, now time.Time) {
 	s, timers := q.situation(now), q.timerWaits()
 	for i := range rows {
 		name := rows[i].Job.Job.Name
-		rows[i].Wait = explain.WaitOfTimers(timers[name])
+		rows[i].Wait = waits.OfTimers(timers[name])
 		if rows[i].Queued == 0 && (rows[i].Running == 0 || rows[i].Job.Job.Each == "" && len(rows[i].Job.Job.RunsOn) == 0) {
 			continue
 		}
@@ -62,7 +63,7 @@ func (q *snapshot) addWaits(rows []JobRow, now time.Time) {
 			continue
 		}
 		for _, r := range s.Running() {
-			if r.Job == name && admin.PhaseRunning.Given(s.WaitOf(&r)) == admin.PhaseWaiting { // a parent whose hosts all wait
+			if r.Job == name && waits.PhaseRunning.Given(s.WaitOf(&r)) == waits.PhaseWaiting { // a parent whose hosts all wait
 				rows[i].Running--
 				rows[i].Queued++
 			}
@@ -70,12 +71,12 @@ func (q *snapshot) addWaits(rows []JobRow, now time.Time) {
 	}
 }
 
-// lastPause is admin.JobSources.LastPause. It returns zero if that record is hidden.
+// lastPause is jobs.Sources.LastPause. It returns zero if that record is hidden.
 func (q *snapshot) lastPause(name string) audit.Record {
 	const query = "SELECT body FROM entries INDEXED BY entries_job WHERE kind = ? AND job = ? ORDER BY at DESC, id DESC"
 	var body []byte
 	for range q.Query(query, string(model.KindAudit), name).Rows(&body) {
-		a, isPause := admin.DecodePause(body)
+		a, isPause := jobs.DecodePause(body)
 		if !isPause {
 			continue
 		}

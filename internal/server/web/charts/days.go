@@ -3,12 +3,12 @@ package charts
 import (
 	"fmt"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/reports"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
 
 // Days draws what became of the due times of each day. There must be at least one.
-func Days(days []admin.ReportDay) Columns {
+func Days(days []reports.Day) Columns {
 	cols := make([]Column, 0, len(days))
 	var due, failed, missed int64
 	for i := range days {

@@ -3,21 +3,21 @@ package forecast
 import (
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 )
 
 // Due is a group with its due times in a period.
 type Due struct {
 	*Group
-	admin.DueTimes
+	periods.DueTimes
 }
 
 // DueIn returns the groups that have due times in a window, even if these are skipped.
 func DueIn(groups []Group, w plan.Window) (due []Due) {
 	var c Counter
 	for i := range groups {
-		times := admin.DueIn(groups[i].due, w, c.allowed())
+		times := periods.DueIn(groups[i].due, w, c.allowed())
 		c.counted += times.Count + times.Excluded
 		if times.Count+times.Excluded > 0 {
 			due = append(due, Due{&groups[i], times})

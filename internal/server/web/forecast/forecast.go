@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/plan"
@@ -36,7 +36,7 @@ type Forecast struct {
 	*history.Catalog
 
 	Groups    []Group // without jobs that are paused indefinitely
-	omissions map[string]admin.Omission
+	omissions map[string]jobs.Omission
 	Clusters  []string
 	Labels    []LabelCount // most frequent first
 
@@ -50,7 +50,7 @@ type Group struct {
 	Jobs []*job.Job // by name
 	due  plan.Due
 	// Kind is empty for the due times of a schedule.
-	Kind admin.PendingKind
+	Kind jobs.PendingKind
 	// Reason returns why a due time is skipped. It is nil if none is.
 	Reason func(time.Time) string
 	// next returns the first due time after an instant that is not skipped, or zero.
@@ -74,7 +74,7 @@ type outlook struct {
 // Visibility, which is replaced when a job changes.
 type Source struct {
 	History *history.DB
-	Topics  *query.Topics // may be nil
+	Direct  *direct.Reader // may be nil
 	Now     func() time.Time
 	// Reuse is how long a forecast is reused even if jobs change, as a multiple of the time that it took.
 	Reuse int
@@ -137,9 +137,9 @@ func newForecast(catalog *history.Catalog, compiler *job.Compiler, now func() ti
 		exclusions string
 		omissions  string
 	}
-	f := &Forecast{Catalog: catalog, omissions: map[string]admin.Omission{}}
+	f := &Forecast{Catalog: catalog, omissions: map[string]jobs.Omission{}}
 	for _, one := range catalog.Jobs {
-		if one.Omission != (admin.Omission{}) {
+		if one.Omission != (jobs.Omission{}) {
 			f.omissions[one.Job.Name] = one.Omission
 		}
 	}
@@ -151,7 +151,7 @@ func newForecast(catalog *history.Catalog, compiler *job.Compiler, now func() ti
 			labels[key+"="+value]++
 		}
 		times, excluded, err := compiler.DueTimes(j)
-		omissions := admin.OmissionsOf(compiler, j, f.omissions)
+		omissions := jobs.OmissionsOf(compiler, j, f.omissions)
 		if omissions.Indefinite() || err != nil || times == nil {
 			continue
 		}
@@ -170,14 +170,14 @@ func newForecast(catalog *history.Catalog, compiler *job.Compiler, now func() ti
 		f.Groups[i].Jobs = append(f.Groups[i].Jobs, j)
 	}
 	f.Clusters = slices.Sorted(maps.Keys(clusters))
-	for label, jobs := range labels {
-		f.Labels = append(f.Labels, LabelCount{label, jobs})
+	for label, all := range labels {
+		f.Labels = append(f.Labels, LabelCount{label, all})
 	}
 	slices.SortFunc(f.Labels, func(a, b LabelCount) int { return cmp.Or(b.Jobs-a.Jobs, strings.Compare(a.Label, b.Label)) })
 	return f
 }
 
-func (f *Forecast) newGroup(times *schedule.Schedule, excluded *job.Exclusions, omissions admin.Omissions, now func() time.Time) Group {
+func (f *Forecast) newGroup(times *schedule.Schedule, excluded *job.Exclusions, omissions jobs.Omissions, now func() time.Time) Group {
 	g := Group{due: plan.Due{Next: times.Next}}
 	g.next = func(after time.Time) time.Time {
 		f.excluding.Lock()

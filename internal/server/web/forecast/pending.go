@@ -8,7 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/timer"
@@ -61,10 +62,10 @@ func (s *Source) Pending(ctx context.Context, ahead *Forecast, q *PendingQuery, 
 	}
 	timers, unread := s.pendingTimers(ctx, ahead, q, found.Timers, c.Now)
 	w := Pending{rows: unread, Cut: found.Cut}
-	all := slices.DeleteFunc(append(found.Runs, timers...), func(p admin.PendingRun) bool {
+	all := slices.DeleteFunc(append(found.Runs, timers...), func(p jobs.PendingRun) bool {
 		return q.selected(ahead, p.Job) == nil || !p.In(q.Window, c.Now)
 	})
-	for _, g := range admin.GroupPending(all) {
+	for _, g := range jobs.GroupPending(all) {
 		if len(g.Times) > 0 {
 			w.Groups = append(w.Groups, Group{Jobs: []*job.Job{q.selected(ahead, g.Job)}, due: g.Due(), Kind: g.Kind})
 		}
@@ -87,7 +88,7 @@ func (s *Source) Pending(ctx context.Context, ahead *Forecast, q *PendingQuery, 
 }
 
 // pendingTimers returns the timers that can fire in the window, and a row for each job that has more than were read.
-func (s *Source) pendingTimers(ctx context.Context, ahead *Forecast, q *PendingQuery, counts map[string]history.TimerCount, now time.Time) (all []admin.PendingRun, unread []pendingRow) {
+func (s *Source) pendingTimers(ctx context.Context, ahead *Forecast, q *PendingQuery, counts map[string]history.TimerCount, now time.Time) (all []jobs.PendingRun, unread []pendingRow) {
 	ctx, cancel := context.WithTimeout(ctx, timersWait)
 	defer cancel()
 	for _, name := range slices.Sorted(maps.Keys(counts)) {
@@ -95,15 +96,15 @@ func (s *Source) pendingTimers(ctx context.Context, ahead *Forecast, q *PendingQ
 		if j == nil || hold.Indefinite || !count.First.Before(q.Window.To) {
 			continue
 		}
-		timers := []admin.Timer{{At: count.First}}
-		if q.AllTimers && count.Pending > 1 && s.Topics != nil && ctx.Err() == nil {
-			list, err := s.Topics.Timers(ctx, admin.TimerFilter{Job: name, State: timer.StatePending, Limit: admin.MaxTimerList})
+		pending := []timers.Timer{{At: count.First}}
+		if q.AllTimers && count.Pending > 1 && s.Direct != nil && ctx.Err() == nil {
+			list, err := s.Direct.Timers(ctx, timers.Filter{Job: name, State: timer.StatePending, Limit: timers.MaxList})
 			if err == nil && len(list.Timers) > 0 { // otherwise the row says what is missing
-				timers, count.Pending = list.Timers, list.Total
+				pending, count.Pending = list.Timers, list.Total
 			}
 		}
-		all = append(all, admin.PendingTimers(j, hold, timers, now)...)
-		if more := count.Pending - len(timers); more > 0 && timers[len(timers)-1].At.Before(q.Window.To) {
+		all = append(all, timers.Pending(j, hold, pending, now)...)
+		if more := count.Pending - len(pending); more > 0 && pending[len(pending)-1].At.Before(q.Window.To) {
 			unread = append(unread, pendingRow{name, view.Counted(more, "later timer")})
 		}
 	}

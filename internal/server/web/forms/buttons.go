@@ -6,7 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
+	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/chain"
@@ -37,7 +38,7 @@ type ProblemRow struct {
 }
 
 // ProblemRows returns the problems of a status with their buttons, which lead back to next.
-func ProblemRows(s *site.Env, status *admin.Status, rd site.Reader, next string) (rows []ProblemRow) {
+func ProblemRows(s *site.Env, status *status.Status, rd site.Reader, next string) (rows []ProblemRow) {
 	for _, p := range status.Problems {
 		rows = append(rows, ProblemRow{p.Problem, AdviceOf(s, status.Actions.Of(p.Remedy), rd, next)})
 	}
@@ -147,8 +148,8 @@ func chainButton(s *chain.Spec) Button {
 }
 
 // ChainOptionsOf reads the form of a chainButton as a dry run.
-func ChainOptionsOf(form url.Values, c view.Clock) (admin.ChainOptions, error) {
-	o := admin.ChainOptions{Kind: chain.Kind(form.Get("kind")), Jobs: form["job"]}
+func ChainOptionsOf(form url.Values, c view.Clock) (chains.Options, error) {
+	o := chains.Options{Kind: chain.Kind(form.Get("kind")), Jobs: form["job"]}
 	from, errFrom := site.ParseLimit(cmp.Or(form.Get("from"), form.Get("since")), c)
 	to, errTo := site.ParseLimit(form.Get("to"), c)
 	o.From, o.To, o.DryRun = from.First, to.Last, true

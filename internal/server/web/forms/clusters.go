@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -25,7 +25,7 @@ func ClustersInUse(ctx context.Context, s *site.Env, rd site.Reader, have *histo
 	if err != nil {
 		return nil, err
 	}
-	roster, err := s.Reader.Members(ctx, admin.MemberFilter{})
+	roster, err := s.Reader.Members(ctx, members.Filter{})
 	if err != nil {
 		return nil, fmt.Errorf("reading the workers: %w", err)
 	}

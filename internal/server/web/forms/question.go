@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/change"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
@@ -50,7 +50,7 @@ func Finish(w http.ResponseWriter, r *http.Request, next, done string, err error
 
 // ProblemOf returns what is wrong with a form, or "" if err has another cause.
 func ProblemOf(err error) string {
-	var invalid *admin.InvalidError
+	var invalid *change.InvalidError
 	var wrong *site.BadRequestError
 	switch {
 	case errors.As(err, &invalid):
@@ -68,7 +68,7 @@ func MistakesOf(err error, fields ...string) map[string]string {
 	if ok && slices.Contains(fields, wrong.Field) {
 		return map[string]string{wrong.Field: wrong.Error()}
 	}
-	invalid, ok := errors.AsType[*admin.InvalidError](err)
+	invalid, ok := errors.AsType[*change.InvalidError](err)
 	if !ok {
 		return nil
 	}

@@ -6,14 +6,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
 )
 
 // DeadFilterOf reads the filter of the dead letters.
-func DeadFilterOf(v url.Values) admin.DeadFilter {
-	return admin.DeadFilter{Job: v.Get("job"), Cluster: v.Get("cluster"), Reason: v.Get("reason"), TimerKey: v.Get("timer_key"), Waiting: v.Get("all") == "", Page: admin.Page{After: v.Get("after"), Limit: PageRows}}
+func DeadFilterOf(v url.Values) dead.Filter {
+	return dead.Filter{Job: v.Get("job"), Cluster: v.Get("cluster"), Reason: v.Get("reason"), TimerKey: v.Get("timer_key"), Waiting: v.Get("all") == "", Page: paging.Page{After: v.Get("after"), Limit: PageRows}}
 }
 
 // JobQuery is a filter of jobs as it appears in the address.

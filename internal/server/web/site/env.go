@@ -10,8 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
-	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/admin/direct"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/server/auth"
@@ -34,14 +33,14 @@ type Options struct {
 	// Writer returns the writer of a principal. Without it, pages have no buttons.
 	Writer func(access.Principal) admin.Writer
 	// Hosts adds and removes hosts, and checks what the editor would save. Without it, the pages only list hosts.
-	Hosts *mutate.Mutator
+	Hosts *direct.Writers
 	// TimerWarning says what an edit would do to pending timers. It may be nil.
 	TimerWarning func(ctx context.Context, before, after job.Job) string
 	// Notices delivers notices. Without it, no target can be tested.
 	Notices *notify.Service
-	// Topics reads the whole output of runs, and the state of Kafka. Without it,
+	// Direct reads the whole output of runs, and the state of Kafka. Without it,
 	// pages show neither.
-	Topics *query.Topics
+	Direct *direct.Reader
 	// Installation goes into the IDs of traces. Without it, pages do not show them.
 	Installation string
 	// Auth says which ways to log in the login page offers.
@@ -76,7 +75,7 @@ func New(o Options, t Templates) (*Env, error) {
 	}
 	s := &Env{Options: o, zones: map[string]*time.Location{}}
 	// A server spends at most a tenth of its time on keeping forecasts current.
-	s.Forecasts = &forecast.Source{History: o.History, Topics: o.Topics, Now: o.Now, Reuse: 10}
+	s.Forecasts = &forecast.Source{History: o.History, Direct: o.Direct, Now: o.Now, Reuse: 10}
 	var err error
 	s.Assets, err = static.Load()
 	if err != nil {
@@ -88,10 +87,10 @@ func New(o Options, t Templates) (*Env, error) {
 
 // Client returns the client for Kafka, which principals with a scope need if there is an Ingester.
 func (s *Env) Client() *kgo.Client {
-	if s.Topics == nil {
+	if s.Direct == nil {
 		return nil
 	}
-	return s.Topics.Client
+	return s.Direct.Topics.Client
 }
 
 // WriterOf returns the reader's writer, whose changes are marked as coming from the pages.

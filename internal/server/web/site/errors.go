@@ -4,7 +4,14 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/server/auth"
 	"github.com/belfry-cron/belfry/internal/server/ingest"
@@ -30,20 +37,20 @@ func (e *BadRequestError) Error() string { return e.what }
 // StatusOf returns the HTTP status for an error.
 func StatusOf(err error) int {
 	switch {
-	case errors.As(err, new(*missingError)), errors.As(err, new(*admin.NoJobError)), errors.As(err, new(*admin.NoRunError)), errors.As(err, new(*admin.AmbiguousError)),
-		errors.As(err, new(*admin.NoChainError)):
+	case errors.As(err, new(*missingError)), errors.As(err, new(*jobs.NotFoundError)), errors.As(err, new(*runs.NotFoundError)), errors.As(err, new(*runs.AmbiguousError)),
+		errors.As(err, new(*chains.NotFoundError)):
 		return http.StatusNotFound
-	case errors.As(err, new(*BadRequestError)), errors.As(err, new(*admin.CursorError)):
+	case errors.As(err, new(*BadRequestError)), errors.As(err, new(*paging.CursorError)):
 		return http.StatusBadRequest
-	case errors.As(err, new(*admin.InvalidError)):
+	case errors.As(err, new(*change.InvalidError)):
 		return http.StatusUnprocessableEntity
 	case errors.As(err, new(*access.DeniedError)):
 		return http.StatusForbidden
-	case errors.As(err, new(*admin.VersionError)), errors.As(err, new(*admin.RerunError)), errors.As(err, new(*admin.SkippedError)):
+	case errors.As(err, new(*edits.VersionError)), errors.As(err, new(*runs.RerunError)), errors.As(err, new(*runs.SkippedError)):
 		return http.StatusConflict
 	case errors.As(err, new(*auth.TooManyStreamsError)):
 		return http.StatusTooManyRequests
-	case errors.Is(err, ingest.ErrBehind), errors.Is(err, admin.ErrMoved), errors.Is(err, admin.ErrBusy):
+	case errors.Is(err, ingest.ErrBehind), errors.Is(err, change.ErrMoved), errors.Is(err, scan.ErrBusy):
 		return http.StatusServiceUnavailable
 	}
 	return http.StatusInternalServerError
@@ -61,19 +68,19 @@ func BadField(name, text string) error { return &BadRequestError{what: text, Fie
 // ErrorPage is the body of the page of an error.
 type ErrorPage struct {
 	Title, Text, Hint string
-	Runs              []admin.RunRef
+	Runs              []runs.Ref
 	Again             bool // the page reloads, since the run may appear in a moment
 }
 
 // Refuse answers with an error page.
 func (s *Env) Refuse(w http.ResponseWriter, r *http.Request, err error) {
 	status := StatusOf(err)
-	if errors.Is(err, admin.ErrBusy) {
+	if errors.Is(err, scan.ErrBusy) {
 		w.Header().Set("Retry-After", "2")
 	}
 	t := ErrorPage{Title: http.StatusText(status), Text: err.Error()}
-	var ambiguous *admin.AmbiguousError
-	var noRun *admin.NoRunError
+	var ambiguous *runs.AmbiguousError
+	var noRun *runs.NotFoundError
 	switch {
 	case errors.As(err, &ambiguous):
 		t.Title, t.Runs = "Which run?", ambiguous.Runs
@@ -101,7 +108,7 @@ func (s *Env) Refuse(w http.ResponseWriter, r *http.Request, err error) {
 
 // ParseLabels reads "team=web, tier=1".
 func ParseLabels(text string) (map[string]string, error) {
-	labels, err := admin.ParseLabels(text)
+	labels, err := jobs.ParseLabels(text)
 	if err != nil {
 		return nil, BadRequest(view.Capital(err.Error()) + ".")
 	}
@@ -109,18 +116,18 @@ func ParseLabels(text string) (map[string]string, error) {
 }
 
 // ParseBound reads a bound of a period in the reader's zone. It is zero for an empty text.
-func ParseBound(text string, c view.Clock) (admin.Bound, error) {
-	b, err := admin.ParseBound(text, c.Zone, c.Now)
+func ParseBound(text string, c view.Clock) (periods.Bound, error) {
+	b, err := periods.ParseBound(text, c.Zone, c.Now)
 	return optionalBound(text, b, err)
 }
 
 // ParseLimit is like ParseBound for a time that limits a change.
-func ParseLimit(text string, c view.Clock) (admin.Bound, error) {
-	b, err := admin.ParseLimit(text, c.Zone, c.Now)
+func ParseLimit(text string, c view.Clock) (periods.Bound, error) {
+	b, err := periods.ParseLimit(text, c.Zone, c.Now)
 	return optionalBound(text, b, err)
 }
 
-func optionalBound(text string, b admin.Bound, err error) (admin.Bound, error) {
+func optionalBound(text string, b periods.Bound, err error) (periods.Bound, error) {
 	if err != nil && text != "" {
 		return b, BadRequest(err.Error() + ".")
 	}

@@ -8,7 +8,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/server/web/static"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
@@ -96,7 +97,7 @@ func (s *Env) waiting(ctx context.Context, rd Reader) int {
 	if !rd.Who.Scope.Whole() || rd.Label != "" {
 		return 0 // letters have no labels, and reading every job is slow
 	}
-	page, err := s.Reader.DeadLetters(ctx, admin.DeadFilter{Waiting: true, Page: admin.Page{Limit: 1}})
+	page, err := s.Reader.DeadLetters(ctx, dead.Filter{Waiting: true, Page: paging.Page{Limit: 1}})
 	if err != nil {
 		return 0 // the page itself reports the error
 	}

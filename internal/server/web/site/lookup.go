@@ -7,8 +7,9 @@ import (
 	"hash/crc32"
 	"strconv"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -34,7 +35,7 @@ func (s *Env) Links(ctx context.Context) (history.Links, error) {
 // RunIfKept returns a run, or the zero value if the history does not have it or hides it.
 func (s *Env) RunIfKept(ctx context.Context, id run.ID) (ledger.Run, error) {
 	r, err := s.Reader.Run(ctx, string(id))
-	if err != nil && !errors.As(err, new(*admin.NoRunError)) {
+	if err != nil && !errors.As(err, new(*runs.NotFoundError)) {
 		return r, fmt.Errorf("reading run %s: %w", id, err)
 	}
 	return r, nil
@@ -52,7 +53,7 @@ func (s *Env) SearchJobs(ctx context.Context, rd Reader, f history.JobSearch) (h
 // MembersDigest changes when a member comes, goes or has other shards or problems. The overview passes it
 // to its stream: it cannot follow heartbeats, which are too many, and a member that dies sends none.
 func (s *Env) MembersDigest(ctx context.Context) string {
-	roster, _ := s.Reader.Members(ctx, admin.MemberFilter{}) // after an error, the digest differs too
+	roster, _ := s.Reader.Members(ctx, members.Filter{}) // after an error, the digest differs too
 	text := fmt.Append(nil, roster.Unowned, len(roster.Closed), s.History.Delivery(ctx))
 	for i := range roster.Members {
 		m := &roster.Members[i]

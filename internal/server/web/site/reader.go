@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/tokens"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -92,7 +92,7 @@ func (rd Reader) Rights() string {
 	}
 	var all []string
 	for _, g := range rd.Who.Grants {
-		all = append(all, strings.TrimSpace(string(g.Role)+" "+admin.ScopeText(g.Scope)))
+		all = append(all, strings.TrimSpace(string(g.Role)+" "+tokens.ScopeText(g.Scope)))
 	}
 	return cmp.Or(strings.Join(all, "; "), string(rd.Who.Role))
 }

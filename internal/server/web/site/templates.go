@@ -12,7 +12,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/auth"
 	"github.com/belfry-cron/belfry/internal/server/web/static"
@@ -97,7 +97,7 @@ func helpers(a static.Files) template.FuncMap {
 		"segment":   url.PathEscape,
 		"manual":    view.Message,
 		"sentence":  view.Sentence,
-		"letters":   func(n int) string { return view.Capped(n, admin.MaxTotal) },
+		"letters":   func(n int) string { return view.Capped(n, dead.MaxTotal) },
 		"linked":    view.LinkURLs,
 		"join":      strings.Join,
 		"add":       func(a, b int) int { return a + b },

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/phrase"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
@@ -35,14 +37,14 @@ func RecordPosition(topic string, partition int32, offset int64) string {
 }
 
 // DeadLetterOf summarises a dead letter.
-func DeadLetterOf(l *admin.DeadLetter, c view.Clock) DeadLetter {
+func DeadLetterOf(l *dead.Letter, c view.Clock) DeadLetter {
 	row := DeadLetter{Name: l.Name(), TimerKey: l.TimerKey(), Job: l.Job, Cluster: l.Cluster, At: c.Moment(l.At), Why: deadWhy(l), Cause: l.Outcome.Cause(), Waits: l.Open()}
 	switch {
 	case l.Run != nil:
 		row.Run, row.Due = l.Run.ID, c.Moment(l.Run.Due)
-		row.Action, row.Params = admin.ActionText(&l.Run.Action), admin.PairsText(l.Run.ParamValues)
+		row.Action, row.Params = jobs.ActionText(&l.Run.Action), phrase.Pairs(l.Run.ParamValues)
 	case l.Timer != nil:
-		row.Action, row.Due, row.Params = string(l.Timer.Type), c.Moment(l.Timer.At), admin.PairsText(l.Timer.Params)
+		row.Action, row.Due, row.Params = string(l.Timer.Type), c.Moment(l.Timer.At), phrase.Pairs(l.Timer.Params)
 	case strings.HasPrefix(l.Reason, run.ReasonUndelivered):
 		row.Subject = "an undelivered notice"
 		if len(l.Key) > 0 {
@@ -65,7 +67,7 @@ func DeadLetterOf(l *admin.DeadLetter, c view.Clock) DeadLetter {
 }
 
 // deadWhy explains a dead letter briefly. The cause has a column of its own.
-func deadWhy(l *admin.DeadLetter) string {
+func deadWhy(l *dead.Letter) string {
 	if l.Run == nil || l.Reason != run.ReasonAttemptsUsed {
 		return run.Why(l.Reason, l.Outcome.WithoutOutput())
 	}

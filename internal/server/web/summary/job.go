@@ -6,7 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/phrase"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
@@ -48,7 +49,7 @@ func JobOf(j *history.JobRow, c view.Clock) Job {
 	l := Job{
 		Name: def.Name, Description: def.Description, Cluster: def.Cluster, Schedule: def.Schedule, Zone: def.Timezone,
 		Marks: view.HealthOf(j), Strip: charts.StripOf(j.Strip, c), Next: c.Moment(j.Next), LastSuccess: c.Moment(j.LastSuccess), Paused: j.Paused,
-		InFile: def.Paused, Asks: len(def.Params) > 0, Wait: j.Wait.String(), Blocked: admin.BlockedText(j.Blocked), Notifies: run.JobList(def.Targets()),
+		InFile: def.Paused, Asks: len(def.Params) > 0, Wait: j.Wait.String(), Blocked: jobs.BlockedText(j.Blocked), Notifies: run.JobList(def.Targets()),
 		Muted: j.Adjustments.Muted(),
 	}
 	for i := range j.NamedHolds {
@@ -60,9 +61,9 @@ func JobOf(j *history.JobRow, c view.Clock) Job {
 	for _, key := range slices.Sorted(maps.Keys(def.Labels)) {
 		l.Labels = append(l.Labels, key+"="+def.Labels[key])
 	}
-	l.Words, l.Action = inWords(j), admin.ActionText(&def.Action)
+	l.Words, l.Action = inWords(j), jobs.ActionText(&def.Action)
 	if def.Detail() == "" {
-		l.RunsOn = admin.PairsText(def.RunsOn)
+		l.RunsOn = phrase.Pairs(def.RunsOn)
 	}
 	if j.Inherited != nil {
 		l.Schedule, l.Zone = j.Inherited.Schedule, j.Inherited.Timezone
@@ -125,9 +126,9 @@ func inWords(j *history.JobRow) string {
 func ScheduleWords(j *job.Job, compiled *schedule.Schedule) string {
 	switch {
 	case j.Follows() != "" && compiled != nil:
-		return admin.ScheduleText(j) + ", " + compiled.Describe()
+		return jobs.ScheduleText(j) + ", " + compiled.Describe()
 	case j.Follows() != "":
-		return admin.ScheduleText(j)
+		return jobs.ScheduleText(j)
 	case compiled == nil && j.Timers != nil:
 		return "started by timers"
 	case compiled == nil:

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/notices"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -39,11 +41,11 @@ func Notices(ctx context.Context, s *site.Env, rd site.Reader, name string, reco
 	if err != nil {
 		return nil, false, err
 	}
-	page, err := s.Reader.Notices(ctx, admin.EntryFilter{Job: name, JobPart: part, Page: admin.Page{Limit: records}})
+	page, err := s.Reader.Notices(ctx, entries.Filter{Job: name, JobPart: part, Page: paging.Page{Limit: records}})
 	if err != nil {
 		return nil, false, fmt.Errorf("reading the notices: %w", err)
 	}
-	for _, n := range slices.Backward(admin.JoinNotices(page.Entries)) {
+	for _, n := range slices.Backward(notices.Join(page.Entries)) {
 		rows = append(rows, noticeRowOf(&n.Notice, n.Settled, rd.Clock))
 	}
 	return rows, page.Next != "", nil
@@ -70,7 +72,7 @@ func noticeRowOf(n *run.Notice, settled map[string]run.Notice, c view.Clock) Not
 
 // WhyNotInTime says which deadline a job has missed, in the reader's zone.
 func WhyNotInTime(ctx context.Context, s *site.Env, rd site.Reader, name string, missed *jobstate.Deadline) (string, error) {
-	return admin.WhyNotInTime(ctx, s.Reader, name, missed, rd.Clock.Now, func(n *run.Notice) string { return run.NoticeWordsWith(n, rd.Clock.Short) })
+	return notices.WhyNotInTime(ctx, s.Reader, name, missed, rd.Clock.Now, func(n *run.Notice) string { return run.NoticeWordsWith(n, rd.Clock.Short) })
 }
 
 // WhenMark returns the mark for the occasion of a notice.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
@@ -43,7 +43,7 @@ type Run struct {
 func RunOf(r *history.RunRow, c view.Clock) Run {
 	row := Run{
 		ID: r.ID, Job: r.Job, Due: c.Moment(r.Due), Mark: view.MarkAt(r, c.Now), Worker: r.Worker, Cluster: r.Cluster,
-		Attempts: r.Attempts, Hosts: admin.HostsText(r.Hosts), Trigger: view.TriggerWords(r.Trigger), TimerKey: r.TimerKey,
+		Attempts: r.Attempts, Hosts: runs.HostsText(r.Hosts), Trigger: view.TriggerWords(r.Trigger), TimerKey: r.TimerKey,
 	}
 	if r.TimerKey != "" && r.Trigger == run.TriggerManual {
 		row.Trigger = "" // nobody has requested it

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -24,7 +24,7 @@ type DueTime struct {
 }
 
 // Upcoming lists the next due times of a job, and marks those that holds keep from running.
-func Upcoming(compiler *job.Compiler, j *job.Job, holds admin.Omissions, c view.Clock) []DueTime {
+func Upcoming(compiler *job.Compiler, j *job.Job, holds jobs.Omissions, c view.Clock) []DueTime {
 	compiled, excluded, err := compiler.DueTimes(j)
 	if err != nil || compiled == nil {
 		return nil
@@ -55,7 +55,7 @@ func Upcoming(compiler *job.Compiler, j *job.Job, holds admin.Omissions, c view.
 	return rows
 }
 
-// omissionNote describes a result of admin.Omissions.Reason. It does not name the dependency, which the reader may not see.
+// omissionNote describes a result of jobs.Omissions.Reason. It does not name the dependency, which the reader may not see.
 func omissionNote(reason run.Reason) string {
 	switch {
 	case reason.Is(run.ReasonPaused):

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
 )
 
 // Clock is the reader's time and zone.
@@ -150,5 +150,5 @@ func Lasting(d time.Duration) string {
 
 // AddDays returns the start of the day that is n days after that of at, in its zone.
 func AddDays(at time.Time, n int) time.Time {
-	return admin.StartOfDay(at.Year(), at.Month(), at.Day()+n, at.Location())
+	return periods.StartOfDay(at.Year(), at.Month(), at.Day()+n, at.Location())
 }

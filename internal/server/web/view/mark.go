@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -48,15 +48,15 @@ func ToneOf(s run.State) Tone {
 }
 
 // MarkOf returns the mark of a state. A run that has not started is waiting.
-func MarkOf(s run.State) Mark { return Mark{ToneOf(s), admin.StateWord(s)} }
+func MarkOf(s run.State) Mark { return Mark{ToneOf(s), waits.StateWord(s)} }
 
 // MarkAt is like MarkOf, but a run is scheduled until its start time, and a parent may wait for its hosts.
 func MarkAt(r *history.RunRow, now time.Time) Mark {
-	phase := admin.PhaseOf(r.State, r.NotBefore, now).OfAttempt(r.Attempts).Given(r.Wait)
-	if phase == admin.PhaseWaiting {
+	phase := waits.PhaseOf(r.State, r.NotBefore, now).OfAttempt(r.Attempts).Given(r.Wait)
+	if phase == waits.PhaseWaiting {
 		return Mark{Wait, string(phase)}
 	}
-	if phase == admin.PhaseUnknown {
+	if phase == waits.PhaseUnknown {
 		return Mark{Late, string(phase)}
 	}
 	return Mark{ToneOf(r.State), string(phase)}
@@ -75,7 +75,7 @@ func HealthOf(j *history.JobRow) (marks []Mark) {
 	}
 	switch {
 	case j.Running > 0 && j.Wait.Unknown():
-		return append(marks, Mark{Late, string(admin.PhaseUnknown)})
+		return append(marks, Mark{Late, string(waits.PhaseUnknown)})
 	case j.Running > 0:
 		return append(marks, Mark{Busy, "running"})
 	case len(marks) > 0:

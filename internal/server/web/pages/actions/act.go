@@ -8,8 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/adjustments"
 	"github.com/belfry-cron/belfry/internal/admin/outcome"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
@@ -88,7 +89,7 @@ func (s Pages) form(r *http.Request, rd site.Reader) (form, error) {
 	}
 	f.action = All()[i]
 	if f.action.Name == "pause" && f.hold != "" {
-		f.action.done, f.action.do = "Held", adjust(admin.AdjustHold)
+		f.action.done, f.action.do = "Held", adjust(adjustments.Hold)
 	}
 	if err := rd.Who.For(f.action.Role).May(f.action.Role); err != nil {
 		return f, err
@@ -128,7 +129,7 @@ func (f *form) readUntil(text string, c view.Clock) error {
 	if strings.TrimSpace(text) == "" {
 		return nil
 	}
-	until, err := admin.ParseNext(text, c.Zone, c.Now)
+	until, err := periods.ParseNext(text, c.Zone, c.Now)
 	if err != nil {
 		return site.BadField("until", err.Error()+".")
 	}

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/adjustments"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
@@ -25,7 +26,7 @@ type Action struct {
 	// do sends the request for one target, and reports what has come of it.
 	do func(c *call, ctx context.Context, t *target) (forms.Report, error)
 	// settles, in place of do, says what becomes of the targets' dead letters.
-	settles *admin.SettleOptions
+	settles *dead.SettleOptions
 	// repeats says that the action runs an ended run again.
 	repeats bool
 	// overrides returns the targets for which the action would undo or repeat what somebody else has done. It may be nil.
@@ -44,17 +45,17 @@ func jobActions() []Action {
 			Name: "pause", verb: "Pause", done: "Paused", Noun: "job", Role: access.Operator,
 			note: "A paused job skips its runs until it is resumed, or until the time that you enter. Scheduled runs that wait to start are skipped too. " +
 				"Started runs, their retries, requested runs and backfills continue. To stop those from starting, enter a hold.",
-			do: adjust(admin.AdjustPause),
+			do: adjust(adjustments.Pause),
 		},
 		{
 			Name: "resume", verb: "Resume", done: "Resumed", Noun: "job", Role: access.Operator,
 			note: "Runs that were skipped during the pause are not caught up.",
-			do:   adjust(admin.AdjustResume), overrides: ownPauses,
+			do:   adjust(adjustments.Resume), overrides: ownPauses,
 		},
 		{
 			Name: "release", verb: "End the hold of", done: "Ended the hold of", Noun: "job", Role: access.Operator,
 			note: "The work that has waited starts, unless the job has another hold.",
-			do:   adjust(admin.AdjustRelease),
+			do:   adjust(adjustments.Release),
 		},
 		{
 			Name: "run", verb: "Run", done: "Started a run of", Noun: "job", Role: access.Operator,
@@ -85,22 +86,22 @@ func adjustActions() []Action {
 		{
 			Name: "skip", verb: "Skip the next run of", done: "Skipping the next run of", Noun: "job", Role: access.Operator,
 			note: "Only the next due time is skipped. You can undo this until then.",
-			do:   adjust(admin.AdjustSkip),
+			do:   adjust(adjustments.Skip),
 		},
 		{
 			Name: "unskip", verb: "Undo the skip of", done: "Undid the skip of", Noun: "job", Role: access.Operator,
 			note: "The next due time runs as scheduled.",
-			do:   adjust(admin.AdjustUnskip),
+			do:   adjust(adjustments.Unskip),
 		},
 		{
 			Name: "mute", verb: "Mute", done: "Muted", Noun: "job", Role: access.Operator, Asks: true,
 			note: "A muted job keeps running, but its notices are not sent. What is still wrong when the mute ends is sent then.",
-			do:   adjust(admin.AdjustMute),
+			do:   adjust(adjustments.Mute),
 		},
 		{
 			Name: "unmute", verb: "Unmute", done: "Unmuted", Noun: "job", Role: access.Operator,
 			note: "What is still wrong with the job is sent now.",
-			do:   adjust(admin.AdjustUnmute),
+			do:   adjust(adjustments.Unmute),
 		},
 		{
 			Name: "drain", verb: "Drain", done: "Drained", Noun: "worker", Role: access.Operator, Asks: true,
@@ -128,7 +129,7 @@ func runActions() []Action {
 		{
 			Name: forms.RequeueDead, verb: "Requeue", done: "Requeued", Noun: "run", Role: access.Operator,
 			note:    "Each runs once more, " + requeueKeeps + " If the job has no room for it, it stays in this list, unless it can wait as a timer. A refused or deleted timer is set again.",
-			settles: &admin.SettleOptions{}, repeats: true,
+			settles: &dead.SettleOptions{}, repeats: true,
 		},
 		{
 			Name: "requeue", verb: "Requeue", done: "Requeued", Noun: "run", Role: access.Operator, danger: true, Asks: true,
@@ -148,7 +149,7 @@ func runActions() []Action {
 		{
 			Name: "discard", verb: "Discard", done: "Discarded", Noun: "run", Role: access.Operator, danger: true, Asks: true,
 			note:    "A discarded run leaves this list, but stays in the history of its job.",
-			settles: &admin.SettleOptions{Discard: true},
+			settles: &dead.SettleOptions{Discard: true},
 		},
 	}
 }

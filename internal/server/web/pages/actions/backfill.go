@@ -11,8 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/outcome"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
@@ -37,7 +39,7 @@ type backfillForm struct {
 	// lists some of them. The second step asks for confirmation of Total, which
 	// includes those of Downstream.
 	Count, Total int
-	Downstream   []admin.DownstreamBackfill
+	Downstream   []chains.DownstreamBackfill
 	Warnings     []string
 	Period       string
 	First        []view.Moment
@@ -65,7 +67,7 @@ func (s Pages) backfillJob(ctx context.Context, rd site.Reader, name string, val
 	if err != nil {
 		return f, nil, err
 	}
-	zone, err := admin.JobZone(ctx, s.Reader, &f.job)
+	zone, err := jobs.Zone(ctx, s.Reader, &f.job)
 	return f, zone, err
 }
 
@@ -89,7 +91,7 @@ func (s Pages) Backfill(w http.ResponseWriter, r *http.Request) {
 	}
 	b, err := f.read(zone, rd.Clock.Now)
 	b.Params = f.Params.given(r.PostForm)
-	var due admin.BackfillResult
+	var due chains.BackfillResult
 	if err == nil {
 		due, err = s.WriterOf(rd).Backfill(r.Context(), name, b)
 	}
@@ -134,10 +136,10 @@ func (s Pages) Backfill(w http.ResponseWriter, r *http.Request) {
 }
 
 // read returns a dry run of the backfill that the form asks for.
-func (f *backfillForm) read(zone *time.Location, now time.Time) (admin.BackfillOptions, error) {
-	from, fromErr := admin.ParseLimit(strings.TrimSpace(f.From+" "+f.FromTime), zone, now)
-	to, toErr := admin.ParseLimit(strings.TrimSpace(f.To+" "+f.ToTime), zone, now)
-	b := admin.BackfillOptions{From: from.First, To: to.Last, OnlyMissed: f.Missed, DryRun: true, NeedsOptions: f.Needs.NeedsOptions}
+func (f *backfillForm) read(zone *time.Location, now time.Time) (chains.BackfillOptions, error) {
+	from, fromErr := periods.ParseLimit(strings.TrimSpace(f.From+" "+f.FromTime), zone, now)
+	to, toErr := periods.ParseLimit(strings.TrimSpace(f.To+" "+f.ToTime), zone, now)
+	b := chains.BackfillOptions{From: from.First, To: to.Last, OnlyMissed: f.Missed, DryRun: true, NeedsOptions: f.Needs.NeedsOptions}
 	if fromErr != nil {
 		return b, site.BadField("from", fromErr.Error()+".")
 	}
@@ -154,7 +156,7 @@ func (f *backfillForm) read(zone *time.Location, now time.Time) (admin.BackfillO
 // ChangeBackfill pauses, resumes or cancels a backfill.
 func (s Pages) ChangeBackfill(w http.ResponseWriter, r *http.Request) {
 	ctx, rd, name := r.Context(), s.ReaderOf(r), r.PathValue("name")
-	id, step := r.PostFormValue("backfill"), admin.BackfillStep(r.PathValue("step"))
+	id, step := r.PostFormValue("backfill"), chains.BackfillStep(r.PathValue("step"))
 	before, err := s.progressOf(ctx, name, id)
 	err = cmp.Or(s.mayAsk(ctx, rd, name), err)
 	if err == nil {

@@ -6,6 +6,9 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/outcome"
+	"github.com/belfry-cron/belfry/internal/admin/recalls"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
@@ -19,13 +22,13 @@ type call struct {
 	*form
 	to      admin.Writer
 	clock   view.Clock
-	sending admin.SendOptions
+	sending requests.SendOptions
 }
 
 func (s Pages) newCall(rd site.Reader, f *form) *call {
-	c := &call{Env: s.Env, form: f, to: s.WriterOf(rd), clock: rd.Clock, sending: admin.SendOptions{Recalls: &admin.Recalls{}}}
+	c := &call{Env: s.Env, form: f, to: s.WriterOf(rd), clock: rd.Clock, sending: requests.SendOptions{Recalls: &recalls.Set{}}}
 	if len(f.targets) > 1 && f.action.Noun == "job" {
-		c.sending.Batch = admin.NewBatch()
+		c.sending.Batch = scan.NewBatch()
 	}
 	return c
 }

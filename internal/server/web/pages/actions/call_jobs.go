@@ -7,17 +7,24 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/adjustments"
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/admin/outcome"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
 
-// adjust returns the function of an action that sends an admin.AdjustRequest.
-func adjust(verb admin.AdjustVerb) func(*call, context.Context, *target) (forms.Report, error) {
+// adjust returns the function of an action that sends an adjustments.Request.
+func adjust(verb adjustments.Verb) func(*call, context.Context, *target) (forms.Report, error) {
 	return func(c *call, ctx context.Context, t *target) (forms.Report, error) {
-		h := admin.AdjustRequest{Verb: verb, Job: t.job, Name: c.hold, Reason: c.reason, Until: c.until, Bulk: len(c.targets) > 1, SendOptions: c.sending}
-		if verb == admin.AdjustPause && !h.Bulk && t.status.Pause != nil {
+		h := adjustments.Request{Verb: verb, Job: t.job, Name: c.hold, Reason: c.reason, Until: c.until, Bulk: len(c.targets) > 1, SendOptions: c.sending}
+		if verb == adjustments.Pause && !h.Bulk && t.status.Pause != nil {
 			changesNothing := h.Reason == "" && h.Until.IsZero() && t.status.Adjustments.PausedUntil.IsZero()
 			h.Bulk = changesNothing // a bulk pause keeps who has paused the job, and when
 			h.Reason = cmp.Or(h.Reason, t.status.Pause.Reason)
@@ -39,7 +46,7 @@ func adjust(verb admin.AdjustVerb) func(*call, context.Context, *target) (forms.
 			return report, nil
 		}
 		report.Update = func(ctx context.Context) outcome.Outcome {
-			after, _ := c.Reader.Jobs(ctx, admin.JobFilter{Names: []string{t.job}}) // after an error, the effect is not known
+			after, _ := c.Reader.Jobs(ctx, jobs.Filter{Names: []string{t.job}}) // after an error, the effect is not known
 			a.Now = c.Now()
 			if len(after) == 1 && a.HasEffect(&after[0]) {
 				return expected
@@ -51,12 +58,12 @@ func adjust(verb admin.AdjustVerb) func(*call, context.Context, *target) (forms.
 }
 
 func (c *call) run(ctx context.Context, t *target) (forms.Report, error) {
-	sent, err := c.to.Trigger(ctx, t.job, admin.RunOptions{Key: c.seen, SendOptions: c.sending})
+	sent, err := c.to.Trigger(ctx, t.job, requests.RunOptions{Key: c.seen, SendOptions: c.sending})
 	return runReport(c.Reader, &sent), err
 }
 
 // runReport follows the request for a run until its scheduler has decided.
-func runReport(from admin.Reader, sent *admin.Receipt) forms.Report {
+func runReport(from admin.Reader, sent *requests.Receipt) forms.Report {
 	return forms.Report{Run: sent.Run, Warnings: sent.Warnings, Update: func(ctx context.Context) outcome.Outcome {
 		return outcome.Run(sent, findRun(ctx, from, sent.Run))
 	}}
@@ -78,7 +85,7 @@ func (c *call) dismiss(ctx context.Context, t *target) (forms.Report, error) {
 	if err != nil || report.Result == outcome.NothingToDo {
 		return report, err
 	}
-	sent, err := c.to.Discard(ctx, admin.RunRef{ID: b.LastLost, Job: t.job, Due: b.LastLostDue}, c.sending)
+	sent, err := c.to.Discard(ctx, runs.Ref{ID: b.LastLost, Job: t.job, Due: b.LastLostDue}, c.sending)
 	report.Warnings = sent.Warnings
 	report.Update = func(ctx context.Context) outcome.Outcome {
 		after, err := c.History.JobRow(ctx, t.job, c.Now())
@@ -89,8 +96,8 @@ func (c *call) dismiss(ctx context.Context, t *target) (forms.Report, error) {
 }
 
 func (c *call) deleteJob(ctx context.Context, t *target) (forms.Report, error) {
-	err := c.to.DeleteJob(ctx, t.job, cmp.Or(c.seen, admin.AnyVersion), c.sending.Recalls)
-	if invalid, ok := errors.AsType[*admin.InvalidError](err); ok {
+	err := c.to.DeleteJob(ctx, t.job, cmp.Or(c.seen, edits.AnyVersion), c.sending.Recalls)
+	if invalid, ok := errors.AsType[*change.InvalidError](err); ok {
 		for i := range invalid.Problems {
 			invalid.Problems[i].Field = "" // it is a path in another job's definition
 		}
@@ -102,7 +109,7 @@ func (c *call) deleteJob(ctx context.Context, t *target) (forms.Report, error) {
 func drain(wanted bool) func(*call, context.Context, *target) (forms.Report, error) {
 	return func(c *call, ctx context.Context, t *target) (forms.Report, error) {
 		isDrained := func(ctx context.Context) (bool, error) {
-			roster, err := c.Reader.Members(ctx, admin.MemberFilter{All: true})
+			roster, err := c.Reader.Members(ctx, members.Filter{All: true})
 			return member.FindDrain(roster.Drained, t.worker) != nil, err
 		}
 		before, err := isDrained(ctx)

@@ -6,8 +6,11 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
 	"github.com/belfry-cron/belfry/internal/admin/outcome"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
@@ -24,7 +27,7 @@ func (c *call) cancel(ctx context.Context, t *target) (forms.Report, error) {
 	}
 	row, _ := c.History.JobRow(ctx, t.job, c.clock.Now) // zero if the job was deleted
 	if t.run.Ended() && !row.LostCommands.Has(t.run.ID) {
-		return forms.Report{Outcome: outcome.Ended(&t.run, admin.StateWord(t.run.State))}, nil
+		return forms.Report{Outcome: outcome.Ended(&t.run, waits.StateWord(t.run.State))}, nil
 	}
 	sent, err := c.to.Cancel(ctx, t.find, c.sending.Recalls)
 	report := forms.Report{Outcome: outcome.Cancel(&t.run, &t.run), Warnings: sent.Warnings}
@@ -39,7 +42,7 @@ func (c *call) cancel(ctx context.Context, t *target) (forms.Report, error) {
 // settleAll requeues or discards the dead letters of all targets.
 func (c *call) settleAll(ctx context.Context) []*forms.Report {
 	reports := make([]*forms.Report, len(c.targets))
-	var requests []admin.DeadRequest
+	var requests []dead.Request
 	var waiting []*forms.Report // one for each request
 	for i := range c.targets {
 		t := &c.targets[i]
@@ -50,15 +53,15 @@ func (c *call) settleAll(ctx context.Context) []*forms.Report {
 		case t.letter.Settled():
 			*reports[i] = c.closedReport(&t.letter)
 		case !c.canSettle(t):
-			reports[i].Outcome = outcome.Ended(&t.run, admin.StateWord(t.run.State))
+			reports[i].Outcome = outcome.Ended(&t.run, waits.StateWord(t.run.State))
 		default:
-			requests, waiting = append(requests, admin.DeadRequest{Letter: &t.letter}), append(waiting, reports[i])
+			requests, waiting = append(requests, dead.Request{Letter: &t.letter}), append(waiting, reports[i])
 		}
 	}
 	if len(requests) == 0 {
 		return reports
 	}
-	err := admin.SendDeadRequests(ctx, c.to, requests, *c.action.settles)
+	err := dead.SendRequests(ctx, c.to, requests, *c.action.settles)
 	for i := range requests {
 		r := &requests[i]
 		r.Err = cmp.Or(r.Err, err)
@@ -78,7 +81,7 @@ func (c *call) canSettle(t *target) bool {
 }
 
 // closedReport leads the second person who requeues a run to the new run of the first.
-func (c *call) closedReport(l *admin.DeadLetter) forms.Report {
+func (c *call) closedReport(l *dead.Letter) forms.Report {
 	report := forms.Report{Outcome: outcome.Closed(l)}
 	if c.action.repeats {
 		report.Run = l.RequeuedAs
@@ -87,7 +90,7 @@ func (c *call) closedReport(l *admin.DeadLetter) forms.Report {
 }
 
 // requeueReport follows a requeue or a replay until its scheduler has decided.
-func (c *call) requeueReport(r *admin.DeadRequest) forms.Report {
+func (c *call) requeueReport(r *dead.Request) forms.Report {
 	report := forms.Report{Outcome: outcome.Requeue(r), Run: r.Run, Warnings: r.Warnings}
 	if r.Again {
 		report.Outcome = outcome.About(r.Letter, outcome.NothingToDo, fmt.Sprintf("was already requeued as %.8s", r.Run))
@@ -101,13 +104,13 @@ func (c *call) requeueReport(r *admin.DeadRequest) forms.Report {
 	return report
 }
 
-func (c *call) discardReport(r *admin.DeadRequest) forms.Report {
+func (c *call) discardReport(r *dead.Request) forms.Report {
 	report := forms.Report{Outcome: outcome.Discard(r), Warnings: r.Warnings}
 	if report.Result != outcome.Requested {
 		return report
 	}
 	report.Update = func(ctx context.Context) outcome.Outcome {
-		after, _ := admin.LetterOf(ctx, c.Reader, r.Letter.Ref()) // it is open after an error
+		after, _ := dead.LetterOf(ctx, c.Reader, r.Letter.Ref()) // it is open after an error
 		switch {
 		case after.Requeued: // somebody's requeue was ahead of this request
 			return outcome.Closed(&after)
@@ -121,30 +124,30 @@ func (c *call) discardReport(r *admin.DeadRequest) forms.Report {
 
 // requeueAgain requeues a run even if the reader was told that this has been done before.
 func (c *call) requeueAgain(ctx context.Context, t *target) (forms.Report, error) {
-	requests := []admin.DeadRequest{{Letter: &t.letter, Named: true}}
+	all := []dead.Request{{Letter: &t.letter, Named: true}}
 	var err error
 	if t.letter.Open() {
-		err = admin.SendDeadRequests(ctx, c.to, requests, admin.SettleOptions{})
+		err = dead.SendRequests(ctx, c.to, all, dead.SettleOptions{})
 	} else {
-		err = admin.RequeueAgain(ctx, c.to, requests, admin.RerunOptions{Key: c.seen})
+		err = dead.RequeueAgain(ctx, c.to, all, requests.RerunOptions{Key: c.seen})
 	}
-	return c.requeueReport(&requests[0]), err
+	return c.requeueReport(&all[0]), err
 }
 
 func (c *call) replay(ctx context.Context, t *target) (forms.Report, error) {
 	if t.then == nil {
 		return forms.Report{}, errors.New("the history no longer has its job definition. Requeue it to use the current one")
 	}
-	o := admin.RerunOptions{Key: c.seen}
+	o := requests.RerunOptions{Key: c.seen}
 	if t.letter.Open() {
-		o.Letter = &t.letter
+		o.Letter = &t.letter.Marks
 	}
 	sent, err := c.to.Replay(ctx, t.find, *t.then, o)
-	return c.requeueReport(&admin.DeadRequest{Letter: &t.letter, Settled: admin.Settled{Receipt: sent}}), err
+	return c.requeueReport(&dead.Request{Letter: &t.letter, Settled: dead.Settled{Receipt: sent}}), err
 }
 
 func (c *call) rerunDownstream(ctx context.Context, t *target) (forms.Report, error) {
-	o := admin.BackfillOptions{From: t.find.Due, To: t.find.Due, Key: c.seen, NeedsOptions: admin.NeedsOptions{Downstream: true}}
+	o := chains.BackfillOptions{From: t.find.Due, To: t.find.Due, Key: c.seen, NeedsOptions: requests.NeedsOptions{Downstream: true}}
 	closesLetter := t.letter.ID != "" && t.letter.Open()
 	if closesLetter { // it stays open until the scheduler has queued the first person's request
 		o.Key, o.KeyIsShared = run.RequeueID(t.find.ID, t.letter.SkippedRequeues), true
@@ -155,7 +158,7 @@ func (c *call) rerunDownstream(ctx context.Context, t *target) (forms.Report, er
 		return report, err
 	}
 	report.Update = func(ctx context.Context) outcome.Outcome {
-		after, _ := admin.LetterOf(ctx, c.Reader, t.find) // it is open after an error
+		after, _ := dead.LetterOf(ctx, c.Reader, t.find) // it is open after an error
 		if !after.Requeued {
 			return outcome.Pending(outcome.RunName(t.find.ID, t.job))
 		}

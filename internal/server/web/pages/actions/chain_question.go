@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
 	"github.com/belfry-cron/belfry/internal/admin/outcome"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
@@ -21,7 +21,7 @@ func (s Pages) StartChain(w http.ResponseWriter, r *http.Request) {
 	if s.Writer == nil {
 		err = site.NotFound("This server is read-only.")
 	}
-	var plan admin.ChainPlan
+	var plan chains.Plan
 	if err == nil {
 		plan, err = s.WriterOf(rd).StartChain(ctx, o)
 	}
@@ -47,7 +47,7 @@ func (s Pages) StartChain(w http.ResponseWriter, r *http.Request) {
 	forms.Tell(s.Env, w, r, next, forms.Report{Outcome: outcome.Chain(plan.Total(), plan.Again)})
 }
 
-func chainQuestion(o *admin.ChainOptions, plan *admin.ChainPlan, c view.Clock) *forms.Question {
+func chainQuestion(o *chains.Options, plan *chains.Plan, c view.Clock) *forms.Question {
 	q := &forms.Question{Title: view.Capital(string(o.Kind)) + " " + strings.Join(o.Jobs, ", ") + "?", Back: "/jobs"}
 	for i := range plan.Parts {
 		part := &plan.Parts[i]

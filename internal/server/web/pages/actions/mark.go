@@ -6,8 +6,8 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/outcome"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
@@ -18,7 +18,7 @@ const outputPrefix = "output."
 
 // markForm asks whether a run is to count as a success, and with which outputs.
 type markForm struct {
-	Run     admin.RunRef
+	Run     runs.Ref
 	Due     view.Moment
 	Outputs []outputField
 	Problem string
@@ -35,7 +35,7 @@ func (s Pages) markForm(ctx context.Context, rd site.Reader, id string, values u
 		return markForm{}, err
 	}
 	asked, err := s.runForm(ctx, rd, d.Row.Job, nil)
-	f := markForm{Run: admin.RefOf(&d.Run), Due: rd.Clock.Moment(d.Row.Due)}
+	f := markForm{Run: runs.RefOf(&d.Run), Due: rd.Clock.Moment(d.Row.Due)}
 	for _, name := range asked.job.Outputs {
 		f.Outputs = append(f.Outputs, outputField{name, values.Get(outputPrefix + name)})
 	}

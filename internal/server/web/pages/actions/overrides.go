@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/outcome"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
@@ -76,11 +76,11 @@ func nothingToDo(text string) forms.Report {
 
 // ownPauses returns the jobs that were not paused together with the others.
 func ownPauses(targets []target, c view.Clock) (all []override) {
-	jobs := make([]admin.JobStatus, len(targets))
+	statuses := make([]jobs.JobStatus, len(targets))
 	for i := range targets {
-		jobs[i] = targets[i].status
+		statuses[i] = targets[i].status
 	}
-	for _, g := range outcome.OwnPauses(jobs) {
+	for _, g := range outcome.OwnPauses(statuses) {
 		all = append(all, override{run.JobList(g.Jobs) + ", " + g.Pause.Text(c.Short), g.Jobs})
 	}
 	return all

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/change"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
@@ -93,7 +93,7 @@ func (fields paramFields) given(posted url.Values) map[string]string {
 // explain puts the problems of parameters beside their fields, and returns the text for the top
 // of the form.
 func (fields paramFields) explain(err error) string {
-	invalid, ok := errors.AsType[*admin.InvalidError](err)
+	invalid, ok := errors.AsType[*change.InvalidError](err)
 	if !ok {
 		return forms.ProblemOf(err)
 	}

@@ -5,8 +5,10 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
 	"github.com/belfry-cron/belfry/internal/admin/outcome"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
+	"github.com/belfry-cron/belfry/internal/admin/phrase"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
@@ -36,14 +38,14 @@ func (f *repairForm) frame() site.Frame {
 }
 
 // planRepair returns the form for a request, and the options of its dry run. What is wrong with the input is in the form.
-func (s Pages) planRepair(ctx context.Context, r *http.Request, rd site.Reader) (*repairForm, admin.ChainOptions, error) {
+func (s Pages) planRepair(ctx context.Context, r *http.Request, rd site.Reader) (*repairForm, chains.Options, error) {
 	f := &repairForm{Job: r.PathValue("name"), Since: r.FormValue("since")}
-	o := admin.ChainOptions{Kind: chain.Repair, Jobs: []string{f.Job}}
+	o := chains.Options{Kind: chain.Repair, Jobs: []string{f.Job}}
 	_, zone, err := s.backfillJob(ctx, rd, f.Job, nil)
 	if err != nil {
 		return f, o, err
 	}
-	since, wrong := admin.ParseLimit(f.Since, zone, rd.Clock.Now)
+	since, wrong := periods.ParseLimit(f.Since, zone, rd.Clock.Now)
 	if wrong != nil && f.Since != "" {
 		f.Problem = wrong.Error() + "."
 		f.mistakes = map[string]string{"since": f.Problem}
@@ -60,7 +62,7 @@ func (s Pages) planRepair(ctx context.Context, r *http.Request, rd site.Reader) 
 	}
 	for i := range plan.Parts {
 		part := &plan.Parts[i]
-		row := repairPart{Job: part.Job, Params: admin.PairsText(part.Params), More: max(0, part.DueTimes-forms.AskedFirst)}
+		row := repairPart{Job: part.Job, Params: phrase.Pairs(part.Params), More: max(0, part.DueTimes-forms.AskedFirst)}
 		for _, at := range part.First[:min(forms.AskedFirst, len(part.First))] {
 			row.First = append(row.First, rd.Clock.Moment(at))
 		}
@@ -79,7 +81,7 @@ func (s Pages) AskRepair(ctx context.Context, r *http.Request, rd site.Reader) (
 func (s Pages) Repair(w http.ResponseWriter, r *http.Request) {
 	rd := s.ReaderOf(r)
 	f, o, err := s.planRepair(r.Context(), r, rd)
-	var plan admin.ChainPlan
+	var plan chains.Plan
 	if err == nil && f.Total > 0 && r.PostFormValue("confirm") == strconv.Itoa(f.Total) {
 		o.DryRun, o.Key = false, r.PostFormValue("seen")
 		plan, err = s.WriterOf(rd).StartChain(r.Context(), o)

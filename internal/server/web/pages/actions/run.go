@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
@@ -87,9 +87,9 @@ func (s Pages) RunWith(w http.ResponseWriter, r *http.Request) {
 	}
 	f.Env = r.PostFormValue("env")
 	env, err := variables(f.Env)
-	var asked admin.Receipt
+	var asked requests.Receipt
 	if err == nil {
-		asked, err = s.WriterOf(rd).Trigger(r.Context(), name, admin.RunOptions{
+		asked, err = s.WriterOf(rd).Trigger(r.Context(), name, requests.RunOptions{
 			Key: r.PostFormValue("seen"), Env: env, Hosts: r.PostForm["host"], Params: f.Params.given(r.PostForm), NeedsOptions: f.Needs.NeedsOptions,
 		})
 	}
@@ -142,7 +142,7 @@ func (s Pages) hostChoices(ctx context.Context, name string, ticked []string) (a
 
 // needsFields are the fields of a form that say how a request treats the jobs up and down the chain.
 type needsFields struct {
-	admin.NeedsOptions
+	requests.NeedsOptions
 	HasNeeds, HasDependants bool
 }
 
@@ -151,7 +151,7 @@ func (f needsFields) Any() bool { return f.HasNeeds || f.HasDependants }
 
 func needsFieldsOf(g *job.Graph, j *job.Job, v url.Values) needsFields {
 	return needsFields{
-		NeedsOptions: admin.NeedsOptions{Downstream: v.Get("downstream") != "", IgnoreNeeds: v.Get("ignore_needs") != ""},
+		NeedsOptions: requests.NeedsOptions{Downstream: v.Get("downstream") != "", IgnoreNeeds: v.Get("ignore_needs") != ""},
 		HasNeeds:     len(j.Needs) > 0, HasDependants: len(g.Dependants(j.Name)) > 0,
 	}
 }

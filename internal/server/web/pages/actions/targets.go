@@ -8,7 +8,9 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -22,11 +24,11 @@ import (
 // target is a job, one of its runs, or a worker, as it was before the action.
 type target struct {
 	job, worker string
-	status      admin.JobStatus // zero if the reader sees no such job
-	find        admin.RunRef
-	run         ledger.Run       // zero if only its dead letter was read
-	letter      admin.DeadLetter // if the action settles or repeats it
-	then        *job.Job         // the definition that a run ran by, if it is known
+	status      jobs.JobStatus // zero if the reader sees no such job
+	find        runs.Ref
+	run         ledger.Run  // zero if only its dead letter was read
+	letter      dead.Letter // if the action settles or repeats it
+	then        *job.Job    // the definition that a run ran by, if it is known
 }
 
 // Name returns the job's name, with the short ID of the run if there is one.
@@ -51,7 +53,7 @@ func (s Pages) readState(ctx context.Context, a *Action, targets []target) (err 
 	needsLetter := a.repeats || a.settles != nil
 	for i := 0; needsLetter && i < len(targets) && err == nil; i++ {
 		if t := &targets[i]; t.letter.ID == "" {
-			t.letter, err = admin.LetterWithRepeat(ctx, s.Reader, t.find)
+			t.letter, err = dead.LetterWithRepeat(ctx, s.Reader, t.find)
 		}
 	}
 	return err
@@ -62,13 +64,13 @@ func (s Pages) readJobs(ctx context.Context, targets []target) error {
 	for i := range targets {
 		names = append(names, strings.ToValidUTF8(targets[i].job, ""))
 	}
-	jobs, err := s.Reader.Jobs(ctx, admin.JobFilter{Names: names})
+	statuses, err := s.Reader.Jobs(ctx, jobs.Filter{Names: names})
 	if err != nil {
 		return fmt.Errorf("reading the jobs: %w", err)
 	}
-	byName := map[string]admin.JobStatus{}
-	for i := range jobs {
-		byName[jobs[i].Job.Job.Name] = jobs[i]
+	byName := map[string]jobs.JobStatus{}
+	for i := range statuses {
+		byName[statuses[i].Job.Job.Name] = statuses[i]
 	}
 	for i := range targets {
 		targets[i].status = byName[targets[i].job]
@@ -138,16 +140,16 @@ func (s Pages) runTargets(ctx context.Context, ids []string, most int) ([]target
 
 func (s Pages) runTarget(ctx context.Context, id string) (target, error) {
 	if _, isLetter := topic.ParsePosition(id); isLetter {
-		return s.letterTarget(ctx, admin.DeadFilter{IDs: []string{id}}, &admin.NoRunError{Prefix: id})
+		return s.letterTarget(ctx, dead.Filter{IDs: []string{id}}, &runs.NotFoundError{Prefix: id})
 	}
 	d, err := s.RunDetail(ctx, id)
-	if errors.As(err, new(*admin.NoRunError)) {
-		return s.letterTarget(ctx, admin.DeadFilter{Run: run.ID(id), OnlyRuns: true}, err)
+	if errors.As(err, new(*runs.NotFoundError)) {
+		return s.letterTarget(ctx, dead.Filter{Run: run.ID(id), OnlyRuns: true}, err)
 	}
 	if err != nil {
 		return target{}, err
 	}
-	one := target{job: d.Row.Job, find: admin.RefOf(&d.Run), run: d.Run}
+	one := target{job: d.Row.Job, find: runs.RefOf(&d.Run), run: d.Run}
 	if d.Definition != nil {
 		one.then = &d.Definition.Job.Job
 	}
@@ -156,7 +158,7 @@ func (s Pages) runTarget(ctx context.Context, id string) (target, error) {
 
 // letterTarget returns the run of a dead letter, or the error missing if there is
 // none. Letters are kept longer than the runs of a job that has many.
-func (s Pages) letterTarget(ctx context.Context, f admin.DeadFilter, missing error) (target, error) {
+func (s Pages) letterTarget(ctx context.Context, f dead.Filter, missing error) (target, error) {
 	f.Limit = 1
 	page, err := s.Reader.DeadLetters(ctx, f)
 	if err != nil {
@@ -168,7 +170,7 @@ func (s Pages) letterTarget(ctx context.Context, f admin.DeadFilter, missing err
 	return targetOf(&page.Letters[0]), nil
 }
 
-func targetOf(l *admin.DeadLetter) target {
+func targetOf(l *dead.Letter) target {
 	t := target{job: l.Job, letter: *l}
 	if l.Run != nil {
 		t.find = l.Ref()

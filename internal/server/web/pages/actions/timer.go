@@ -9,7 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/timer"
@@ -61,14 +64,14 @@ func (s Pages) SetTimer(w http.ResponseWriter, r *http.Request) {
 		s.Refuse(w, r, err)
 		return
 	}
-	at, err := admin.ParseNext(f.At, rd.Clock.Zone, rd.Clock.Now)
+	at, err := periods.ParseNext(f.At, rd.Clock.Zone, rd.Clock.Now)
 	hasPassed := err == nil && rd.Clock.Now.Sub(at) > time.Second // "now" means what it says
 	if hasPassed && r.PostFormValue("confirm") != f.At {
 		f.Past = rd.Clock.Moment(at).Full
 		s.Show(w, r, rd, http.StatusOK, f.frame())
 		return
 	}
-	done, err := s.sendTimer(r.Context(), rd, f, admin.RunOptions{Key: r.PostFormValue("seen"), Params: f.Params.given(r.PostForm)})
+	done, err := s.sendTimer(r.Context(), rd, f, requests.RunOptions{Key: r.PostFormValue("seen"), Params: f.Params.given(r.PostForm)})
 	if err != nil {
 		f.Problem = f.Params.explain(err)
 		forms.ShowAgain(s.Env, w, r, rd, err, f.frame(), "at", "key")
@@ -78,8 +81,8 @@ func (s Pages) SetTimer(w http.ResponseWriter, r *http.Request) {
 	site.GoTo(w, r, view.TimersPath(f.Job))
 }
 
-func (s Pages) sendTimer(ctx context.Context, rd site.Reader, f *timerForm, o admin.RunOptions) (site.Flash, error) {
-	at, err := admin.ParseNext(f.At, rd.Clock.Zone, rd.Clock.Now)
+func (s Pages) sendTimer(ctx context.Context, rd site.Reader, f *timerForm, o requests.RunOptions) (site.Flash, error) {
+	at, err := periods.ParseNext(f.At, rd.Clock.Zone, rd.Clock.Now)
 	if err != nil {
 		return site.Flash{}, site.BadField("at", err.Error()+".")
 	}
@@ -106,19 +109,19 @@ func (f *timerForm) check(request run.TimerRequest, now time.Time) error {
 	}
 	err := request.Check(f.declared, now)
 	if wrong, ok := errors.AsType[*run.FieldError](err); ok {
-		return &admin.InvalidError{Problems: job.Problems{{Field: wrong.Field, Message: wrong.Message}}}
+		return &change.InvalidError{Problems: job.Problems{{Field: wrong.Field, Message: wrong.Message}}}
 	}
 	if wrong, ok := errors.AsType[job.Problems](err); ok {
-		return &admin.InvalidError{Problems: wrong}
+		return &change.InvalidError{Problems: wrong}
 	}
 	return err
 }
 
 // changeTimer sends one request. The shard's refusal becomes an error for the form.
-func (s Pages) changeTimer(ctx context.Context, rd site.Reader, name string, request run.TimerRequest) (admin.TimerResult, error) {
+func (s Pages) changeTimer(ctx context.Context, rd site.Reader, name string, request run.TimerRequest) (timers.Result, error) {
 	results, err := s.WriterOf(rd).ChangeTimers(ctx, name, []run.TimerRequest{request})
 	if err != nil {
-		return admin.TimerResult{}, err
+		return timers.Result{}, err
 	}
 	if err := results[0].Err(name); err != nil {
 		return results[0], site.BadRequest(err.Error())
@@ -127,9 +130,9 @@ func (s Pages) changeTimer(ctx context.Context, rd site.Reader, name string, req
 }
 
 // timerText describes the result of a request that was not refused.
-func timerText(r *admin.TimerResult, c view.Clock) string {
+func timerText(r *timers.Result, c view.Clock) string {
 	switch {
-	case r.Result == admin.TimerAccepted:
+	case r.Result == timers.Accepted:
 		return fmt.Sprintf("The request for timer %s is stored. No scheduler has answered yet.", r.Key)
 	case r.State == timer.StateCancelled && r.Result != timer.Cancelled:
 		return fmt.Sprintf("Timer %s was already cancelled.", r.Key)

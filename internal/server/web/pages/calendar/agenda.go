@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
@@ -30,7 +30,7 @@ type agenda struct {
 // agendaRow is a job in an agenda.
 type agendaRow struct {
 	Job         string
-	Kind        admin.PendingKind
+	Kind        jobs.PendingKind
 	First, Last view.Moment
 	Count       int
 	More        bool   // there are more due times than Count

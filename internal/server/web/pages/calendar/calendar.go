@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/web/charts"
@@ -133,7 +133,7 @@ func (s span) window() plan.Window {
 	if s.day {
 		return plan.Window{From: s.from, To: view.AddDays(s.from, 1)}
 	}
-	return plan.Window{From: s.from, To: admin.StartOfDay(s.from.Year(), s.from.Month()+1, 1, s.from.Location())}
+	return plan.Window{From: s.from, To: periods.StartOfDay(s.from.Year(), s.from.Month()+1, 1, s.from.Location())}
 }
 
 // cell returns the time that one cell covers.
@@ -151,13 +151,13 @@ func spanOf(v url.Values, c view.Clock) (span, error) {
 		return span{from: view.AddDays(day.First.In(c.Zone), 0), day: true}, err
 	}
 	now := c.Now.In(c.Zone)
-	first := admin.StartOfDay(now.Year(), now.Month(), 1, c.Zone)
+	first := periods.StartOfDay(now.Year(), now.Month(), 1, c.Zone)
 	if text := v.Get("month"); text != "" {
 		month, err := time.Parse(monthLayout, text)
 		if err != nil || month.Year() < 2000 || month.Year() > 2200 {
 			return span{}, site.BadRequest(fmt.Sprintf("Write the month as 2026-12, not as %.60q.", text))
 		}
-		first = admin.StartOfDay(month.Year(), month.Month(), 1, c.Zone)
+		first = periods.StartOfDay(month.Year(), month.Month(), 1, c.Zone)
 	}
 	return span{from: first}, nil
 }

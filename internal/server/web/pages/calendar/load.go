@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/server/web/charts"
@@ -202,7 +202,7 @@ func busiest(cluster string, m *minutes, from time.Time, rd site.Reader) []colli
 // only does so for minute 0 and for steps: other minutes were probably chosen on
 // purpose.
 func suggest(j *job.Job) suggestion {
-	sg := suggestion{Job: j.Name, Schedule: admin.ScheduleText(j), Href: view.JobPath(j.Name)}
+	sg := suggestion{Job: j.Name, Schedule: jobs.ScheduleText(j), Href: view.JobPath(j.Name)}
 	fields := strings.Fields(j.Schedule)
 	if j.Seconds || len(fields) != 5 || j.Jitter > 0 {
 		return sg

@@ -10,7 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
@@ -97,7 +99,7 @@ func (s Pages) Edit(ctx context.Context, r *http.Request, rd site.Reader) (site.
 		if err != nil {
 			return site.Frame{}, err
 		}
-		if !admin.Writable(def) {
+		if !edits.Writable(def) {
 			b.Foreign = "This job has a setting that the editor cannot write. Change it with belfry apply."
 		}
 		if b.Back, b.Restores = view.JobPath(from), v.Get("version"); b.CopyOf != "" {
@@ -121,7 +123,7 @@ func (s Pages) Edit(ctx context.Context, r *http.Request, rd site.Reader) (site.
 
 // newEditBody returns the editor of a new job.
 func (s Pages) newEditBody(text string) editBody {
-	return editBody{Text: text, Back: "/jobs", Seen: admin.NoVersion, targets: s.targetNames()}
+	return editBody{Text: text, Back: "/jobs", Seen: edits.NoVersion, targets: s.targetNames()}
 }
 
 // warnOf notes what an edit of the job puts at risk.
@@ -137,7 +139,7 @@ func (s Pages) definitionToEdit(ctx context.Context, rd site.Reader, name, versi
 	case err != nil:
 		return job.Job{}, nil, err
 	case version == "" && current == nil:
-		return job.Job{}, nil, &admin.NoJobError{Job: name}
+		return job.Job{}, nil, &jobs.NotFoundError{Job: name}
 	case version == "":
 		return current.Job.Job, current, nil
 	}
@@ -157,7 +159,7 @@ func (s Pages) definitionToEdit(ctx context.Context, rd site.Reader, name, versi
 func (s Pages) currentJob(ctx context.Context, rd site.Reader, name string) (*history.JobRow, error) {
 	row, err := s.History.JobRow(ctx, name, rd.Clock.Now)
 	switch {
-	case errors.As(err, new(*admin.NoJobError)):
+	case errors.As(err, new(*jobs.NotFoundError)):
 		return nil, nil
 	case err != nil:
 		return nil, fmt.Errorf("reading job %s: %w", name, err)
@@ -218,8 +220,8 @@ func (s Pages) Save(w http.ResponseWriter, r *http.Request) {
 // put saves the job and shows the result.
 func (s Pages) put(w http.ResponseWriter, r *http.Request, rd site.Reader, b *editBody, j job.Job) {
 	put, err := s.WriterOf(rd).PutJob(r.Context(), j, b.Seen)
-	var version *admin.VersionError
-	var invalid *admin.InvalidError
+	var version *edits.VersionError
+	var invalid *change.InvalidError
 	status := http.StatusUnprocessableEntity
 	switch {
 	case err == nil:
@@ -250,8 +252,8 @@ func (s Pages) put(w http.ResponseWriter, r *http.Request, rd site.Reader, b *ed
 }
 
 // conflictOf describes the change that was saved first.
-func (s Pages) conflictOf(ctx context.Context, rd site.Reader, name string, e *admin.VersionError) *conflict {
-	c := &conflict{Gone: e.Current == admin.NoVersion}
+func (s Pages) conflictOf(ctx context.Context, rd site.Reader, name string, e *edits.VersionError) *conflict {
+	c := &conflict{Gone: e.Current == edits.NoVersion}
 	definitions, err := s.History.Definitions(ctx, name)
 	if err != nil || c.Gone {
 		return c

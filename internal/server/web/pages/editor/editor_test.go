@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/edits"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
@@ -96,14 +96,14 @@ func TestWhatTheEditorShowsMeansTheJob(t *testing.T) {
 			t.Skip("not a job")
 		}
 		all++
-		back, problems := admin.ReadJob(fileName, []byte(jobfile.YAML(j)))
+		back, problems := edits.ReadJob(fileName, []byte(jobfile.YAML(j)))
 		back.Source = j.Source
 		if len(problems) > 0 || back.Digest() != j.Digest() {
-			require.False(t, admin.Writable(j), "%v\n%s", problems, jobfile.YAML(j))
+			require.False(t, edits.Writable(j), "%v\n%s", problems, jobfile.YAML(j))
 			return
 		}
 		could++
-		require.True(t, admin.Writable(j))
+		require.True(t, edits.Writable(j))
 	})
 	require.Greater(t, could, all/2, "%d of %d", could, all)
 }
@@ -126,5 +126,5 @@ jobs:
       - {name: sundays, weekly: "sun 02:00..04:00", timezone: Europe/Berlin}
 `)}})
 	require.NoError(t, err)
-	require.True(t, admin.Writable(set.Jobs[0]), jobfile.YAML(set.Jobs[0]))
+	require.True(t, edits.Writable(set.Jobs[0]), jobfile.YAML(set.Jobs[0]))
 }

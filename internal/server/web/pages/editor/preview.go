@@ -11,7 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
@@ -135,11 +136,11 @@ func (s Pages) refusals(ctx context.Context, rd site.Reader, set *jobfile.Set, h
 	ctx, cancel := context.WithTimeout(ctx, checkPatience)
 	defer cancel()
 	j := &set.Jobs[0]
-	err := s.Hosts.CheckPut(ctx, rd.Author(), before, *j)
+	err := s.Hosts.Editor(rd.Author()).CheckPut(ctx, before, *j)
 	if err == nil || errors.As(err, new(*access.DeniedError)) { // that has its own finding
 		return nil
 	}
-	invalid, ok := errors.AsType[*admin.InvalidError](err)
+	invalid, ok := errors.AsType[*change.InvalidError](err)
 	if !ok {
 		return []finding{{Tone: view.Late, Message: "the dependencies could not be checked: " + err.Error()}}
 	}
@@ -212,7 +213,7 @@ func (s Pages) unknownTargets(set *jobfile.Set, j *job.Job) (found []finding) {
 // compilerFor returns a compiler that knows the jobs that j follows, as far as the reader may see
 // them: the editor's text can name any job.
 func (s Pages) compilerFor(ctx context.Context, j *job.Job) *job.Compiler {
-	g, err := admin.FollowedGraph(ctx, s.Reader, j)
+	g, err := jobs.FollowedGraph(ctx, s.Reader, j)
 	if err != nil {
 		s.Log.Warn("cannot read a job's dependencies, so the web editor cannot show when it will run", "job", j.Name, "error", err)
 		return job.NewCompiler()

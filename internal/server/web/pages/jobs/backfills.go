@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
+	"github.com/belfry-cron/belfry/internal/admin/phrase"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
@@ -17,8 +19,8 @@ func (s Pages) offersRepair(ctx context.Context, b *jobBody) (bool, error) {
 	if !b.Operates || !dueTimesMatter {
 		return false, nil
 	}
-	dead, err := s.Reader.DeadLetters(ctx, admin.DeadFilter{Job: def.Name, OnlyRuns: true, Waiting: true, Page: admin.Page{Limit: 1}})
-	return b.Row.FailuresInRow > 0 || b.Row.Blocked != nil || len(dead.Letters) > 0, err
+	letter, err := s.Reader.DeadLetters(ctx, dead.Filter{Job: def.Name, OnlyRuns: true, Waiting: true, Page: paging.Page{Limit: 1}})
+	return b.Row.FailuresInRow > 0 || b.Row.Blocked != nil || len(letter.Letters) > 0, err
 }
 
 // backfillRow is how a backfill stands.
@@ -38,7 +40,7 @@ type backfillRow struct {
 
 func backfillRowOf(p *run.Progress, c view.Clock) backfillRow {
 	row := backfillRow{
-		ID: p.ID, Chain: p.Chain, From: c.Moment(p.From), To: c.Moment(p.To), At: c.Moment(p.At), By: p.By, Begun: p.Begun, Params: admin.PairsText(p.Params),
+		ID: p.ID, Chain: p.Chain, From: c.Moment(p.From), To: c.Moment(p.To), At: c.Moment(p.At), By: p.By, Begun: p.Begun, Params: phrase.Pairs(p.Params),
 		Words: fmt.Sprintf("%s started, %d succeeded", view.Counted(p.Begun, "run"), p.Succeeded),
 	}
 	if p.Failed > 0 {

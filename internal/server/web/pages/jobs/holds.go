@@ -1,7 +1,7 @@
 package jobs
 
 import (
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
@@ -29,7 +29,7 @@ func (s Pages) namedHoldNotes(name string, holds []jobstate.NamedHold, rd site.R
 		for _, b := range buttons {
 			b.Form.Set("hold", h.Name)
 		}
-		notes = append(notes, forms.Advice{Text: "No run starts, because this job is " + admin.HoldText(h, rd.Clock.Now, rd.Clock.Short), Buttons: buttons})
+		notes = append(notes, forms.Advice{Text: "No run starts, because this job is " + jobs.HoldText(h, rd.Clock.Now, rd.Clock.Short), Buttons: buttons})
 	}
 	return notes
 }

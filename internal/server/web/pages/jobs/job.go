@@ -9,7 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/reports"
 	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
@@ -60,8 +62,8 @@ type jobBody struct {
 	Rate     string
 	Chart    charts.Columns
 	Periods  []listing.Choice
-	ByPeriod bool            // Chart has a column for each part of a period, not for each run
-	Gaps     []admin.DataGap // of that period
+	ByPeriod bool              // Chart has a column for each part of a period, not for each run
+	Gaps     []reports.DataGap // of that period
 	Grid     charts.Heat
 	Hosts    hostGrid
 	Workers  []string // the live ones that can run it
@@ -93,7 +95,7 @@ func (s Pages) Job(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 	}
 	row, err := s.History.JobRow(ctx, name, rd.Clock.Now)
 	b := jobBody{Current: err == nil}
-	var missing *admin.NoJobError
+	var missing *jobs.NotFoundError
 	if errors.As(err, &missing) && len(definitions) > 0 {
 		row.Job = lastDefinition(definitions).Job
 		row.Job.Job.Name = name
@@ -114,14 +116,14 @@ func (s Pages) Job(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 		b.Aside = run.Words(row.Aside)
 	}
 	if row.CalendarEnded != "" {
-		b.Ended = admin.CalendarEndedText(row.CalendarEnded) + ". " + expiry.CalendarRemedy
+		b.Ended = jobs.CalendarEndedText(row.CalendarEnded) + ". " + expiry.CalendarRemedy
 	}
 	if b.Waiting, err = s.History.CountUnstarted(ctx, name, rd.Clock.Now); err != nil {
 		return site.Frame{}, err
 	}
 	if row.Stall != nil {
-		b.Stalled = "since " + rd.Clock.Short(row.Stall.Since) + ": " + admin.StallText(row.Stall)
-		b.Remedy = forms.AdviceOf(s.Env, admin.StallRemedy(&row.Job.Job, row.Stall), rd, view.JobPath(name))
+		b.Stalled = "since " + rd.Clock.Short(row.Stall.Since) + ": " + jobs.StallText(row.Stall)
+		b.Remedy = forms.AdviceOf(s.Env, jobs.StallRemedy(&row.Job.Job, row.Stall), rd, view.JobPath(name))
 	}
 	if err := s.past(ctx, rd, name, &b); err != nil {
 		return site.Frame{}, err
@@ -142,11 +144,11 @@ func (s Pages) Job(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 	if b.Repairs, err = s.offersRepair(ctx, &b); err != nil {
 		return site.Frame{}, err
 	}
-	roster, err := s.Reader.Members(ctx, admin.MemberFilter{})
+	roster, err := s.Reader.Members(ctx, members.Filter{})
 	if err != nil {
 		return site.Frame{}, fmt.Errorf("reading the workers: %w", err)
 	}
-	b.Workers = admin.WorkersOf(def, roster.Members)
+	b.Workers = members.WorkersOf(def, roster.Members)
 	b.Rules = ruleRows(def.Notify)
 	if b.Notices, _, err = summary.Notices(ctx, s.Env, rd, name, 3*jobNotices); err != nil {
 		return site.Frame{}, err

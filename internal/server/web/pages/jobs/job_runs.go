@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -67,7 +67,7 @@ func (s Pages) addRuns(ctx context.Context, rd site.Reader, name string, b *jobB
 		}
 	}
 	b.Runs = summary.Runs(s.Env, rows[:min(len(rows), jobRuns)], rd)
-	failed := slices.IndexFunc(b.Runs, func(r summary.Run) bool { return r.Mark.Word == string(admin.PhaseFailed) })
+	failed := slices.IndexFunc(b.Runs, func(r summary.Run) bool { return r.Mark.Word == string(waits.PhaseFailed) })
 	if failed >= 0 && b.Row.FailuresInRow > 0 {
 		b.Failure = &b.Runs[failed]
 	}

@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/phrase"
+	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/timer"
 	"github.com/belfry-cron/belfry/internal/server/web/listing"
@@ -46,7 +47,7 @@ func (s Pages) Timers(ctx context.Context, r *http.Request, rd site.Reader) (sit
 	b := timersBody{Job: r.PathValue("name"), Key: r.URL.Query().Get("key"), List: listing.Of(r, "")}
 	page := site.Frame{Page: "timers", Title: "Timers of " + b.Job, Nav: "/jobs", Body: &b}
 	j, err := s.History.JobRow(ctx, b.Job, rd.Clock.Now) // it checks the scope
-	if err != nil || s.Topics == nil {
+	if err != nil || s.Direct == nil {
 		return page, err
 	}
 	if j.PendingTimers <= maxLiveTimers {
@@ -57,20 +58,20 @@ func (s Pages) Timers(ctx context.Context, r *http.Request, rd site.Reader) (sit
 	if err != nil {
 		return page, err
 	}
-	f := admin.TimerFilter{Job: b.Job, Prefix: b.Key, After: r.URL.Query().Get("after"), Limit: listedTimers, Visible: v.At}
+	f := timers.Filter{Job: b.Job, Prefix: b.Key, After: r.URL.Query().Get("after"), Limit: listedTimers, Visible: v.At}
 	if b.Key == "" {
 		f.State = timer.StatePending
 	} else if r.URL.Query().Has("exact") {
 		f.Key = b.Key
 	}
-	list, err := s.Topics.Timers(ctx, f)
+	list, err := s.Direct.Timers(ctx, f)
 	if err != nil {
 		return page, fmt.Errorf("reading the timers of %s: %w", b.Job, err)
 	}
 	b.Total = list.Total
 	b.List.Continues(list.Next)
 	for _, t := range list.Timers {
-		row := timerRow{Key: t.Key, State: string(t.State), Params: admin.PairsText(t.Params), At: rd.Clock.Moment(t.At), Pending: t.State == timer.StatePending}
+		row := timerRow{Key: t.Key, State: string(t.State), Params: phrase.Pairs(t.Params), At: rd.Clock.Moment(t.At), Pending: t.State == timer.StatePending}
 		for _, c := range t.Story {
 			row.Story = append(row.Story, timerStep{rd.Clock.Moment(c.Time), c.Text(rd.Clock.Short), c.Run})
 		}

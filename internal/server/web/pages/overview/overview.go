@@ -10,7 +10,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/admin/states"
+	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -33,7 +38,7 @@ type overviewBody struct {
 	MoreCount     int           // one of those lines may stand for many problems
 	NotStarted    int           // runs that are due
 	Retrying      int           // jobs
-	Locks         []admin.Lock
+	Locks         []states.Lock
 	Fires         charts.Columns
 	Hour          charts.Columns
 	Total         int  // due in the next hour
@@ -67,7 +72,7 @@ type soonRow struct {
 	Due   view.Moment // for the first time
 	Times int
 	More  bool // not all were counted
-	Kind  admin.PendingKind
+	Kind  jobs.PendingKind
 }
 
 // addForecast adds the next hour and the labels. It lists the jobs that are due least often, or a
@@ -164,31 +169,31 @@ func (b *overviewBody) addSlots(ahead *forecast.Forecast, rd site.Reader) {
 
 // addStatus adds what `belfry status` says.
 func (s Pages) addStatus(ctx context.Context, rd site.Reader, b *overviewBody) error {
-	status, err := s.History.StatusOf(ctx, &b.Overview, rd.Clock.Now)
+	summary, err := s.History.StatusOf(ctx, &b.Overview, rd.Clock.Now)
 	if err != nil {
 		return err
 	}
-	level, sentence := status.Headline()
-	b.Tone = map[admin.Level]view.Tone{admin.LevelEmpty: view.Neutral, admin.LevelOK: view.Good, admin.LevelWarning: view.Late, admin.LevelError: view.Bad}[level]
-	b.Sentence, b.Locks, b.Retrying = sentence, status.Locks, status.Counts.Retrying
-	b.Problems, b.MoreProblems = foldProblems(s.problemLines(&status, rd))
+	level, sentence := summary.Headline()
+	b.Tone = map[status.Level]view.Tone{status.LevelEmpty: view.Neutral, status.LevelOK: view.Good, status.LevelWarning: view.Late, status.LevelError: view.Bad}[level]
+	b.Sentence, b.Locks, b.Retrying = sentence, summary.Locks, summary.Counts.Retrying
+	b.Problems, b.MoreProblems = foldProblems(s.problemLines(&summary, rd))
 	b.MoreCount = countProblems(b.MoreProblems)
 	var errs [4]error
-	b.Failing, errs[0] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionFailing)
-	b.Blocked, errs[1] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionBlocked)
-	b.Late, errs[2] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionLate)
-	b.Unmet, errs[3] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionUnmet)
+	b.Failing, errs[0] = s.problemJobs(ctx, rd, summary.Jobs, status.ConditionFailing)
+	b.Blocked, errs[1] = s.problemJobs(ctx, rd, summary.Jobs, status.ConditionBlocked)
+	b.Late, errs[2] = s.problemJobs(ctx, rd, summary.Jobs, status.ConditionLate)
+	b.Unmet, errs[3] = s.problemJobs(ctx, rd, summary.Jobs, status.ConditionUnmet)
 	return cmp.Or(errs[:]...)
 }
 
 // problemJobs returns the rows for the jobs of a status that are in a condition.
-func (s Pages) problemJobs(ctx context.Context, rd site.Reader, troubles []admin.JobTrouble, c admin.Condition) (rows []problemJob, err error) {
+func (s Pages) problemJobs(ctx context.Context, rd site.Reader, troubles []status.JobTrouble, c status.Condition) (rows []problemJob, err error) {
 	for _, trouble := range troubles {
 		if trouble.Condition != c {
 			continue
 		}
 		j, err := s.History.JobRow(ctx, trouble.Job, rd.Clock.Now)
-		if err != nil && !errors.As(err, new(*admin.NoJobError)) {
+		if err != nil && !errors.As(err, new(*jobs.NotFoundError)) {
 			return nil, fmt.Errorf("reading job %s: %w", trouble.Job, err)
 		}
 		t := problemJob{Name: trouble.Job, Muted: j.Adjustments.Muted(), Why: trouble.Why, Strip: charts.StripOf(j.Strip, rd.Clock), Runs: view.RunQuery{Job: trouble.Job, State: "unstarted"}.Address()}
@@ -205,18 +210,18 @@ func (s Pages) problemJobs(ctx context.Context, rd site.Reader, troubles []admin
 }
 
 // addCause says more than the status does about a failing job, and writes a deadline in the reader's zone.
-func (s Pages) addCause(ctx context.Context, rd site.Reader, t *problemJob, j *history.JobRow, c admin.Condition) (err error) {
-	if c == admin.ConditionUnmet {
+func (s Pages) addCause(ctx context.Context, rd site.Reader, t *problemJob, j *history.JobRow, c status.Condition) (err error) {
+	if c == status.ConditionUnmet {
 		t.Why, err = summary.WhyNotInTime(ctx, s.Env, rd, t.Name, j.Deadline)
 	}
-	if c == admin.ConditionBlocked && j.Blocked != nil && j.Blocked.Run != "" {
+	if c == status.ConditionBlocked && j.Blocked != nil && j.Blocked.Run != "" {
 		return s.addDependency(ctx, t, j.Blocked.Run)
 	}
-	if c != admin.ConditionFailing {
+	if c != status.ConditionFailing {
 		return err
 	}
 	t.Since, t.Why = rd.Clock.Moment(j.LastSuccess), failingWhy(j)
-	letters, err := s.Reader.DeadLetters(ctx, admin.DeadFilter{Job: t.Name, OnlyRuns: true, Page: admin.Page{Limit: 1}})
+	letters, err := s.Reader.DeadLetters(ctx, dead.Filter{Job: t.Name, OnlyRuns: true, Page: paging.Page{Limit: 1}})
 	if err != nil {
 		return fmt.Errorf("reading why %s fails: %w", t.Name, err)
 	}
@@ -276,7 +281,7 @@ func (s Pages) addRunning(ctx context.Context, rd site.Reader, b *overviewBody) 
 		if r.Wait != nil { // for its hosts, or unknown
 			continue
 		}
-		b.Running = append(b.Running, runLine{ID: r.ID, Job: r.Job, Worker: cmp.Or(r.Worker, admin.HostsText(r.Hosts)), Started: rd.Clock.Moment(r.StartedAt)})
+		b.Running = append(b.Running, runLine{ID: r.ID, Job: r.Job, Worker: cmp.Or(r.Worker, runs.HostsText(r.Hosts)), Started: rd.Clock.Moment(r.StartedAt)})
 	}
 	return nil
 }

@@ -4,8 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
-	adminstatus "github.com/belfry-cron/belfry/internal/admin/status"
+	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
@@ -75,27 +74,27 @@ func (l *problemList) addLine(kind string, tone view.Tone, line, details string,
 }
 
 // problemLines returns what a status reports beside its jobs, the most urgent kind first.
-func (s Pages) problemLines(status *admin.Status, rd site.Reader) []problemLine {
+func (s Pages) problemLines(summary *status.Status, rd site.Reader) []problemLine {
 	l := problemList{ofKind: map[string]int{}}
-	for i, p := range forms.ProblemRows(s.Env, status, rd, "/") {
-		l.add(status.Problems[i].Check, view.Bad, p.Problem, p.Remedy)
-		l.lines[i].stalled = status.Problems[i].Check == adminstatus.StalledCheck
+	for i, p := range forms.ProblemRows(s.Env, summary, rd, "/") {
+		l.add(summary.Problems[i].Check, view.Bad, p.Problem, p.Remedy)
+		l.lines[i].stalled = summary.Problems[i].Check == status.StalledCheck
 	}
-	if e := status.RetryError; e != nil {
-		line := view.Counted(status.Counts.Retrying, "job") + " failed and will be retried"
+	if e := summary.RetryError; e != nil {
+		line := view.Counted(summary.Counts.Retrying, "job") + " failed and will be retried"
 		l.addLine("retry", view.Late, line, e.Text(), linkTo("Show the run", "/runs/"+string(e.Run)))
 	}
-	for _, d := range forms.DrainNotes(s.Env, status.Drained, rd, "/") {
+	for _, d := range forms.DrainNotes(s.Env, summary.Drained, rd, "/") {
 		l.add("drain", view.Late, d.Text, forms.Advice{Buttons: d.Buttons})
 	}
-	for i := range status.Held {
-		l.addHold(&status.Held[i], rd.Clock)
+	for i := range summary.Held {
+		l.addHold(&summary.Held[i], rd.Clock)
 	}
-	l.addExpiring(&status.Expiring, rd.Clock)
+	l.addExpiring(&summary.Expiring, rd.Clock)
 	return l.lines
 }
 
-func (l *problemList) addHold(g *admin.HeldJobs, c view.Clock) {
+func (l *problemList) addHold(g *status.HeldJobs, c view.Clock) {
 	jobs := run.JobList(g.Jobs)
 	if g.Count > len(g.Jobs) {
 		jobs = view.Counted(g.Count, "job")
@@ -107,7 +106,7 @@ func (l *problemList) addHold(g *admin.HeldJobs, c view.Clock) {
 	l.addLine("hold", tone, line, g.Text(c.Now, c.Short), forms.Advice{Text: `to end the hold, run "` + g.Command() + `"`})
 }
 
-func (l *problemList) addExpiring(expiring *admin.Expiring, c view.Clock) {
+func (l *problemList) addExpiring(expiring *status.Expiring, c view.Clock) {
 	warnings, more := expiring.ToPrint()
 	for _, w := range warnings {
 		var remedy forms.Advice

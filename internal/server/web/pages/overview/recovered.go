@@ -6,7 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
@@ -28,7 +29,7 @@ func (s Pages) addDeadLetters(ctx context.Context, rd site.Reader, b *overviewBo
 	if b.Overview.Dead == 0 {
 		return nil
 	}
-	f := admin.DeadFilter{Since: rd.Clock.Now.Add(-24 * time.Hour), Waiting: true, Page: admin.Page{Limit: sortedLetters}}
+	f := dead.Filter{Since: rd.Clock.Now.Add(-24 * time.Hour), Waiting: true, Page: paging.Page{Limit: sortedLetters}}
 	page, err := s.Reader.DeadLetters(ctx, f)
 	if err != nil {
 		return fmt.Errorf("reading the dead letters: %w", err)
@@ -75,7 +76,7 @@ func unresolvedText(n int, more bool) string {
 }
 
 // lastSuccesses returns when the jobs of the letters last succeeded, except for those that are failing.
-func (s Pages) lastSuccesses(ctx context.Context, letters []admin.DeadLetter, now time.Time) (map[string]time.Time, error) {
+func (s Pages) lastSuccesses(ctx context.Context, letters []dead.Letter, now time.Time) (map[string]time.Time, error) {
 	if len(letters) == 0 {
 		return nil, nil // a search without names would match all jobs
 	}

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/chains"
 	"github.com/belfry-cron/belfry/internal/admin/outcome"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -55,16 +55,16 @@ func chainMark(state chain.State) view.Mark {
 }
 
 func (s Pages) visibleChain(ctx context.Context, id string) (chain.Status, error) {
-	if s.Topics == nil {
-		return chain.Status{}, &admin.NoChainError{Prefix: id}
+	if s.Direct == nil {
+		return chain.Status{}, &chains.NotFoundError{Prefix: id}
 	}
-	status, err := s.Topics.Chain(ctx, id)
+	status, err := s.Direct.Chain(ctx, id)
 	if err != nil {
 		return status, err
 	}
 	v, err := s.History.Visibility(ctx)
 	if err == nil && !v.ConcealChain(&status) {
-		err = &admin.NoChainError{Prefix: id}
+		err = &chains.NotFoundError{Prefix: id}
 	}
 	return status, err
 }
@@ -100,7 +100,7 @@ func (s Pages) ChangeChain(w http.ResponseWriter, r *http.Request) {
 		s.Refuse(w, r, site.NotFound("This server is read-only."))
 		return
 	}
-	step := admin.BackfillStep(r.PathValue("step"))
+	step := chains.BackfillStep(r.PathValue("step"))
 	status, err := s.visibleChain(r.Context(), r.PathValue("chain"))
 	if err == nil {
 		_, err = s.WriterOf(s.ReaderOf(r)).ChangeChain(r.Context(), status.ID, step)

@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/web/listing"
@@ -65,7 +66,7 @@ func (s Pages) DeadLetters(ctx context.Context, r *http.Request, rd site.Reader)
 	return site.Frame{Page: "dead", Title: "Dead letters", Nav: "/dead", Live: "kind=dead", Body: b}, nil
 }
 
-func (s Pages) listDead(ctx context.Context, rd site.Reader, b *deadBody, f admin.DeadFilter) error {
+func (s Pages) listDead(ctx context.Context, rd site.Reader, b *deadBody, f dead.Filter) error {
 	if b.List.Reordered() {
 		f.Limit = listing.SortedRows
 	}
@@ -93,7 +94,7 @@ func (s Pages) listDead(ctx context.Context, rd site.Reader, b *deadBody, f admi
 
 // addDeadFilters offers the clusters and reasons of the latest letters.
 func (s Pages) addDeadFilters(ctx context.Context, b *deadBody) error {
-	page, err := s.Reader.DeadLetters(ctx, admin.DeadFilter{Waiting: !b.All, Page: admin.Page{Limit: listing.SortedRows}})
+	page, err := s.Reader.DeadLetters(ctx, dead.Filter{Waiting: !b.All, Page: paging.Page{Limit: listing.SortedRows}})
 	if err != nil {
 		return fmt.Errorf("reading the dead letters: %w", err)
 	}

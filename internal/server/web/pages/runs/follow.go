@@ -8,7 +8,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/output"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/auth"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -149,13 +150,13 @@ func (s Pages) Download(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Header().Set("Content-Disposition", `attachment; filename="`+string(d.Row.ID)+`.log"`)
 	out := logFile{w: w, notes: r.URL.Query().Has("notes")}
-	var start admin.LogStart
-	if s.Topics != nil {
-		found := admin.RunRef{ID: d.Row.ID, Job: d.Row.Job, Due: d.Row.Due, Cluster: d.Row.Cluster}
-		err = s.Topics.Output(r.Context(), found, 0, func(o run.Output) error {
+	var start output.LogStart
+	if s.Direct != nil {
+		found := runs.Ref{ID: d.Row.ID, Job: d.Row.Job, Due: d.Row.Due, Cluster: d.Row.Cluster}
+		err = s.Direct.Output(r.Context(), found, 0, func(o run.Output) error {
 			afterGap := start.Add(&o)
 			if afterGap {
-				out.noteGap(admin.StartExpired)
+				out.noteGap(output.StartExpired)
 			}
 			return out.writeChunk(&o)
 		})
@@ -165,7 +166,7 @@ func (s Pages) Download(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		s.Log.Warn("the output of a run could not be read", "run", d.Row.ID, "error", err)
 		writeNote(w, "the rest could not be read from Kafka")
-	case s.Topics == nil, !start.Seen && out.notes:
+	case s.Direct == nil, !start.Seen && out.notes:
 		out.writeTail(&d)
 	}
 }
@@ -187,9 +188,9 @@ func (out *logFile) noteGap(text string) {
 func (out *logFile) writeTail(d *history.RunDetail) {
 	switch {
 	case d.Tail.Before > 0:
-		out.noteGap(admin.StartExpired)
-	case len(d.Tail.Chunks) == 0 && admin.WroteOutput(&d.Run):
-		out.noteGap(admin.OutputExpired)
+		out.noteGap(output.StartExpired)
+	case len(d.Tail.Chunks) == 0 && output.WroteOutput(&d.Run):
+		out.noteGap(output.OutputExpired)
 	}
 	for i := range d.Tail.Chunks {
 		_ = out.writeChunk(&d.Tail.Chunks[i]) // the reader may be gone

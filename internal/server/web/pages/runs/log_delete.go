@@ -5,7 +5,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/output"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
@@ -14,7 +15,7 @@ import (
 
 // deleteOutputForm asks whether the output of a run is to be deleted.
 type deleteOutputForm struct {
-	Run      admin.RunRef
+	Run      runs.Ref
 	Due      view.Moment
 	AllHosts bool
 	Remains  []string
@@ -32,9 +33,9 @@ func (s Pages) deleteOutputForm(ctx context.Context, rd site.Reader, id string) 
 	if err != nil {
 		return deleteOutputForm{}, err
 	}
-	f := deleteOutputForm{Run: admin.RefOf(&d.Run), Due: rd.Clock.Moment(d.Row.Due), AllHosts: d.Run.IsParent()}
+	f := deleteOutputForm{Run: runs.RefOf(&d.Run), Due: rd.Clock.Moment(d.Row.Due), AllHosts: d.Run.IsParent()}
 	if d.Run.Ended() {
-		f.Remains = admin.NewOutputDeleted(&d.Run).Remains
+		f.Remains = output.NewDeleted(&d.Run).Remains
 	}
 	return f, nil
 }

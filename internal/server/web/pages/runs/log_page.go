@@ -11,7 +11,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/output"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
@@ -39,7 +40,7 @@ type logPage struct {
 	matches          int // in the whole log
 	earlier, later   bool
 	missing          int64 // bytes of output that the log lacks
-	start            admin.LogStart
+	start            output.LogStart
 }
 
 // placedLine is a line with its place in the whole log.
@@ -160,12 +161,12 @@ var errLogEnd = errors.New("the log has ended")
 // readLog gives the page the whole log from Kafka, or the history's tail if Kafka has none.
 func (s Pages) readLog(ctx context.Context, d *history.RunDetail, page *logPage) error {
 	lines := newLogRenderer()
-	if s.Topics != nil && d.Row.Cluster != "" {
+	if s.Direct != nil && d.Row.Cluster != "" {
 		last, _ := d.Run.Last()
-		err := s.Topics.Output(ctx, admin.OutputRefOf(&d.Run), 0, func(o run.Output) error {
+		err := s.Direct.Output(ctx, runs.OutputRefOf(&d.Run), 0, func(o run.Output) error {
 			afterGap := page.start.Add(&o)
 			if afterGap {
-				page.add([]logLine{said(admin.StartExpired)})
+				page.add([]logLine{said(output.StartExpired)})
 			}
 			page.missing += o.CutBytes
 			page.add(lines.add(o))
@@ -189,8 +190,8 @@ func (s Pages) readLog(ctx context.Context, d *history.RunDetail, page *logPage)
 		page.add([]logLine{said("the first " + view.Size(d.Tail.Before) + " are no longer kept")})
 	}
 	page.add(renderTail(d.Tail))
-	if page.position == 0 && admin.WroteOutput(&d.Run) {
-		page.add([]logLine{said(admin.OutputExpired)})
+	if page.position == 0 && output.WroteOutput(&d.Run) {
+		page.add([]logLine{said(output.OutputExpired)})
 	}
 	return nil
 }

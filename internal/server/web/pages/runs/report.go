@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/reports"
 	"github.com/belfry-cron/belfry/internal/server/web/charts"
 	"github.com/belfry-cron/belfry/internal/server/web/forecast"
 	"github.com/belfry-cron/belfry/internal/server/web/listing"
@@ -20,15 +20,15 @@ import (
 
 // reportBody shows how reliable the jobs were.
 type reportBody struct {
-	admin.Report
-	Request           admin.ReportRequest
+	reports.Report
+	Request           reports.Request
 	Label             string
 	Days, Before      string // the two periods in words
 	Periods           []listing.Choice
 	Groupings, Months []listing.Option
 	CSV               string // the address
 	Chart             charts.Columns
-	Rows              []admin.ReportGroup
+	Rows              []reports.Group
 	List              listing.List
 }
 
@@ -46,18 +46,18 @@ func (s Pages) Report(ctx context.Context, r *http.Request, rd site.Reader) (sit
 	}
 	b.Groupings, b.Months = groupings(ahead.Labels, b.Request.By), reportMonths(rd.Clock.Now)
 	b.CSV = view.Address("/report.csv", url.Values{"since": {b.Request.Since}, "month": {b.Request.Month}, "by": {b.Request.By}, "label": {r.URL.Query().Get("label")}})
-	b.Days, b.Before = admin.DaysText(b.Period.From, b.Period.To), admin.DaysText(b.Previous.From, b.Previous.To)
+	b.Days, b.Before = reports.DaysText(b.Period.From, b.Period.To), reports.DaysText(b.Previous.From, b.Previous.To)
 	b.Chart = charts.Days(b.Report.Days)
 	for _, p := range []listing.Option{{Value: "7d", Word: "7 days"}, {Value: "30d", Word: "30 days"}, {Value: "90d", Word: "90 days"}, {Value: "365d", Word: "a year"}} {
 		chosen := b.Request.Month == "" && cmp.Or(b.Request.Since, "30d") == p.Value
 		b.Periods = append(b.Periods, listing.Choice{Word: p.Word, Href: b.List.With("since", p.Value, "month", ""), On: chosen})
 	}
-	b.Rows, err = listing.SortPage(&b.List, b.Groups, listing.Orders[admin.ReportGroup]{
-		"name":    func(x, y admin.ReportGroup) int { return cmp.Compare(x.Name, y.Name) },
-		"success": func(x, y admin.ReportGroup) int { return cmp.Compare(rateOrLast(&x), rateOrLast(&y)) },
-		"due":     func(x, y admin.ReportGroup) int { return cmp.Compare(x.Due, y.Due) },
-		"failed":  func(x, y admin.ReportGroup) int { return cmp.Compare(x.Failed, y.Failed) },
-		"missed":  func(x, y admin.ReportGroup) int { return cmp.Compare(x.Missed, y.Missed) },
+	b.Rows, err = listing.SortPage(&b.List, b.Groups, listing.Orders[reports.Group]{
+		"name":    func(x, y reports.Group) int { return cmp.Compare(x.Name, y.Name) },
+		"success": func(x, y reports.Group) int { return cmp.Compare(rateOrLast(&x), rateOrLast(&y)) },
+		"due":     func(x, y reports.Group) int { return cmp.Compare(x.Due, y.Due) },
+		"failed":  func(x, y reports.Group) int { return cmp.Compare(x.Failed, y.Failed) },
+		"missed":  func(x, y reports.Group) int { return cmp.Compare(x.Missed, y.Missed) },
 	})
 	return site.Frame{Page: "report", Title: "Report", Nav: "/report", Body: b}, err
 }
@@ -74,8 +74,8 @@ func (s Pages) ReportCSV(w http.ResponseWriter, r *http.Request) {
 	_ = report.WriteCSV(w) // it only fails if the reader is gone
 }
 
-func (s Pages) readReport(ctx context.Context, v url.Values, now time.Time) (request admin.ReportRequest, report admin.Report, err error) {
-	request = admin.ReportRequest{Since: v.Get("since"), Month: v.Get("month"), By: v.Get("by")}
+func (s Pages) readReport(ctx context.Context, v url.Values, now time.Time) (request reports.Request, report reports.Report, err error) {
+	request = reports.Request{Since: v.Get("since"), Month: v.Get("month"), By: v.Get("by")}
 	if request.Month != "" { // the form sends both
 		request.Since = ""
 	}
@@ -92,13 +92,13 @@ func (s Pages) readReport(ctx context.Context, v url.Values, now time.Time) (req
 		return request, report, fmt.Errorf("computing the report: %w", err)
 	}
 	if s.Ingester != nil && !s.Ingester.Progress().Ready {
-		report.Incomplete = append(report.Incomplete, admin.CatchingUp(report.Period))
+		report.Incomplete = append(report.Incomplete, reports.CatchingUp(report.Period))
 	}
 	return request, report, nil
 }
 
 // rateOrLast sorts the groups without a success rate behind the perfect ones.
-func rateOrLast(g *admin.ReportGroup) float64 {
+func rateOrLast(g *reports.Group) float64 {
 	if g.SuccessRate == nil {
 		return 2
 	}
@@ -110,7 +110,7 @@ const maxGroupings = 50
 
 // groupings offers job, cluster, the keys of the most frequent labels, and the chosen one.
 func groupings(labels []forecast.LabelCount, chosen string) []listing.Option {
-	options := []listing.Option{{Value: admin.ByJob, Word: "job"}, {Value: admin.ByCluster, Word: "cluster"}}
+	options := []listing.Option{{Value: reports.ByJob, Word: "job"}, {Value: reports.ByCluster, Word: "cluster"}}
 	add := func(by string) {
 		if !slices.ContainsFunc(options, func(o listing.Option) bool { return o.Value == by }) {
 			options = append(options, listing.Option{Value: by, Word: "label " + strings.TrimPrefix(by, "label:")})
@@ -118,18 +118,18 @@ func groupings(labels []forecast.LabelCount, chosen string) []listing.Option {
 	}
 	for i := 0; i < len(labels) && len(options) < maxGroupings; i++ {
 		key, _, _ := strings.Cut(labels[i].Label, "=")
-		if key == admin.ByJob || key == admin.ByCluster {
+		if key == reports.ByJob || key == reports.ByCluster {
 			key = "label:" + key
 		}
 		add(key)
 	}
-	add(cmp.Or(chosen, admin.ByJob))
+	add(cmp.Or(chosen, reports.ByJob))
 	return options
 }
 
 // reportMonths offers the months for which totals are kept, newest first.
 func reportMonths(now time.Time) (options []listing.Option) {
-	for day := now.UTC(); !day.Before(admin.OldestReportDay(now)); day = day.AddDate(0, 0, -day.Day()) {
+	for day := now.UTC(); !day.Before(reports.OldestDay(now)); day = day.AddDate(0, 0, -day.Day()) {
 		options = append(options, listing.Option{Value: day.Format("2006-01"), Word: day.Format("January 2006")})
 	}
 	return options

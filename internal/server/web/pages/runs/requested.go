@@ -8,7 +8,8 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
@@ -20,14 +21,14 @@ import (
 // returns the error missing.
 func (s Pages) requestedRun(ctx context.Context, r *http.Request, missing error) (site.Frame, error) {
 	c, err := r.Cookie(forms.RequestedCookie)
-	if err != nil || !errors.As(missing, new(*admin.NoRunError)) {
+	if err != nil || !errors.As(missing, new(*runs.NotFoundError)) {
 		return site.Frame{}, missing
 	}
 	name, err := url.QueryUnescape(c.Value)
 	if err != nil || s.MayRead(ctx, name) != nil {
 		return site.Frame{}, missing
 	}
-	roster, err := s.Reader.Members(ctx, admin.MemberFilter{})
+	roster, err := s.Reader.Members(ctx, members.Filter{})
 	if err != nil {
 		return site.Frame{}, fmt.Errorf("reading the members: %w", err)
 	}

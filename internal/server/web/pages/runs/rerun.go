@@ -4,7 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
@@ -33,7 +34,7 @@ func (s Pages) addRepeat(ctx context.Context, r *ledger.Run, b *runBody) error {
 	if !r.Ended() {
 		return nil
 	}
-	l, err := admin.LetterWithRepeat(ctx, s.Reader, admin.RefOf(r))
+	l, err := dead.LetterWithRepeat(ctx, s.Reader, runs.RefOf(r))
 	if err != nil {
 		return fmt.Errorf("reading the dead letter of run %s: %w", r.ID, err)
 	}

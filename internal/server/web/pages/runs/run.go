@@ -8,8 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/explain"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/phrase"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -123,10 +125,10 @@ func (s Pages) Run(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 		return s.requestedRun(ctx, r, err)
 	}
 	b := runBodyOf(&d, rd.Clock)
-	b.DoubleStart = explain.DoubleStart(&d.Run)
+	b.DoubleStart = runs.DoubleStart(&d.Run)
 	if d.Definition != nil {
 		b.Text = jobfile.YAML(rd.Shown(d.Definition.Job.Job))
-		b.Action = admin.ActionText(&d.Definition.Job.Job.Action)
+		b.Action = jobs.ActionText(&d.Definition.Job.Job.Action)
 		rd = rd.On(&d.Definition.Job.Job)
 	}
 	if s.Installation != "" {
@@ -184,7 +186,7 @@ func (s Pages) addNeeds(ctx context.Context, rd site.Reader, r *ledger.Run, b *r
 	}
 	mayBeNeeded := needed || !rd.Who.Scope.Whole() // by hidden jobs
 	b.Marks = b.Again && mayBeNeeded && r.Ended() && r.State != run.StateSucceeded && r.Marked == nil
-	if b.Outputs = admin.PairsText(r.Outputs()); r.Marked != nil {
+	if b.Outputs = phrase.Pairs(r.Outputs()); r.Marked != nil {
 		b.Marked = &markedRow{rd.Clock.Moment(r.Marked.At), r.Marked.By}
 	}
 	if b.Chain, err = summary.ChainOf(ctx, s.Env, r, rd); err != nil {
@@ -207,7 +209,7 @@ func runBodyOf(d *history.RunDetail, c view.Clock) runBody {
 	b := runBody{
 		ID: row.ID, Job: row.Job, Cluster: row.Cluster, Mark: view.MarkAt(row, c.Now), Due: c.Moment(row.Due), Started: c.Moment(row.StartedAt),
 		Ended: c.Moment(row.EndedAt), Trigger: view.TriggerWords(row.Trigger), Worker: row.Worker, Attempts: row.Attempts, Version: row.Version,
-		Env: strings.Join(d.Run.EnvNames, ", "), Params: admin.PairsText(d.Run.Params), TimerKey: d.Run.TimerKey,
+		Env: strings.Join(d.Run.EnvNames, ", "), Params: phrase.Pairs(d.Run.Params), TimerKey: d.Run.TimerKey,
 	}
 	last, _ := d.Run.Last()
 	if view.ToneOf(row.State) != view.Good {
@@ -341,7 +343,7 @@ func (s Pages) addHosts(d *history.RunDetail, rd site.Reader, b *runBody) {
 	if !d.Run.IsParent() {
 		return
 	}
-	b.Worker, b.Why = admin.HostsText(d.Row.Hosts), cmp.Or(b.Why, run.Words(d.Run.Reason))
+	b.Worker, b.Why = runs.HostsText(d.Row.Hosts), cmp.Or(b.Why, run.Words(d.Run.Reason))
 	if b.Again && d.Run.Ended() && d.Run.Reason != "" && (b.Rerun == nil || b.Rerun.Action != forms.RerunDownstream) {
 		b.Rerun = &summary.Rerun{Run: d.Run.ID, Action: forms.RequeueDead, Label: "Run on the remaining hosts", Title: "Runs the same due time on the hosts that failed, or else on those that missed it."}
 	}

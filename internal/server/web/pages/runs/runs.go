@@ -11,7 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -35,7 +37,7 @@ func searchOf(q view.RunQuery, c view.Clock) (history.RunSearch, error) {
 		WithSkips: q.State == "" || q.State == "skipped",
 	}
 	var err error
-	if f.States, err = admin.ParseStates(strings.Fields(q.State)...); err != nil {
+	if f.States, err = runs.ParseStates(strings.Fields(q.State)...); err != nil {
 		return f, site.BadRequest("The filter is not valid: " + err.Error() + ".")
 	}
 	if f.Labels, err = site.ParseLabels(q.Label); err != nil {
@@ -86,7 +88,7 @@ func (s Pages) List(ctx context.Context, r *http.Request, rd site.Reader) (site.
 		if !last.IsZero() {
 			last = last.Add(-time.Millisecond)
 		}
-		b.Period = admin.NewPeriod(filter.From, last, rd.Clock.Zone).String()
+		b.Period = periods.New(filter.From, last, rd.Clock.Zone).String()
 	}
 	f := site.Frame{Page: "runs", Title: "Runs", Nav: "/runs", Body: b}
 	if q.After == "" && !b.List.Reordered() {
@@ -127,7 +129,7 @@ func (s Pages) addRunFilters(ctx context.Context, b *runsBody) error {
 	if err != nil {
 		return err
 	}
-	roster, err := s.Reader.Members(ctx, admin.MemberFilter{All: true})
+	roster, err := s.Reader.Members(ctx, members.Filter{All: true})
 	if err != nil {
 		return fmt.Errorf("reading the members: %w", err)
 	}

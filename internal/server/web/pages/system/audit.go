@@ -9,7 +9,8 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/server/web/listing"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
@@ -43,7 +44,7 @@ func (s Pages) Audit(ctx context.Context, r *http.Request, rd site.Reader) (site
 	if err != nil {
 		return site.Frame{}, err
 	}
-	f := admin.EntryFilter{Job: name, JobPart: part, ByPart: b.By, Page: admin.Page{After: v.Get("after"), Limit: listing.PageRows}}
+	f := entries.Filter{Job: name, JobPart: part, ByPart: b.By, Page: paging.Page{After: v.Get("after"), Limit: listing.PageRows}}
 	if b.List.Reordered() {
 		f.Limit = listing.SortedRows
 	}
@@ -70,7 +71,7 @@ func (s Pages) Audit(ctx context.Context, r *http.Request, rd site.Reader) (site
 	return site.Frame{Page: "audit", Title: "Audit log", Nav: "/audit", Live: "kind=audit", Body: b}, err
 }
 
-func auditRowOf(e *admin.Entry, c view.Clock) auditRow {
+func auditRowOf(e *entries.Entry, c view.Clock) auditRow {
 	row := auditRow{At: c.Moment(e.At), By: e.By, Job: e.Job}
 	var r audit.Record
 	if err := json.Unmarshal(e.Record, &r); err != nil {
@@ -78,8 +79,8 @@ func auditRowOf(e *admin.Entry, c view.Clock) auditRow {
 		return row
 	}
 	row.By, row.Role, row.Via, row.From = r.By, string(r.Role), string(r.Via), r.From
-	row.Commit, row.Subject = r.Commit, admin.AuditSubject(&r)
-	row.Did, row.Job, row.Run = admin.AuditWords(&r), r.Job, string(r.Run)
+	row.Commit, row.Subject = r.Commit, entries.AuditSubject(&r)
+	row.Did, row.Job, row.Run = entries.AuditWords(&r), r.Job, string(r.Run)
 	if len(r.Before)+len(r.After) > 0 {
 		row.Lines = changedLines(view.Diff(indented(r.Before), indented(r.After)))
 	}

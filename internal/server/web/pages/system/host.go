@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
@@ -42,7 +42,7 @@ type hostJobLine struct {
 // Host shows a worker with its jobs and latest runs.
 func (s Pages) Host(ctx context.Context, r *http.Request, rd site.Reader) (site.Frame, error) {
 	b := hostBody{Name: r.PathValue("name"), Mark: view.Mark{Tone: view.Bad, Word: "down"}}
-	all, err := s.Reader.Members(ctx, admin.MemberFilter{All: true})
+	all, err := s.Reader.Members(ctx, members.Filter{All: true})
 	if err != nil {
 		return site.Frame{}, fmt.Errorf("reading the members: %w", err)
 	}
@@ -50,7 +50,7 @@ func (s Pages) Host(ctx context.Context, r *http.Request, rd site.Reader) (site.
 	if err != nil {
 		return site.Frame{}, fmt.Errorf("reading the jobs of the host: %w", err)
 	}
-	worker := admin.FindWorker(b.Name, all.Members)
+	worker := members.FindWorker(b.Name, all.Members)
 	if worker == nil && len(bound) == 0 {
 		return site.Frame{}, site.NotFound(fmt.Sprintf("There is no host %q.", b.Name))
 	}
@@ -75,17 +75,17 @@ func (s Pages) Host(ctx context.Context, r *http.Request, rd site.Reader) (site.
 	return site.Frame{Page: "host", Title: b.Name, Nav: "/members", Live: "all=1&members=" + s.MembersDigest(ctx), Poll: 10, Body: b}, err
 }
 
-func (b *hostBody) addJob(j *history.JobRow, failing bool, members []member.Listed, c view.Clock) {
+func (b *hostBody) addJob(j *history.JobRow, failing bool, all []member.Listed, c view.Clock) {
 	def := &j.Job.Job
 	b.Jobs = append(b.Jobs, hostJobLine{
 		Job: summary.JobOf(j, c), User: def.User, Command: def.Summary(), Failing: failing,
-		OnlyHere: admin.OnlyOn(b.Name, def, members), Each: def.Each != "",
+		OnlyHere: members.OnlyOn(b.Name, def, all), Each: def.Each != "",
 	})
 }
 
 // addUnboundJobs adds the other jobs that the host can run. Those that only it can run come first, so
 // that the limit of the page does not hide them.
-func (s Pages) addUnboundJobs(ctx context.Context, rd site.Reader, b *hostBody, bound []history.HostJob, members []member.Listed) error {
+func (s Pages) addUnboundJobs(ctx context.Context, rd site.Reader, b *hostBody, bound []history.HostJob, all []member.Listed) error {
 	ahead, err := s.Forecasts.Current(ctx)
 	if err != nil {
 		return err
@@ -95,12 +95,12 @@ func (s Pages) addUnboundJobs(ctx context.Context, rd site.Reader, b *hostBody, 
 	for i := range bound {
 		isBound[bound[i].Job.Job.Name] = true
 	}
-	worker := admin.FindWorker(b.Name, members)
+	worker := members.FindWorker(b.Name, all)
 	var onlyHere, shared []string
 	for _, j := range ahead.Jobs {
 		switch {
-		case isBound[j.Job.Name] || !admin.CanRun(&worker.Heartbeat, j.Job):
-		case admin.OnlyOn(b.Name, j.Job, members):
+		case isBound[j.Job.Name] || !members.CanRun(&worker.Heartbeat, j.Job):
+		case members.OnlyOn(b.Name, j.Job, all):
 			onlyHere = append(onlyHere, j.Job.Name)
 		default:
 			shared = append(shared, j.Job.Name)
@@ -117,7 +117,7 @@ func (s Pages) addUnboundJobs(ctx context.Context, rd site.Reader, b *hostBody, 
 			return err
 		}
 		for i := range page.Jobs {
-			b.addJob(&page.Jobs[i], page.Jobs[i].FailuresInRow > 0, members, rd.Clock)
+			b.addJob(&page.Jobs[i], page.Jobs[i].FailuresInRow > 0, all, rd.Clock)
 		}
 	}
 	return nil

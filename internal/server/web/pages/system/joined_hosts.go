@@ -11,8 +11,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/hosts"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/phrase"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -54,18 +56,18 @@ func (s Pages) JoinedHosts(ctx context.Context, _ *http.Request, rd site.Reader)
 func (s Pages) joinedPage(ctx context.Context, rd site.Reader, form url.Values, problem string) (site.Frame, error) {
 	b := joinedBody{Lasts: joinFileLasts, Form: form, Problem: problem}
 	page := site.Frame{Page: "hosts", Title: "Hosts", Nav: "/hosts", Live: "kind=audit&members=" + s.MembersDigest(ctx), Poll: 10, Body: &b}
-	if err := rd.Who.MayAll(access.Admin); err != nil || s.Topics == nil {
+	if err := rd.Who.MayAll(access.Admin); err != nil || s.Direct == nil {
 		return page, err
 	}
-	registry, errHosts := s.Topics.Hosts(ctx)
-	roster, errMembers := s.Reader.Members(ctx, admin.MemberFilter{All: true})
+	registry, errHosts := hosts.Read(ctx, s.Direct.Topics)
+	roster, errMembers := s.Reader.Members(ctx, members.Filter{All: true})
 	clusters, errClusters := forms.ClustersInUse(ctx, s.Env, rd, nil)
 	if err := errors.Join(errHosts, errMembers, errClusters); err != nil {
 		return page, err
 	}
 	b.Adds, b.Clusters = registry.Listener != nil && s.Hosts != nil, clusters.Offered(rd)
 	for _, h := range registry.Sorted() {
-		row := joinedRowOf(&h, admin.FindWorker(h.Name, roster.Members), rd.Clock)
+		row := joinedRowOf(&h, members.FindWorker(h.Name, roster.Members), rd.Clock)
 		row.Problem, _ = registry.Problem(&h, rd.Clock.Now)
 		b.Rows = append(b.Rows, row)
 	}
@@ -89,7 +91,7 @@ func joinedRowOf(h *host.Host, worker *member.Listed, c view.Clock) joinedRow {
 }
 
 // newHostOf reads the form for a new host.
-func newHostOf(form url.Values, c view.Clock) (o mutate.NewHost, err error) {
+func newHostOf(form url.Values, c view.Clock) (o hosts.NewHost, err error) {
 	f := &o.File
 	f.Name, f.Cluster = strings.TrimSpace(form.Get("host")), strings.TrimSpace(form.Get("cluster"))
 	if f.Labels, err = site.ParseLabels(form.Get("labels")); err != nil {
@@ -114,28 +116,28 @@ func newHostOf(form url.Values, c view.Clock) (o mutate.NewHost, err error) {
 // asks whether to replace that host's file.
 func (s Pages) AddHost(w http.ResponseWriter, r *http.Request) {
 	ctx, rd := r.Context(), s.ReaderOf(r)
-	hosts, err := s.Hosts.Hosts(ctx, rd.Author())
+	writer, err := hosts.NewWriter(ctx, s.Hosts.Author(rd.Author()))
 	if err != nil {
 		s.Refuse(w, r, err)
 		return
 	}
 	o, err := newHostOf(r.PostForm, rd.Clock)
-	if hosts.Registry.Listener == nil {
+	if writer.Registry.Listener == nil {
 		err = site.BadRequest("Hosts can only be added here if belfry up was started with --hosts-listen.")
 	}
-	if earlier, taken := hosts.Registry.Hosts[o.File.Name]; taken && err == nil {
+	if earlier, taken := writer.Registry.Hosts[o.File.Name]; taken && err == nil {
 		if !r.PostForm.Has("labels") { // "New join file…" only replaces the credential
 			o.File.Labels = s.labelsOf(ctx, &earlier)
 		}
 		if q := replaceQuestion(&o.File); !q.Confirmed(r) {
-			s.askToRevoke(w, r, q, &hosts.Registry, o.File.Name)
+			s.askToRevoke(w, r, q, &writer.Registry, o.File.Name)
 			return
 		}
 		o.Replace, o.Topics = true, earlier.Topics
 	}
 	var file host.File
 	if err == nil {
-		file, err = hosts.Add(ctx, o)
+		file, err = writer.Add(ctx, o)
 	}
 	var text []byte
 	if err == nil {
@@ -149,10 +151,10 @@ func (s Pages) AddHost(w http.ResponseWriter, r *http.Request) {
 	b := secretBody{Secret: string(text), File: file.Name + ".join", Back: "/hosts"}
 	b.Command = "chmod 600 " + b.File + " && belfry worker --join " + b.File
 	b.Notes = []string{fmt.Sprintf("%s can join cluster %s at %s. %s", file.Name, file.Cluster, strings.Join(file.Brokers, ", "), expiryText(o.EndsAt, rd.Clock))}
-	if !slices.Contains(hosts.Registry.Listener.Clusters, file.Cluster) {
+	if !slices.Contains(writer.Registry.Listener.Clusters, file.Cluster) {
 		b.Notes = append(b.Notes, "Jobs of "+file.Cluster+" now run only on its hosts.")
 	}
-	roster, _ := s.Reader.Members(ctx, admin.MemberFilter{All: true}) // the file matters more than the note
+	roster, _ := s.Reader.Members(ctx, members.Filter{All: true}) // the file matters more than the note
 	if member.FindDrain(roster.Drained, file.Name) != nil {
 		b.Notes = append(b.Notes, file.Name+" is still drained, so it will not start runs. Undrain it on the page Workers.")
 	}
@@ -161,7 +163,7 @@ func (s Pages) AddHost(w http.ResponseWriter, r *http.Request) {
 
 // atHostField assigns the refusal of a new host to the field that it names. The command has no fields, so the error has none.
 func atHostField(err error) error {
-	invalid, ok := errors.AsType[*admin.InvalidError](err)
+	invalid, ok := errors.AsType[*change.InvalidError](err)
 	switch {
 	case !ok:
 		return err
@@ -175,8 +177,8 @@ func atHostField(err error) error {
 
 // labelsOf returns the labels of a host's join file. If its record has none, its worker may know them.
 func (s Pages) labelsOf(ctx context.Context, h *host.Host) map[string]string {
-	roster, _ := s.Reader.Members(ctx, admin.MemberFilter{All: true}) // the question shows which labels were found
-	worker := admin.FindWorker(h.Name, roster.Members)
+	roster, _ := s.Reader.Members(ctx, members.Filter{All: true}) // the question shows which labels were found
+	worker := members.FindWorker(h.Name, roster.Members)
 	if len(h.Labels) > 0 || worker == nil {
 		return h.Labels
 	}
@@ -189,7 +191,7 @@ func (s Pages) labelsOf(ctx context.Context, h *host.Host) map[string]string {
 func (s Pages) askToRevoke(w http.ResponseWriter, r *http.Request, q *forms.Question, registry *host.Registry, name string) {
 	warning := ""
 	if _, joined := registry.Hosts[name]; joined {
-		warning = admin.LostRunsWarning(r.Context(), s.History, name)
+		warning = hosts.LostRunsWarning(r.Context(), s.History, name)
 	}
 	if warning != "" {
 		q.Notes = append(q.Notes, warning+".")
@@ -198,7 +200,7 @@ func (s Pages) askToRevoke(w http.ResponseWriter, r *http.Request, q *forms.Ques
 }
 
 func replaceQuestion(f *host.File) *forms.Question {
-	labels := cmp.Or(admin.PairsText(f.Labels), "none")
+	labels := cmp.Or(phrase.Pairs(f.Labels), "none")
 	return &forms.Question{
 		Title: "Replace the join file of " + f.Name + "?", Verb: "Replace", Danger: true, Confirm: "1", Back: "/hosts",
 		Notes: []string{
@@ -212,7 +214,7 @@ func replaceQuestion(f *host.File) *forms.Question {
 // ChangeHost renews or removes a host.
 func (s Pages) ChangeHost(w http.ResponseWriter, r *http.Request) {
 	ctx, rd, name := r.Context(), s.ReaderOf(r), r.PostFormValue("host")
-	hosts, err := s.Hosts.Hosts(ctx, rd.Author())
+	writer, err := hosts.NewWriter(ctx, s.Hosts.Author(rd.Author()))
 	if err != nil {
 		s.Refuse(w, r, err)
 		return
@@ -220,14 +222,14 @@ func (s Pages) ChangeHost(w http.ResponseWriter, r *http.Request) {
 	switch r.PathValue("step") {
 	case "renew":
 		endsAt, _ := expiryOf(joinFileLasts, rd.Clock.Now) // the constant is valid
-		err = hosts.Renew(ctx, name, endsAt)
+		err = writer.Renew(ctx, name, endsAt)
 		forms.Finish(w, r, "/hosts", "Renewed the join file of "+name+". "+expiryText(endsAt, rd.Clock), err)
 	case "remove":
-		if q := removeQuestion(name, &hosts.Registry); !q.Confirmed(r) {
-			s.askToRevoke(w, r, q, &hosts.Registry, name)
+		if q := removeQuestion(name, &writer.Registry); !q.Confirmed(r) {
+			s.askToRevoke(w, r, q, &writer.Registry, name)
 			return
 		}
-		done, err := s.removeHost(ctx, rd, hosts, name)
+		done, err := s.removeHost(ctx, rd, writer, name)
 		forms.Finish(w, r, "/hosts", done, err)
 	default:
 		s.Refuse(w, r, site.NotFound("There is no such page."))
@@ -250,16 +252,16 @@ func removeQuestion(name string, r *host.Registry) *forms.Question {
 }
 
 // removeHost revokes the access of a host, if it has any, and tells the jobs not to expect it.
-func (s Pages) removeHost(ctx context.Context, rd site.Reader, hosts *mutate.Hosts, name string) (done string, err error) {
-	unlisted, err := hosts.RevokeUnlisted(ctx, name)
+func (s Pages) removeHost(ctx context.Context, rd site.Reader, writer *hosts.Writer, name string) (done string, err error) {
+	unlisted, err := writer.RevokeUnlisted(ctx, name)
 	if err != nil {
 		return "", err
 	}
-	_, errRemove := hosts.Remove(ctx, name, false)
-	if errRemove != nil && !errors.Is(errRemove, mutate.ErrNoHost) {
+	_, errRemove := writer.Remove(ctx, name, false)
+	if errRemove != nil && !errors.Is(errRemove, hosts.ErrNotFound) {
 		return "", errRemove
 	}
-	jobs, err := s.Hosts.RemoveHost(ctx, rd.Author(), name)
+	jobs, err := hosts.RemoveFromJobs(ctx, s.Hosts.Author(rd.Author()), name)
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("jobs may still expect host %s: %w", name, err)

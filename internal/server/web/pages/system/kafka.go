@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/topics"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
@@ -57,7 +57,7 @@ func (s Pages) Kafka(ctx context.Context, _ *http.Request, _ site.Reader) (site.
 			b.BehindFor = view.Lasting(p.BehindFor)
 		}
 	}
-	if s.Topics != nil {
+	if s.Direct != nil {
 		ctx, cancel := context.WithTimeout(ctx, kafkaPatience)
 		defer cancel()
 		if err := s.readKafka(ctx, &b); err != nil {
@@ -68,7 +68,7 @@ func (s Pages) Kafka(ctx context.Context, _ *http.Request, _ site.Reader) (site.
 }
 
 func (s Pages) readKafka(ctx context.Context, b *kafkaBody) error {
-	meta, err := kadm.NewClient(s.Topics.Client).Metadata(ctx)
+	meta, err := kadm.NewClient(s.Direct.Topics.Client).Metadata(ctx)
 	if err != nil {
 		return fmt.Errorf("asking Kafka: %w", err)
 	}
@@ -79,7 +79,7 @@ func (s Pages) readKafka(ctx context.Context, b *kafkaBody) error {
 		}
 		b.Brokers = append(b.Brokers, row)
 	}
-	listed, err := s.Topics.ListTopics(ctx)
+	listed, err := s.Direct.ListTopics(ctx)
 	if err != nil {
 		return fmt.Errorf("listing the topics: %w", err)
 	}
@@ -91,7 +91,7 @@ func (s Pages) readKafka(ctx context.Context, b *kafkaBody) error {
 	return nil
 }
 
-func topicRowOf(t *admin.Topic, d kadm.TopicDetail) topicRow {
+func topicRowOf(t *topics.Topic, d kadm.TopicDetail) topicRow {
 	row := topicRow{Name: t.Name, Partitions: int(t.Partitions), Replication: int(t.Replication), Records: view.Grouped(int(t.Offsets))}
 	if t.Group != "" {
 		row.Lag = view.Grouped(int(t.Waiting))

@@ -9,8 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/explain"
+	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -58,7 +59,7 @@ func (r *memberRow) rank() int {
 
 // Members lists the workers and schedulers.
 func (s Pages) Members(ctx context.Context, _ *http.Request, rd site.Reader) (site.Frame, error) {
-	all, err := s.Reader.Members(ctx, admin.MemberFilter{All: true})
+	all, err := s.Reader.Members(ctx, members.Filter{All: true})
 	if err != nil {
 		return site.Frame{}, fmt.Errorf("reading the members: %w", err)
 	}
@@ -84,7 +85,7 @@ func (s Pages) Members(ctx context.Context, _ *http.Request, rd site.Reader) (si
 			}
 			m.Runs.Free = max(0, m.Runs.Total-m.Running())
 		}
-		row.Mark, row.Full = view.WorkerMark(m), explain.Full(m)
+		row.Mark, row.Full = view.WorkerMark(m), members.Full(m)
 		row.Runs = charts.MeterOf(m.Runs.Total-m.Runs.Free, m.Runs.Total, fmt.Sprintf("%d of %s taken", m.Runs.Total-m.Runs.Free, view.Counted(m.Runs.Total, "slot")))
 		row.Retries = charts.MeterOf(m.Retries.Total-m.Retries.Free, m.Retries.Total, fmt.Sprintf("%d of %s for retries taken", m.Retries.Total-m.Retries.Free, view.Counted(m.Retries.Total, "slot")))
 		if taken := m.Heavy.Total - m.Heavy.Free; taken > 0 {
@@ -119,7 +120,7 @@ func (s Pages) withoutRemoved(ctx context.Context, members []member.Listed) ([]m
 	if !slices.ContainsFunc(members, isDown) {
 		return members, nil
 	}
-	page, err := s.Reader.Audit(ctx, admin.EntryFilter{HostChanges: true, Page: admin.Page{Limit: listing.SortedRows}})
+	page, err := s.Reader.Audit(ctx, entries.Filter{HostChanges: true, Page: paging.Page{Limit: listing.SortedRows}})
 	if err != nil {
 		return nil, fmt.Errorf("reading which hosts were removed: %w", err)
 	}
@@ -127,9 +128,9 @@ func (s Pages) withoutRemoved(ctx context.Context, members []member.Listed) ([]m
 	for _, e := range slices.Backward(page.Entries) {
 		r, _ := topic.DecodeAudit(e.Record) // an unreadable record names no host
 		if r.Action == audit.HostRemove {
-			removedAt[admin.NameIn(r.Before)] = r.At
+			removedAt[entries.NameIn(r.Before)] = r.At
 		} else {
-			delete(removedAt, admin.NameIn(r.After))
+			delete(removedAt, entries.NameIn(r.After))
 		}
 	}
 	return slices.DeleteFunc(members, func(m member.Listed) bool { return isDown(m) && removedAt[m.ID].After(m.StartedAt) }), nil

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/admin/notices"
+	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/server/notify"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
@@ -57,12 +57,12 @@ func (s Pages) NoticeLog(ctx context.Context, r *http.Request, rd site.Reader) (
 		}
 	}
 	members := s.MembersDigest(ctx)
-	status, err := s.Reader.Status(ctx)
+	current, err := s.Reader.Status(ctx)
 	if err != nil {
 		return site.Frame{}, err
 	}
-	status.Problems = slices.DeleteFunc(status.Problems, func(p admin.Problem) bool { return p.Check != diagnosis.NoticesCheck })
-	b.Problems = forms.ProblemRows(s.Env, &status, rd, "/notices")
+	current.Problems = slices.DeleteFunc(current.Problems, func(p status.Problem) bool { return p.Check != diagnosis.NoticesCheck })
+	b.Problems = forms.ProblemRows(s.Env, &current, rd, "/notices")
 	return site.Frame{Page: "notices", Title: "Notices", Nav: "/notices", Live: "kind=notice&members=" + members, Body: b}, nil
 }
 
@@ -73,12 +73,12 @@ func (s Pages) TestTarget(w http.ResponseWriter, r *http.Request) {
 		s.Refuse(w, r, site.NotFound("This server does not deliver notices, because it was started without --notices."))
 		return
 	}
-	if s.Topics == nil {
+	if s.Direct == nil {
 		s.Refuse(w, r, site.NotFound("This server is read-only."))
 		return
 	}
 	f := site.Flash{Tone: view.Good, Text: "Sent a test to " + name + "."}
-	audit := func() error { return mutate.AuditTestNotice(r.Context(), s.Topics, s.ReaderOf(r).Author(), name) }
+	audit := func() error { return notices.AuditTest(r.Context(), s.Direct.Topics, s.ReaderOf(r).Author(), name) }
 	if err := s.Notices.AuditedTest(r.Context(), name, audit); err != nil {
 		f = site.Flash{Tone: view.Bad, Text: "The test failed: " + err.Error() + "."}
 	}

@@ -10,7 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/periods"
+	"github.com/belfry-cron/belfry/internal/admin/tokens"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/listing"
@@ -50,10 +51,10 @@ func (s Pages) Tokens(ctx context.Context, r *http.Request, rd site.Reader) (sit
 func (s Pages) tokensPage(ctx context.Context, r *http.Request, rd site.Reader, form url.Values, problem string) (site.Frame, error) {
 	b := tokensBody{List: listing.Of(r, "name"), Roles: append(access.Roles(), access.Timers), Form: form, Problem: problem}
 	page := site.Frame{Page: "tokens", Title: "Tokens", Nav: "/tokens", Live: "kind=audit", Body: &b}
-	if err := rd.Who.MayAll(access.Admin); err != nil || s.Topics == nil {
+	if err := rd.Who.MayAll(access.Admin); err != nil || s.Direct == nil {
 		return page, err
 	}
-	all, err := s.Topics.Tokens(ctx)
+	all, err := s.Direct.Tokens(ctx)
 	if err != nil {
 		return page, err
 	}
@@ -61,7 +62,7 @@ func (s Pages) tokensPage(ctx context.Context, r *http.Request, rd site.Reader, 
 	for i := range all {
 		t := &all[i]
 		b.Rows = append(b.Rows, tokenRow{
-			ID: t.ID, Name: t.Name, Role: string(t.Role), Scope: admin.ScopeText(t.Scope), By: t.MadeBy,
+			ID: t.ID, Name: t.Name, Role: string(t.Role), Scope: tokens.ScopeText(t.Scope), By: t.MadeBy,
 			Created: c.Moment(t.MadeAt), Expires: c.Moment(t.EndsAt), Used: c.Moment(t.LastUsedAt),
 			Expired: t.Expired(c.Now), Rotated: t.ReplacedBy != "",
 		})
@@ -80,7 +81,7 @@ func expiryOf(text string, now time.Time) (time.Time, error) {
 	if text == "never" {
 		return time.Time{}, nil
 	}
-	lasts, ok := admin.ParseSpan(text)
+	lasts, ok := periods.ParseSpan(text)
 	if !ok {
 		return time.Time{}, site.BadField("expires", fmt.Sprintf("%.40q is not a duration. Write 12h, 90d or never.", text))
 	}
@@ -123,7 +124,7 @@ func (s Pages) CreateToken(w http.ResponseWriter, r *http.Request) {
 		forms.ShowAgain(s.Env, w, r, rd, cmp.Or(errPage, err), page, "name", "expires", "clusters", "labels", "timers")
 		return
 	}
-	rights := admin.RightsText(t.Role, t.Scope)
+	rights := tokens.RightsText(t.Role, t.Scope)
 	b := secretBody{Secret: secret, Back: "/tokens", Notes: []string{"Role: " + rights + ". " + expiryText(t.EndsAt, rd.Clock)}}
 	if t.Role.Includes(access.Editor) && !t.Scope.Whole() {
 		b.Notes = append(b.Notes, "A scope does not limit secrets. This token's jobs can use all secrets of their workers, unless the workers' policy limits them. See docs/jobs/secrets.md.")
@@ -139,12 +140,12 @@ func expiryText(at time.Time, c view.Clock) string {
 }
 
 // postedToken returns the token that a form names.
-func (s Pages) postedToken(r *http.Request) (admin.Token, error) {
+func (s Pages) postedToken(r *http.Request) (tokens.Token, error) {
 	id := r.PostFormValue("token")
-	all, err := s.Topics.Tokens(r.Context())
-	i := slices.IndexFunc(all, func(t admin.Token) bool { return t.ID == id })
+	all, err := s.Direct.Tokens(r.Context())
+	i := slices.IndexFunc(all, func(t tokens.Token) bool { return t.ID == id })
 	if i < 0 {
-		return admin.Token{}, cmp.Or[error](err, &access.NoTokenError{ID: id})
+		return tokens.Token{}, cmp.Or[error](err, &access.NoTokenError{ID: id})
 	}
 	return all[i], nil
 }
@@ -167,18 +168,18 @@ func (s Pages) RotateToken(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	b.Grace = strings.TrimSpace(r.PostFormValue("grace"))
-	grace, err := admin.ParseGrace(b.Grace)
+	grace, err := tokens.ParseGrace(b.Grace)
 	if err != nil {
 		forms.ShowAgain(s.Env, w, r, rd, site.BadField("grace", err.Error()+"."), question, "grace")
 		return
 	}
-	rotated, err := s.WriterOf(rd).RotateToken(r.Context(), old.ID, admin.Rotation{Grace: grace})
+	rotated, err := s.WriterOf(rd).RotateToken(r.Context(), old.ID, tokens.Rotation{Grace: grace})
 	if err != nil {
 		forms.Finish(w, r, "/tokens", "", err)
 		return
 	}
 	notes := []string{
-		"Role: " + admin.RightsText(rotated.Role, rotated.Scope) + ". " + expiryText(rotated.EndsAt, rd.Clock),
+		"Role: " + tokens.RightsText(rotated.Role, rotated.Scope) + ". " + expiryText(rotated.EndsAt, rd.Clock),
 		"The old token works until " + rd.Clock.Moment(rotated.ReplacedEndsAt).Full + ".",
 	}
 	for _, earlier := range rotated.Shortened {

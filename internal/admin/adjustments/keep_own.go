@@ -1,0 +1,161 @@
+package adjustments
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/requests"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
+	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// A bulk change never weakens what was set for one job. Otherwise a deployment that pauses and resumes
+// a team's jobs would also end the pause with which a colleague has stopped one of them.
+
+// keepOwnAdjustment fits q to the pause or the mute that its job has, and notes in sent if the job keeps that.
+func (w *Writer) keepOwnAdjustment(ctx context.Context, h *Request, q *requests.Draft, j *job.Job, sent *requests.Receipt) (needed bool, err error) {
+	switch {
+	case h.Verb == Hold:
+		return true, w.checkRoomForHold(ctx, h, sent)
+	case h.Verb == Release:
+		w.describeRelease(ctx, h, sent)
+	case h.Verb == Pause && h.Bulk:
+		return w.keepPause(ctx, h, q, j, sent), nil
+	case h.Verb == Resume && h.Reason != "":
+		return w.resumeOnly(ctx, h, q, j, sent)
+	case h.Verb == Mute && h.Bulk:
+		st, _ := w.sender.Advisor.StateInTime(ctx, h.Job) // the shard keeps a longer mute in any case
+		if st.Adjustments.MutedUntil.After(h.Until) {
+			sent.Unchanged, sent.Until = true, st.Adjustments.MutedUntil
+		}
+	}
+	return true, nil
+}
+
+// keepPause lets a bulk pause keep the reason of an earlier pause, and its end if that is later.
+func (w *Writer) keepPause(ctx context.Context, h *Request, q *requests.Draft, j *job.Job, sent *requests.Receipt) (needed bool) {
+	until := q.Request.Until
+	if j.Paused && !until.IsZero() {
+		sent.Unchanged = true
+		return false
+	}
+	own, _ := w.currentPause(ctx, j.Name) // the pause matters more than the reason of an earlier one
+	if own == nil {
+		sent.Unchanged = j.Paused
+		return true
+	}
+	note := own.PauseNote
+	if own.unconfirmed && own.Reason == "" {
+		sent.Warnings = append(sent.Warnings, "the audit log could not be read, so the pause of "+j.Name+" does not keep its earlier reason")
+	} else if own.Reason != h.Reason {
+		sent.Warnings = append(sent.Warnings, keptReason(j.Name, own.Reason, h.Reason))
+	}
+	switch {
+	case own.unconfirmed && own.lastsThrough(until):
+		// The request keeps its own end. The shard keeps the longer pause, unless that has been resumed.
+	case own.lastsThrough(until):
+		sent.Unchanged, sent.Until = true, own.Until
+		q.Request.Until = own.Until
+	case own.Reason == h.Reason: // the sender takes the pause over
+		note.PausedBy, note.PausedAt = "", time.Time{}
+	case own.OwnUntil.IsZero():
+		note.ExtendedFor, note.OwnUntil = h.Reason, own.Until
+	}
+	setNote(q, note)
+	return !sent.Unchanged || own.pending
+}
+
+// keptReason tells the sender of a bulk pause that the pause of a job stays that of an earlier sender.
+func keptReason(name, kept, given string) string {
+	switch {
+	case kept == "":
+		return fmt.Sprintf("%s keeps its earlier pause, which has no reason. A resume with the reason %q does not end it", name, given)
+	case given == "":
+		return fmt.Sprintf("the pause of %s keeps its earlier reason %q. A resume with that reason ends it", name, kept)
+	}
+	return fmt.Sprintf("the pause of %s keeps its earlier reason %q. A resume with that reason ends it, and one with %q does not", name, kept, given)
+}
+
+// resumeOnly lets a resume end only a pause with its reason. If that has extended another pause, the job
+// returns to the other one.
+func (w *Writer) resumeOnly(ctx context.Context, h *Request, q *requests.Draft, j *job.Job, sent *requests.Receipt) (needed bool, err error) {
+	own, err := w.currentPause(ctx, h.Job)
+	switch {
+	case err != nil:
+		return false, err
+	case own == nil:
+		sent.Unchanged = true
+	case own.Reason != h.Reason && own.ExtendedFor != h.Reason:
+		sent.Unchanged, sent.Until = true, own.Until
+	case j.PauseAfterFailures > 0 && own.failures >= j.PauseAfterFailures:
+		// The last run failed while the deployment waited for it. A shard does not pause a job that is paused already.
+		sent.Unchanged, sent.Until = true, own.Until
+		sent.Warnings = append(sent.Warnings, fmt.Sprintf(`%s stays paused after %s. Run "belfry resume %[1]s" when it is fixed`, j.Name, run.FailedRuns(own.failures)))
+	case own.Reason == h.Reason:
+	case own.OwnUntil.After(w.author.Now()):
+		restored := jobs.PauseNote{Reason: own.Reason, PausedBy: own.PausedBy, PausedAt: own.PausedAt}
+		q.Action = audit.JobPause
+		setNote(q, restored)
+		q.Request.Type, q.Request.Until = run.RequestPause, own.OwnUntil
+		sent.Until = own.OwnUntil
+	}
+	return !sent.Unchanged, nil
+}
+
+// knownPause is a requested pause, or one after failures.
+type knownPause struct {
+	jobs.PauseNote
+	// pending means that the job's state does not show the pause yet.
+	pending bool
+	// unconfirmed means that the audit log could not be read, so a resume may be on its way.
+	unconfirmed bool
+	// failures count towards pause_after_failures.
+	failures int
+}
+
+// lastsThrough reports whether p ends no earlier than a pause with that end, which may be zero.
+func (p *knownPause) lastsThrough(until time.Time) bool {
+	if p.Until.IsZero() || until.IsZero() {
+		return p.Until.IsZero()
+	}
+	return !p.Until.Before(until)
+}
+
+// currentPause returns the pause that a job has once its shard has read all requests, or nil.
+// Only the audit log has the requests that still wait for a scheduler.
+func (w *Writer) currentPause(ctx context.Context, name string) (*knownPause, error) {
+	st, errState := w.sender.Advisor.StateInTime(ctx, name)
+	last, err := scan.AdvisoryScan(ctx, w.author.Topics, jobs.LastPause, name)
+	afterFailures := st.Adjustments.PausedAfterFailures > 0 && st.Adjustments.PausedAt.After(last.At)
+	switch {
+	case afterFailures, st.Paused && last.Action == "":
+		stored := cmp.Or(st.Pause, &jobstate.Pause{})
+		note := jobs.PauseNote{Reason: stored.Reason, PausedBy: stored.By, PausedAt: stored.At, Until: st.Adjustments.PausedUntil}
+		return &knownPause{PauseNote: note, unconfirmed: err != nil}, err
+	case last.Action != audit.JobPause:
+		return nil, err
+	}
+	p := &knownPause{PauseNote: jobs.PauseNoteOf(&last), failures: st.Watch.FailuresSinceResume()}
+	if st.Paused {
+		p.pending = !st.Adjustments.PausedUntil.Equal(p.Until)
+		shardKeptLonger := p.pending && !p.Until.IsZero() && st.PausedThrough(p.Until)
+		if shardKeptLonger {
+			p.Until = st.Adjustments.PausedUntil
+		}
+		return p, nil
+	}
+	p.pending = true
+	j, err := w.sender.Jobs.Quick(ctx, name)
+	hasEnded := !p.Until.IsZero() && !p.Until.After(w.author.Now())
+	ofDeletedJob := errState == nil && last.At.Before(j.AppliedAt) // an earlier job of this name
+	if hasEnded || ofDeletedJob {
+		return nil, err
+	}
+	return p, err
+}

@@ -1,0 +1,76 @@
+package dead
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin/paging"
+	"github.com/belfry-cron/belfry/internal/admin/phrase"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Filter selects dead letters. Zero fields match everything.
+type Filter struct {
+	Job      string
+	Run      run.ID
+	TimerKey string
+	// JobPart, IDs and OnlyRuns are not sent to a server.
+	JobPart  string // a search, as in phrase.HasWords
+	IDs      []string
+	OnlyRuns bool
+	Cluster  string
+	Reason   string    // a substring; ignores the case of ASCII letters
+	Since    time.Time // written at this time or later
+	Waiting  bool      // only open letters
+	// WithoutMarks allows a backend to leave out the marks, for which it would read the events.
+	WithoutMarks bool
+	paging.Page
+}
+
+// Match reports whether the filter selects a letter.
+func (f *Filter) Match(l *Letter) bool {
+	return phrase.HasWords(l.Job, f.JobPart) && (f.Job == "" || l.Job == f.Job) && (f.Run == "" || l.Run != nil && l.Run.ID == f.Run) &&
+		(f.Cluster == "" || l.Cluster == f.Cluster) && strings.Contains(strings.ToLower(l.Reason), strings.ToLower(f.Reason)) &&
+		(f.TimerKey == "" || l.TimerKey() == f.TimerKey) && (f.IDs == nil || slices.Contains(f.IDs, l.ID)) && (!f.OnlyRuns || l.Run != nil) &&
+		!l.At.Before(f.Since) && (!f.Waiting || l.Open())
+}
+
+// MaxTotal is how far Page.Total counts.
+const MaxTotal = 10_000
+
+// Page is a page of dead letters, newest first. Next is empty on the last page.
+// Total is the number of matches on all pages.
+type Page struct {
+	Letters []Letter `json:"letters"`
+	Next    string   `json:"next,omitempty"`
+	Total   int      `json:"total"`
+}
+
+// CompletePage adds the letters that Kafka has deleted to its page, from the history's answer to the same filter.
+// completed is false if the history has nothing to add.
+func CompletePage(inKafka, kept Page, p paging.Page) (page Page, completed bool, err error) {
+	byID := map[string]Letter{}
+	for _, l := range inKafka.Letters {
+		byID[l.identity()] = l
+	}
+	for _, l := range kept.Letters {
+		id := l.identity()
+		known, found := byID[id]
+		lacksMarks := known.Expired && !l.Expired
+		if !found || lacksMarks {
+			byID[id], completed = l, true
+		}
+	}
+	if !completed {
+		return inKafka, false, nil
+	}
+	page.Total = max(inKafka.Total, kept.Total)
+	page.Letters, page.Next, err = paging.Cut(slices.Collect(maps.Values(byID)), p)
+	moreFollow := inKafka.Next != "" || kept.Next != ""
+	if err == nil && page.Next == "" && moreFollow {
+		page.Next = page.Letters[len(page.Letters)-1].Cursor().Encode()
+	}
+	return page, true, err
+}

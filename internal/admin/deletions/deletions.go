@@ -1,0 +1,143 @@
+package deletions
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+// Scope is the After of an audit record of audit.RunDeleteOutput.
+type Scope struct {
+	// Runs lose their output: the run itself, or its children.
+	Runs []run.ID `json:"runs"`
+	// Parent loses the line that it quotes from a child.
+	Parent run.ID `json:"parent,omitempty"`
+}
+
+// ScopeOf returns which runs show the output of r.
+func ScopeOf(r *ledger.Run) Scope {
+	if !r.IsParent() {
+		return Scope{Runs: []run.ID{r.ID}, Parent: r.Parent}
+	}
+	scope := Scope{Parent: r.ID}
+	for _, host := range r.Hosts {
+		scope.Runs = append(scope.Runs, run.ChildID(r.ID, host))
+	}
+	return scope
+}
+
+// Deletion says who deleted the output of a run.
+type Deletion struct {
+	Job string
+	By  string
+	At  time.Time
+	// IsParent means that the run has no output of its own.
+	IsParent bool
+}
+
+// Placeholder returns the record that readers give in place of the output.
+func (d Deletion) Placeholder(id run.ID, attempt int) run.Output {
+	text := fmt.Appendf(nil, "belfry: %s deleted the output of this run at %s\n", d.By, d.At.UTC().Format("2006-01-02 15:04:05 UTC"))
+	return run.Output{V: topic.Version, Run: id, Attempt: max(attempt, 1), At: d.At, Stream: "stderr", Data: text, Last: true}
+}
+
+// Set has the runs whose output is deleted.
+type Set map[run.ID]Deletion
+
+// Add adds the runs of an audit record, if it is a deletion.
+func (all Set) Add(record []byte) {
+	if !bytes.Contains(record, []byte(audit.RunDeleteOutput)) { // much faster than decoding
+		return
+	}
+	r, err := topic.DecodeAudit(record)
+	if err != nil || r.Action != audit.RunDeleteOutput {
+		return
+	}
+	var scope Scope
+	if err := topic.Unmarshal(r.After, &scope); err != nil {
+		scope = Scope{Runs: []run.ID{r.Run}}
+	}
+	for _, id := range scope.Runs {
+		if !all.Has(id) {
+			all[id] = Deletion{Job: r.Job, By: r.By, At: r.At}
+		}
+	}
+	if scope.Parent != "" && !all.Has(scope.Parent) {
+		all[scope.Parent] = Deletion{Job: r.Job, By: r.By, At: r.At, IsParent: true}
+	}
+}
+
+// Has reports whether the output of a run is deleted.
+func (all Set) Has(id run.ID) bool {
+	_, deleted := all[id]
+	return deleted
+}
+
+// Outcome returns the outcome of a run, without its excerpts if its output is deleted. o may be nil.
+func (all Set) Outcome(id run.ID, o *run.Outcome) *run.Outcome {
+	if all.Has(id) {
+		return o.WithoutOutput()
+	}
+	return o
+}
+
+// Run returns r without the excerpts of a deleted output.
+func (all Set) Run(r ledger.Run) ledger.Run {
+	if !all.Has(r.ID) {
+		return r
+	}
+	r.Attempts = slices.Clone(r.Attempts)
+	for i := range r.Attempts {
+		r.Attempts[i].Outcome = r.Attempts[i].Outcome.WithoutOutput()
+	}
+	return r
+}
+
+// Letter returns l without the excerpts of a deleted output. changed says whether l is about such a run.
+func (all Set) Letter(l run.DeadLetter) (_ run.DeadLetter, changed bool) {
+	if l.Run != nil && all.Has(l.Run.ID) {
+		l.Outcome = l.Outcome.WithoutOutput()
+		return l, true
+	}
+	// The letter about an undelivered notice has the notice's record, which may be cut and then cannot be decoded.
+	if QuotesRecord(&l) && all.mentionedIn(l.Value) {
+		l.Value, l.ValueBytes = nil, max(l.ValueBytes, len(l.Value))
+		return l, true
+	}
+	return l, false
+}
+
+// QuotesRecord reports whether l has a notice or an event, which can quote output.
+func QuotesRecord(l *run.DeadLetter) bool {
+	return strings.HasSuffix(l.Topic, "notices") || strings.HasSuffix(l.Topic, "events")
+}
+
+// Notice returns the record of a notice without the excerpts of a deleted output. changed says whether it is about such a run.
+func (all Set) Notice(record []byte) (_ []byte, changed bool) {
+	if !all.mentionedIn(record) {
+		return record, false
+	}
+	var n run.Notice
+	if err := topic.Unmarshal(record, &n); err != nil || !all.Has(n.Run) {
+		return record, false
+	}
+	n.Outcome = n.Outcome.WithoutOutput()
+	record, _ = topic.Marshal(n) // never fails for what was read from JSON
+	return record, true
+}
+
+func (all Set) mentionedIn(record []byte) bool {
+	for id := range all {
+		if bytes.Contains(record, []byte(id)) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,61 @@
+package deletions
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/admin/scan"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/kafka"
+)
+
+// Read returns the runs whose output is deleted, at least those that were due since the given time.
+func Read(ctx context.Context, t *scan.Topics, due time.Time) (Set, error) {
+	all := Set{}
+	err := t.ReadSince(ctx, t.Names.Audit(), nil, due.Add(-scan.BeforeDue), func(r *kgo.Record) error {
+		all.Add(r.Value)
+		return nil
+	})
+	if err != nil && kafka.Classify(err) != kafka.ClassTopicGone { // early releases created no such topic
+		return nil, fmt.Errorf("checking for deleted output: %w", err)
+	}
+	return all, nil
+}
+
+// ReadFor returns the deletions for the runs with these due times. Without any, it reads nothing.
+func ReadFor(ctx context.Context, t *scan.Topics, due []time.Time) (Set, error) {
+	if len(due) == 0 {
+		return nil, nil
+	}
+	return Read(ctx, t, slices.MinFunc(due, time.Time.Compare))
+}
+
+// HideInLedger removes the excerpts of deleted output from the runs of l.
+func HideInLedger(ctx context.Context, t *scan.Topics, l *ledger.Ledger) error {
+	deleted, err := ReadFor(ctx, t, l.DueWithExcerpts())
+	for id := range deleted {
+		if r, ok := l.Run(id); ok {
+			l.Put(deleted.Run(r))
+		}
+	}
+	return err
+}
+
+// HideInRuns removes the excerpts of deleted output from runs.
+func HideInRuns(ctx context.Context, t *scan.Topics, runs []ledger.Run) error {
+	var due []time.Time
+	for i := range runs {
+		if runs[i].HasExcerpt() {
+			due = append(due, runs[i].Due)
+		}
+	}
+	deleted, err := ReadFor(ctx, t, due)
+	for i := range runs {
+		runs[i] = deleted.Run(runs[i])
+	}
+	return err
+}

@@ -1,0 +1,105 @@
+package entries
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+// AuditWords says what the author of a record did, for the page and the command.
+func AuditWords(r *audit.Record) string {
+	switch r.Action {
+	case audit.JobPut:
+		if len(r.Before) == 0 {
+			return "added"
+		}
+		return "edited"
+	case audit.JobDelete:
+		return "deleted"
+	case audit.JobPause:
+		return "paused"
+	case audit.JobResume:
+		return "resumed"
+	case audit.JobHold:
+		return "held"
+	case audit.JobRelease:
+		return "ended a hold"
+	case audit.JobSkip:
+		return "skipped the next due time"
+	case audit.JobUnskip:
+		return "undid a skip"
+	case audit.JobMute:
+		return "muted"
+	case audit.JobUnmute:
+		return "unmuted"
+	case audit.ClockAccept:
+		return "accepted the schedulers' time"
+	case audit.TargetTest:
+		return "sent a test notice to " + NameIn(r.After)
+	case audit.ChangeFailed:
+		return "could not store the previous change"
+	case audit.WorkerDrain:
+		return "drained worker " + NameIn(r.After)
+	case audit.WorkerUndrain:
+		return "undrained worker " + NameIn(r.After)
+	case audit.JobRun:
+		return "started a run"
+	case audit.JobBackfill:
+		return "started a backfill"
+	case audit.RunCancel:
+		return "cancelled"
+	case audit.RunRequeue, audit.LetterRequeue:
+		return "requeued"
+	case audit.RunReplay:
+		return "replayed"
+	case audit.RunDiscard, audit.LetterDiscard:
+		return "discarded"
+	case audit.RunMarkSucceeded:
+		return "marked as succeeded"
+	case audit.RunDeleteOutput:
+		return "deleted the output of run"
+	case audit.JobRemoveHost:
+		return "removed a host"
+	case audit.TokenMake:
+		if len(r.Before) > 0 {
+			return "rotated a token"
+		}
+		return "created a token"
+	case audit.TokenRevoke:
+		return "revoked a token"
+	case audit.HostAdd:
+		return "added host " + NameIn(r.After)
+	case audit.HostRenew:
+		return "renewed host " + NameIn(r.After)
+	case audit.HostRevokeOld:
+		return "revoked the old join file of host " + NameIn(r.After)
+	case audit.HostRemove:
+		return "removed host " + NameIn(r.Before)
+	}
+	return string(r.Action)
+}
+
+// AuditSubject returns the token or the host of a record whose AuditWords do not name it, or "".
+func AuditSubject(r *audit.Record) string {
+	if r.Action == audit.TokenMake || r.Action == audit.TokenRevoke {
+		return cmp.Or(NameIn(r.After), NameIn(r.Before))
+	}
+	var removed struct {
+		Hosts []string `json:"hosts"`
+	}
+	if r.Action == audit.JobRemoveHost {
+		_ = topic.Unmarshal(r.After, &removed) // an unreadable record names no host
+	}
+	return strings.Join(removed.Hosts, ", ")
+}
+
+// NameIn returns the name of the host, worker, token or target in one side of an audit record, or "" if that cannot be read.
+func NameIn(record []byte) string {
+	var named struct {
+		Name string `json:"name"`
+	}
+	_ = topic.Unmarshal(record, &named)
+	return named.Name
+}

@@ -1,0 +1,73 @@
+package entries
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/belfry-cron/belfry/internal/admin/paging"
+	"github.com/belfry-cron/belfry/internal/admin/phrase"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+// Entry is a record of the audit log or about a notice, as written.
+type Entry struct {
+	ID     string         `json:"id"` // the position in the log
+	At     time.Time      `json:"at"`
+	Job    string         `json:"job,omitempty"`
+	By     string         `json:"by,omitempty"`
+	Record jsontext.Value `json:"record"`
+}
+
+// maxEntry is the maximum size of an entry's record, in bytes.
+const maxEntry = 1 << 20
+
+// New reads a record, which must be a JSON object. written is its timestamp, which
+// counts if it contains no time.
+func New(at topic.Position, written time.Time, value []byte) (Entry, error) {
+	if len(value) > maxEntry {
+		return Entry{}, fmt.Errorf("the record has %d bytes, which is more than the maximum of %d", len(value), maxEntry)
+	}
+	if jsontext.Value(value).Kind() != '{' {
+		return Entry{}, errors.New("the record is not a JSON object")
+	}
+	var fields struct {
+		At  time.Time `json:"at"`
+		Job string    `json:"job"`
+		By  string    `json:"by"`
+	}
+	if err := topic.Unmarshal(value, &fields); err != nil {
+		return Entry{}, err
+	}
+	if !fields.At.IsZero() {
+		written = fields.At
+	}
+	return Entry{at.String(), written.UTC().Truncate(time.Microsecond), fields.Job, fields.By, value}, nil
+}
+
+func (e Entry) Cursor() paging.Cursor { return paging.Cursor{e.At.UnixMicro(), e.ID} }
+
+// Filter selects entries. Zero fields match everything.
+type Filter struct {
+	Job, By string
+	// JobPart and ByPart are searches, as in phrase.HasWords. They are not sent to a server.
+	JobPart, ByPart string
+	Since           time.Time
+	// HostChanges selects the audit records that add or remove a host. Only the history applies it.
+	HostChanges bool
+	paging.Page
+}
+
+// Match reports whether the filter selects an entry.
+func (f *Filter) Match(e *Entry) bool {
+	hasParts := phrase.HasWords(e.Job, f.JobPart) && phrase.HasWords(e.By, f.ByPart)
+	return hasParts && (f.Job == "" || e.Job == f.Job) && (f.By == "" || e.By == f.By) && !e.At.Before(f.Since)
+}
+
+// Page is a page of entries, newest first. Next is empty on the last page.
+type Page struct {
+	Entries []Entry `json:"entries"`
+	Next    string  `json:"next,omitempty"`
+}

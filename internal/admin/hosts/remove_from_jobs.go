@@ -1,0 +1,45 @@
+package hosts
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/states"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// RemoveFromJobs tells the jobs that expect a host not to do so any more, and returns their names.
+func RemoveFromJobs(ctx context.Context, author *change.Author, host string) (names []string, err error) {
+	if err := author.Who.May(access.Admin); err != nil {
+		return nil, err
+	}
+	expecting, errStates := states.ReadWhere(ctx, author.Topics, func(st *jobstate.JobState) bool {
+		pinned := slices.ContainsFunc(st.Active, func(a jobstate.Active) bool { return a.PinnedTo == host })
+		return pinned || slices.Contains(st.Roster.Expected(), host)
+	})
+	all, errJobs := jobs.DefinitionsOf(ctx, author.Topics, slices.Collect(maps.Keys(expecting.Jobs)))
+	if err := cmp.Or(errJobs, errStates); err != nil {
+		return nil, err
+	}
+	var requests []change.Request
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if j := all[name].Job; author.Who.Scope.Covers(j.Cluster, j.Labels) {
+			names, requests = append(names, name), append(requests, change.Request{Action: audit.JobRemoveHost, Record: &run.Request{
+				Type: run.RequestRemoveHost, ID: uuid.NewString(), Job: name, Hosts: []string{host}, At: author.Instant(), By: author.Who.Name,
+			}})
+		}
+	}
+	if len(requests) == 0 {
+		return nil, nil
+	}
+	return names, author.WriteRequests(ctx, requests...)
+}

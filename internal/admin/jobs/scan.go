@@ -1,0 +1,186 @@
+package jobs
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/belfry-cron/belfry/internal/admin/scan"
+	"github.com/belfry-cron/belfry/internal/admin/states"
+	"github.com/belfry-cron/belfry/internal/core/health"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+// scannedJob is a job without its Wait, which depends on other jobs.
+type scannedJob struct {
+	JobState
+	work unfinishedWork
+}
+
+// unfinishedWork is what the Wait of a job is about.
+type unfinishedWork struct {
+	runs   []ledger.Run
+	timers run.Reason
+}
+
+func (w *unfinishedWork) isEmpty() bool { return len(w.runs) == 0 && w.timers == "" }
+
+// jobScan joins definitions with their states, and passes the jobs on one at a time, in no order. It only
+// keeps what other jobs depend on.
+type jobScan struct {
+	t *scan.Topics
+	// partitions is nil if all jobs are wanted.
+	partitions []int32
+	wanted     func(string) bool
+	// visit must copy what it keeps, because each job is passed in current.
+	visit   func(*scannedJob)
+	current scannedJob
+
+	builder *Builder
+	failed  error
+	// followers have the due times of other jobs, so they wait for finish.
+	followers []follower
+	// known has the jobs that have needs or started runs, and after finish those that are followed. A missing job is nil.
+	known       map[string]*job.Job
+	adjustments map[string]jobstate.Adjustments
+
+	started                  []ledger.Run
+	locks                    []states.Lock
+	unlisted, runningDeleted int
+}
+
+type follower struct {
+	job   *topic.Job
+	state *jobstate.JobState
+}
+
+// newJobScan returns a scan of the named jobs, or of all if there are no names.
+func newJobScan(ctx context.Context, t *scan.Topics, names []string) *jobScan {
+	s := &jobScan{t: t, wanted: states.AnyJob, known: map[string]*job.Job{}, adjustments: map[string]jobstate.Adjustments{}}
+	if len(names) > 0 {
+		s.partitions, s.wanted = t.ShardsOfJobs(slices.Values(names)), Filter{Names: names}.Matcher()
+	}
+	sources := jobSources(ctx, t)
+	sources.Job = func(name string) (*job.Job, error) { return s.known[name], nil }
+	sources.Adjustments = func(name string) (jobstate.Adjustments, error) { return s.adjustments[name], nil }
+	s.builder = sources.Builder(t.CurrentTime(), &s.failed)
+	return s
+}
+
+func (s *jobScan) definitions(ctx context.Context, partitions []int32) (*storedDefinitions, error) {
+	stored, err := latestDefinitions(ctx, s.t, partitions, s.wanted)
+	if err != nil {
+		return nil, fmt.Errorf("reading the jobs: %w", err)
+	}
+	return stored, nil
+}
+
+// add reads the states of some partitions. stored has their definitions.
+func (s *jobScan) add(ctx context.Context, partitions []int32, stored *storedDefinitions) error {
+	current, err := states.Each(ctx, s.t, partitions, s.wanted, func(st *jobstate.JobState) { s.take(stored.take(st.Job), st) })
+	if err != nil {
+		return err
+	}
+	for name := range stored.records {
+		s.take(stored.take(name), &jobstate.JobState{Job: name})
+	}
+	s.unlisted += current.Unlisted
+	s.locks = append(s.locks, current.Locks...)
+	return s.failed
+}
+
+// take handles a job. j is nil if it was deleted.
+func (s *jobScan) take(j *topic.Job, st *jobstate.JobState) {
+	started := startedRuns(st)
+	s.started = append(s.started, started...)
+	if !st.Adjustments.IsZero() {
+		s.adjustments[st.Job] = st.Adjustments
+	}
+	if j == nil {
+		s.runningDeleted += (&JobState{Active: st.ActiveByDue()}).Running()
+		if len(started) > 0 {
+			s.known[st.Job] = nil
+		}
+		return
+	}
+	if len(started)+len(j.Job.Needs) > 0 {
+		s.known[st.Job] = &j.Job
+	}
+	if j.Job.Follows() != "" {
+		s.followers = append(s.followers, follower{j, st})
+		return
+	}
+	s.emit(j, st)
+}
+
+func startedRuns(st *jobstate.JobState) []ledger.Run {
+	return slices.DeleteFunc(health.Unfinished(st), func(r ledger.Run) bool { return r.State != run.StateStarted })
+}
+
+func (s *jobScan) emit(j *topic.Job, st *jobstate.JobState) {
+	one := &s.current
+	*one = scannedJob{JobState: s.builder.State(*j, st), work: unfinishedWork{health.Unfinished(st), st.Timers.WhyDueWait()}}
+	one.Active = st.ActiveByDue()
+	one.Last = st.LastResult() // a copy, so that the others are freed
+	one.CountUnlisted(st)
+	s.visit(one)
+}
+
+// finish reads the jobs that are followed, and passes on their followers.
+func (s *jobScan) finish(ctx context.Context) error {
+	var followed []string
+	for _, f := range s.followers {
+		followed = append(followed, f.job.Job.Follows())
+	}
+	var outside []string // the scan has not read their states
+	for seen := map[string]bool{}; len(followed) > 0; {
+		if err := s.readMissing(ctx, followed); err != nil {
+			return err
+		}
+		var above []string
+		for _, name := range followed {
+			j := s.known[name]
+			if j == nil || seen[name] {
+				continue
+			}
+			seen[name] = true
+			if !s.wanted(name) {
+				outside = append(outside, name)
+			}
+			if j.Follows() != "" {
+				above = append(above, j.Follows())
+			}
+		}
+		followed = above
+	}
+	if len(outside) > 0 {
+		stored, err := states.ReadNamed(ctx, s.t, slices.Values(outside))
+		if err != nil {
+			return err
+		}
+		for name := range stored.Jobs {
+			s.adjustments[name] = stored.Jobs[name].Adjustments
+		}
+	}
+	for _, f := range s.followers {
+		s.emit(f.job, f.state)
+	}
+	return s.failed
+}
+
+// readMissing adds the definitions of jobs to known.
+func (s *jobScan) readMissing(ctx context.Context, names []string) error {
+	missing := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		_, known := s.known[name]
+		return known
+	})
+	found, err := DefinitionsOf(ctx, s.t, missing)
+	for _, name := range missing {
+		s.known[name], _ = OrNil(jobAmong(found, name, nil))
+	}
+	return err
+}

@@ -1,0 +1,92 @@
+package notices
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
+)
+
+// coordinatorWait is how long a status waits for the coordinator of the servers' group.
+const coordinatorWait = 10 * time.Second
+
+// Delivery asks which servers deliver notices, and how that goes. It returns nil if the caller may not know.
+func Delivery(ctx context.Context, t *scan.Topics) (*diagnosis.Delivery, error) {
+	members, err := noticeMembers(ctx, t)
+	d := &diagnosis.Delivery{Servers: len(members)}
+	if len(members) > 0 {
+		d.Reports, err = deliveryReports(ctx, t, func(member string) bool { return slices.Contains(members, member) })
+	}
+	switch {
+	case err == nil:
+		return d, nil
+	case kafka.Denied(err) || kafka.Classify(err) == kafka.ClassTopicGone:
+		return nil, nil
+	}
+	return nil, fmt.Errorf("asking which servers deliver notices: %w", err)
+}
+
+// StaleDeliveryReports returns the reports of servers that have ended.
+func StaleDeliveryReports(ctx context.Context, t *scan.Topics) ([]run.DeliveryReport, error) {
+	reports, errReports := deliveryReports(ctx, t, func(string) bool { return true }) // first, because a server joins before it reports
+	members, errMembers := noticeMembers(ctx, t)
+	if err := cmp.Or(errReports, errMembers); err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(reports, func(r run.DeliveryReport) bool { return slices.Contains(members, r.Member) }), nil
+}
+
+func noticeMembers(ctx context.Context, t *scan.Topics) (ids []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, coordinatorWait)
+	defer cancel()
+	groups, err := kadm.NewClient(t.Client).DescribeGroups(ctx, t.Names.NoticesGroup())
+	group := groups[t.Names.NoticesGroup()]
+	if err = cmp.Or(err, group.Err); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return nil, err
+	}
+	for _, m := range group.Members {
+		ids = append(ids, m.MemberID)
+	}
+	return ids, nil
+}
+
+// deliveryReports returns the latest reports of the wanted members, by server.
+func deliveryReports(ctx context.Context, t *scan.Topics, wanted func(member string) bool) ([]run.DeliveryReport, error) {
+	reports := map[string]run.DeliveryReport{}
+	err := t.ReadAll(ctx, t.Names.Access(), nil, func(record *kgo.Record) error {
+		if server, ok := strings.CutPrefix(string(record.Key), run.DeliveryKeyPrefix); ok {
+			var r run.DeliveryReport
+			if delete(reports, server); topic.Unmarshal(record.Value, &r) == nil && wanted(r.Member) {
+				reports[server] = r
+			}
+		}
+		return nil
+	})
+	return slices.SortedFunc(maps.Values(reports), func(a, b run.DeliveryReport) int { return strings.Compare(a.Server, b.Server) }), err
+}
+
+// CachedDelivery is to Delivery what KafkaProblems is to the problems. The function returns nil after an error.
+func CachedDelivery(t *scan.Topics, log *slog.Logger) func(context.Context) *diagnosis.Delivery {
+	return scan.Cached(scan.StatusReuse, func(ctx context.Context) *diagnosis.Delivery {
+		d, err := Delivery(ctx, t)
+		if err != nil {
+			log.Warn("cannot check whether notices are delivered, so the status leaves that out", "error", err)
+		}
+		return d
+	})
+}

@@ -1,0 +1,126 @@
+package requests
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"github.com/belfry-cron/belfry/internal/admin/change"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/core/chain"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Preparer checks requests and completes them, so that their shards can carry them out. It only reads.
+type Preparer struct {
+	author  *change.Author
+	jobs    *jobs.Finder
+	runs    *runs.Finder
+	advisor *Advisor
+	recent  *recent
+	// creations has the results of creationOf. It is nil unless one call sends many requests.
+	creations map[string]run.Creation
+}
+
+// Complete makes q ready to be written. It returns the definition that a new run has, and the receipt.
+func (p *Preparer) Complete(ctx context.Context, q *Draft) (j job.Job, sent Receipt, err error) {
+	if j, err = p.prepare(ctx, q); err != nil {
+		return j, sent, err
+	}
+	r := &q.Request
+	r.ID, r.At, r.By = cmp.Or(r.ID, uuid.NewString()), p.author.Instant(), p.author.Who.Name
+	if q.Key != "" {
+		r.ID = KeyedID(p.author.Who.Name, r, q.Key)
+	}
+	if err := p.FindEarlier(ctx, q); err != nil {
+		return j, sent, err
+	}
+	if err := p.LimitHosts(ctx, q); err != nil {
+		return j, sent, err
+	}
+	if sent = NewReceipt(r, j.Cluster, q.Again); q.Again {
+		if q.Differs {
+			sent.Warnings = []string{KeyReused}
+		}
+		return j, sent, nil
+	}
+	warnings, err := p.addKnown(ctx, q, &j)
+	if err != nil {
+		return j, Receipt{}, err
+	}
+	sent.Warnings = slices.Concat(q.warnings, warnings)
+	return j, sent, nil
+}
+
+// addKnown tells a request for a new run of j what the ledger knows of its needs, and returns warnings
+// about those that will not be met. It refuses a run for which there is no room to wait.
+func (p *Preparer) addKnown(ctx context.Context, q *Draft, j *job.Job) ([]string, error) {
+	r := &q.Request
+	id, due, _ := r.NewRun()
+	if id == "" || !j.Waits() || r.IgnoreNeeds {
+		return chain.IgnoredOutputs(j, r), nil
+	}
+	f, err := p.needsOf(ctx, q, due)
+	if errors.Is(err, ErrTooManyRuns) {
+		return []string{"only the recent results that the schedulers keep are used, because " + ErrTooManyRuns.Error()}, nil
+	} else if err != nil {
+		return nil, err
+	}
+	warnings := chain.Single(f, r, due)
+	if r.OnlyRequeuesTimer(j) { // without room, it waits as a timer
+		return warnings, nil
+	}
+	return warnings, refusalOf(r, f.CheckLimits(*r))
+}
+
+// refusalOf returns the error for the job.Problems of a request, which may be nil.
+func refusalOf(r *run.Request, problems error) error {
+	if problems != nil && r.Run != "" {
+		return &runs.RerunError{Run: r.Run, Reason: problems.Error()}
+	}
+	return change.AsInvalid(problems)
+}
+
+// prepare checks that the principal may send a request, and completes it. It returns the definition
+// that a new run has.
+func (p *Preparer) prepare(ctx context.Context, q *Draft) (job.Job, error) {
+	r := &q.Request
+	stored, err := p.jobs.Allowed(ctx, p.author.Who, r.Job)
+	if errors.As(err, new(*jobs.NotFoundError)) && p.mayEndOrphan(ctx, r) {
+		err = nil
+	}
+	j := stored.Job
+	r.JobAppliedAt = stored.AppliedAt
+	if _, repeats := r.Repeats(); err == nil && repeats && r.Run != "" {
+		err = p.refuseRunOfDeletedJob(ctx, q)
+	}
+	switch {
+	case err != nil:
+	case r.Type == run.RequestRequeue || r.Type == run.RequestReplay:
+		err = p.PrepareRerun(ctx, q, &j)
+	case r.Type == run.RequestRun:
+		r.Params, err = p.resolveParams(ctx, &j, r.Params)
+		err = cmp.Or(err, p.checkHosts(ctx, r, &j))
+	case r.Type == run.RequestMarkSucceeded:
+		err = p.checkMark(ctx, q)
+	}
+	if err != nil {
+		return j, err
+	}
+	if r.Definition != nil {
+		j = *r.Definition
+	}
+	return j, nil
+}
+
+// mayEndOrphan reports whether r cancels or discards a run of a deleted job, and the
+// principal's scope covers the definition that the run had.
+func (p *Preparer) mayEndOrphan(ctx context.Context, r *run.Request) bool {
+	ends := r.Type == run.RequestCancel || r.Type == run.RequestDiscard
+	return ends && p.runs.CoversOrphan(ctx, p.author.Who, r.Job, r.Run)
+}

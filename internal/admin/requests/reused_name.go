@@ -1,0 +1,48 @@
+package requests
+
+import (
+	"context"
+	"errors"
+
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// refuseRunOfDeletedJob fails if q repeats or marks a run of a deleted job, whose name another job has taken. That job's command would
+// otherwise get the old parameters. The shard checks the fence in the request again, so a state that cannot be read is no error.
+func (p *Preparer) refuseRunOfDeletedJob(ctx context.Context, q *Draft) error {
+	r := &q.Request
+	created := p.creationOf(ctx, r.Job)
+	var owned bool
+	switch {
+	case q.Dead != nil && q.Dead.Fence != 0:
+		r.Fence = q.Dead.Fence
+		owned = created.Owns(r.Fence, q.Dead.Due)
+	case r.Due.After(created.At.Add(jobstate.ClockTolerance)): // no run is made that early, which saves reading the ledger
+		owned = true
+	default:
+		was, err := p.runs.Find(ctx, refOf(r))
+		if err != nil && !errors.As(err, new(*runs.NotFoundError)) {
+			return err
+		}
+		r.Fence, owned = was.Fence, was.BelongsTo(created)
+	}
+	if owned {
+		return nil
+	}
+	return &runs.RerunError{Run: r.Run, Reason: `its job was deleted, and the present job with this name is another one. To start that job, use "belfry run"`}
+}
+
+// creationOf returns the creation of a job, or zero if it is not known in time. It reads each state once for many dead letters.
+func (p *Preparer) creationOf(ctx context.Context, name string) run.Creation {
+	created, known := p.creations[name]
+	if known {
+		return created
+	}
+	st, _ := p.advisor.StateInTime(ctx, name)
+	if p.creations != nil {
+		p.creations[name] = st.Created
+	}
+	return st.Created
+}

@@ -1,0 +1,76 @@
+package runs
+
+import (
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Filter selects runs. Zero fields match everything.
+type Filter struct {
+	Job string
+	// Jobs selects by the names of jobs, also of deleted ones, and by their current labels.
+	Jobs   jobs.Selector
+	States []run.State // see ParseStates
+	Since  time.Time   // with an event at this time or later; see AllOf
+	Limit  int         // maximum number, the newest ones
+	// Host selects the children on that host, or is AllHosts. Without it, children are left out.
+	Host string
+
+	Cluster, TimerKey  string
+	Trigger            run.Trigger
+	Worker             string // of the last attempt
+	ExitCode           *int   // of the last attempt
+	DueFrom, DueBefore time.Time
+
+	// Brief leaves out the Tail of successful attempts, which a server has to read from Kafka.
+	Brief bool
+
+	// After is the last run of the previous page. Hidden selects runs that are left out as if they did
+	// not exist. Both may be nil, and are not sent to a server.
+	After  *ledger.Run
+	Hidden func(*ledger.Run) bool
+}
+
+// AllOf reports whether the filter selects the runs in a state whatever Since says. It does for the unfinished
+// states that it names, and for the started runs of a job, so that a run which has waited or run for days is found.
+func (f *Filter) AllOf(s run.State) bool {
+	if s == run.StateStarted && f.Job != "" {
+		return true
+	}
+	return slices.Contains(f.States, s) && slices.Contains(statesOf("unfinished"), s)
+}
+
+// AllUnstarted reports whether AllOf holds for a state of the runs that wait for an attempt.
+func (f *Filter) AllUnstarted() bool { return slices.ContainsFunc(statesOf("unstarted"), f.AllOf) }
+
+// WantsState reports whether the filter selects runs in a state.
+func (f *Filter) WantsState(s run.State) bool {
+	return len(f.States) == 0 || slices.Contains(f.States, s)
+}
+
+// Matches applies the filters that are not about a run's job or its time. A new filter only needs a case here:
+// every reader asks Matches, and uses its indexes merely to ask about fewer runs.
+func (f *Filter) Matches(r *ledger.Run) bool {
+	last, _ := r.Last()
+	exited := last.Outcome != nil && last.Outcome.Status == ""
+	byAttempt := SelectedByAttempt(f.States, r)
+	hostImplied := f.Host == "" && byAttempt
+	anyHost := f.Host == AllHosts || hostImplied
+	switch {
+	case !f.WantsState(r.State) && !byAttempt:
+	case !anyHost && r.Host != f.Host:
+	case f.Cluster != "" && r.Cluster != f.Cluster:
+	case f.TimerKey != "" && r.TimerKey != f.TimerKey:
+	case f.Trigger != "" && r.Trigger != f.Trigger:
+	case f.Worker != "" && last.Worker != f.Worker:
+	case f.ExitCode != nil && !exited:
+	case f.ExitCode != nil && last.Outcome.ExitCode != *f.ExitCode:
+	default:
+		return true
+	}
+	return false
+}

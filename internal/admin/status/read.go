@@ -1,0 +1,130 @@
+package status
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin/dead"
+	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/hosts"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/members"
+	"github.com/belfry-cron/belfry/internal/admin/notices"
+	"github.com/belfry-cron/belfry/internal/admin/paging"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
+	"github.com/belfry-cron/belfry/internal/admin/standby"
+	"github.com/belfry-cron/belfry/internal/core/expiry"
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
+)
+
+// Read implements admin.Reader.
+func Read(ctx context.Context, t *scan.Topics, from Reader) (Status, error) {
+	counter := jobCounter{activeClusters: map[string]bool{}}
+	ends, retrying := expiry.NewList(t.CurrentTime()), retryingJobs{}
+	sample, err := jobs.ReadSample(ctx, t, func(j *jobs.JobState) diagnosis.Job {
+		counter.add(j)
+		retrying.add(j)
+		counter.held.Add(j.Job.Job.Name, j.NamedHolds, t.CurrentTime())
+		ends.AddJob(&j.Job.Job, j.AppliedAt)
+		return FactsOf(j)
+	})
+	if err != nil {
+		return Status{}, err
+	}
+	v := Survey{Counts: counter.Counts, Facts: diagnosis.Facts{Now: t.CurrentTime(), Graph: sample.Graph}, Locks: sample.Locks, RunningDeleted: sample.RunningDeleted}
+	v.SetJobs(sample.Jobs)
+	letters, err := dead.Read(ctx, t, dead.Filter{Since: v.Facts.Now.Add(-24 * time.Hour), Waiting: true, Page: paging.Page{Limit: 1}})
+	if err != nil {
+		return Status{}, err
+	}
+	v.Counts.Aside += sample.Unlisted
+	v.Counts.Running += sample.RunningDeleted
+	v.Counts.Dead, v.Held = letters.Total, counter.held
+	if v.Facts.Members, err = members.Read(ctx, t, members.Filter{Listen: true}); err != nil {
+		return Status{}, err
+	}
+	if v.Kafka, err = blockers(ctx, t); err != nil {
+		return Status{}, err
+	}
+	v.Facts.Delivery, _ = notices.Delivery(ctx, t) // a group without a coordinator must not hide the jobs; doctor reports it
+	v.Facts.Standby, _ = standby.Read(ctx, t)      // without it, the passive mark is still reported
+	v.Counts.Unserved = counter.unserved(&v.Facts.Members)
+	v.Ends, v.Access, v.Counts.Retrying = ends, ReadAccessEnds(ctx, t), retrying.count
+	v.Retries, _ = retriesOf(ctx, t, retrying.first) // without their errors, the jobs are still counted
+	return Of(ctx, from, &v)
+}
+
+// jobCounter counts jobs by their conditions.
+type jobCounter struct {
+	Counts
+	held           HoldCounter
+	activeClusters map[string]bool // those with a job that is not paused
+}
+
+func (c *jobCounter) add(j *jobs.JobState) {
+	count := func(n *int, counts bool) {
+		if counts {
+			*n++
+		}
+	}
+	h := j.Health()
+	c.Jobs++
+	c.Running += j.Running()
+	count(&c.Failing, h.Failing)
+	count(&c.Blocked, h.Blocked)
+	count(&c.Late, h.Late)
+	count(&c.Paused, h.Paused)
+	count(&c.Aside, h.Suspended)
+	count(&c.Unmet, h.NotInTime)
+	count(&c.Stalled, h.Stalled)
+	if !j.Paused {
+		c.activeClusters[j.Job.Job.Cluster] = true
+	}
+}
+
+// unserved returns the active clusters without a live worker, sorted.
+func (c *jobCounter) unserved(roster *member.Roster) []string {
+	left := maps.Clone(c.activeClusters)
+	for i := range roster.Members {
+		if m := &roster.Members[i]; m.Role == member.RoleWorker && m.Status == member.StatusLive {
+			delete(left, m.Cluster)
+		}
+	}
+	return slices.Sorted(maps.Keys(left))
+}
+
+// blockers returns what keeps Kafka from taking records, and hosts from connecting.
+func blockers(ctx context.Context, t *scan.Topics) (problems []Problem, err error) {
+	brokers := topicadmin.NewAdmin(t.Client, t.Names)
+	findings, err := brokers.Blockers(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("checking whether Kafka accepts writes: %w", err)
+	}
+	for _, f := range slices.Concat(findings, brokers.CheckQueues(ctx, nil), hosts.Check(ctx, t), CheckServers(ctx, t)) {
+		if f.Problem != "" {
+			problems = append(problems, Problem(f))
+		}
+	}
+	return problems, nil
+}
+
+// KafkaProblems returns a function that tells a server what keeps Kafka from taking records.
+func KafkaProblems(t *scan.Topics, log *slog.Logger) func(context.Context) []Problem {
+	return scan.Cached(scan.StatusReuse, func(ctx context.Context) []Problem {
+		problems, err := blockers(ctx, t)
+		if err != nil {
+			log.Warn("cannot check Kafka for the status page", "error", err)
+			return []Problem{{
+				Check:   diagnosis.ReachableCheck,
+				Problem: "Kafka does not answer this server, so what it shows about runs, schedulers and workers may be out of date",
+				Remedy:  "check the brokers, for example with belfry doctor on the server's host",
+			}}
+		}
+		return problems
+	})
+}
