@@ -13,7 +13,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// describePause adds to the receipt of a pause how many waiting runs it stops, and which pause it replaces.
+// describePause adds to the receipt of a pause how many waiting runs it stops. It also warns if the pause
+// replaces the end or the reason of an earlier one, which may be a colleague's.
 func (w *Writer) describePause(ctx context.Context, h *Request, q *requests.Draft, sent *requests.Receipt) {
 	r := &q.Request
 	st, _ := w.sender.Advisor.StateInTime(ctx, r.Job) // the pause matters more than its description
@@ -36,8 +37,9 @@ func (w *Writer) describePause(ctx context.Context, h *Request, q *requests.Draf
 	}
 }
 
-// describeAdjustment adds to the receipt of a dry run when a hold would end, or that the request would change nothing.
-// The real request is sent even then, because an opposite one may be on its way. h may be nil.
+// describeAdjustment completes the receipt of a dry run: it adds the end that the pause, hold or
+// mute would have, or notes that the job already is as requested. A real request is sent even
+// then, because an opposite one may still wait for a scheduler.
 func (w *Writer) describeAdjustment(ctx context.Context, h *Request, j *job.Job, sent *requests.Receipt) {
 	if sent.Unchanged {
 		return
@@ -65,7 +67,8 @@ func (w *Writer) describeAdjustment(ctx context.Context, h *Request, j *job.Job,
 	}
 }
 
-// replacedReason says which other reason a pause replaces, or returns "".
+// replacedReason returns a warning if the job is already paused with another reason,
+// which the new pause overwrites. Otherwise it returns "".
 func (w *Writer) replacedReason(ctx context.Context, h *Request) string {
 	own, _ := w.currentPause(ctx, h.Job) // the pause matters more than its description
 	if own == nil || own.Reason == "" || own.Reason == h.Reason {
@@ -74,7 +77,8 @@ func (w *Writer) replacedReason(ctx context.Context, h *Request) string {
 	return fmt.Sprintf("this replaces the reason %q of an earlier pause of %s", own.Reason, h.Job)
 }
 
-// replacedPause says which other pause a request replaces, or returns "".
+// replacedPause returns the warning for a pause that changes the end of the job's present pause, and says who made that.
+// It returns "" if the present pause cannot be read in time, or is part of the job's definition.
 func (w *Writer) replacedPause(ctx context.Context, name string) string {
 	j, err := scan.AdvisoryScan(ctx, w.author.Topics, jobs.ReadState, name)
 	if err != nil || j.Pause == nil || j.Pause.InDefinition {
@@ -87,7 +91,8 @@ func (w *Writer) replacedPause(ctx context.Context, name string) string {
 	return fmt.Sprintf("this replaces the end of an earlier pause of %s (%s)", name, earlier)
 }
 
-// adjustmentWarnings says when a timed pause, a skip or a mute does not do what its sender expects.
+// adjustmentWarnings returns what may surprise the sender of a pause, hold, skip or mute: no scheduler is running, the
+// definition keeps the job paused after the given end, or skipped due times will block a job with depends_on_past.
 func (w *Writer) adjustmentWarnings(ctx context.Context, r *run.Request, j *job.Job) (warnings []string) {
 	timedPause := r.Type == run.RequestPause && !r.Until.IsZero()
 	skip := r.Type == run.RequestSkip && !r.Due.IsZero()
@@ -112,8 +117,9 @@ func (w *Writer) adjustmentWarnings(ctx context.Context, r *run.Request, j *job.
 	return warnings
 }
 
-// pendingWarnings says that a request waits for a scheduler. The state of the job then lacks
-// the other requests that wait, so the receipt cannot name a longer mute among them.
+// pendingWarnings returns a warning if no scheduler is running, so that a request only takes effect
+// later. The job's state then lacks the other requests that wait, so the receipt cannot tell
+// whether one of them is a longer mute, and the warning says so.
 func (w *Writer) pendingWarnings(ctx context.Context, r *run.Request) []string {
 	live, err := w.sender.Advisor.MembersInTime(ctx)
 	if err != nil || members.NoSchedulerWarning(&live.Roster, live.At) == "" {
@@ -126,7 +132,8 @@ func (w *Writer) pendingWarnings(ctx context.Context, r *run.Request) []string {
 	return []string{warning}
 }
 
-// firedTimers says what a pause does to the runs of timers, if it can tell.
+// firedTimers returns a warning for a pause if timers of the job have already fired and their runs have not started. The
+// pause holds back their first attempts, but not retries or requeues. It returns nil if the state cannot be read in time.
 func (w *Writer) firedTimers(ctx context.Context, name string) []string {
 	ctx, cancel := context.WithTimeout(ctx, requests.CountWait)
 	defer cancel()

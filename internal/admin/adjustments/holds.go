@@ -24,7 +24,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
-// namedHold begins or ends a named hold.
+// namedHold checks the name of a hold, and sends the request that begins or ends it.
 func (w *Writer) namedHold(ctx context.Context, h *Request) (requests.Receipt, error) {
 	if err := CheckHoldName(h.Name); err != nil {
 		return requests.Receipt{}, err
@@ -42,7 +42,8 @@ func (w *Writer) namedHold(ctx context.Context, h *Request) (requests.Receipt, e
 // holdsAtOnce is how many requests of HoldAll are on their way. Each waits for Kafka twice, and they share its batches.
 const holdsAtOnce = 250
 
-// HoldAll implements admin.Writer.
+// HoldAll begins or ends a hold of many jobs in parallel, as a deployment does, and returns the receipts of those for which
+// that has worked. It goes on after an error about one job, and stops after any other. It does not wait for recalls.
 func (w *Writer) HoldAll(ctx context.Context, h Request, names []string) []requests.Receipt {
 	receipts := make([]requests.Receipt, len(names))
 	var group errgroup.Group
@@ -70,7 +71,8 @@ func (w *Writer) HoldAll(ctx context.Context, h Request, names []string) []reque
 	return receipts
 }
 
-// checkRoomForHold refuses what the shard would, and warns if two senders share a name.
+// checkRoomForHold returns an error if the job already has the maximum number of holds, because its shard would refuse
+// another. If the job has a hold of the same name, it warns in the receipt that one resume ends both requests.
 func (w *Writer) checkRoomForHold(ctx context.Context, h *Request, sent *requests.Receipt) error {
 	st, _ := w.sender.Advisor.StateInTime(ctx, h.Job) // the hold matters more than the check
 	if !st.HasRoomForHold(h.Name) {
@@ -85,8 +87,9 @@ func (w *Writer) checkRoomForHold(ctx context.Context, h *Request, sent *request
 	return nil
 }
 
-// describeRelease says what the end of a hold starts, and what the hold has cost. The request is sent whatever
-// the state says, because the hold may be on its way.
+// describeRelease adds to the receipt for the end of a hold how many runs have waited, which due times
+// the hold has cost, and what else keeps the job from running. The request is sent even if the state
+// shows no such hold, because that may still wait for a scheduler.
 func (w *Writer) describeRelease(ctx context.Context, h *Request, sent *requests.Receipt) {
 	st, err := w.sender.Advisor.StateInTime(ctx, h.Job)
 	if err != nil {
@@ -108,6 +111,8 @@ func (w *Writer) describeRelease(ctx context.Context, h *Request, sent *requests
 	}
 }
 
+// describeOtherHolds lists in the receipt the job's holds other than the named one, each with the
+// command that ends it. Otherwise the user would expect the job to run again.
 func (w *Writer) describeOtherHolds(st *jobstate.JobState, except string, sent *requests.Receipt) {
 	for i := range st.Held {
 		if h := &st.Held[i]; h.Name != except {
@@ -117,7 +122,8 @@ func (w *Writer) describeOtherHolds(st *jobstate.JobState, except string, sent *
 	}
 }
 
-// describeResume names the holds that remain after a resume, and the due times that the pause has skipped.
+// describeResume adds to the receipt of a resume the holds that remain, and the due times that
+// the pause has skipped, with the command that catches up on them.
 func (w *Writer) describeResume(ctx context.Context, j *job.Job, sent *requests.Receipt) {
 	st, _ := w.sender.Advisor.StateInTime(ctx, j.Name) // the resume matters more than its description
 	w.describeOtherHolds(&st.JobState, "", sent)
@@ -138,7 +144,8 @@ func (w *Writer) describeResume(ctx context.Context, j *job.Job, sent *requests.
 	}
 }
 
-// dueTimesIn counts the due times of j in a period, or returns nil if it has none.
+// dueTimesIn counts the due times of j in a period, such as that of a pause, or
+// returns nil if it has none. It stops counting at 10,000.
 func (w *Writer) dueTimesIn(ctx context.Context, j *job.Job, period run.Range) (found *jobs.SkippedDueTimes) {
 	const most = 10_000
 	followed := func(name string) *job.Job {

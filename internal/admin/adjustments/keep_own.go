@@ -18,7 +18,9 @@ import (
 // A bulk change never weakens what was set for one job. Otherwise a deployment that pauses and resumes
 // a team's jobs would also end the pause with which a colleague has stopped one of them.
 
-// keepOwnAdjustment fits q to the pause or the mute that its job has, and notes in sent if the job keeps that.
+// keepOwnAdjustment compares a request with the pause, hold or mute that its job already has, so that a
+// request about many jobs does not weaken what somebody has set for this one. It may change q, and notes in
+// sent what the job keeps. needed is false if q need not be sent at all.
 func (w *Writer) keepOwnAdjustment(ctx context.Context, h *Request, q *requests.Draft, j *job.Job, sent *requests.Receipt) (needed bool, err error) {
 	switch {
 	case h.Verb == Hold:
@@ -38,7 +40,8 @@ func (w *Writer) keepOwnAdjustment(ctx context.Context, h *Request, q *requests.
 	return true, nil
 }
 
-// keepPause lets a bulk pause keep the reason of an earlier pause, and its end if that is later.
+// keepPause changes a pause of many jobs for a job that is already paused: the job keeps its earlier
+// reason, and its end if that is later. It returns false if nothing is left to send.
 func (w *Writer) keepPause(ctx context.Context, h *Request, q *requests.Draft, j *job.Job, sent *requests.Receipt) (needed bool) {
 	until := q.Request.Until
 	if j.Paused && !until.IsZero() {
@@ -71,7 +74,8 @@ func (w *Writer) keepPause(ctx context.Context, h *Request, q *requests.Draft, j
 	return !sent.Unchanged || own.pending
 }
 
-// keptReason tells the sender of a bulk pause that the pause of a job stays that of an earlier sender.
+// keptReason returns the warning for a pause of many jobs that finds one of them paused with another
+// reason. That reason stays, and the warning says which resume ends the pause.
 func keptReason(name, kept, given string) string {
 	switch {
 	case kept == "":
@@ -82,8 +86,9 @@ func keptReason(name, kept, given string) string {
 	return fmt.Sprintf("the pause of %s keeps its earlier reason %q. A resume with that reason ends it, and one with %q does not", name, kept, given)
 }
 
-// resumeOnly lets a resume end only a pause with its reason. If that has extended another pause, the job
-// returns to the other one.
+// resumeOnly handles a resume with a reason, which may only end a pause with that reason. So a deployment
+// does not end the pause of a colleague. If the deployment has only extended another pause, q is changed
+// to restore that one. needed is false if the job stays as it is.
 func (w *Writer) resumeOnly(ctx context.Context, h *Request, q *requests.Draft, j *job.Job, sent *requests.Receipt) (needed bool, err error) {
 	own, err := w.currentPause(ctx, h.Job)
 	switch {
@@ -119,7 +124,8 @@ type knownPause struct {
 	failures int
 }
 
-// lastsThrough reports whether p ends no earlier than a pause with that end, which may be zero.
+// lastsThrough reports whether p ends no earlier than a pause that ends at until. A
+// zero end means that a pause lasts until it is resumed.
 func (p *knownPause) lastsThrough(until time.Time) bool {
 	if p.Until.IsZero() || until.IsZero() {
 		return p.Until.IsZero()
@@ -127,8 +133,8 @@ func (p *knownPause) lastsThrough(until time.Time) bool {
 	return !p.Until.Before(until)
 }
 
-// currentPause returns the pause that a job has once its shard has read all requests, or nil.
-// Only the audit log has the requests that still wait for a scheduler.
+// currentPause returns the pause that a job will have once its shard has read all requests, or nil. It combines the
+// job's state with the audit log, which alone has the requests that still wait for a scheduler.
 func (w *Writer) currentPause(ctx context.Context, name string) (*knownPause, error) {
 	st, errState := w.sender.Advisor.StateInTime(ctx, name)
 	last, err := scan.AdvisoryScan(ctx, w.author.Topics, jobs.LastPause, name)

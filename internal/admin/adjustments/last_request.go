@@ -23,7 +23,8 @@ type adjustment struct {
 	Hold  string
 }
 
-// adjustmentActions has the action that begins each kind of Adjustment, and the one that ends it.
+// adjustmentActions returns pairs of audit actions: the one that begins a pause,
+// a skip, a mute or a hold, and the one that ends it.
 func adjustmentActions() [][2]audit.Action {
 	return [][2]audit.Action{
 		{audit.JobPause, audit.JobResume}, {audit.JobSkip, audit.JobUnskip}, {audit.JobMute, audit.JobUnmute}, {audit.JobHold, audit.JobRelease},
@@ -38,7 +39,8 @@ type lastRequest struct {
 	Until time.Time
 }
 
-// readLastRequest returns the latest request about a. Unlike a job's state, it includes those that still wait for a scheduler.
+// readLastRequest returns the latest request in the audit log that begins or ends a. Unlike a
+// job's state, the log includes requests that still wait for a scheduler.
 func readLastRequest(ctx context.Context, t *scan.Topics, a adjustment) (lastRequest, error) {
 	all, err := scan.ShareRead(ctx, t.Batch, "adjustments", 1, func(ctx context.Context) (map[adjustment]lastRequest, error) {
 		return readLastRequests(ctx, t)
@@ -46,6 +48,8 @@ func readLastRequest(ctx context.Context, t *scan.Topics, a adjustment) (lastReq
 	return all[a], err
 }
 
+// readLastRequests reads the whole audit log, and returns the latest request about each pause,
+// skip, mute and hold. A command about many jobs shares this one read.
 func readLastRequests(ctx context.Context, t *scan.Topics) (map[adjustment]lastRequest, error) {
 	latest, actions := map[adjustment]lastRequest{}, adjustmentActions()
 	err := t.ReadAll(ctx, t.Names.Audit(), nil, func(record *kgo.Record) error {

@@ -53,7 +53,8 @@ type Request struct {
 // MaxHoldAll is how many jobs a request to the API may hold or release.
 const MaxHoldAll = 1000
 
-// CheckHoldName returns a *change.InvalidError unless a name can stand in a printed command without quotes.
+// CheckHoldName returns a *change.InvalidError unless name is valid for a hold. Belfry prints
+// commands with that name, so it must need no quotes in a shell.
 func CheckHoldName(name string) error {
 	forbidden := func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("-_./:@+", r)

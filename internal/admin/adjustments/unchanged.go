@@ -11,8 +11,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// changesNothing reports whether the job already is as q asks, so that q needs no audit record. `resume '*'` would
-// otherwise log an end for each job. The request is sent in any case. If in doubt, it is logged too.
+// changesNothing reports whether the job already is as q asks, so that q needs no audit record. Otherwise `belfry resume
+// '*'` would log the end of a pause for every job. The request is sent in any case, and if in doubt it is logged too.
 func (w *Writer) changesNothing(ctx context.Context, h *Request, q *requests.Draft) bool {
 	alwaysLogged := []Verb{Pause, Skip, Mute}
 	if w.author.DryRun || slices.Contains(alwaysLogged, h.Verb) {
@@ -38,7 +38,8 @@ func (w *Writer) changesNothing(ctx context.Context, h *Request, q *requests.Dra
 	return last.At.IsZero() || last.Ends || expired
 }
 
-// effectOf returns the action that begins what q is about, whether q ends that, and whether st shows its effect already.
+// effectOf compares a request with the state of its job. begin is the audit action that begins the pause, skip, mute or hold
+// which the request is about, ends says whether the request ends that, and isSo whether the state already shows the result.
 func (w *Writer) effectOf(h *Request, q *requests.Draft, st *jobstate.JobState) (begin audit.Action, ends, isSo bool) {
 	r := &q.Request
 	hold := st.FindHold(r.Hold)
@@ -58,7 +59,7 @@ func (w *Writer) effectOf(h *Request, q *requests.Draft, st *jobstate.JobState) 
 	return "", false, false
 }
 
-// keepsHold reports whether a repeated request leaves the end and the reason of a hold as they are.
+// keepsHold reports whether a request for a hold that the job already has would leave its end and its reason as they are.
 func keepsHold(r *run.Request, hold *jobstate.NamedHold) bool {
 	keptLonger := r.KeepLonger && hold.Outlasts(r.Until)
 	sameEnd := keptLonger || hold.Until.Equal(r.Until)

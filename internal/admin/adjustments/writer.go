@@ -31,7 +31,7 @@ func NewWriter(sender *requests.Sender) *Writer {
 // maxAdjustmentDays limits how far ahead a pause or a mute may end.
 const maxAdjustmentDays = 366
 
-// Adjust implements admin.Writer.
+// Adjust pauses, holds, skips or mutes a job, or undoes that, as h.Verb says. It needs the role operator.
 func (w *Writer) Adjust(ctx context.Context, h Request) (requests.Receipt, error) {
 	w = NewWriter(w.sender.With(h.SendOptions))
 	blank := h.Reason != "" && strings.TrimSpace(h.Reason) == ""
@@ -58,10 +58,13 @@ func (w *Writer) Adjust(ctx context.Context, h Request) (requests.Receipt, error
 	return requests.Receipt{}, fmt.Errorf("unknown verb %q", h.Verb)
 }
 
+// adjustmentDraft returns the request of a kind for the job of h, with the action under which the audit log records it.
 func adjustmentDraft(h *Request, action audit.Action, kind run.RequestType) requests.Draft {
 	return requests.Draft{Action: action, Key: h.Key, Request: run.Request{Type: kind, Job: h.Job}}
 }
 
+// pause sends the request that pauses a job. A timed pause of many jobs asks
+// the shard to keep a longer pause that the job has.
 func (w *Writer) pause(ctx context.Context, h *Request) (requests.Receipt, error) {
 	q := adjustmentDraft(h, audit.JobPause, run.RequestPause)
 	q.Request.Until = h.Until.UTC()
@@ -69,7 +72,7 @@ func (w *Writer) pause(ctx context.Context, h *Request) (requests.Receipt, error
 	return w.sendWithReason(ctx, h, q)
 }
 
-// sendWithReason checks the reason and the end of a pause or a named hold, and sends it.
+// sendWithReason checks the length of the reason and the end of a pause or a hold, and sends it. The end may be zero.
 func (w *Writer) sendWithReason(ctx context.Context, h *Request, q requests.Draft) (requests.Receipt, error) {
 	if len(h.Reason) > jobs.MaxPauseReason {
 		return requests.Receipt{}, change.Invalid("", "reason", fmt.Sprintf("has %d bytes", len(h.Reason)), fmt.Sprintf("at most %d", jobs.MaxPauseReason))
@@ -81,12 +84,14 @@ func (w *Writer) sendWithReason(ctx context.Context, h *Request, q requests.Draf
 	return w.send(ctx, h, q)
 }
 
-// setNote gives the same note to the audit log and to the job's state.
+// setNote puts who paused a job and why into both the request and its audit
+// record, so that the job's state and the audit log agree.
 func setNote(q *requests.Draft, n jobs.PauseNote) {
 	q.Fields, q.Request.Note = n.Fields(), run.PauseNote{By: n.PausedBy, At: n.PausedAt, Reason: n.Reason}
 }
 
-// skip skips the next due time. Until that has passed, repeating it skips no further one.
+// skip sends the request that skips the next due time of a job. The request names that time, so repeating it before then
+// skips no further one. It warns if an earlier run is still waiting, because the user may have meant that one.
 func (w *Writer) skip(ctx context.Context, h *Request) (requests.Receipt, error) {
 	name := h.Job
 	if _, err := w.sender.Jobs.Allowed(ctx, w.author.Who, name); err != nil {
@@ -115,6 +120,8 @@ func (w *Writer) skip(ctx context.Context, h *Request) (requests.Receipt, error)
 	return sent, err
 }
 
+// unskip sends the request that undoes a skip. The receipt names the due time
+// that runs after all, if the job's state shows one.
 func (w *Writer) unskip(ctx context.Context, h *Request) (requests.Receipt, error) {
 	if _, err := w.sender.Jobs.Allowed(ctx, w.author.Who, h.Job); err != nil {
 		return requests.Receipt{}, err
@@ -131,6 +138,7 @@ func (w *Writer) unskip(ctx context.Context, h *Request) (requests.Receipt, erro
 	return sent, err
 }
 
+// mute sends the request that holds back the notices of a job until h.Until, which is required.
 func (w *Writer) mute(ctx context.Context, h *Request) (requests.Receipt, error) {
 	if err := w.checkUntil(h.Until); err != nil {
 		return requests.Receipt{}, err
@@ -140,6 +148,8 @@ func (w *Writer) mute(ctx context.Context, h *Request) (requests.Receipt, error)
 	return w.send(ctx, h, q)
 }
 
+// checkUntil returns a *change.InvalidError unless the end of a pause, hold or
+// mute is in the future, and at most a year ahead.
 func (w *Writer) checkUntil(until time.Time) error {
 	now, text := w.author.Now(), until.Format(time.RFC3339) // in the zone in which it was entered
 	switch {

@@ -15,13 +15,15 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Backfill implements admin.Writer.
+// Backfill runs past due times of one job, and of the jobs downstream if o asks for
+// that. It is StartChain with a result that describes that job.
 func (w *Writer) Backfill(ctx context.Context, name string, o BackfillOptions) (BackfillResult, error) {
 	plan, err := w.StartChain(ctx, Options{Kind: chain.Backfill, Jobs: []string{name}, BackfillOptions: o})
 	return plan.BackfillOf(name), err
 }
 
-// ChangeBackfill implements admin.Writer.
+// ChangeBackfill pauses, resumes or cancels a backfill of a job. If the backfill has started a chain, the backfills of
+// the other jobs get the same request, so that they do not wait for runs that never come.
 func (w *Writer) ChangeBackfill(ctx context.Context, name, backfill string, step BackfillStep) (requests.Receipt, error) {
 	q, err := backfillStep(name, backfill, step)
 	if err != nil {
@@ -52,8 +54,9 @@ func (w *Writer) ChangeBackfill(ctx context.Context, name, backfill string, step
 	return sent, nil
 }
 
-// mayChangeParts refuses the change of a backfill before its first part is sent, if a further
-// part is of a job that the principal can only read. That takes several grants.
+// mayChangeParts returns an error if the chain of a backfill includes a job that the principal may see
+// but not operate. It is called before the first request is sent, so that the chain is not changed by
+// half. Only a principal with several grants can be in that position.
 func (w *Writer) mayChangeParts(ctx context.Context, name, backfill string) error {
 	if len(w.author.Who.Grants) == 0 || !w.author.Who.Scope.LimitsRights() {
 		return nil
@@ -74,11 +77,14 @@ func (w *Writer) mayChangeParts(ctx context.Context, name, backfill string) erro
 	return nil
 }
 
-// startsWith reports whether the chain with that ID is the one of the job's backfill.
+// startsWith reports whether the requests of a chain include the job's backfill with the ID
+// of the chain. Only the backfill of the first job has that ID.
 func startsWith(parts []run.Request, name, id string) bool {
 	return slices.ContainsFunc(parts, func(r run.Request) bool { return r.Job == name && r.ID == id })
 }
 
+// backfillStep returns the request that pauses, resumes or cancels a backfill of a
+// job, or a *change.InvalidError for an unknown step.
 func backfillStep(name, backfill string, step BackfillStep) (requests.Draft, error) {
 	kind, known := map[BackfillStep]run.RequestType{
 		BackfillPause: run.RequestBackfillPause, BackfillResume: run.RequestBackfillResume, BackfillCancel: run.RequestBackfillCancel,

@@ -46,7 +46,7 @@ type Part struct {
 	Zone     string      `json:"timezone"`
 }
 
-// Total returns the number of runs.
+// Total returns the number of runs of all jobs of the chain.
 func (p *Plan) Total() (n int) {
 	for i := range p.Parts {
 		n += p.Parts[i].DueTimes
@@ -54,7 +54,8 @@ func (p *Plan) Total() (n int) {
 	return n
 }
 
-// ReceiptOf returns the receipt of one first job, with those downstream of it.
+// ReceiptOf returns the plan as the receipt of a requested run of one of its first jobs. The
+// jobs that need that one, directly or not, are listed as downstream.
 func (p *Plan) ReceiptOf(name string) (r requests.Receipt) {
 	reached := map[string]bool{name: true}
 	for i := range p.Parts {
@@ -68,7 +69,7 @@ func (p *Plan) ReceiptOf(name string) (r requests.Receipt) {
 	return r
 }
 
-// BackfillOf returns a backfill as that of one first job. All others count as downstream.
+// BackfillOf returns the plan as the result of a backfill of one of its first jobs. All other jobs are listed as downstream.
 func (p *Plan) BackfillOf(name string) BackfillResult {
 	r := BackfillResult{Backfill: p.Chain, Again: p.Again, Period: p.Period, Warnings: p.Warnings}
 	for i := range p.Parts {

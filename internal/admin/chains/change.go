@@ -16,7 +16,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// ChangeChain implements admin.Writer.
+// ChangeChain pauses, resumes, cancels or stops all unfinished parts of the chain whose ID begins with prefix, and
+// returns its status from before. It sends nothing unless the principal may operate all its jobs.
 func (w *Writer) ChangeChain(ctx context.Context, prefix string, step BackfillStep) (chain.Status, error) {
 	if err := w.author.Who.May(access.Operator); err != nil {
 		return chain.Status{}, err

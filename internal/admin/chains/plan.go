@@ -15,7 +15,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// checkChain returns what is wrong with the options, whatever the jobs are.
+// checkChain checks the principal's role, and that the options fit the kind of chain, such as a period
+// only for a backfill. It reads nothing, and returns all problems at once.
 func (w *Writer) checkChain(o *Options) error {
 	if err := w.author.Who.May(roleToRun(o.Env)); err != nil {
 		return err
@@ -55,6 +56,8 @@ func (w *Writer) checkChain(o *Options) error {
 	return nil
 }
 
+// planChain reads the definitions, states and earlier runs of the jobs concerned, and lets package chain decide
+// what each job must run. It returns those facts with the plan, and writes nothing.
 func (w *Writer) planChain(ctx context.Context, o *Options) (f *chain.Facts, plan chain.Plan, err error) {
 	if f, err = w.sender.Preparer.Facts(ctx, o.Jobs...); err != nil {
 		return nil, plan, err
@@ -83,8 +86,9 @@ func (w *Writer) planChain(ctx context.Context, o *Options) (f *chain.Facts, pla
 	return f, plan, change.AsInvalid(err)
 }
 
-// addExpiredRuns completes the facts for a backfill of what was missed. It returns an error if a due time
-// may have succeeded although neither Kafka nor the history says so.
+// addExpiredRuns adds the runs that only a history still has to the facts for a backfill of missed
+// due times. It returns an error if part of the period is known to neither Kafka nor the history,
+// because a due time that has succeeded could then run again.
 func (w *Writer) addExpiredRuns(ctx context.Context, f *chain.Facts, spec *chain.Spec, reads chain.Reads) error {
 	if spec.Kind != chain.Backfill || !spec.OnlyMissed {
 		return nil
@@ -101,7 +105,8 @@ func (w *Writer) addExpiredRuns(ctx context.Context, f *chain.Facts, spec *chain
 	return nil
 }
 
-// checkMembers returns an error unless the principal may operate all jobs of a chain.
+// checkMembers returns an error if a first job of the chain is missing, if a job downstream is outside of the
+// principal's scope, or if the chain has too many jobs. A repair may go on without the hidden jobs.
 func (w *Writer) checkMembers(f *chain.Facts, spec *chain.Spec) error {
 	for _, name := range spec.Jobs {
 		if j := f.Graph.Job(name); j == nil || f.Hidden(j) {

@@ -19,7 +19,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Backfills implements admin.Inspector.
+// Backfills returns the unfinished backfills of a job, or of all jobs if the name is
+// empty, by job and age. It finds them in the jobs' states.
 func Backfills(ctx context.Context, t *scan.Topics, jobName string) ([]Backfill, error) {
 	ctx, release, err := t.Searches.Take(ctx)
 	if err != nil {
@@ -56,7 +57,8 @@ func Backfills(ctx context.Context, t *scan.Topics, jobName string) ([]Backfill,
 // minChainPrefix is the length from which the beginning of an ID can name a chain.
 const minChainPrefix = 4
 
-// Status implements admin.Inspector.
+// Status returns how far the chain is whose ID begins with prefix, or a *NotFoundError. No record describes a
+// chain as a whole, so it is put together from the requests and the runs of its jobs.
 func Status(ctx context.Context, t *scan.Topics, prefix string) (chain.Status, error) {
 	ctx, release, err := t.Searches.Take(ctx)
 	if err != nil {
@@ -93,8 +95,9 @@ func Status(ctx context.Context, t *scan.Topics, prefix string) (chain.Status, e
 	return chain.StatusOf(f, id), nil
 }
 
-// requestsOf returns the ID of the chain that begins with prefix and its requests, or an
-// *NotFoundError. Those of a repair include the chains that it continues.
+// requestsOf searches the topic of requests for the chain whose ID begins with prefix, and returns its
+// full ID and its requests, or a *NotFoundError. The ID of one of its backfills finds it too. The
+// requests of a repair include those of the chains that it continues.
 func requestsOf(ctx context.Context, t *scan.Topics, prefix string) (id string, parts []run.Request, err error) {
 	if len(prefix) < minChainPrefix {
 		return "", nil, &NotFoundError{Prefix: prefix}
@@ -136,7 +139,8 @@ func requestsOf(ctx context.Context, t *scan.Topics, prefix string) (id string, 
 	return id, parts, err
 }
 
-// eachUnfinishedBackfill rebuilds their requests, which a long backfill outlasts in Kafka.
+// eachUnfinishedBackfill calls each with the request of every unfinished backfill, rebuilt from its
+// job's state. A long backfill can last longer than Kafka keeps its request.
 func eachUnfinishedBackfill(ctx context.Context, t *scan.Topics, each func(*run.Request)) error {
 	return states.Search(ctx, t, "backfill", func(st *jobstate.JobState) {
 		for _, b := range st.Backfills {

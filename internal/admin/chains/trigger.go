@@ -13,7 +13,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Trigger implements admin.Writer. Variables need the role editor; parameters do not.
+// Trigger requests a run of a job: now, at a later time, or together with the jobs downstream. Environment variables
+// need the role editor, because they can change what is executed. Parameters only need operator.
 func (w *Writer) Trigger(ctx context.Context, name string, o requests.RunOptions) (requests.Receipt, error) {
 	w = NewWriter(w.sender.For(roleToRun(o.Env)).With(o.SendOptions), w.runs)
 	if !o.At.IsZero() {
@@ -36,7 +37,7 @@ func (w *Writer) Trigger(ctx context.Context, name string, o requests.RunOptions
 	}})
 }
 
-// envProblems returns what is wrong with the variables of a requested run.
+// envProblems checks the size and the names of the environment variables that are given for one requested run.
 func envProblems(env map[string]string) job.Problems {
 	var ps job.Problems
 	bytes := 0

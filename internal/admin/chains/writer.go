@@ -38,7 +38,8 @@ func NewWriter(sender *requests.Sender, source *runs.Source) *Writer {
 // several partitions, so it may have read only some. If they take longer, the shards pass over what is under way.
 const partsArrive = time.Second
 
-// StartChain implements admin.Writer.
+// StartChain plans a run, a backfill or a repair of jobs that depend on each other, and sends one request to
+// each job. If one part is refused, none is sent. A dry run only returns the plan.
 func (w *Writer) StartChain(ctx context.Context, o Options) (Plan, error) {
 	w = NewWriter(w.sender.For(roleToRun(o.Env)), w.runs)
 	if err := w.checkChain(&o); err != nil {
@@ -110,7 +111,7 @@ func (w *Writer) StartChain(ctx context.Context, o Options) (Plan, error) {
 	return result, err
 }
 
-// jobsOfDrafts returns the names of the jobs that get requests, each once.
+// jobsOfDrafts returns the sorted names of the jobs that get the requests, each once.
 func jobsOfDrafts(drafts []requests.Draft) []string {
 	names := make([]string, len(drafts))
 	for i := range drafts {
@@ -120,7 +121,8 @@ func jobsOfDrafts(drafts []requests.Draft) []string {
 	return slices.Compact(names)
 }
 
-// pausedAdvice says how to do without the due times that a pause has skipped. Once a repair has started, it is too late for a flag.
+// pausedAdvice tells the user of a repair how to leave out the due times that a pause has skipped: with
+// a flag after a dry run, and by cancelling the repair once it has started.
 func pausedAdvice(plan *chain.Plan, id string, dryRun bool) advice.Advice {
 	if dryRun {
 		return advice.Format(`"%s" leaves out the runs that were skipped during a pause`, *plan.WithoutPaused)
@@ -128,7 +130,7 @@ func pausedAdvice(plan *chain.Plan, id string, dryRun bool) advice.Advice {
 	return advice.Format(`if the runs that were skipped during the pause should not run, "belfry cancel %.8s" cancels this repair`, id)
 }
 
-// roleToRun returns the role that a run with variables of its own needs.
+// roleToRun returns the role that a requested run needs: editor if it sets environment variables, and otherwise operator.
 func roleToRun(env map[string]string) access.Role {
 	if len(env) > 0 { // PATH and the like can run any command
 		return access.Editor
@@ -136,7 +138,8 @@ func roleToRun(env map[string]string) access.Role {
 	return access.Operator
 }
 
-// chainID is the same for two repairs that have found the same to do, and shards carry out each ID once.
+// chainID returns the ID for a new chain. It follows from the idempotency key if there is one, and for a repair from what
+// there is to do. Shards carry out each ID once, so two people who start the same repair do not run anything twice.
 func (w *Writer) chainID(o *Options, plan *chain.Plan) string {
 	switch {
 	case o.KeyIsShared:
@@ -149,8 +152,8 @@ func (w *Writer) chainID(o *Options, plan *chain.Plan) string {
 	return uuid.NewString()
 }
 
-// draftChain completes the request of each part. Their IDs follow from that of the chain. So if a request with a key
-// is repeated after a write that failed half way, the missing parts can be sent.
+// draftChain turns the parts of a plan into complete requests. Their IDs follow from that of the chain. So if a request with
+// an idempotency key is repeated after a write has failed half way, only the missing parts are sent.
 func (w *Writer) draftChain(ctx context.Context, f *chain.Facts, o *Options, plan *chain.Plan, id string) ([]requests.Draft, error) {
 	drafts, at := make([]requests.Draft, len(plan.Parts)), f.Now
 	for i := range drafts {
@@ -193,7 +196,8 @@ func (w *Writer) draftChain(ctx context.Context, f *chain.Facts, o *Options, pla
 	return drafts, nil
 }
 
-// checkLimits returns an error if a scheduler would refuse one of the requests.
+// checkLimits returns a *change.InvalidError if a scheduler would refuse one of the requests, as for too many
+// backfills of a job. Finding that out first keeps a chain from starting by half.
 func (w *Writer) checkLimits(ctx context.Context, f *chain.Facts, drafts []requests.Draft) error {
 	byJob := map[string][]run.Request{}
 	for i := range drafts {

@@ -19,7 +19,8 @@ func (a *Author) Audit(r audit.Record) (*kgo.Record, error) {
 	return a.AuditRecord(a.Who, a.Instant(), r)
 }
 
-// AuditRecord returns an audit record about a change.
+// AuditRecord is like Audit, with the principal and the time given. The audit record of
+// a request or a job must have the same time as that record.
 func (a *Author) AuditRecord(who access.Principal, at time.Time, r audit.Record) (*kgo.Record, error) {
 	r.ID, r.At = uuid.NewString(), at
 	r.By, r.Role, r.Via, r.From = who.Name, who.Role, who.Via, who.From
@@ -30,7 +31,8 @@ func (a *Author) AuditRecord(who access.Principal, at time.Time, r audit.Record)
 	return &kgo.Record{Topic: a.Topics.Names.Audit(), Key: []byte(r.Key()), Value: value}, nil
 }
 
-// AuditFields returns additional fields of an audit record as JSON.
+// AuditFields encodes the details of a change, such as the reason of a pause, for the
+// After of its audit record. It returns nil if there are none.
 func AuditFields(fields map[string]any) (jsontext.Value, error) {
 	if len(fields) == 0 {
 		return nil, nil
@@ -38,8 +40,8 @@ func AuditFields(fields map[string]any) (jsontext.Value, error) {
 	return topic.Marshal(fields)
 }
 
-// auditFailure follows each audit record with one which says that Kafka has not confirmed its
-// change. It tries only briefly, because Kafka has just failed, and the caller reports that.
+// auditFailure is called when audit records were written, but their change was not. It follows each with a record that says
+// so, or the log would claim a change that may not have happened. It tries for only a second, because Kafka has just failed.
 func (a *Author) auditFailure(ctx context.Context, notes []*kgo.Record) {
 	const wait = time.Second
 	var failures []*kgo.Record

@@ -73,9 +73,9 @@ func (a *Author) Now() time.Time { return a.options.Now() }
 // CompleteWithin is how long a write goes on after Ctrl-C or the shutdown of a role. A server gives its requests longer.
 const CompleteWithin = 5 * time.Second
 
-// Write writes records and returns when all are acknowledged. Records of the
-// same partition stay in order. Audit records are written first. If that fails,
-// Write does not make the change.
+// Write writes the records of a change, and returns when Kafka has acknowledged all. It writes the
+// audit records among them first, and makes no change if that fails. Once it has begun, it finishes
+// even if its caller has gone. Records of one partition stay in order.
 func (a *Author) Write(ctx context.Context, records ...*kgo.Record) error {
 	if err := a.RefuseIfMoved(ctx, records); err != nil { // before the audit log says that it was done
 		return err
@@ -103,5 +103,6 @@ func (a *Author) Write(ctx context.Context, records ...*kgo.Record) error {
 	return nil
 }
 
-// Instant returns the current time with the precision of records.
+// Instant returns the current time in UTC and in whole milliseconds, so that it
+// equals the time that is read back from a record.
 func (a *Author) Instant() time.Time { return a.Now().UTC().Truncate(time.Millisecond) }

@@ -28,13 +28,14 @@ var ErrMoved = errors.New("the jobs have moved to another Kafka, or are moving t
 // ErrWouldSend is the result of a dry run that has passed all checks.
 var ErrWouldSend = errors.New("the request was not sent, because this is a dry run")
 
-// Invalid returns the error about one field.
+// Invalid returns an *InvalidError with one problem. name is that of the invalid job, or
+// "" if a request is at fault. field and hint may be empty.
 func Invalid(name, field, message, hint string) error {
 	return &InvalidError{Job: name, Problems: job.Problems{{Field: field, Message: message, Hint: hint}}}
 }
 
-// AsInvalid turns the job.Problems of a request into an *InvalidError. That does not name the
-// job, because the job itself is valid.
+// AsInvalid returns an *InvalidError if err is a list of job.Problems, and otherwise err. The result names
+// no job, because the problems are those of a request and the job itself is valid.
 func AsInvalid(err error) error {
 	if problems, ok := errors.AsType[job.Problems](err); ok {
 		return &InvalidError{Problems: problems}

@@ -45,6 +45,8 @@ func (a *Author) WriteRequests(ctx context.Context, requests ...Request) error {
 	return a.Write(ctx, records...)
 }
 
+// auditRequest returns the audit record of a request, with the run that the request creates or concerns.
+// Drains and accepted clocks are sent under a made-up job name, which it leaves out.
 func (a *Author) auditRequest(q *Request) (_ *kgo.Record, err error) {
 	r := q.Record
 	newRun, _, _ := r.NewRun()
@@ -59,8 +61,8 @@ func (a *Author) auditRequest(q *Request) (_ *kgo.Record, err error) {
 	return a.AuditRecord(a.Who, r.At, note)
 }
 
-// audited returns what the audit record says about a request. It names no other job, because those
-// who see the record may not see that.
+// audited returns the details that the audit log keeps of a request, such as its end, parameters and hosts. It
+// names no other job, because those who may read the record may not see that job.
 func (q *Request) audited(r *run.Request) map[string]any {
 	fields := map[string]any{}
 	maps.Copy(fields, q.Fields)

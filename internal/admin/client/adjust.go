@@ -21,7 +21,8 @@ type adjustBody struct {
 	Jobs   []string  `json:"jobs,omitempty"`
 }
 
-// Adjust implements admin.Writer.
+// Adjust asks the server to pause, hold, skip or mute a job, or to undo that. If h collects recalls, the
+// server does not wait for workers to give runs back, and the recall is added here.
 func (c Writer) Adjust(ctx context.Context, h adjustments.Request) (requests.Receipt, error) {
 	route, known := routeOfVerb(h.Verb)
 	if !known {
@@ -58,7 +59,8 @@ func routeOfVerb(verb adjustments.Verb) (route routes.Route, known bool) {
 	return route, known
 }
 
-// HoldAll implements admin.Writer.
+// HoldAll begins or ends a hold of many jobs, with one request for each thousand. It returns the receipts up to the
+// first request that fails. The caller sends the rest with Adjust, which says what is wrong.
 func (c Writer) HoldAll(ctx context.Context, h adjustments.Request, jobs []string) (receipts []requests.Receipt) {
 	p := post{call: callTo(routes.HoldJobs), keepLonger: h.Bulk, SendOptions: h.SendOptions}
 	if h.Verb == adjustments.Release {
@@ -82,22 +84,23 @@ func (c Writer) HoldAll(ctx context.Context, h adjustments.Request, jobs []strin
 	return receipts
 }
 
-// Drain implements admin.Writer.
+// Drain asks the server to have a worker start no more runs. It returns a *members.NoWorkerError for an unknown worker.
 func (c Writer) Drain(ctx context.Context, worker string) error {
 	return c.postWorker(ctx, routes.DrainWorker, worker)
 }
 
-// Undrain implements admin.Writer.
+// Undrain asks the server to let a drained worker start runs again.
 func (c Writer) Undrain(ctx context.Context, worker string) error {
 	return c.postWorker(ctx, routes.UndrainWorker, worker)
 }
 
-// AcceptClock implements admin.Writer.
+// AcceptClock tells the schedulers, through the server, that their clocks are right, so that jobs stop waiting for them.
 func (c Writer) AcceptClock(ctx context.Context) (accepted members.AcceptedClock, err error) {
 	err = c.client.do(ctx, callTo(routes.AcceptClock), &accepted)
 	return accepted, err
 }
 
+// postWorker sends a request without a body about a worker, and turns a 404 into a *members.NoWorkerError.
 func (c Writer) postWorker(ctx context.Context, route routes.Route, worker string) error {
 	err := c.client.do(ctx, callTo(route, worker), nil)
 	return ifMissing(err, &members.NoWorkerError{Worker: worker})

@@ -19,7 +19,8 @@ type chainBody struct {
 	chains.Options
 }
 
-// StartChain implements admin.Writer.
+// StartChain asks the server for a run, a backfill or a repair of several jobs. It
+// returns a *jobs.NotFoundError if one of them is missing.
 func (c Writer) StartChain(ctx context.Context, o chains.Options) (chains.Plan, error) {
 	var plan chains.Plan
 	r := callTo(routes.StartChain).withHeader(keyed(o.Key)).withBody(chainBody{o.From, o.To, o})
@@ -36,14 +37,14 @@ func (c Writer) StartChain(ctx context.Context, o chains.Options) (chains.Plan, 
 	return plan, err
 }
 
-// Chain implements admin.Inspector.
+// Chain asks the server for the status of the chain whose ID begins with prefix, or returns a *chains.NotFoundError.
 func (c Reader) Chain(ctx context.Context, prefix string) (chain.Status, error) {
 	var status chain.Status
 	err := c.client.do(ctx, callTo(routes.GetChain, prefix), &status)
 	return status, ifMissing(err, &chains.NotFoundError{Prefix: prefix})
 }
 
-// ChangeChain implements admin.Writer.
+// ChangeChain asks the server to pause, resume, cancel or stop a chain, and returns its status from before.
 func (c Writer) ChangeChain(ctx context.Context, prefix string, step chains.BackfillStep) (chain.Status, error) {
 	var status chain.Status
 	err := c.client.do(ctx, callTo(routes.ChangeChain, prefix, string(step)), &status)

@@ -78,7 +78,8 @@ type Client struct {
 	reached     atomic.Bool // a request has succeeded
 }
 
-// New returns a client, or an error if the options are invalid.
+// New returns a client of the server at o.URL, without connecting. It refuses to
+// send a token unencrypted, except to this machine.
 func New(o Options) (*Client, error) {
 	u, err := url.Parse(o.URL)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
@@ -110,6 +111,8 @@ func New(o Options) (*Client, error) {
 	return &Client{base: strings.TrimSuffix(o.URL, "/") + routes.Prefix, o: o, http: withoutRedirects(transport), allJobs: withoutRedirects(patient)}, nil
 }
 
+// withoutRedirects returns an HTTP client that follows no redirect, so that the
+// token only reaches the server that the user has named.
 func withoutRedirects(transport *http.Transport) *http.Client {
 	return &http.Client{
 		Transport: transport,
@@ -187,15 +190,16 @@ func (c *Client) doOnce(ctx context.Context, r call, into any) error {
 	return nil
 }
 
-// asksToRepeat reports whether the server has not acted on a request, and asks for a short wait. Commands about
-// many jobs reach its rate limit, and many commands at once its budget for reads.
+// asksToRepeat reports whether the server has not acted on a request, and asks for a short wait with Retry-After.
+// Commands about many jobs reach its rate limit, and many commands at once its budget for reads.
 func (p *ProblemError) asksToRepeat(method string) bool {
 	busy := p.Status == http.StatusServiceUnavailable && method == http.MethodGet
 	refused := busy || p.Status == http.StatusTooManyRequests
 	return refused && p.retryAfter > 0 && p.retryAfter <= maxRetryAfter
 }
 
-// sendPatiently sends a request, and repeats it while the server asks for that.
+// sendPatiently sends a call, and returns the open response of a success. If the server is
+// busy and asks for a short wait, it tries again, up to five times.
 func (c *Client) sendPatiently(ctx context.Context, r call) (*http.Response, error) {
 	via := c.http
 	if r.listsAllJobs() {
@@ -244,7 +248,8 @@ func (c *Client) request(ctx context.Context, r call) (*http.Request, error) {
 	return request, nil
 }
 
-// send returns a successful response. For all others it returns an error.
+// send sends one HTTP request, and returns the open response if it is a success. Otherwise the error says whether the server
+// was unreachable, a proxy has answered, or Belfry has refused. It also reports once if the token expires soon.
 func (c *Client) send(via *http.Client, r *http.Request) (*http.Response, error) {
 	answer, err := via.Do(r)
 	if err != nil {

@@ -32,7 +32,7 @@ const (
 	maxSilence = 50 * time.Second
 )
 
-// Output implements admin.Inspector.
+// Output downloads the output that a run has written so far, and calls each for every chunk. Attempt 0 means all attempts.
 func (c Reader) Output(ctx context.Context, ref runs.Ref, attempt int, each func(run.Output) error) error {
 	q := given("format", "chunks", "attempt", strconv.Itoa(attempt))
 	answer, err := c.client.sendPatiently(ctx, callTo(routes.GetLogs, string(ref.ID)).withQuery(q))
@@ -57,7 +57,8 @@ func (c Reader) Output(ctx context.Context, ref runs.Ref, attempt int, each func
 	return nil
 }
 
-// streamError returns the error for a stream that cannot be read further.
+// streamError returns the error for a stream of output that cannot be read further. An overlong line is
+// final, and anything else counts as an outage, after which Follow reconnects.
 func streamError(err error) error {
 	if errors.Is(err, bufio.ErrTooLong) { // another try would get the same line
 		return fmt.Errorf("the server sent a line of more than %d bytes", maxLine)
@@ -65,7 +66,8 @@ func streamError(err error) error {
 	return &UnreachableError{err}
 }
 
-// decodeLine decodes the JSON in a line of a stream.
+// decodeLine decodes the JSON in one line of a stream. It first checks the
+// limits, so that a broken server cannot exhaust the memory.
 func decodeLine(line []byte, into any) error {
 	if err := jsonlimit.Check(line, jsonlimit.Limits{Bytes: maxLine, ItemBytes: maxLine, Items: maxLineValues, Values: maxLineValues}); err != nil {
 		return fmt.Errorf("a line %w", err)
@@ -73,7 +75,8 @@ func decodeLine(line []byte, into any) error {
 	return topic.Unmarshal(line, into)
 }
 
-// Follow implements admin.Inspector. It reconnects for as long as the run lasts.
+// Follow calls each for the output of a run as it arrives, and returns the run when it has ended. After an
+// interruption it reconnects and continues where it was, for as long as the run lasts.
 func (c Reader) Follow(ctx context.Context, ref runs.Ref, attempt int, each func(run.Output) error) (ledger.Run, error) {
 	f := &following{c: c.client, id: ref.ID, attempt: attempt, each: each}
 	for interrupted := false; ; interrupted = true {
@@ -111,7 +114,8 @@ type following struct {
 	unknown int
 }
 
-// once reads a stream until it is interrupted or the run has ended.
+// once opens the run's stream of server-sent events after the last event received,
+// and reads it until it is interrupted or the run has ended.
 func (f *following) once(ctx context.Context) error {
 	q := given("follow", "true", "attempt", strconv.Itoa(f.attempt))
 	stream, giveUp := context.WithCancelCause(ctx)
@@ -165,14 +169,15 @@ type watchedStream struct {
 	giveUp context.CancelCauseFunc
 }
 
-// Read implements io.Reader.
+// Read reads from the stream, and cancels its request if nothing arrives within maxSilence.
 func (s watchedStream) Read(p []byte) (int, error) {
 	silence := time.AfterFunc(maxSilence, func() { s.giveUp(fmt.Errorf("it has sent nothing for %s", maxSilence)) })
 	defer silence.Stop()
 	return s.body.Read(p)
 }
 
-// take handles an event.
+// take handles one server-sent event: it passes on a chunk of output, or keeps the ended run.
+// It remembers the event's ID, after which the next stream continues.
 func (f *following) take(id, kind, data string) error {
 	switch kind {
 	case "output":

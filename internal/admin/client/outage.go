@@ -25,8 +25,8 @@ func Following(ctx context.Context, onOutage func(error)) context.Context {
 // outage counts the failures in a row of a request that is repeated.
 type outage struct{ failures int }
 
-// wait pauses before the next try. It reports the second failure in a row, because a
-// single one is usually a proxy's time limit.
+// wait pauses before a failed request is tried again. It tells the user of the second failure
+// in a row, because a single one is usually a proxy's time limit.
 func (o *outage) wait(ctx context.Context, cause error) error {
 	o.failures++
 	onOutage, following := ctx.Value(followingKey{}).(func(error))
@@ -41,7 +41,8 @@ func (o *outage) wait(ctx context.Context, cause error) error {
 	}
 }
 
-// waitsOut reports whether a read that has failed is repeated until it succeeds.
+// waitsOut reports whether a failed read should be repeated until it succeeds. That is so during an outage for a command
+// that follows runs, but only if the server has answered before, so that a wrong URL still fails.
 func (c *Client) waitsOut(ctx context.Context, err error) bool {
 	return ctx.Value(followingKey{}) != nil && c.reached.Load() && isOutage(err)
 }

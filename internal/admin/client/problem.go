@@ -100,7 +100,8 @@ func (e *RouteError) Error() string { return e.text }
 // notBelfry ends the error about a response that Belfry would not send.
 const notBelfry = "; is it a Belfry server?"
 
-// proxyError returns the error for a response that is no problem document.
+// proxyError returns the error for a failed response that is no problem document, and so comes from a
+// proxy. It names the proxy, and the setting that usually causes that status.
 func (c *Client) proxyError(answer *http.Response, retryAfter time.Duration) error {
 	proxy := "the proxy at " + c.o.URL
 	if product, _, _ := strings.Cut(answer.Header.Get("Server"), " "); product != "" {
@@ -165,7 +166,8 @@ func (c *Client) proxyDecodesSlash(p *ProblemError, r *http.Request) bool {
 	return answer.StatusCode == http.StatusNotFound
 }
 
-// ifMissing returns missing if an operation responded with 404, and otherwise err.
+// ifMissing returns missing if err is a 404 of an operation, and otherwise err. So
+// commands get the same errors from a server as from Kafka.
 func ifMissing(err, missing error) error {
 	if problemWith(err, http.StatusNotFound) != nil {
 		return missing
@@ -173,7 +175,8 @@ func ifMissing(err, missing error) error {
 	return err
 }
 
-// ifUnconfirmed adds to the error of a change that the server may have made it anyway, if that is so.
+// ifUnconfirmed adds a warning to the error of a change if the server may have made it anyway, as when a
+// proxy gave up or the connection broke. The user should check before repeating it.
 func ifUnconfirmed(err error, route routes.Route) error {
 	p, answered := errors.AsType[*ProblemError](err)
 	gaveUp := answered && p.fromProxy && p.Status >= http.StatusInternalServerError
@@ -188,7 +191,7 @@ func ifUnconfirmed(err error, route routes.Route) error {
 	return fmt.Errorf("%w\nThe change may have been made, or may still wait for Kafka. Once \"belfry status\" reports no problem with Kafka, check with %q before you repeat it", err, check)
 }
 
-// neverSent reports whether a request failed before the client had a connection.
+// neverSent reports whether a request failed before the client had a connection, so that the server cannot have acted on it.
 func neverSent(err error) bool {
 	failed, ok := errors.AsType[*net.OpError](err)
 	notConnected := ok && (failed.Op == "dial" || failed.Op == "proxyconnect")

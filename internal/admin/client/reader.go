@@ -33,7 +33,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// Job implements admin.Reader.
+// Job asks the server for the definition of a job, or returns a *jobs.NotFoundError.
 func (c Reader) Job(ctx context.Context, name string) (topic.Job, error) {
 	var row jobRow
 	err := c.client.do(ctx, callTo(routes.GetJob, name), &row)
@@ -63,6 +63,7 @@ type jobRow struct {
 	CalendarEnded string            `json:"calendar_ended"`
 }
 
+// status returns the fields of the API's row that make up a jobs.JobStatus.
 func (j *jobRow) status() jobs.JobStatus {
 	return jobs.JobStatus{
 		Job: j.Definition, Next: j.Next, Paused: j.Paused, Pause: j.Pause, Adjustments: j.Adjustments, NamedHolds: j.Held, Aside: j.Aside,
@@ -70,7 +71,8 @@ func (j *jobRow) status() jobs.JobStatus {
 	}
 }
 
-// Jobs implements admin.Reader.
+// Jobs asks the server for the jobs of a filter, sorted by name. It asks for a few
+// named jobs one by one, and otherwise reads all pages.
 func (c Reader) Jobs(ctx context.Context, f jobs.Filter) ([]jobs.JobStatus, error) {
 	if asksByName(f) {
 		named, err := c.namedJobs(ctx, f)
@@ -106,10 +108,13 @@ const maxLabels = 20
 // maxNamedJobs is for how many jobs the client asks by name. For more, it reads all.
 const maxNamedJobs = 20
 
+// asksByName reports whether a filter names so few jobs that asking for them is faster than reading all.
 func asksByName(f jobs.Filter) bool {
 	return len(f.Names) > 0 && len(f.Names) <= maxNamedJobs && !f.WithLinked
 }
 
+// namedJobs sends one request for each job that the filter names. It leaves
+// out those that are missing, or in another cluster.
 func (c Reader) namedJobs(ctx context.Context, f jobs.Filter) ([]jobs.JobStatus, error) {
 	all := []jobs.JobStatus{}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(f.Names))) {
@@ -130,7 +135,8 @@ func (c Reader) namedJobs(ctx context.Context, f jobs.Filter) ([]jobs.JobStatus,
 // minPrefix is the minimum length of an ID prefix in the API.
 const minPrefix = 4
 
-// Run implements admin.Reader, for prefixes of at least four characters.
+// Run asks the server for the run whose ID begins with prefix, which needs at least four characters. It
+// returns a *runs.NotFoundError or a *runs.AmbiguousError unless there is exactly one.
 func (c Reader) Run(ctx context.Context, prefix string) (ledger.Run, error) {
 	var detail struct {
 		Ledger ledger.Run `json:"ledger"`
@@ -157,7 +163,8 @@ func (p *ProblemError) isAmbiguous() bool {
 	return p.Code == routes.CodeAmbiguousRun || p.concerns("path.run")
 }
 
-// DeadLetters implements admin.Reader.
+// DeadLetters asks the server for dead letters, newest first. It reads as many
+// of the API's pages as the filter's limit needs.
 func (c Reader) DeadLetters(ctx context.Context, f dead.Filter) (all dead.Page, err error) {
 	all.Letters = []dead.Letter{}
 	q := given("job", f.Job, "run", string(f.Run), "cluster", f.Cluster, "reason", f.Reason, "timer_key", f.TimerKey,
@@ -169,7 +176,7 @@ func (c Reader) DeadLetters(ctx context.Context, f dead.Filter) (all dead.Page, 
 	return all, err
 }
 
-// Members implements admin.Reader.
+// Members asks the server for the schedulers and workers.
 func (c Reader) Members(ctx context.Context, f members.Filter) (member.Roster, error) {
 	var m member.Roster
 	err := c.client.do(ctx, callTo(routes.ListMembers).withQuery(given("all", strconv.FormatBool(f.All))), &m)
@@ -179,16 +186,17 @@ func (c Reader) Members(ctx context.Context, f members.Filter) (member.Roster, e
 	return m, err
 }
 
-// Notices implements admin.Reader.
+// Notices asks the server for the records about notices, newest first.
 func (c Reader) Notices(ctx context.Context, f entries.Filter) (entries.Page, error) {
 	return c.entries(ctx, routes.ListNotices, &f)
 }
 
-// Audit implements admin.Reader.
+// Audit asks the server for the changes that users have made, newest first.
 func (c Reader) Audit(ctx context.Context, f entries.Filter) (entries.Page, error) {
 	return c.entries(ctx, routes.ListAudit, &f)
 }
 
+// entries reads the audit log or the notices, which have the same filter and the same pages, up to the filter's limit.
 func (c Reader) entries(ctx context.Context, route routes.Route, f *entries.Filter) (all entries.Page, err error) {
 	all.Entries = []entries.Entry{}
 	q := given("job", f.Job, "by", f.By, "since", instant(f.Since))
@@ -199,7 +207,8 @@ func (c Reader) entries(ctx context.Context, route routes.Route, f *entries.Filt
 	return all, err
 }
 
-// Definitions implements admin.Inspector.
+// Definitions asks the server for the definitions of all jobs, by name. It takes them from the
+// states, which the server reads from Kafka and not from its history.
 func (c Reader) Definitions(ctx context.Context) (map[string]topic.Job, error) {
 	states, err := c.JobStates(ctx, jobs.Filter{})
 	records := make(map[string]topic.Job, len(states.Jobs))
@@ -210,7 +219,8 @@ func (c Reader) Definitions(ctx context.Context) (map[string]topic.Job, error) {
 	return records, err
 }
 
-// JobStates implements admin.Inspector.
+// JobStates asks the server for the jobs of a filter with their unfinished runs and their
+// health. For more than a few names, it reads all jobs and selects here.
 func (c Reader) JobStates(ctx context.Context, f jobs.Filter) (jobs.JobStates, error) {
 	if asksByName(f) {
 		q := given("cluster", f.Cluster)
@@ -226,8 +236,8 @@ func (c Reader) JobStates(ctx context.Context, f jobs.Filter) (jobs.JobStates, e
 	return all, err
 }
 
-// states counts the jobs before it decodes them. A decoded one takes three times the memory of its text,
-// and a growing list of them would be copied many times.
+// states asks for the states of jobs, and decodes them into a list of the exact length. A decoded job takes
+// three times the memory of its text, and a growing list would be copied many times.
 func (c Reader) states(ctx context.Context, q url.Values) (jobs.JobStates, error) {
 	var encoded struct {
 		Jobs     []jsontext.Value `json:"jobs"`
@@ -246,7 +256,7 @@ func (c Reader) states(ctx context.Context, q url.Values) (jobs.JobStates, error
 	return all, nil
 }
 
-// Explain implements admin.Inspector.
+// Explain asks the server what has happened to the due times of a job in a span.
 func (c Reader) Explain(ctx context.Context, name string, s verdicts.Span) (verdicts.Explained, error) {
 	var x verdicts.Explained
 	q := given("from", instant(s.From), "to", instant(s.To), "limit", strconv.Itoa(s.Limit))
@@ -254,14 +264,14 @@ func (c Reader) Explain(ctx context.Context, name string, s verdicts.Span) (verd
 	return x, ifMissing(err, &jobs.NotFoundError{Job: name, Since: s.From})
 }
 
-// Backfills implements admin.Inspector.
+// Backfills asks the server for the unfinished backfills of a job, or of all jobs if the name is empty.
 func (c Reader) Backfills(ctx context.Context, name string) ([]chains.Backfill, error) {
 	var all []chains.Backfill
 	err := c.client.do(ctx, callTo(routes.ListBackfills).withQuery(given("job", name)), &all)
 	return all, err
 }
 
-// Tokens implements admin.Inspector.
+// Tokens asks the server for the tokens that are not revoked.
 func (c Reader) Tokens(ctx context.Context) ([]tokens.Token, error) {
 	var all struct {
 		Tokens []tokens.Token `json:"tokens"`
@@ -273,7 +283,7 @@ func (c Reader) Tokens(ctx context.Context) ([]tokens.Token, error) {
 	return all.Tokens, err
 }
 
-// ListTopics implements admin.Inspector.
+// ListTopics asks the server for Belfry's topics and their backlogs.
 func (c Reader) ListTopics(ctx context.Context) ([]topics.Topic, error) {
 	var all struct {
 		Topics []topics.Topic `json:"topics"`
@@ -286,8 +296,9 @@ func (c Reader) ListTopics(ctx context.Context) ([]topics.Topic, error) {
 // of a list, enough for a million jobs.
 const maxPage, maxPages = 500, 2000
 
-// pages reads a list from a cursor until it has that many rows or ends, and returns the
-// cursor after them. take gets each page and returns its rows and its cursor.
+// pages reads the pages of a list from the cursor after, until it has that many rows or the list
+// ends, and returns the cursor for the next call. take gets each page, and returns the number of
+// its rows and its cursor. A list that never ends is an error.
 func pages[P any](ctx context.Context, c *Client, route routes.Route, q url.Values, after string, rows int, take func(*P) (int, string)) (string, error) {
 	for range maxPages {
 		q.Set("limit", strconv.Itoa(min(rows, maxPage)))

@@ -10,7 +10,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// dispatchedRuns is a recalls.Reader for all changes but edits.
+// dispatchedRuns returns the runs that are on a queue or claimed by a worker, so that a pause,
+// hold, skip or deletion can wait until they are taken back. It is a recalls.Reader, but cannot
+// tell the settings of a run, and so does not serve for edits.
 func (c Reader) dispatchedRuns(ctx context.Context, recalls []recalls.Recall) ([]ledger.Run, error) {
 	f := runs.Filter{States: []run.State{run.StateQueued, run.StateClaimed}, Since: time.Now().Add(-dispatchedWithin)}
 	if len(recalls) == 1 {

@@ -8,7 +8,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 )
 
-// Report returns a report from the server's history.
+// Report asks the server how reliable jobs were in a period. Only a history
+// can answer that, so it is no part of admin.Reader.
 func (c Reader) Report(ctx context.Context, r reports.Request) (reports.Report, error) {
 	query := url.Values{"jobs": r.Jobs.Names}
 	for name, value := range map[string]string{"since": r.Since, "month": r.Month, "by": r.By} {

@@ -12,7 +12,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/runs"
 )
 
-// Runs implements admin.Reader.
+// Runs asks the server for the runs of a filter, newest due time first. If the
+// filter exceeds the API's limits, it is applied here.
 func (c Reader) Runs(ctx context.Context, f runs.Filter) (runs.List, error) {
 	q := ledgerQuery(&f)
 	maps.Copy(q, narrowingQuery(&f))

@@ -13,7 +13,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// SettleDead implements admin.Writer.
+// SettleDead asks the server to requeue or discard dead letters, a thousand in
+// each request, and returns a result for each letter.
 func (c Writer) SettleDead(ctx context.Context, letters []dead.Letter, o dead.SettleOptions) (all []dead.Settled, err error) {
 	for chunk := range slices.Chunk(letters, dead.MaxSettled) {
 		settle := c.settleLetters
@@ -29,6 +30,8 @@ func (c Writer) SettleDead(ctx context.Context, letters []dead.Letter, o dead.Se
 	return all, nil
 }
 
+// settleLetters requeues or discards letters by their IDs in one request. The server answers with one list of
+// receipts and one of refusals, which it merges back into the order of the letters.
 func (c Writer) settleLetters(ctx context.Context, letters []dead.Letter, o dead.SettleOptions) ([]dead.Settled, error) {
 	ids, route := make([]string, len(letters)), routes.RequeueDead
 	for i := range letters {
@@ -66,7 +69,8 @@ func (c Writer) settleLetters(ctx context.Context, letters []dead.Letter, o dead
 	return results, nil
 }
 
-// settleRuns sends a request for the run of each letter.
+// settleRuns requeues or discards each letter by the ID of its run, with a request of its own. A run that has
+// just failed may have no letter ID yet. An error about one letter goes into its result.
 func (c Writer) settleRuns(ctx context.Context, letters []dead.Letter, o dead.SettleOptions) ([]dead.Settled, error) {
 	results := make([]dead.Settled, len(letters))
 	for i := range letters {
@@ -79,6 +83,8 @@ func (c Writer) settleRuns(ctx context.Context, letters []dead.Letter, o dead.Se
 	return results, nil
 }
 
+// settleRun discards the run of a letter, or requeues it if the letter is still
+// open. A deleted job gives a *jobs.NotFoundError.
 func (c Writer) settleRun(ctx context.Context, l *dead.Letter, o dead.SettleOptions) (requests.Receipt, error) {
 	sending := requests.SendOptions{DryRun: o.DryRun}
 	if o.Discard {

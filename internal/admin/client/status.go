@@ -8,14 +8,14 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/status"
 )
 
-// Status implements admin.Reader.
+// Status asks the server how the jobs are, and which need attention.
 func (c Reader) Status(ctx context.Context) (status.Status, error) {
 	var s status.Status
 	err := c.client.do(ctx, callTo(routes.GetStatus), &s)
 	return s, err
 }
 
-// JobStatus implements admin.Inspector.
+// JobStatus asks the server for one job with its health, but without its runs, or returns a *jobs.NotFoundError.
 func (c Reader) JobStatus(ctx context.Context, name string) (jobs.JobState, error) {
 	var row jobRow
 	err := c.client.do(ctx, callTo(routes.GetJob, name), &row)

@@ -12,14 +12,14 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Timers implements admin.Inspector.
+// Timers asks the server for a page of a job's timers.
 func (c Reader) Timers(ctx context.Context, f timers.Filter) (list timers.List, err error) {
 	query := given("key", f.Key, "prefix", f.Prefix, "state", string(f.State), "after", f.After, "limit", strconv.Itoa(f.Limit))
 	err = c.client.do(ctx, callTo(routes.ListTimers, f.Job).withQuery(query), &list)
 	return list, ifMissing(err, &jobs.NotFoundError{Job: f.Job})
 }
 
-// ChangeTimers implements admin.Writer.
+// ChangeTimers sends requests that set or cancel timers of a job, and returns the result of each, in order.
 func (c Writer) ChangeTimers(ctx context.Context, name string, requests []run.TimerRequest) ([]timers.Result, error) {
 	type request struct {
 		Type   run.TimerRequestType `json:"type"`

@@ -29,12 +29,24 @@ type Filter struct {
 	paging.Page
 }
 
-// Match reports whether the filter selects a letter.
+// Match reports whether a letter meets all conditions of the filter. It ignores the page.
 func (f *Filter) Match(l *Letter) bool {
-	return phrase.HasWords(l.Job, f.JobPart) && (f.Job == "" || l.Job == f.Job) && (f.Run == "" || l.Run != nil && l.Run.ID == f.Run) &&
-		(f.Cluster == "" || l.Cluster == f.Cluster) && strings.Contains(strings.ToLower(l.Reason), strings.ToLower(f.Reason)) &&
-		(f.TimerKey == "" || l.TimerKey() == f.TimerKey) && (f.IDs == nil || slices.Contains(f.IDs, l.ID)) && (!f.OnlyRuns || l.Run != nil) &&
-		!l.At.Before(f.Since) && (!f.Waiting || l.Open())
+	ofTheRun := l.Run != nil && l.Run.ID == f.Run
+	switch {
+	case !phrase.HasWords(l.Job, f.JobPart):
+	case f.Job != "" && l.Job != f.Job:
+	case f.Run != "" && !ofTheRun:
+	case f.Cluster != "" && l.Cluster != f.Cluster:
+	case !strings.Contains(strings.ToLower(l.Reason), strings.ToLower(f.Reason)):
+	case f.TimerKey != "" && l.TimerKey() != f.TimerKey:
+	case f.IDs != nil && !slices.Contains(f.IDs, l.ID):
+	case f.OnlyRuns && l.Run == nil:
+	case l.At.Before(f.Since):
+	case f.Waiting && !l.Open():
+	default:
+		return true
+	}
+	return false
 }
 
 // MaxTotal is how far Page.Total counts.
@@ -48,8 +60,9 @@ type Page struct {
 	Total   int      `json:"total"`
 }
 
-// CompletePage adds the letters that Kafka has deleted to its page, from the history's answer to the same filter.
-// completed is false if the history has nothing to add.
+// CompletePage merges a page of dead letters from Kafka with the history's answer to the same filter,
+// which has the letters that Kafka has deleted. If only the history knows whether a letter was closed,
+// its version counts. completed is false if the history adds nothing.
 func CompletePage(inKafka, kept Page, p paging.Page) (page Page, completed bool, err error) {
 	byID := map[string]Letter{}
 	for _, l := range inKafka.Letters {

@@ -28,9 +28,9 @@ type Letter struct {
 	Expired bool `json:"expired,omitzero"`
 }
 
-// NewLetter returns the letter at a place of the log, without its marks. If several
-// members reported the same record, their letters have the same ID, and the earliest
-// counts. A notice has a letter for each target.
+// NewLetter returns the letter for a record that was read at a position of the log. It has no marks yet. If
+// several schedulers or workers have reported the same unreadable record, their letters get the same ID, so
+// that it is listed once. A notice has a letter for each target.
 func NewLetter(names topic.Names, at topic.Position, d run.DeadLetter) Letter {
 	l := Letter{DeadLetter: d, ID: at.String()}
 	l.Cluster, _ = names.Cluster(at.Topic)
@@ -41,7 +41,8 @@ func NewLetter(names topic.Names, at topic.Position, d run.DeadLetter) Letter {
 	return l
 }
 
-// Identify sets Job and Timer from the record.
+// Identify fills in Job, and Timer if the letter is about a refused or deleted timer.
+// Such a letter only has them inside the request that it quotes.
 func (l *Letter) Identify() {
 	switch {
 	case l.Run != nil:
@@ -54,7 +55,7 @@ func (l *Letter) Identify() {
 	}
 }
 
-// TimerKey returns the key of the letter's timer, or "".
+// TimerKey returns the key of the timer that the letter is about, whether that has fired or not, or "" if there is none.
 func (l Letter) TimerKey() string {
 	if l.Run != nil {
 		return l.Run.TimerKey
@@ -62,7 +63,8 @@ func (l Letter) TimerKey() string {
 	return cmp.Or(l.Timer, &run.TimerRequest{}).Key
 }
 
-// Name returns the ID by which people name the letter: that of its run, if it has one.
+// Name returns the ID by which people name the letter in commands: that of its
+// run, or its position in the log if it has no run.
 func (l Letter) Name() string {
 	if l.Run != nil {
 		return string(l.Run.ID)
@@ -70,8 +72,8 @@ func (l Letter) Name() string {
 	return l.ID
 }
 
-// Subject returns what the settlements of the letter name as dead. Without a run, it includes the time,
-// because a copy of a topic has other records at the same positions.
+// Subject returns the ID under which a requeue or a discard of the letter is recorded: that of its run. Without a run, it is
+// the position with the time, because a copy of a topic has other records at the same positions.
 func (l Letter) Subject() run.ID {
 	if l.Run != nil {
 		return l.Run.ID
@@ -79,7 +81,8 @@ func (l Letter) Subject() run.ID {
 	return run.ID(fmt.Sprintf("%s@%d", l.ID, l.At.UnixMicro()))
 }
 
-// Settlement returns what a record with Closes decides.
+// Settlement is for a record that closes another letter. It returns which letter
+// that is, and whether it was requeued or discarded.
 func (l Letter) Settlement() ledger.Settlement {
 	if l.At = l.Closes.Written; l.Closes.Requeued {
 		return ledger.Settlement{Dead: l.Subject(), Decision: ledger.Requeued}
@@ -87,7 +90,8 @@ func (l Letter) Settlement() ledger.Settlement {
 	return ledger.Settlement{Dead: l.Subject(), Decision: ledger.Discarded}
 }
 
-// identity is the ID, except for the letter of a run. After a move, the history and Kafka can have that at different positions.
+// identity returns the key by which a letter from Kafka and one from the history are found to be the same. For
+// a run it is not the position, which changes when the jobs move to another Kafka.
 func (l Letter) identity() string {
 	if l.Run == nil {
 		return l.ID
@@ -95,6 +99,7 @@ func (l Letter) identity() string {
 	return fmt.Sprintf("%s@%d", l.Run.ID, l.At.UnixMicro())
 }
 
+// Cursor returns the position of the letter in a list that is sorted by time, for paging.
 func (l Letter) Cursor() paging.Cursor { return paging.Cursor{l.At.UnixMicro(), l.ID} }
 
 // Open reports whether the letter waits for somebody to requeue or discard it.
@@ -108,8 +113,8 @@ func (l Letter) Ref() runs.Ref {
 	return runs.Ref{ID: l.Run.ID, Job: l.Run.Job, Due: l.Run.Due, Cluster: l.Run.Cluster}
 }
 
-// LetterOf returns the letter of a dead run. If the reader does not have it yet, the
-// result is an open one that only names the run.
+// LetterOf returns the dead letter of a run. If the reader does not have it, as just after the
+// failure, the result is an open letter without an ID that only names the run.
 func LetterOf(ctx context.Context, from Reader, r runs.Ref) (Letter, error) {
 	page, err := from.DeadLetters(ctx, Filter{Job: r.Job, Run: r.ID, Page: paging.Page{Limit: 1}})
 	if err == nil && len(page.Letters) > 0 {
@@ -118,8 +123,8 @@ func LetterOf(ctx context.Context, from Reader, r runs.Ref) (Letter, error) {
 	return Letter{DeadLetter: run.DeadLetter{Run: &run.Run{ID: r.ID, Job: r.Job, Due: r.Due, Cluster: r.Cluster}}}, err
 }
 
-// LetterWithRepeat is like LetterOf, but also finds the repeat of a run that has no letter, such as
-// one that has missed some hosts. Its first repeat has the ID that everybody derives.
+// LetterWithRepeat is like LetterOf, but also finds out whether a run without a letter was requeued, such as one that has
+// missed some hosts. Everybody derives the same ID for such a requeue, so it looks for the run with that ID.
 func LetterWithRepeat(ctx context.Context, from runsAndLetters, r runs.Ref) (Letter, error) {
 	l, err := LetterOf(ctx, from, r)
 	if err != nil || l.ID != "" {

@@ -16,7 +16,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// mark sets the marks of the letters about runs.
+// mark finds out which letters about runs were requeued, discarded or marked as succeeded, by reading
+// the events of their shards since the oldest letter. If Kafka has deleted events that could have closed
+// a letter, that is set to expired and no longer counts as open.
 func mark(ctx context.Context, t *scan.Topics, letters []*letterRef) error {
 	letters = slices.DeleteFunc(slices.Clone(letters), func(l *letterRef) bool { return l.job == "" })
 	if len(letters) == 0 {
@@ -57,6 +59,7 @@ type settlements struct {
 	first     map[int32]time.Time // the time of the first event of each partition
 }
 
+// dueTime identifies a due time of a job. All repetitions of a dead run have the same one.
 type dueTime struct {
 	job   string
 	nanos int64
@@ -69,6 +72,8 @@ type deadRun struct {
 	endedAt    time.Time
 }
 
+// take decodes and folds the next record of the events topic if it can concern a dead run. It also notes the time
+// of each partition's first event, from which mark knows how far Kafka reaches back.
 func (s *settlements) take(r *kgo.Record) error {
 	_, begun := s.first[r.Partition]
 	if begun && !s.mayConcern(r.Value) {
@@ -83,7 +88,8 @@ func (s *settlements) take(r *kgo.Record) error {
 	return nil
 }
 
-// mayConcern reports whether an event is worth decoding. A discarded event has the state dead.
+// mayConcern reports from its bytes whether an event can be about the death, repetition or discard of a run of
+// the wanted jobs. Most events are not, and decoding them would take most of the time.
 func (s *settlements) mayConcern(value []byte) bool {
 	words := []string{string(run.StateDead), string(run.TriggerRequeue), string(run.TriggerReplay), string(run.EventMarked), `repairs"`}
 	mentions := func(word string) bool { return bytes.Contains(value, []byte(word)) }
@@ -95,7 +101,8 @@ func (s *settlements) mayConcern(value []byte) bool {
 	return unreadable == nil && !isReport && s.jobs[string(head.Job)]
 }
 
-// beginsAsReport recognises the usual reports of workers, which are three of four events, faster than topic.PeekEvent.
+// beginsAsReport reports whether an encoded event is a worker's report of a claim, a start or an end. These are three of
+// four events and close no letter, and comparing their first bytes is faster than topic.PeekEvent.
 func beginsAsReport(value []byte) bool {
 	const start = `{"v":1,"type":"`
 	return bytes.HasPrefix(value, []byte(start+run.EventClaimed+`"`)) ||
@@ -103,6 +110,8 @@ func beginsAsReport(value []byte) bool {
 		bytes.HasPrefix(value, []byte(start+run.EventFinished+`"`))
 }
 
+// fold records which dead runs an event requeues, discards or marks. To save memory, a dead run
+// only enters the ledger once an event settles something at its due time.
 func (s *settlements) fold(e *run.Event) {
 	key := dueTime{e.Job, e.Due.UnixNano()}
 	_, inLedger := s.ledger.Run(e.Run)

@@ -34,14 +34,17 @@ type letterRef struct {
 	expired bool
 }
 
+// cursor returns the position of the letter in a list that is sorted by time, as Letter.Cursor does.
 func (l *letterRef) cursor() paging.Cursor { return paging.Cursor{Micros: l.at.UnixMicro(), ID: l.id} }
 
+// closed reports whether the letter no longer waits for anybody: it was
+// requeued, discarded or marked, or is too old to tell.
 func (l *letterRef) closed() bool {
 	return !Letter{Marks: l.marks, Expired: l.expired}.Open()
 }
 
-// Read implements admin.Reader. It reads the events of the letters' shards back to the oldest letter
-// of the page. For open letters, that is the oldest one of all pages.
+// Read returns a page of dead letters from Kafka, newest first. To learn which are closed, it reads the events of their
+// shards back to the oldest letter of the page. If the filter asks for open letters, that is the oldest one of all pages.
 func Read(ctx context.Context, t *scan.Topics, f Filter) (Page, error) {
 	start, err := f.Start()
 	if err != nil {
@@ -80,7 +83,8 @@ func Read(ctx context.Context, t *scan.Topics, f Filter) (Page, error) {
 	return page, nil
 }
 
-// findLetters returns the letters that match a filter if they are open. Those about runs have no marks yet.
+// findLetters reads all topics of dead letters, and returns a small reference for each letter that matches the filter if it
+// is open. It applies the records that close letters without a run. Those about runs are closed by events, which mark reads.
 func findLetters(ctx context.Context, t *scan.Topics, f *Filter) ([]*letterRef, error) {
 	clusters, err := t.ClustersWithTopics(ctx)
 	if err != nil {
@@ -113,6 +117,8 @@ type letterIndex struct {
 	closed map[run.ID][]ledger.Settlement
 }
 
+// take decodes a record of a topic of dead letters, and adds it. It passes over unreadable records, and
+// without decoding over letters about runs whose bytes lack the wanted job or run.
 func (x *letterIndex) take(r *kgo.Record) error {
 	mayMatch := topic.MayContain(r.Value, x.f.Job) && topic.MayContain(r.Value, string(x.f.Run))
 	if !mayMatch && bytes.Contains(r.Value, []byte(`"run_record":{`)) { // others have their job in base64
@@ -124,6 +130,8 @@ func (x *letterIndex) take(r *kgo.Record) error {
 	return nil
 }
 
+// add keeps a reference to a letter that the filter may need, or notes that the record closes
+// another letter. Of several letters with the same ID, the earliest counts.
 func (x *letterIndex) add(place topic.Position, l *Letter) {
 	if l.Closes != nil {
 		s := l.Settlement()
@@ -143,7 +151,8 @@ func (x *letterIndex) add(place topic.Position, l *Letter) {
 	}
 }
 
-// loadLetters reads the letters again, in no order.
+// loadLetters reads the whole letters for the references on a page, in no order, and gives them their marks. The
+// first read has only kept references, because an outage can leave a letter for every run.
 func loadLetters(ctx context.Context, t *scan.Topics, refs []*letterRef) ([]Letter, error) {
 	byPlace, from := map[topic.Position]*letterRef{}, map[string]map[int32]int64{}
 	for _, l := range refs {
@@ -175,7 +184,8 @@ func loadLetters(ctx context.Context, t *scan.Topics, refs []*letterRef) ([]Lett
 	return letters, nil
 }
 
-// hideInLetters removes the excerpts of deleted output from dead letters.
+// hideInLetters removes what the letters quote of output that a user has deleted.
+// Kafka still has those bytes, so every reader must do this.
 func hideInLetters(ctx context.Context, t *scan.Topics, letters []Letter) error {
 	var due []time.Time
 	for i := range letters {

@@ -28,14 +28,15 @@ type Request struct {
 	Decided *ledger.Run
 }
 
-// Incidental reports whether the letter has no run, and only its job or a pattern has selected it. Such a
-// letter must not fail a script that discards runs.
+// Incidental reports whether the letter has no run, and was only selected by its job or a pattern. A
+// failure to close such a letter must not fail a script that discards runs.
 func (r *Request) Incidental() bool { return r.Letter.Run == nil && !r.Named }
 
 // Refused reports whether the request has failed, or in a dry run whether it would.
 func (r *Request) Refused() bool { return r.Err != nil && !errors.Is(r.Err, change.ErrWouldSend) }
 
-// SendRequests sends the requests that have no result yet. A deleted job is an error if all of them fail for it.
+// SendRequests requeues or discards the letters of the requests that have no result yet, and stores each result in its
+// request. If all letters belong to one job and that was deleted, it returns this as an error.
 func SendRequests(ctx context.Context, to Settler, requests []Request, o SettleOptions) error {
 	var letters []Letter
 	var unsent []*Request
@@ -58,7 +59,8 @@ func SendRequests(ctx context.Context, to Settler, requests []Request, o SettleO
 	return err
 }
 
-// RequeueAgain requeues the runs that were named by their IDs, even if their letters are closed.
+// RequeueAgain requeues the runs that the user has named by their IDs, even if their letters are closed, as --again
+// asks. It stores each result in its request, and stops at an error that is not about one letter.
 func RequeueAgain(ctx context.Context, to Settler, requests []Request, o requests.RerunOptions) error {
 	for i := range requests {
 		r := &requests[i]
@@ -73,8 +75,8 @@ func RequeueAgain(ctx context.Context, to Settler, requests []Request, o request
 	return nil
 }
 
-// ReadDecisions sets Decided of the requests whose runs fit, and returns how many still wait for their
-// shards. The requests were sent after began.
+// ReadDecisions looks up the runs of sent requests, and sets Decided for those that the function decided accepts. It returns
+// how many runs still wait for their shards, so that a caller can poll. The requests were sent after began.
 func ReadDecisions(ctx context.Context, from runs.Reader, requests []Request, began time.Time, decided func(*ledger.Run) bool) (left int, err error) {
 	filter := runs.Filter{Job: onlyJob(requests), Since: began.Add(-ClockMargin), Brief: true}
 	open := map[run.ID][]*Request{} // the letters of a parent and of its children get the same run
@@ -103,7 +105,8 @@ func ReadDecisions(ctx context.Context, from runs.Reader, requests []Request, be
 	return len(open), err
 }
 
-// AddHostsLeft sets the hosts that requeues would have, for a dry run.
+// AddHostsLeft fills in on which hosts each requeue would run, for letters of jobs that run on every
+// host. A real requeue has that in its receipt, so this is for dry runs.
 func AddHostsLeft(ctx context.Context, from verdicts.Reader, requests []Request) error {
 	for i := range requests {
 		l := requests[i].Letter
@@ -121,7 +124,7 @@ func AddHostsLeft(ctx context.Context, from verdicts.Reader, requests []Request)
 	return nil
 }
 
-// onlyJob returns the job of all requests, or "" if they have several.
+// onlyJob returns the job that all requests are about, or "" if they are about several. There must be at least one request.
 func onlyJob(requests []Request) string {
 	name := requests[0].Letter.Job
 	if slices.ContainsFunc(requests, func(r Request) bool { return r.Letter.Job != name }) {

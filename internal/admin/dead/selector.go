@@ -18,8 +18,8 @@ type Selector struct {
 	ResendTimers bool
 }
 
-// Selects reports whether a job's name or a pattern selects a letter. No pattern requeues timers, which may
-// have been deleted on purpose.
+// Selects reports whether an argument of a command, which is a job's name or a pattern, selects an open letter. No
+// pattern requeues timers that never fired, because they may have been deleted on purpose.
 func (s Selector) Selects(arg string, l *Letter) bool {
 	switch {
 	case !l.Open():
@@ -32,7 +32,8 @@ func (s Selector) Selects(arg string, l *Letter) bool {
 	return arg == "*" || jobs.MatchName(arg, l.Job)
 }
 
-// LeftOut counts the open letters of a job that its name does not select.
+// LeftOut counts the open letters of a job that its name does not select, such as
+// those of timers, so that a command can say that they remain.
 func (s Selector) LeftOut(name string, all []Request) (n int) {
 	for i := range all {
 		if l := all[i].Letter; l.Job == name && l.Open() && !s.Selects(name, l) {
@@ -42,8 +43,9 @@ func (s Selector) LeftOut(name string, all []Request) (n int) {
 	return n
 }
 
-// LetterNamed returns the Name of the letter that an argument means, or "" if it means jobs. Eight or more
-// characters of an ID mean a run first, and anything else a job. If it is neither, the error is a *runs.NotFoundError.
+// LetterNamed decides whether an argument of a command means one letter or jobs. It returns the letter's
+// Name, or "" for a job or a pattern. Eight or more characters of an ID mean a run first, and anything else
+// a job first. If it is neither, the error is a *runs.NotFoundError.
 func LetterNamed(ctx context.Context, from jobs.Reader, all []Request, arg string) (string, error) {
 	if jobs.IsPattern(arg) {
 		return "", nil

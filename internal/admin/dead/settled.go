@@ -29,7 +29,7 @@ type Settled struct {
 	Err error
 }
 
-// Why returns why the letter was left as it is, or "".
+// Why returns in words why the letter was not requeued or discarded, or "" if it was.
 func (s *Settled) Why() string {
 	switch refused, ok := errors.AsType[*runs.RerunError](s.Err); {
 	case ok:
@@ -42,7 +42,8 @@ func (s *Settled) Why() string {
 	return ""
 }
 
-// ConcernsOneLetter reports whether an error belongs into a Settled.
+// ConcernsOneLetter reports whether an error is only about one letter, such as its deleted job. It then
+// goes into that letter's Settled, and the other letters are still handled.
 func ConcernsOneLetter(err error) bool {
 	return errors.As(err, new(*runs.RerunError)) || errors.As(err, new(*SettledError)) || errors.As(err, new(*jobs.NotFoundError))
 }

@@ -63,7 +63,8 @@ type settling struct {
 	notes, closings []*kgo.Record
 }
 
-// SettleDead implements admin.Writer.
+// SettleDead requeues or discards dead letters, and returns a result for each. It checks them one by one, and writes a
+// thousand at a time. After an error that is not about one letter, some may have been settled.
 func (w *Writer) SettleDead(ctx context.Context, letters []Letter, o SettleOptions) (results []Settled, err error) {
 	if err := w.author.Who.May(access.Operator); err != nil {
 		return nil, err
@@ -106,10 +107,13 @@ func (w *Writer) SettleDead(ctx context.Context, letters []Letter, o SettleOptio
 	return results, nil
 }
 
+// refuseLetter returns the result for a letter that cannot be requeued, with the reason in words.
 func refuseLetter(l *Letter, why string) (requests.Receipt, error) {
 	return requests.Receipt{}, &runs.RerunError{Run: run.ID(l.Name()), Reason: why}
 }
 
+// add decides what becomes of one letter, and gathers the records for that, which flush writes. It refuses to requeue
+// a letter that is closed, or whose timer an application has set again or cancelled since.
 func (b *settling) add(ctx context.Context, l *Letter) (requests.Receipt, error) {
 	switch superseded := b.later.WhySuperseded(new(l.failure())); {
 	case b.o.Discard && l.Run != nil:
@@ -138,6 +142,8 @@ func (b *settling) add(ctx context.Context, l *Letter) (requests.Receipt, error)
 	}})
 }
 
+// addRequest checks and gathers the request that requeues or discards the run of a letter. For a job with needs or
+// hosts it writes at once, because the checks of that job's next letter must see this request.
 func (b *settling) addRequest(ctx context.Context, q requests.Draft) (requests.Receipt, error) {
 	if q.Dead != nil && q.Dead.TimerKey != "" {
 		q.Batch = b.batches[q.Dead.Job]
@@ -157,7 +163,8 @@ func (b *settling) addRequest(ctx context.Context, q requests.Draft) (requests.R
 	return sent, err
 }
 
-// warnOfPause says once for each job that its pause does not hold the requeue of a timer. dead may be nil.
+// warnOfPause returns a warning if the run of a timer is requeued while its job is paused,
+// because it runs anyway. It warns once for each job. dead may be nil.
 func (b *settling) warnOfPause(ctx context.Context, dead *run.Run) []string {
 	if dead == nil || dead.TimerKey == "" || b.pauseChecked[dead.Job] {
 		return nil
@@ -172,7 +179,8 @@ func (b *settling) warnOfPause(ctx context.Context, dead *run.Run) []string {
 	return []string{dead.Job + " is paused, but its requeued timers run anyway"}
 }
 
-// SameDelivery reports whether a letter is about a repetition of a webhook's request, whose ID is its key.
+// SameDelivery reports whether a letter is about the same delivery of a webhook as r, which its sender has repeated. Such
+// requests have their key as their ID. It is also true if r is nil and the letter has no readable request.
 func SameDelivery(l *Letter, r *run.TimerRequest) bool {
 	if l.Timer == nil || r == nil {
 		return l.Timer == r
@@ -180,6 +188,8 @@ func SameDelivery(l *Letter, r *run.TimerRequest) bool {
 	return r.ID == r.Key && l.Timer.ID == r.ID && l.Timer.Type == r.Type && maps.Equal(l.Timer.Params, r.Params)
 }
 
+// discardRecord gathers the record that closes a letter without a run, such as one about an unreadable
+// record. A principal with a scope may only do that for a job in that scope.
 func (b *settling) discardRecord(ctx context.Context, l *Letter) (requests.Receipt, error) {
 	if !b.author.Who.Scope.Whole() {
 		if _, err := b.sender.Jobs.Allowed(ctx, b.author.Who, l.Job); err != nil {
@@ -189,7 +199,8 @@ func (b *settling) discardRecord(ctx context.Context, l *Letter) (requests.Recei
 	return requests.Receipt{Job: l.Job}, b.addClosing(l, audit.LetterDiscard)
 }
 
-// resendTimer sends the request of a letter again. If the shard refuses it, it writes another letter.
+// resendTimer gathers the request of a refused or deleted timer for sending it again, perhaps to another job, and the
+// record that closes its letter. If the shard refuses the timer again, it writes a new letter.
 func (b *settling) resendTimer(ctx context.Context, l *Letter) (requests.Receipt, error) {
 	r := *l.Timer
 	r.Job, r.ID = cmp.Or(b.o.To, r.Job), cmp.Or(r.ID, string(run.NewID(l.Job, l.At, l.ID)))
@@ -214,6 +225,8 @@ func (b *settling) resendTimer(ctx context.Context, l *Letter) (requests.Receipt
 	return sent, b.addClosing(l, audit.LetterRequeue)
 }
 
+// addClosing gathers the record that closes a letter without a run, and its audit
+// record. action says whether it was requeued or discarded.
 func (b *settling) addClosing(l *Letter, action audit.Action) error {
 	closing, at, errClosing := ClosingOf(b.author, l, b.author.Who.Name, action)
 	fields, errFields := change.AuditFields(map[string]any{"letter": l.ID})
@@ -222,7 +235,8 @@ func (b *settling) addClosing(l *Letter, action audit.Action) error {
 	return cmp.Or(errClosing, errFields, err)
 }
 
-// ClosingOf returns the record that closes a letter without a run, and the time in it.
+// ClosingOf returns the record that closes a letter without a run, and the time in that record. No shard writes events about
+// such a letter, so the record goes into the topic of dead letters. action says whether it was requeued or discarded.
 func ClosingOf(author *change.Author, l *Letter, by string, action audit.Action) (closing *kgo.Record, at time.Time, err error) {
 	place, _ := topic.ParsePosition(l.ID)                                                             // every ID is one
 	at = slices.MaxFunc([]time.Time{author.Instant(), l.At.Add(time.Millisecond)}, time.Time.Compare) // of letters with one ID, the earliest counts
@@ -233,7 +247,8 @@ func ClosingOf(author *change.Author, l *Letter, by string, action audit.Action)
 	return &kgo.Record{Topic: author.Topics.Names.Dead(), Key: []byte(l.ID), Value: value}, at, err
 }
 
-// flush writes what was gathered. A letter is closed only once Kafka has its timer.
+// flush writes the gathered requests, audit records, timers and closing records, in that order, and forgets
+// them. So a letter is only closed once Kafka has its timer. A dry run writes nothing.
 func (b *settling) flush(ctx context.Context) error {
 	defer func() { b.drafts, b.timers, b.notes, b.closings = nil, nil, nil, nil }()
 	if b.author.DryRun { // it goes on, to check the remaining letters
@@ -251,7 +266,8 @@ func (b *settling) flush(ctx context.Context) error {
 	return b.author.Write(ctx, b.closings...)
 }
 
-// readJobs reads the jobs of all letters at once.
+// readJobs reads the definitions of the jobs of all letters at once. Otherwise
+// the check of each letter would read its shard again.
 func (b *settling) readJobs(ctx context.Context, letters []Letter) error {
 	definitions := map[string]topic.Job{}
 	for i := range letters {

@@ -21,7 +21,8 @@ type Scope struct {
 	Parent run.ID `json:"parent,omitempty"`
 }
 
-// ScopeOf returns which runs show the output of r.
+// ScopeOf returns which runs lose output when that of r is deleted. For a job that runs on every host,
+// the runs on the hosts have the output, and their parent quotes a line of it.
 func ScopeOf(r *ledger.Run) Scope {
 	if !r.IsParent() {
 		return Scope{Runs: []run.ID{r.ID}, Parent: r.Parent}
@@ -42,7 +43,7 @@ type Deletion struct {
 	IsParent bool
 }
 
-// Placeholder returns the record that readers give in place of the output.
+// Placeholder returns the one chunk that is shown in place of a deleted output. It says who deleted that, and when.
 func (d Deletion) Placeholder(id run.ID, attempt int) run.Output {
 	text := fmt.Appendf(nil, "belfry: %s deleted the output of this run at %s\n", d.By, d.At.UTC().Format("2006-01-02 15:04:05 UTC"))
 	return run.Output{V: topic.Version, Run: id, Attempt: max(attempt, 1), At: d.At, Stream: "stderr", Data: text, Last: true}
@@ -51,7 +52,8 @@ func (d Deletion) Placeholder(id run.ID, attempt int) run.Output {
 // Set has the runs whose output is deleted.
 type Set map[run.ID]Deletion
 
-// Add adds the runs of an audit record, if it is a deletion.
+// Add adds the runs whose output an encoded audit record deletes. It ignores all other
+// records. If a run was deleted twice, the first deletion counts.
 func (all Set) Add(record []byte) {
 	if !bytes.Contains(record, []byte(audit.RunDeleteOutput)) { // much faster than decoding
 		return
@@ -100,7 +102,8 @@ func (all Set) Run(r ledger.Run) ledger.Run {
 	return r
 }
 
-// Letter returns l without the excerpts of a deleted output. changed says whether l is about such a run.
+// Letter returns a dead letter without what it quotes of a deleted output, and whether it is about such
+// a run. A letter about an undelivered notice loses the whole quoted record.
 func (all Set) Letter(l run.DeadLetter) (_ run.DeadLetter, changed bool) {
 	if l.Run != nil && all.Has(l.Run.ID) {
 		l.Outcome = l.Outcome.WithoutOutput()
@@ -114,12 +117,13 @@ func (all Set) Letter(l run.DeadLetter) (_ run.DeadLetter, changed bool) {
 	return l, false
 }
 
-// QuotesRecord reports whether l has a notice or an event, which can quote output.
+// QuotesRecord reports whether a dead letter is about a notice or an event. It then
+// contains that record, which can quote the output of a run.
 func QuotesRecord(l *run.DeadLetter) bool {
 	return strings.HasSuffix(l.Topic, "notices") || strings.HasSuffix(l.Topic, "events")
 }
 
-// Notice returns the record of a notice without the excerpts of a deleted output. changed says whether it is about such a run.
+// Notice returns an encoded notice without what it quotes of a deleted output, and whether it has changed.
 func (all Set) Notice(record []byte) (_ []byte, changed bool) {
 	if !all.mentionedIn(record) {
 		return record, false
@@ -133,6 +137,8 @@ func (all Set) Notice(record []byte) (_ []byte, changed bool) {
 	return record, true
 }
 
+// mentionedIn reports whether the bytes of a record contain the ID of a run whose output is deleted.
+// That needs no decoding, and also works for a record that was cut off.
 func (all Set) mentionedIn(record []byte) bool {
 	for id := range all {
 		if bytes.Contains(record, []byte(id)) {

@@ -13,7 +13,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
-// Read returns the runs whose output is deleted, at least those that were due since the given time.
+// Read returns the runs whose output users have deleted, from the audit log. It
+// has at least those that were due since the given time.
 func Read(ctx context.Context, t *scan.Topics, due time.Time) (Set, error) {
 	all := Set{}
 	err := t.ReadSince(ctx, t.Names.Audit(), nil, due.Add(-scan.BeforeDue), func(r *kgo.Record) error {
@@ -26,7 +27,7 @@ func Read(ctx context.Context, t *scan.Topics, due time.Time) (Set, error) {
 	return all, nil
 }
 
-// ReadFor returns the deletions for the runs with these due times. Without any, it reads nothing.
+// ReadFor returns the deletions that can concern runs with these due times. Without any due time, it does not read Kafka.
 func ReadFor(ctx context.Context, t *scan.Topics, due []time.Time) (Set, error) {
 	if len(due) == 0 {
 		return nil, nil
@@ -34,7 +35,8 @@ func ReadFor(ctx context.Context, t *scan.Topics, due []time.Time) (Set, error) 
 	return Read(ctx, t, slices.MinFunc(due, time.Time.Compare))
 }
 
-// HideInLedger removes the excerpts of deleted output from the runs of l.
+// HideInLedger removes from the runs of l what they quote of output that a user has
+// deleted. The events in Kafka still have those bytes.
 func HideInLedger(ctx context.Context, t *scan.Topics, l *ledger.Ledger) error {
 	deleted, err := ReadFor(ctx, t, l.DueWithExcerpts())
 	for id := range deleted {
@@ -45,7 +47,8 @@ func HideInLedger(ctx context.Context, t *scan.Topics, l *ledger.Ledger) error {
 	return err
 }
 
-// HideInRuns removes the excerpts of deleted output from runs.
+// HideInRuns removes from the runs, in place, what they quote of output that a user has
+// deleted. It only reads the audit log if one of them quotes any.
 func HideInRuns(ctx context.Context, t *scan.Topics, runs []ledger.Run) error {
 	var due []time.Time
 	for i := range runs {

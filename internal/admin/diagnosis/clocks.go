@@ -16,7 +16,8 @@ const (
 	ClockWaitCheck = "jobs waiting for a clock"
 )
 
-// WrongClocks returns a finding for each of the first members whose clock differs from the reader's.
+// WrongClocks returns a finding for each of the first schedulers and workers whose clock differs from the reader's or
+// from Kafka's. If all differ by the same time, it blames the reader's clock in one finding.
 func WrongClocks(roster *member.Roster) (findings []topicadmin.Finding) {
 	const remedy = `synchronize the clock, and check it with "timedatectl"; see docs/runbooks/ClocksDiffer.md`
 	if ahead, all := allAhead(roster); all {
@@ -32,7 +33,8 @@ func WrongClocks(roster *member.Roster) (findings []topicadmin.Finding) {
 	return findings
 }
 
-// allAhead reports whether there are several live members, and all their clocks differ from the reader's by the same time.
+// allAhead reports whether there are several live members whose clocks all differ from the reader's by about the same
+// time, and by how much they are ahead. The reader's own clock is then the likely fault.
 func allAhead(roster *member.Roster) (ahead time.Duration, all bool) {
 	live := slices.DeleteFunc(slices.Clone(roster.Members), func(m member.Listed) bool { return m.Status != member.StatusLive && !m.Outvoted })
 	if len(live) < 2 {
@@ -45,6 +47,8 @@ func allAhead(roster *member.Roster) (ahead time.Duration, all bool) {
 	return ahead, !slices.ContainsFunc(live, differs)
 }
 
+// clockProblem says how the clock of a scheduler or worker differs from the reader's, from those of
+// the other hosts, or from Kafka's. It returns "" if the clock seems right.
 func clockProblem(m *member.Listed) (problem string) {
 	switch subject := fmt.Sprintf("the clock of %s on %s", m.ID, m.Host); {
 	case m.ClockAhead() != 0:
@@ -60,6 +64,7 @@ func clockProblem(m *member.Listed) (problem string) {
 	return problem
 }
 
+// aheadOrBehind writes a difference between clocks for a sentence, as in "5s ahead of" or "2m0s behind".
 func aheadOrBehind(ahead time.Duration) string {
 	if ahead < 0 {
 		return ahead.Abs().Round(time.Second).String() + " behind"
@@ -67,7 +72,8 @@ func aheadOrBehind(ahead time.Duration) string {
 	return ahead.Round(time.Second).String() + " ahead of"
 }
 
-// clockWaits returns a problem for each scheduler that cannot know whether its clock is behind, or was ahead before.
+// clockWaits returns a problem for each scheduler on which jobs wait because of its clock: that has jumped, or shows a
+// time before due times that are already decided. Only a person can say which time is right.
 func (f *Facts) clockWaits() (all []problem) {
 	for _, m := range f.live(member.RoleScheduler) {
 		if m.ClockDoubt != nil {
@@ -91,7 +97,8 @@ func (f *Facts) clockWaits() (all []problem) {
 	return all
 }
 
-// clockDoubt describes a scheduler whose shards decide nothing for now.
+// clockDoubt returns the problem of a scheduler that decides nothing for a while,
+// because its clock has jumped or is not synchronised after a boot.
 func clockDoubt(m *member.Listed) problem {
 	cause := "has jumped"
 	if m.ClockDoubt.AfterBoot {

@@ -77,7 +77,8 @@ type Job struct {
 	Targets []string
 }
 
-// JobOf returns the facts that follow from a definition.
+// JobOf returns the facts about a job that follow from its definition, such as which
+// workers it needs. The caller adds those about its runs.
 func JobOf(j *job.Job, paused bool) Job {
 	return Job{
 		Name: j.Name, Cluster: j.Cluster, Need: member.NeedOfJob(j), Paused: paused, Lock: j.Lock, Each: j.Each != "", OnlyHosts: j.Hosts,
@@ -104,8 +105,8 @@ const ReachableCheck = "Kafka"
 // namedJobs is how many jobs a finding names.
 const namedJobs = 3
 
-// Check returns a finding for each problem, causes before their effects, and one without a
-// problem for each check that found none.
+// Check judges the facts, and returns a finding for each problem, causes before their effects. A check that has passed gets
+// a finding without a problem, so that `belfry doctor` can list it. Checks whose facts are unknown are left out.
 func Check(f *Facts) []topicadmin.Finding {
 	findings := slices.Clone(f.Kafka)
 	if f.ExplainsMark() {
@@ -152,7 +153,8 @@ func Check(f *Facts) []topicadmin.Finding {
 	return append(findings, f.Notices()...)
 }
 
-// kafkaDelaysRuns reports whether Kafka has a problem that makes runs overdue, however many slots there are.
+// kafkaDelaysRuns reports whether Kafka refuses writes or has an unavailable queue. Runs are then overdue
+// however many slots there are, so the check of slots would blame the wrong thing.
 func (f *Facts) kafkaDelaysRuns() bool {
 	return slices.ContainsFunc(f.Kafka, func(one topicadmin.Finding) bool {
 		aboutWrites := one.Check == topicadmin.WritesCheck || one.Check == topicadmin.QueuesCheck
@@ -160,7 +162,8 @@ func (f *Facts) kafkaDelaysRuns() bool {
 	})
 }
 
-// Title returns a heading for a problem that a check has found. Programs get the name of the check.
+// Title returns the heading under which people see a problem that the named check has found.
+// Programs get the name of the check itself, which stays the same.
 func Title(check string) string {
 	switch check {
 	case unservedCheck:
@@ -177,9 +180,11 @@ func Title(check string) string {
 	return check
 }
 
+// problem is what is wrong and what to do about it. The zero value means that nothing is wrong.
 type problem struct{ what, remedy string }
 
-// advise formats a remedy like advice.Format, and keeps its actions.
+// advise returns the text of a remedy, formatted like advice.Format. It keeps the commands
+// in it in f.Actions, so that a page can offer them as buttons.
 func (f *Facts) advise(format string, args ...any) string {
 	remedy := advice.Format(format, args...)
 	f.Actions.Add(remedy)
@@ -202,6 +207,8 @@ func (f *Facts) workers() map[string][]*member.Heartbeat {
 	return all
 }
 
+// living returns a problem if no scheduler or no worker is alive, or if there is
+// only one scheduler although the caller wants a spare one.
 func (f *Facts) living() []problem {
 	const start = "start one with \"belfry scheduler\"; see docs/runbooks/NoScheduler.md"
 	schedulers := f.live(member.RoleScheduler)
@@ -218,6 +225,7 @@ func (f *Facts) living() []problem {
 	return nil
 }
 
+// shards returns a problem if some shards have no scheduler as their owner, so that their jobs are not scheduled.
 func (f *Facts) shards() []problem {
 	if len(f.Members.Unowned) == 0 {
 		return nil
@@ -225,6 +233,8 @@ func (f *Facts) shards() []problem {
 	return []problem{{fmt.Sprintf("some jobs are not being scheduled: no scheduler owns %d of the shards (groups of jobs)", len(f.Members.Unowned)), "check the schedulers with \"belfry members\"; see docs/runbooks/ShardsWithoutOwner.md"}}
 }
 
+// jobFiles returns a problem for each scheduler that cannot apply the job files which it
+// watches. A caller with a scope gets one problem without names of files.
 func (f *Facts) jobFiles() []problem {
 	var all []problem
 	for _, m := range f.live(member.RoleScheduler) {
@@ -239,6 +249,8 @@ func (f *Facts) jobFiles() []problem {
 	return all
 }
 
+// jobFilesProblem puts into words why a scheduler does not apply its job files, as its
+// heartbeat reports it, with the places of errors and the remedy.
 func jobFilesProblem(b *member.Heartbeat) problem {
 	files := b.JobFiles
 	p := problem{remedy: fmt.Sprintf("belfry validate %s, on host %s; add --recursive if the scheduler has it", strings.ReplaceAll(files.Path, ", ", " "), b.Host)}
@@ -274,11 +286,14 @@ func jobFilesProblem(b *member.Heartbeat) problem {
 	return p
 }
 
-// sees reports whether findings may name a cluster.
+// sees reports whether findings may name a cluster. A caller with a scope or a
+// filter only learns of the clusters of its own jobs.
 func (f *Facts) sees(cluster string) bool {
 	return f.seesAllJobs() || slices.ContainsFunc(f.Jobs, func(j Job) bool { return j.Cluster == cluster })
 }
 
+// closed returns a problem for each cluster to whose queue a scheduler cannot write, as
+// when it lacks a right in Kafka. The runs of that cluster wait.
 func (f *Facts) closed() []problem {
 	var all []problem
 	for _, c := range f.Members.Closed {
@@ -290,21 +305,24 @@ func (f *Facts) closed() []problem {
 	return all
 }
 
-// deniedWorkers finds the workers that send heartbeats, but may not claim runs.
+// deniedWorkers returns a problem for each cluster with workers that look
+// alive, but that Kafka does not allow to claim runs.
 func (f *Facts) deniedWorkers() []problem {
 	return f.ofWorkers(func(w *member.Listed) bool { return w.ClaimsDenied },
 		"Kafka denies access to these workers of cluster %s, so they cannot start runs",
 		`grant the rights that "belfry acls worker" prints. The workers' logs have Kafka's error`)
 }
 
-// deniedOutput finds the workers that run jobs, but may not store their output.
+// deniedOutput returns a problem for each cluster with workers that run jobs,
+// but that Kafka does not allow to store their output.
 func (f *Facts) deniedOutput() []problem {
 	return f.ofWorkers(func(w *member.Listed) bool { return w.OutputDenied },
 		"the logs of runs are incomplete, because Kafka does not let these workers of cluster %s write output",
 		`grant the rights that "belfry acls worker" prints. This clears when the worker next writes output`)
 }
 
-// ofWorkers returns a problem for each cluster that has affected live workers. what is a format for the cluster's name.
+// ofWorkers returns one problem for each cluster that has affected live workers, followed
+// by their first names. what is a format for the cluster's name.
 func (f *Facts) ofWorkers(affected func(*member.Listed) bool, what, remedy string) []problem {
 	names := map[problem][]string{}
 	for _, w := range f.live(member.RoleWorker) {
@@ -316,6 +334,8 @@ func (f *Facts) ofWorkers(affected func(*member.Listed) bool, what, remedy strin
 	return withNames(names)
 }
 
+// unserved returns the problems of jobs that no live worker can run, such as for a missing label, grouped
+// by cause. Paused jobs and those that wait for a drained worker are no problem.
 func (f *Facts) unserved() []problem {
 	workers := f.workers()
 	return f.byProblem(func(j *Job) problem {
@@ -340,6 +360,7 @@ func (f *Facts) unserved() []problem {
 	})
 }
 
+// aside returns the problems of jobs that their scheduler has stopped because of an error, grouped by that error.
 func (f *Facts) aside() []problem {
 	return f.byProblem(func(j *Job) problem {
 		if j.Aside == "" {
@@ -349,7 +370,8 @@ func (f *Facts) aside() []problem {
 	})
 }
 
-// byProblem returns each problem that judge finds once, followed by the names of its first jobs.
+// byProblem asks judge for the problem of each job, and returns each different problem once, followed by the
+// names of its first jobs. So one cause gives one line, however many jobs it affects.
 func (f *Facts) byProblem(judge func(*Job) problem) []problem {
 	jobs := map[problem][]string{}
 	for i := range f.Jobs {
@@ -360,7 +382,7 @@ func (f *Facts) byProblem(judge func(*Job) problem) []problem {
 	return withNames(jobs)
 }
 
-// withNames returns the problems in order, each followed by its first names.
+// withNames returns the problems sorted by their text, each followed by the first names of the jobs or workers that have it.
 func withNames(names map[problem][]string) []problem {
 	all := slices.SortedFunc(maps.Keys(names), func(a, b problem) int { return strings.Compare(a.what, b.what) })
 	for i, p := range all {
@@ -369,7 +391,7 @@ func withNames(names map[problem][]string) []problem {
 	return all
 }
 
-// firstNames lists the first namedJobs names.
+// firstNames joins the first three names, and adds "and more" if there are others, so that a finding stays one line.
 func firstNames(names []string) string {
 	if len(names) > namedJobs {
 		return strings.Join(names[:namedJobs], ", ") + " and more"
@@ -377,4 +399,6 @@ func firstNames(names []string) string {
 	return strings.Join(names, ", ")
 }
 
+// seesAllJobs reports whether the caller has neither a scope nor a filter.
+// Only then does a job that the facts lack not exist.
 func (f *Facts) seesAllJobs() bool { return !f.Limited && !f.Filtered }

@@ -15,7 +15,8 @@ import (
 
 const expectedCheck = "hosts and locks"
 
-// HostsDown returns the hosts that are down and that a job expects which is not paused, sorted.
+// HostsDown returns the sorted names of the hosts that are down although a job should
+// run on them. Paused jobs and drained hosts do not count.
 func (f *Facts) HostsDown() (names []string) {
 	for i := range f.Jobs {
 		if !f.Jobs[i].Paused {
@@ -26,6 +27,7 @@ func (f *Facts) HostsDown() (names []string) {
 	return slices.Compact(names)
 }
 
+// hosts returns the problems of jobs that run on every host, and of whose hosts some are down.
 func (f *Facts) hosts() []problem {
 	return f.byProblem(func(j *Job) problem {
 		switch down := f.hostsDown(j); {
@@ -41,7 +43,8 @@ func (f *Facts) hosts() []problem {
 	})
 }
 
-// Partial returns the number of jobs that fail on a host, or whose turn does not come.
+// Partial counts the jobs whose last run failed on a host, or was skipped while it waited for other hosts
+// or a lock. They may not count as failing, but part of their work is not done.
 func (f *Facts) Partial() (n int) {
 	for i := range f.Jobs {
 		if f.failedHosts(&f.Jobs[i]).what+f.Jobs[i].starvation().what != "" {
@@ -51,6 +54,8 @@ func (f *Facts) Partial() (n int) {
 	return n
 }
 
+// hostsWhere returns the names of the job's hosts that meet a condition,
+// without removed ones. It returns none for a paused job.
 func (j *Job) hostsWhere(is func(*jobstate.Host) bool) (names []string) {
 	for i := range j.Hosts {
 		if h := &j.Hosts[i]; h.Removed.IsZero() && is(h) && !j.Paused {
@@ -60,6 +65,7 @@ func (j *Job) hostsWhere(is func(*jobstate.Host) bool) (names []string) {
 	return names
 }
 
+// failedHosts returns the problem of a job whose last run failed on some of its hosts, or the zero problem.
 func (f *Facts) failedHosts(j *Job) problem {
 	if names := j.hostsWhere(func(h *jobstate.Host) bool { return h.Failed }); len(names) > 0 {
 		return problem{"the last run of these jobs failed on " + ledger.HostList(names), f.advise("belfry logs JOB --host %s, and then %s", terminal.ShellWords(names[0]), advice.Requeue{})}
@@ -67,6 +73,8 @@ func (f *Facts) failedHosts(j *Job) problem {
 	return problem{}
 }
 
+// starvation returns the problem of a job whose run was skipped because its turn on
+// a host or at a lock never came, or the zero problem.
 func (j *Job) starvation() problem {
 	const remedy = "raise start_deadline, max_parallel or the lock's permits, or change overlap"
 	if names := j.hostsWhere(func(h *jobstate.Host) bool { return !h.Starved.IsZero() }); len(names) > 0 {
@@ -81,7 +89,8 @@ func (j *Job) starvation() problem {
 // startHosts takes the place of "belfry worker", which would run the jobs of hosts wherever it is typed.
 const startHosts = "start the worker on each host that is down, or add a host; see %s"
 
-// startWorker says how to get a live worker for a cluster, or for any if cluster is "".
+// startWorker returns the remedy for a cluster without a live worker, or for any cluster if the name is "". For a cluster of
+// joined hosts it does not advise "belfry worker", which would run their jobs wherever it is typed.
 func (f *Facts) startWorker(cluster string) string {
 	if of := f.Members.HostClusters; slices.Contains(of, cluster) || cluster == "" && len(of) > 0 {
 		return f.advise(startHosts, advice.ListHosts{})
@@ -89,7 +98,7 @@ func (f *Facts) startWorker(cluster string) string {
 	return "belfry worker --cluster " + cmp.Or(cluster, "NAME")
 }
 
-// lostItsHosts reports whether all hosts that the job names were removed.
+// lostItsHosts reports whether the job is limited to named hosts, and all of those were removed, so that it can never run.
 func (j *Job) lostItsHosts() bool {
 	return len(j.OnlyHosts) > 0 && len(j.Hosts) > 0 && len((&jobstate.Roster{Hosts: j.Hosts}).Expected()) == 0
 }
@@ -103,7 +112,8 @@ type UnknownRun struct {
 	Incarnation int64 `json:"incarnation,omitzero"`
 }
 
-// UnknownRuns returns those among the unfinished runs of a job.
+// UnknownRuns returns those of a job's unfinished runs that have started on a host which no longer
+// sends heartbeats. Nobody knows whether their commands are still running.
 func UnknownRuns(active []jobstate.Active) (all []UnknownRun) {
 	for i := range active {
 		if a := &active[i]; !a.Silent.IsZero() {
@@ -117,7 +127,8 @@ func UnknownRuns(active []jobstate.Active) (all []UnknownRun) {
 	return all
 }
 
-// unknown has a problem for the unknown runs of each silent host, and a further one for each lock that they keep.
+// unknown returns a problem for each silent host with started runs, and a separate one for those that hold a
+// lock. Such runs stay unfinished until the host returns or somebody cancels them.
 func (f *Facts) unknown() []problem {
 	runs := map[problem][]string{}
 	for i := range f.Jobs {
@@ -135,7 +146,8 @@ func (f *Facts) unknown() []problem {
 	return withNames(runs)
 }
 
-// replaced reports whether the live worker of a run's host is another process than its holder. Only the holder of a lock stays unknown then.
+// replaced reports whether a run that holds a lock was started by an earlier worker process than the one that now
+// has its host's name. The host then looks alive, but the old command may still be running.
 func (f *Facts) replaced(r UnknownRun) bool {
 	return r.Lock != "" && slices.ContainsFunc(f.live(member.RoleWorker), func(w member.Listed) bool {
 		return w.ID == r.Host && w.Incarnation > r.Incarnation

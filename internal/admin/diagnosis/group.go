@@ -18,7 +18,8 @@ type Group struct {
 	Paused, Retries, Late, Blocked, Heavy, Each bool
 }
 
-// Group returns the group of j.
+// Group returns the facts by which Check judges j, as a map key. Jobs with the same key have
+// the same problems, so a reader only needs to keep a few of them.
 func (j *Job) Group() Group {
 	return Group{
 		Cluster: j.Cluster, Aside: j.Aside, OnlyHosts: strings.Join(j.OnlyHosts, " "), Targets: strings.Join(j.Targets, " "),
@@ -27,7 +28,8 @@ func (j *Job) Group() Group {
 	}
 }
 
-// Individual reports whether j has facts that are counted or listed for each job, so that no other job can stand for it.
+// Individual reports whether j has running attempts, hosts or other facts that Check counts or
+// lists for each job. No other job can then stand for it in a sample.
 func (j *Job) Individual() bool {
 	return len(j.Running)+len(j.Hosts)+len(j.Unknown) > 0 || j.Starved
 }

@@ -14,7 +14,8 @@ const HooksCheck = "hooks"
 // HooksRemedy says what to do about a fault of a hook.
 const HooksRemedy = "fix what the error names; the change applies without a restart"
 
-// Hooks returns the findings in a server's report.
+// Hooks returns a finding for each webhook that a server reports as broken. It
+// ignores an old report, whose server has probably stopped.
 func Hooks(r *run.HookReport, now time.Time) (findings []topicadmin.Finding) {
 	if now.Sub(r.At) > run.HookReportValid {
 		return nil

@@ -10,7 +10,8 @@ import (
 // HostsCheck is the name of the check of Hosts.
 const HostsCheck = "joined hosts"
 
-// Hosts finds the hosts that cannot connect, or soon cannot. Without hosts it checks nothing.
+// Hosts returns a finding for each joined host that cannot connect, or soon cannot, as when its join file
+// expires. If all are fine, it returns one finding without a problem, and without hosts none.
 func Hosts(r *host.Registry, now time.Time) (findings []topicadmin.Finding) {
 	for _, h := range r.Sorted() {
 		if what, remedy := r.Problem(&h, now); what != "" {

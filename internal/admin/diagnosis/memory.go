@@ -10,6 +10,7 @@ import (
 // MemoryCheck is the name of the check for workers that delay starts because they are short of memory.
 const MemoryCheck = "memory"
 
+// shortOfMemory returns a problem that names the live workers which delay starts because they are short of memory, or nil.
 func (f *Facts) shortOfMemory() []problem {
 	var workers []string
 	for _, w := range f.live(member.RoleWorker) {
@@ -20,7 +21,8 @@ func (f *Facts) shortOfMemory() []problem {
 	// If no worker is left for jobs that are overdue, busy names the memory together with those jobs.
 	isEveryWorker := len(workers) == len(f.live(member.RoleWorker))
 	hasOverdueJobs := slices.ContainsFunc(f.Jobs, func(j Job) bool { return j.Late })
-	if len(workers) == 0 || isEveryWorker && hasOverdueJobs {
+	reportedWithJobs := isEveryWorker && hasOverdueJobs
+	if len(workers) == 0 || reportedWithJobs {
 		return nil
 	}
 	return []problem{{

@@ -12,7 +12,8 @@ import (
 // there are about needs.
 const namedInCycle, maxNeedProblems = 20, 20
 
-// needs finds what each write refuses, but separate edits or other writers can still bring about.
+// needs returns the problems of the dependencies between jobs: cycles, needs of missing jobs, and too many dependants. Each
+// write refuses these, but two edits at the same time or other writers can still bring them about.
 func (f *Facts) needs() []problem {
 	if f.Graph == nil {
 		return nil
@@ -45,6 +46,7 @@ func (f *Facts) needs() []problem {
 	return all
 }
 
+// blocked returns one problem that names the jobs with runs which a dependency blocks, or has caused to be skipped.
 func (f *Facts) blocked() []problem {
 	return f.byProblem(func(j *Job) problem {
 		if !j.Blocked {

@@ -20,7 +20,8 @@ type Delivery struct {
 	Reports []run.DeliveryReport
 }
 
-// NeededTargets returns the targets that j needs. A definition that is paused may wait for them to be set up.
+// NeededTargets returns the targets of notices that servers must define for j. A job that is paused in
+// its definition needs none, because it may be waiting for them to be set up.
 func NeededTargets(j *job.Job) []string {
 	if j.Paused {
 		return nil
@@ -28,7 +29,8 @@ func NeededTargets(j *job.Job) []string {
 	return j.Targets()
 }
 
-// Notices finds what keeps notices from arriving. It needs only Delivery, Limited, and the names and targets of Jobs.
+// Notices returns the findings about what keeps notices from arriving, such as a missing server or
+// target. It needs only Delivery, Limited, and the names and targets of Jobs.
 func (f *Facts) Notices() (findings []topicadmin.Finding) {
 	if f.Delivery == nil {
 		return nil
@@ -59,7 +61,8 @@ func (f *Facts) Notices() (findings []topicadmin.Finding) {
 	return findings
 }
 
-// undelivered returns the problems of one server. A target's answer can quote the notice of any job, so a scope hides it.
+// undelivered returns the problems in one server's report about notices: a broken file, a missing right, and targets that
+// fail or are not defined. A target's answer can quote the notice of any job, so a caller with a scope does not get it.
 func (f *Facts) undelivered(r *run.DeliveryReport, jobsOf map[string][]string) (all []problem) {
 	const askAdmin, reloaded = "ask an administrator to run belfry doctor", "; the change applies without a restart"
 	server := fmt.Sprintf("server %q", r.Server)

@@ -20,13 +20,14 @@ const (
 	assignedWithin = 20 * time.Second
 )
 
-// Blocks reports whether a finding keeps jobs from running or changing. A worker without a partition
-// or with an unhealthy executor does not: the jobs that need just that worker have a finding of their own.
+// Blocks reports whether a finding keeps jobs from running or changing, and so makes the status an error. A worker without a
+// partition or with an unhealthy executor does not: the jobs that need just that worker have a finding of their own.
 func Blocks(f topicadmin.Finding) bool {
 	return f.Problem != "" && !slices.Contains([]string{partitionsCheck, ExecutorsCheck, PartsCheck, MemoryCheck, SharesCheck, outputCheck, expectedCheck, NoticesCheck}, f.Check)
 }
 
-// partitions finds the clusters that have more workers than partitions.
+// partitions returns a problem for each cluster that has more workers than its queues have
+// partitions. Each partition goes to one worker, so the others get no runs.
 func (f *Facts) partitions() []problem {
 	var all []problem
 	clusters := f.workers()
@@ -50,7 +51,8 @@ func (f *Facts) partitions() []problem {
 	return all
 }
 
-// hostsWithoutPartition finds the hosts that a job with each waits for in vain.
+// hostsWithoutPartition returns the problem of a job that runs on every host if one of those has no partition of
+// the queue, so that its runs never reach it. Otherwise it returns the zero problem.
 func (f *Facts) hostsWithoutPartition(workers []*member.Heartbeat, j *Job) problem {
 	if !j.Each {
 		return problem{}
@@ -64,7 +66,8 @@ func (f *Facts) hostsWithoutPartition(workers []*member.Heartbeat, j *Job) probl
 	return problem{}
 }
 
-// spares returns the workers for which a queue has no partition left.
+// spares returns the names of the workers that get no runs from a queue, because it has fewer partitions than workers. It
+// leaves out workers that have just started, and returns none while Kafka is still assigning partitions.
 func (f *Facts) spares(workers []*member.Heartbeat, queue run.Queue) (names []string) {
 	n, unassigned := member.Consumers(workers, queue)
 	// In a settled group with spares, the others own the first partitions, one each.
@@ -82,18 +85,19 @@ func (f *Facts) spares(workers []*member.Heartbeat, queue run.Queue) (names []st
 	return names
 }
 
-// awaitsPartitions reports whether w has just started, and has no partition yet of a queue that it reads.
+// awaitsPartitions reports whether w has just started, and Kafka has not yet given it a partition of a queue that it reads.
 func awaitsPartitions(w *member.Heartbeat) bool {
 	unassigned := func(s member.Slots) bool { return s.Total > 0 && len(s.Partitions) == 0 }
 	return justStarted(w) && slices.ContainsFunc([]member.Slots{w.Runs, w.Retries}, unassigned)
 }
 
+// justStarted reports whether a worker was so new at its last heartbeat that having no partitions is still normal.
 func justStarted(w *member.Heartbeat) bool {
 	return !w.StartedAt.IsZero() && w.At.Sub(w.StartedAt) < assignedWithin
 }
 
-// mismatch returns why none of a cluster's workers takes the first attempts or the retries of j, or nil.
-// It also returns the queue of those attempts.
+// mismatch returns why none of a cluster's workers can take the first attempts or the retries of j, with a
+// remedy, and the queue of those attempts. It returns nil if some worker can.
 func mismatch(workers []*member.Heartbeat, j *Job) (*member.Mismatch, run.Queue) {
 	queue := run.QueueRuns
 	m := member.FindMismatch(workers, queue, j.Need)

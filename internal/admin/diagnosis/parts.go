@@ -14,7 +14,8 @@ const PartsCheck = "optional parts"
 
 const partRemedy = "fix what the error names. No restart is needed; see docs/runbooks/PartDown.md"
 
-// Parts returns the findings in the report of a server or of `belfry up`.
+// Parts returns a finding for each optional part, such as the history, that a server or `belfry up`
+// reports as down. It ignores an old report, whose process has probably stopped.
 func Parts(r *member.PartsReport, now time.Time) (findings []topicadmin.Finding) {
 	if now.Sub(r.At) > member.PartsReportValid {
 		return nil
@@ -25,8 +26,8 @@ func Parts(r *member.PartsReport, now time.Time) (findings []topicadmin.Finding)
 	return findings
 }
 
-// parts finds the parts that are down in schedulers and workers. It reports each part once, with the error
-// of its first member. Errors name files, so a caller with a scope gets none.
+// parts returns a problem for each optional part that is down in schedulers or workers, with the error
+// of the first of them. Errors name files, so a caller with a scope gets none.
 func (f *Facts) parts() (all []problem) {
 	if f.Limited {
 		return nil
@@ -47,6 +48,7 @@ func (f *Facts) parts() (all []problem) {
 	return all
 }
 
+// downText says that an optional part is down in some processes, with its error and what does not work meanwhile.
 func downText(part member.DownPart, processes []string) string {
 	return fmt.Sprintf("%s is down on %s: %s. %s", part.Title, firstNames(processes), part.Error, part.Effect)
 }

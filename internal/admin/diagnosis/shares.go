@@ -13,7 +13,8 @@ import (
 // SharesCheck is the name of the check for jobs whose runs are stuck in their slots, or print more than a worker stores.
 const SharesCheck = "shares of jobs"
 
-// shares finds the jobs whose runs are stuck, or print too much. Members has only the jobs that the caller may see.
+// shares returns a problem for each job that takes more than its share of a worker: its runs are stuck in their slots,
+// or print more than the worker stores. Members has only the jobs that the caller may see.
 func (f *Facts) shares() []problem {
 	all, talkers := f.stuckRuns(), map[string][]string{}
 	for _, w := range f.live(member.RoleWorker) {
@@ -30,7 +31,8 @@ func (f *Facts) shares() []problem {
 	return all
 }
 
-// stuckRuns returns a problem for each job of which workers report stuck runs.
+// stuckRuns returns a problem for each job of which workers report runs that seem stuck.
+// It adds up the runs of all workers, and names the oldest.
 func (f *Facts) stuckRuns() (all []problem) {
 	jobs, workers := map[string]member.StuckJob{}, map[string][]string{}
 	for _, w := range f.live(member.RoleWorker) {

@@ -19,7 +19,8 @@ type Attempt struct {
 	Retry  bool
 }
 
-// SetAttempts sets Running and Next from the unfinished runs of the job.
+// SetAttempts sets Running and Next from the unfinished runs of the job: which
+// attempts use slots now, and which one should start first.
 func (j *Job) SetAttempts(active []jobstate.Active) {
 	var earliest time.Time
 	for i := range active {
@@ -43,7 +44,8 @@ type pool struct {
 	name, flag string
 }
 
-// poolOf returns the slots of w that an attempt of j uses. A host without retry slots runs its retries in the others.
+// poolOf returns the kind of slots of worker w that an attempt of j uses: those for calls, heavy jobs, retries
+// or ordinary runs. A host without retry slots runs its retries in the ordinary ones.
 func poolOf(w *member.Heartbeat, j *Job, a Attempt) pool {
 	usesRetrySlots := !j.Each || w.Retries.Total > 0
 	switch {
@@ -57,7 +59,8 @@ func poolOf(w *member.Heartbeat, j *Job, a Attempt) pool {
 	return pool{w.Runs, "slots", "--slots"}
 }
 
-// busy finds the jobs whose dispatched runs are overdue although a worker could start them.
+// busy returns the problems of jobs whose dispatched runs are overdue although a matching worker is alive, as
+// when all its slots are taken. A job that only waits for its own runs is left out.
 func (f *Facts) busy() []problem {
 	workers := f.workers()
 	running := slices.DeleteFunc(slices.Clone(f.Jobs), func(j Job) bool { return len(j.Running) == 0 })
@@ -77,8 +80,8 @@ func (f *Facts) busy() []problem {
 	})
 }
 
-// whyOverdue explains why none of the workers starts the next attempt of j. A heartbeat may show a free
-// slot although runs queue for them, so that is reported too.
+// whyOverdue says why none of the matching workers starts the next attempt of j: they lack memory, CPUs or slots. A
+// heartbeat may show a free slot although runs queue for it, so that case is reported too.
 func (f *Facts) whyOverdue(j *Job, workers []*member.Heartbeat, running []Job) problem {
 	var free, unused int
 	for _, w := range workers {
@@ -104,6 +107,8 @@ func (f *Facts) whyOverdue(j *Job, workers []*member.Heartbeat, running []Job) p
 	return f.outOfSlots(j, workers, running)
 }
 
+// outOfSlots returns the problem of a job whose workers have no free slot for it. It says what takes the slots,
+// such as one job or the commands of deleted jobs, because the remedy depends on that.
 func (f *Facts) outOfSlots(j *Job, workers []*member.Heartbeat, running []Job) problem {
 	slots := poolOf(workers[0], j, j.Next)
 	what := "the workers of cluster " + j.Cluster + " have run out of " + slots.name
@@ -133,8 +138,8 @@ func (f *Facts) outOfSlots(j *Job, workers []*member.Heartbeat, running []Job) p
 	return problem{what + ", so these jobs are waiting", f.advise("%s; %s", remedy, slotsRunbook)}
 }
 
-// orphanedSlots counts the slots for which j waits. orphans are used by commands that the workers' heartbeats
-// list and the jobs do not, and known by the attempts of the jobs.
+// orphanedSlots counts who uses the slots for which j waits. known are used by attempts of existing jobs. orphans are used
+// by commands that the workers report and no job accounts for, such as those of deleted jobs or lost runs.
 func orphanedSlots(j *Job, workers []*member.Heartbeat, running []Job) (orphans, known int) {
 	byID := map[string]*member.Heartbeat{}
 	for _, w := range workers {
@@ -157,7 +162,7 @@ func orphanedSlots(j *Job, workers []*member.Heartbeat, running []Job) (orphans,
 	return orphans, known
 }
 
-// topUser returns the job with the most attempts in the slots for which j waits, and their number.
+// topUser returns the job that uses most of the slots for which j waits, and how many, so that the remedy can name it.
 func topUser(j *Job, workers []*member.Heartbeat, running []Job) (name string, most int) {
 	byID := map[string]*member.Heartbeat{}
 	for _, w := range workers {

@@ -31,7 +31,8 @@ type Copy struct {
 	Clusters []string
 }
 
-// Flags returns the flags that point a printed command at an installation. With two Kafkas, the user's settings may name the other.
+// Flags returns the flags that point a printed command at one installation. With two
+// Kafkas, the user's own settings may name the other one.
 func Flags(brokers []string, prefix string) string {
 	flags := "--brokers " + strings.Join(brokers, ",")
 	if prefix != topic.DefaultPrefix {
@@ -40,17 +41,20 @@ func Flags(brokers []string, prefix string) string {
 	return flags
 }
 
-// RecoverCommand returns the command that makes an installation from the copy, which must exist.
+// RecoverCommand returns the command that makes a working installation from the
+// mirror's copy on this Kafka. s.Copy must not be nil.
 func (s *Standby) RecoverCommand() string {
 	return "belfry recover --from-prefix " + s.Copy.Prefix + " " + s.Flags
 }
 
-// ExplainsMark reports whether Check says more about the passive mark than Kafka's own finding, and so replaces that.
+// ExplainsMark reports whether this Kafka is passive and the caller may see the details. Check then replaces
+// Kafka's plain finding about the passive mark with one about the standby or the move.
 func (f *Facts) ExplainsMark() bool {
 	return f.Standby != nil && !f.Limited
 }
 
-// StandbyReady returns what to say about a standby that could take over now, or else "".
+// StandbyReady returns the headline for a passive Kafka that could take over now, with the lag of
+// its copy and the command for that. In any other case it returns "".
 func (f *Facts) StandbyReady() string {
 	if !f.ExplainsMark() || f.MembersUnknown || len(f.standby()) > 0 {
 		return ""
@@ -58,15 +62,18 @@ func (f *Facts) StandbyReady() string {
 	return fmt.Sprintf("This standby is ready, and its copy lags by %s. If the first Kafka is lost, %s", f.copyLag(), f.howToRecover())
 }
 
+// copyLag returns the age of the last record that the mirror has copied to this standby, in whole seconds.
 func (f *Facts) copyLag() time.Duration {
 	return max(f.Now.Sub(f.Standby.Copy.End), 0).Round(time.Second)
 }
 
+// howToRecover returns the end of a sentence that says how this standby takes over when the first Kafka is lost.
 func (f *Facts) howToRecover() string {
 	return "stop its schedulers and workers, and run: " + f.Standby.RecoverCommand()
 }
 
-// standby returns what keeps a passive Kafka from taking over.
+// standby returns what keeps a passive Kafka from taking over: an unfinished move, a missing or lagging
+// copy, or missing schedulers and workers. It returns nil for an active Kafka.
 func (f *Facts) standby() (all []problem) {
 	switch s := f.Standby; {
 	case !f.ExplainsMark():
@@ -93,6 +100,8 @@ func (f *Facts) standby() (all []problem) {
 	return append(all, f.missingOnStandby()...)
 }
 
+// missingOnStandby returns a problem if no scheduler waits on the standby, and one for each cluster that has
+// workers on the first Kafka and none here. Jobs could not run after a recovery.
 func (f *Facts) missingOnStandby() (all []problem) {
 	s := f.Standby
 	if len(s.Schedulers) == 0 {

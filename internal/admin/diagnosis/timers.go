@@ -6,7 +6,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 )
 
-// timers finds schedulers that have jobs with timers, and cannot read the topics for them.
+// timers returns a problem if a scheduler has jobs with timers, but cannot read the topics for them, so that no timer fires.
 func (f *Facts) timers() []problem {
 	if !slices.ContainsFunc(f.live(member.RoleScheduler), func(m member.Listed) bool { return m.TimersWait }) {
 		return nil

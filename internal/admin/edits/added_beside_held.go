@@ -15,7 +15,8 @@ import (
 // A hold by label only reaches the jobs that exist then. One that the deployment adds or renames would
 // run at once, and is the most likely to need the migration that has not run yet.
 
-// addedBesideHeld returns a warning for each added job that a hold was probably meant for, by name.
+// addedBesideHeld returns a warning for each added job that resembles jobs with a hold, by name. A deployment's hold only
+// reaches the jobs that existed then, so a new or renamed job could start in the middle of it.
 func (ed *Editor) addedBesideHeld(ctx context.Context, have map[string]topic.Job, changes []Change) map[string]string {
 	var added []*job.Job
 	labels, removed := map[[2]string]bool{}, map[string]bool{}
@@ -75,6 +76,7 @@ type heldGroup struct {
 	losesUnlabelled bool
 }
 
+// add counts one job that has the hold, with its labels. removed says that the changes delete it.
 func (g *heldGroup) add(labels map[string]string, removed bool) {
 	g.jobs++
 	countLabels(g.labels, labels)
@@ -83,14 +85,16 @@ func (g *heldGroup) add(labels map[string]string, removed bool) {
 	}
 }
 
+// countLabels adds one to the count of each of a job's labels, by key and value.
 func countLabels(counts map[[2]string]int, labels map[string]string) {
 	for key, value := range labels {
 		counts[[2]string{key, value}]++
 	}
 }
 
-// meantFor guesses whether the selection of the hold would have included j. total counts the labels of held and
-// other jobs. A label such as env=prod, which the jobs of other teams have too, is not enough if j has another team.
+// meantFor guesses from the labels whether the hold would have included j, if that had existed. total counts the labels of
+// held and other jobs. A label such as env=prod, which the jobs of other teams have too, is not enough if j has another
+// team.
 func (g *heldGroup) meantFor(j *job.Job, total map[[2]string]int) bool {
 	shares, differs := false, false
 	for label, held := range g.labels {

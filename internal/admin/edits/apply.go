@@ -16,7 +16,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// Apply implements admin.Writer.
+// Apply writes the jobs of a set that differ from the stored ones, deletes those that the set prunes, and
+// returns the changes with their warnings. It overwrites earlier edits, and waits briefly until workers have
+// given back runs with old settings. With dryRun it writes nothing.
 func (ed *Editor) Apply(ctx context.Context, set JobSet, dryRun bool) ([]Change, error) {
 	have, changes, err := ed.changes(ctx, set, dryRun)
 	if err != nil {
@@ -72,14 +74,14 @@ func (ed *Editor) Apply(ctx context.Context, set JobSet, dryRun bool) ([]Change,
 	return changes, nil
 }
 
-// inScope returns the changes whose results the principal can see.
+// inScope returns the changes of jobs that the principal may see, so that a preview says nothing about the others.
 func (ed *Editor) inScope(changes []Change) []Change {
 	return slices.DeleteFunc(slices.Clone(changes), func(c Change) bool { return !ed.author.Who.Scope.Covers(c.Job.Cluster, c.Job.Labels) })
 }
 
-// changes returns the jobs that the principal can see, and what a set would change. A dry
-// run says nothing about hidden jobs and values, because these could be guessed. Otherwise
-// the principal must be allowed to write each job of the set, whether or not that differs.
+// changes reads the stored jobs, and returns them with what a set would change. It returns an error if that would break
+// dependencies. A dry run says nothing about hidden jobs and values, because these could be guessed. Otherwise the
+// principal must be allowed to write each job of the set, whether or not that differs.
 func (ed *Editor) changes(ctx context.Context, set JobSet, dryRun bool) (map[string]topic.Job, []Change, error) {
 	if err := ed.author.Who.May(access.Viewer); err != nil {
 		return nil, nil, err
@@ -115,8 +117,8 @@ func (ed *Editor) changes(ctx context.Context, set JobSet, dryRun bool) (map[str
 	return have, changes, refuseNeeds(all, changes, ed.author.Who)
 }
 
-// mayWriteAll checks the scope before anything is compared. Otherwise "unchanged", or a problem
-// with needs, would confirm a guess about a hidden job.
+// mayWriteAll returns an error unless the principal may write every wanted job, and the job that it replaces. It is called
+// before anything is compared. Otherwise "unchanged", or a problem with needs, would confirm a guess about a hidden job.
 func (ed *Editor) mayWriteAll(have map[string]topic.Job, want []job.Job) error {
 	if err := ed.author.Who.For(access.Editor).May(access.Editor); err != nil || !ed.author.Who.For(access.Editor).Scope.LimitsRights() {
 		return err
@@ -133,7 +135,8 @@ func (ed *Editor) mayWriteAll(have map[string]topic.Job, want []job.Job) error {
 	return nil
 }
 
-// keepHidden gives a the values of was that viewers may not see.
+// keepHidden copies into a the stored values that only editors may see, such as those of env. A
+// viewer's plan then shows no difference there, and cannot be used to guess them.
 func keepHidden(a, was *job.Action) {
 	stored := was.Sensitive()
 	*a = a.MapSensitive(func(path string, sent job.SensitivePart) job.SensitivePart {

@@ -42,12 +42,11 @@ func Diff(have map[string]topic.Job, want []job.Job, prune func(job.Job) bool) [
 	return changes
 }
 
-// Keep can be passed to Changes to remove no jobs.
+// Keep is the prune function for a Diff that removes no job.
 func Keep(job.Job) bool { return false }
 
-// withSignature returns j with the signature that it has after it replaced before. A
-// signature is for one definition: j keeps that of before only if nothing else
-// changes.
+// withSignature returns j with the signature that it should be stored with when it replaces before. A signature is valid for
+// one definition, so j keeps the old one only if nothing that it covers changes. A new signature always stays.
 func withSignature(before *job.Job, j job.Job) job.Job {
 	if before.Signature == "" || j.Signature != "" && j.Signature != before.Signature {
 		return j
@@ -59,13 +58,15 @@ func withSignature(before *job.Job, j job.Job) job.Job {
 	return j
 }
 
-// signedPart returns j without what a signature leaves out. Signing an edit of only that gives the old signature again.
+// signedPart returns j without the settings that a signature does not cover,
+// so that an edit of only those keeps the signature.
 func signedPart(j job.Job) job.Job {
 	j.ClearFinal()
 	return j
 }
 
-// same reports whether two jobs have the same record.
+// same reports whether two definitions would be stored as the same record, so
+// that writing one over the other changes nothing.
 func same(a, b job.Job) bool {
 	if len(a.Command)+len(b.Command) == 0 { // a call has nil in its file, and an empty list in its record
 		a.Command = b.Command
@@ -78,12 +79,14 @@ func same(a, b job.Job) bool {
 	return errLeft == nil && errRight == nil && bytes.Equal(left, right)
 }
 
-// differing returns the names of the fields in which two jobs differ. If both have the same action
-// in place of a command, it names the parts, such as http.url.
+// differing returns the names of the fields in which two definitions differ, as job files spell them. If both
+// have the same action in place of a command, it names the parts, such as http.url.
 func differing(a, b job.Job) []string {
 	return differingFields("", reflect.ValueOf(a), reflect.ValueOf(b))
 }
 
+// differingFields compares two structs of the same type, and returns the JSON names of the fields that differ, each
+// after prefix. It descends into pointers to structs, and takes a nil list for an empty one.
 func differingFields(prefix string, a, b reflect.Value) (names []string) {
 	for _, f := range reflect.VisibleFields(a.Type()) {
 		left, right := a.FieldByIndex(f.Index), b.FieldByIndex(f.Index)

@@ -41,8 +41,8 @@ func NewEditor(author *change.Author, o Options, turns *Turns) *Editor {
 	return &Editor{author: author, options: o, turns: turns}
 }
 
-// take waits until no other editor in this process edits the shard.
-// Otherwise they would fence each other.
+// take waits until no other editor of this process edits a job of the shard, and returns the function that ends the turn.
+// All editors of a shard share a transactional ID, so they would otherwise fence each other.
 func (t *Turns) take(ctx context.Context, shard int32) (release func(), err error) {
 	t.mu.Lock()
 	if t.byShard == nil {

@@ -29,7 +29,8 @@ type Forecast struct {
 	Unchecked []string `json:"unchecked,omitempty"`
 }
 
-// Findings returns the number of warnings that are about the changes themselves.
+// Findings counts the warnings of a plan that show a fault in the job files, so that a pipeline can fail on
+// them. It leaves out those about pauses, holds and what could not be checked.
 func (f *Forecast) Findings() int {
 	n := len(f.Warnings) - len(f.Unchecked)
 	for i := range f.Jobs {

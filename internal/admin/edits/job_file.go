@@ -13,8 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 )
 
-// ReadJob reads the one job of a text that somebody has edited. Problems name file, which must end
-// in .yaml.
+// ReadJob parses the YAML of exactly one job, as somebody has edited it. Problems name file, which must end in .yaml.
 func ReadJob(file string, text []byte) (job.Job, job.Problems) {
 	set, problems := jobfile.ParseAll([]jobfile.File{{Name: file, Data: text, Exact: true}})
 	if len(problems) == 0 && len(set.Jobs) != 1 {
@@ -28,15 +27,15 @@ func ReadJob(file string, text []byte) (job.Job, job.Problems) {
 	return set.Jobs[0], nil
 }
 
-// Writable reports whether a job file can express j completely, apart from its source, its
-// signature and its unknown fields.
+// Writable reports whether j stays the same when it is written as YAML and read back, apart from its source,
+// signature and unknown fields. Editing or exporting any other job would silently change it.
 func Writable(j job.Job) bool {
 	back, problems := ReadJob("job.yaml", []byte(jobfile.YAML(j)))
 	j.Unknown = nil
 	return len(problems) == 0 && SameJob(j, back)
 }
 
-// SameJob reports whether two definitions only differ in their sources and signatures.
+// SameJob reports whether two definitions are the same, apart from the files that they came from and their signatures.
 func SameJob(a, b job.Job) bool {
 	a.Source, a.Signature = b.Source, b.Signature
 	return a.WithDefaults().Digest() == b.WithDefaults().Digest()
@@ -56,8 +55,8 @@ type ExportFile struct {
 	Entries []string
 }
 
-// NewExportFile returns a file from which jobfile.Parse reads the jobs, if they are Writable and
-// their calendars have unique names (see RenameCalendars).
+// NewExportFile returns the parts of one job file with all the jobs, and with the clusters, calendars and locks that they
+// use. It reads back as the same jobs if they are Writable and their calendars have unique names (see RenameCalendars).
 func NewExportFile(jobs []job.Job) ExportFile {
 	var f ExportFile
 	var clusters []string
@@ -80,7 +79,7 @@ func NewExportFile(jobs []job.Job) ExportFile {
 	return f
 }
 
-// YAML returns the text of f.
+// YAML returns the whole text of the job file.
 func (f ExportFile) YAML() string {
 	if len(f.Entries) == 0 {
 		return "jobs: []\n"
@@ -88,8 +87,8 @@ func (f ExportFile) YAML() string {
 	return f.Head + "jobs:\n" + strings.Join(f.Entries, "\n")
 }
 
-// UnifyPermits gives all jobs of a lock the lowest of their numbers of permits, so that they fit into one
-// file. It returns that number for each lock about which they disagreed.
+// UnifyPermits gives all jobs of a lock the lowest of their numbers of permits, because one file can only
+// state one number. It returns that number for each lock about which they disagreed.
 func UnifyPermits(jobs []job.Job) map[string]int {
 	lowest, lowered := map[string]int{}, map[string]int{}
 	for i := range jobs {

@@ -9,9 +9,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// KeepLegacyWindows gives the jobs of files the catch-up windows with which release 0.4 has stored the
-// same entries, so that applying them changes nothing. It returns the names of these jobs.
-// A signature covers the window, so sign the jobs afterwards.
+// KeepLegacyWindows keeps jobs that release 0.4 has stored from showing up as changed. That release implied
+// another catch-up window, which this function gives to the unchanged jobs of the files. It returns their
+// names. A signature covers the window, so sign the jobs afterwards.
 func KeepLegacyWindows(files *jobfile.Set, readStored func() (map[string]topic.Job, error)) (kept []string, err error) {
 	if !slices.ContainsFunc(files.Jobs, func(j job.Job) bool { return files.ImpliesWindow(&j) }) {
 		return nil, nil
@@ -31,7 +31,8 @@ func KeepLegacyWindows(files *jobfile.Set, readStored func() (map[string]topic.J
 	return kept, nil
 }
 
-// StoredWithLegacyWindow reports whether a record is what release 0.4 has made of an entry without catch_up.
+// StoredWithLegacyWindow reports whether a stored job equals an entry of a job file without
+// catch_up, except for the catch-up window that release 0.4 gave to such entries.
 func StoredWithLegacyWindow(record *topic.Job, entry *job.Job) bool {
 	if record.WindowStated || !record.Job.HasLegacyWindow() {
 		return false

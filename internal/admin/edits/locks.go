@@ -11,8 +11,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// lockWarnings names the locks about whose permits the visible jobs disagree after the changes. Each
-// warning is by the index of the first change of a job with that lock.
+// lockWarnings returns a warning for each lock whose jobs disagree about its number of permits after the changes, because
+// the lowest number then applies to all. The key is the index of the first change of a job with that lock.
 func (ed *Editor) lockWarnings(have map[string]topic.Job, changes []Change) map[int]string {
 	first, changed, users := map[string]int{}, map[string]bool{}, map[string]map[int][]string{}
 	add := func(j *job.Job) { users[j.Lock][j.LockPermits] = append(users[j.Lock][j.LockPermits], j.Name) }

@@ -13,8 +13,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// CheckNeeds returns the problems between jobs that changes of the jobs in have would cause. A job
-// outside of scope cannot be needed and is not named.
+// CheckNeeds returns the problems of dependencies that the changes would cause among the jobs in have, such as a
+// cycle or a need of a missing job. A job outside of scope cannot be needed, and is not named.
 func CheckNeeds(have map[string]topic.Job, changes []Change, scope access.Scope) []job.EditProblem {
 	e := editOf(changes)
 	e.Hidden = func(j *job.Job) bool { return !scope.Covers(j.Cluster, j.Labels) }
@@ -31,8 +31,8 @@ func CheckNeeds(have map[string]topic.Job, changes []Change, scope access.Scope)
 	return jobs.GraphOfRecords(have).Check(e)
 }
 
-// withoutNamesakes returns the jobs against which a dry run checks needs: those in have, without any
-// trace of the hidden jobs whose names are in want. So its answer confirms no guessed name.
+// withoutNamesakes returns have without any trace of the hidden jobs whose names also occur in want. A dry run
+// checks needs against the result, so that its answer cannot confirm a guessed name.
 func withoutNamesakes(have map[string]topic.Job, want []job.Job, visible func(*job.Job) bool) map[string]topic.Job {
 	all := maps.Clone(have)
 	for i := range want {
@@ -49,6 +49,7 @@ func withoutNamesakes(have map[string]topic.Job, want []job.Job, visible func(*j
 	return all
 }
 
+// editOf returns the changes as the jobs to put and the names to remove, which is how job.Graph takes them.
 func editOf(changes []Change) (e job.Edit) {
 	for i := range changes {
 		if c := &changes[i]; c.Kind == Removed {
@@ -60,7 +61,8 @@ func editOf(changes []Change) (e job.Edit) {
 	return e
 }
 
-// refuseNeeds returns the result of CheckNeeds as a *change.InvalidError, or nil.
+// refuseNeeds returns a *change.InvalidError if the changes would break dependencies between
+// jobs. A viewer is not told that a hidden job needs one that is removed.
 func refuseNeeds(have map[string]topic.Job, changes []Change, who access.Principal) error {
 	if !who.Role.Includes(access.Editor) { // keepHidden has replaced the values that a viewer sent
 		changes = slices.Clone(changes)
@@ -80,8 +82,9 @@ func refuseNeeds(have map[string]topic.Job, changes []Change, who access.Princip
 	return &change.InvalidError{Problems: problems}
 }
 
-// refuseNeeds checks the change of one job. It reads all jobs only if the change can matter to
-// needs. An edit in another shard at the same time may still close a cycle; diagnosis names it.
+// refuseNeeds returns a *change.InvalidError if the change of one job would break dependencies. It
+// only reads other jobs if the change can matter to needs. An edit in another shard at the same time
+// may still close a cycle, which package diagnosis then reports.
 func (e *edit) refuseNeeds(ctx context.Context, c *Change) error {
 	matters := func(field string) bool { return field == "needs" || field == "outputs" || field == "schedule" }
 	if c.Kind == Changed && !slices.ContainsFunc(c.Fields, matters) && !c.Job.HasInputs() ||

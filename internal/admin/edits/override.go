@@ -35,14 +35,15 @@ type Origin struct {
 	Digest string
 }
 
-// OriginOf returns the origin of a job from a file.
+// OriginOf returns the file that a job came from and a digest of its definition. An edit stores these, so
+// that a watched folder does not undo the edit until that definition changes.
 func OriginOf(j job.Job) Origin {
 	file := j.Source
 	j.Source, j.Signature = "", ""
 	return Origin{File: file, Digest: j.Digest()}
 }
 
-// headers returns the headers of a record that overrides o, or nil for the zero Origin.
+// headers returns the Kafka headers that mark a record as an edit of the definition o, or nil for the zero Origin.
 func (o Origin) headers() []kgo.RecordHeader {
 	if o == (Origin{}) {
 		return nil
@@ -58,7 +59,8 @@ type Override struct {
 	at  time.Time
 }
 
-// Overrides returns the overrides by job name, of the given shards or else of all.
+// Overrides returns the jobs that came from a file and were then edited or deleted by other means, by name.
+// It reads the given shards, or else all. A watched folder leaves these jobs alone.
 func Overrides(ctx context.Context, t *scan.Topics, shards ...int32) (map[string]Override, error) {
 	all := map[string]Override{}
 	err := fetch.ReadAll(ctx, t.Kafka, t.Names.Jobs(), shards, fetch.ReadCommitted, func(r *kgo.Record) error {
@@ -78,7 +80,8 @@ func Overrides(ctx context.Context, t *scan.Topics, shards ...int32) (map[string
 	return all, nil
 }
 
-// overrideOf reads an override. An unreadable job is none, so that its file repairs it.
+// overrideOf returns the override in a record of the jobs topic, if its headers mark it as
+// one. An unreadable job counts as none, so that its file repairs it.
 func overrideOf(r *kgo.Record) (o Override, ok bool) {
 	o.at = r.Timestamp
 	for _, h := range r.Headers {
@@ -97,8 +100,8 @@ func overrideOf(r *kgo.Record) (o Override, ok bool) {
 	return o, err == nil
 }
 
-// overridden returns the origin that an edit of the job replaces: the one that an earlier edit
-// replaced, or else the current definition if it came from a file.
+// overridden returns which definition from a file this edit replaces: the one that an earlier edit
+// replaced, or else the current one. It is zero for a job that never came from a file.
 func (e *edit) overridden(ctx context.Context, have *topic.Job) (Origin, error) {
 	earlier, err := Overrides(ctx, e.editor.author.Topics, e.shard)
 	if o, ok := earlier[e.name]; ok || have == nil || have.Job.Source == "" {
@@ -107,10 +110,10 @@ func (e *edit) overridden(ctx context.Context, have *topic.Job) (Origin, error) 
 	return OriginOf(have.Job), err
 }
 
-// RenewOverrides brings the overrides up to date with files, which contains all jobs of the
-// watched paths by name. An override ends when the files lose its job or take its edit over, and
-// it follows its job into another file. No definition changes, so there is no audit record. The
-// job file source calls RenewOverrides after each change of the files, and daily.
+// RenewOverrides writes the records of edited jobs again where the watched files have changed under them. files
+// has all jobs of the watched paths, by name. An override ends when the files lose its job or take the edit
+// over, and follows its job into another file. It must also run daily, to renew tombstones before Kafka removes
+// them. No definition changes, so there is no audit record.
 func (ed *Editor) RenewOverrides(ctx context.Context, paths []string, files map[string]Origin) error {
 	all, err := Overrides(ctx, ed.author.Topics)
 	if err != nil {
@@ -139,8 +142,8 @@ func (ed *Editor) RenewOverrides(ctx context.Context, paths []string, files map[
 	return ed.author.Write(ctx, records...)
 }
 
-// renewed returns the origin with which the override must be written again, if it must. file is
-// the job's origin in the files at paths, or zero.
+// renewed reports whether the override's record must be written again, and with which origin. A zero origin ends the
+// override. file is the job's origin in the watched files at paths, or zero if they do not have the job.
 func (o Override) renewed(file Origin, paths []string, now time.Time) (Origin, bool) {
 	switch {
 	case file == Origin{}:

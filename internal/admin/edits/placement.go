@@ -21,6 +21,7 @@ type machines struct {
 }
 
 // movesJob reports whether a change adds a job, or changes which workers can run it.
+// Only such changes need a warning about where the job runs.
 func movesJob(c Change) bool {
 	decides := func(field string) bool {
 		return slices.Contains([]string{"cluster", "runs_on", "hosts", "isolation", "http", "kafka", "kubernetes"}, field)
@@ -28,7 +29,8 @@ func movesJob(c Change) bool {
 	return c.Kind == Added || slices.ContainsFunc(c.Fields, decides)
 }
 
-// readMachines reads the hosts, and the workers if wanted or if a job could land on the machine of up.
+// readMachines reads the joined hosts and the workers, for warnings about where changed jobs would run. It reads the
+// workers only if wantWorkers is set or hosts have joined, and nothing if no change moves a job.
 func readMachines(ctx context.Context, t *scan.Topics, changes []Change, wantWorkers bool) (m machines) {
 	if !slices.ContainsFunc(changes, movesJob) {
 		return m
@@ -42,8 +44,8 @@ func readMachines(ctx context.Context, t *scan.Topics, changes []Change, wantWor
 	return m
 }
 
-// upWarning warns of a job that up would run on its own machine although hosts have joined. That is
-// what a forgotten or mistyped cluster leads to, and up often runs as root.
+// upWarning returns a warning if a changed job would run on the machine of "belfry up" although hosts have
+// joined, or "". A forgotten or mistyped cluster leads to that, and up often runs as root.
 func (m *machines) upWarning(c *Change) string {
 	j := &c.Job
 	hostsJoinedUp := m.hosts.Listener != nil && len(m.hosts.Hosts) > 0
@@ -61,6 +63,8 @@ func (m *machines) upWarning(c *Change) string {
 		`To choose what runs on that machine, start "belfry up" with --clusters or --no-workers`, j.Cluster, phrase.SomeOf(m.hosts.Clusters()))
 }
 
+// upWorker returns the worker that "belfry up" itself runs for a cluster, or
+// nil if there is none or the workers are not known.
 func (m *machines) upWorker(cluster string) *member.Listed {
 	if m.roster == nil {
 		return nil
@@ -68,7 +72,8 @@ func (m *machines) upWorker(cluster string) *member.Listed {
 	return m.roster.Worker(host.UpName + "-" + cluster)
 }
 
-// place says where the job of a change would run, and warns if it would wait.
+// place returns the live workers that could run the job of a change, for a plan, with a warning if there is
+// none. It returns nil if the change does not move the job, or the workers are not known.
 func (m *machines) place(c *Change) *Placement {
 	if !movesJob(*c) || m.roster == nil {
 		return nil
@@ -83,7 +88,8 @@ func (m *machines) place(c *Change) *Placement {
 	return p
 }
 
-// awaitsUp reports whether up will start a worker for the cluster of j once j is applied.
+// awaitsUp reports whether j's cluster is new and "belfry up" will start a worker for it
+// once j is applied. The lack of a worker then needs no warning.
 func (m *machines) awaitsUp(j *job.Job) bool {
 	isUp := slices.ContainsFunc(m.roster.Members, func(l member.Listed) bool { return l.Role == member.RoleScheduler && l.ID == host.UpName })
 	isNew := !slices.ContainsFunc(m.roster.Members, func(l member.Listed) bool { return l.Cluster == j.Cluster })

@@ -18,7 +18,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// Plan implements admin.Writer.
+// Plan returns how applying a set of jobs would change their due times in a window, with all
+// warnings for a reviewer. It writes nothing, and only needs the role viewer.
 func (ed *Editor) Plan(ctx context.Context, set JobSet, w plan.Window) (Forecast, error) {
 	have, changes, err := ed.changes(ctx, set, true)
 	if err != nil {
@@ -56,9 +57,8 @@ func (ed *Editor) Plan(ctx context.Context, set JobSet, w plan.Window) (Forecast
 	return f, err
 }
 
-// NewForecast compares the due times before and after the changes. If a pause
-// was requested for a job, the job stays paused when its definition changes. It
-// returns an *InvalidError if it would have to look at more than most due times.
+// NewForecast compares the due times of all jobs in a window before and after the changes. A job that was paused by a
+// request stays paused. It returns a *change.InvalidError if it would have to look at more than most due times.
 func NewForecast(have map[string]topic.Job, states map[string]jobstate.JobState, changes []Change, w plan.Window, most int) (Forecast, error) {
 	all := len(changes)
 	changes = slices.DeleteFunc(slices.Clone(changes), func(c Change) bool { return slices.Equal(c.Fields, []string{"source"}) })
@@ -121,8 +121,8 @@ func NewForecast(have map[string]topic.Job, states map[string]jobstate.JobState,
 	return f, nil
 }
 
-// atMost returns due, whose due times end when left, which they share with others,
-// is used up.
+// atMost returns due times that end early once the count in left is used up. All jobs of
+// a plan share that count, which bounds the work of a server.
 func atMost(due plan.Due, left *int) plan.Due {
 	next := due.Next
 	if next == nil {
@@ -137,9 +137,8 @@ func atMost(due plan.Due, left *int) plan.Due {
 	return due
 }
 
-// currentDue returns when a job is due now. If this release cannot read a
-// definition, neither can a scheduler of this release, so the job has no due
-// times.
+// currentDue returns the due times of a job as it is stored. It has none if the job is paused, or if
+// its schedule cannot be compiled, which a scheduler could not do either.
 func currentDue(c *job.Compiler, j *job.Job, paused bool) plan.Due {
 	due, err := plan.DueOf(c, j)
 	if err != nil || paused || j.Paused {

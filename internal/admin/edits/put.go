@@ -21,8 +21,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
-// CheckPut returns the *change.InvalidError with which PutJob would refuse a valid job because of other
-// jobs or older members, or nil. before is its current definition, or nil. It writes nothing.
+// CheckPut returns the error with which PutJob would refuse a valid job because of the principal's scope, other jobs or
+// older members, so that an editor can show it before saving. before is the job's current definition, or nil. It writes
+// nothing.
 func (ed *Editor) CheckPut(ctx context.Context, before *job.Job, j job.Job) error {
 	j = j.WithDefaults()
 	if err := ed.author.Who.MayWith(access.Editor, j.Name, j.Cluster, j.Labels); err != nil {
@@ -50,7 +51,8 @@ const (
 	abortWait = 3 * time.Second
 )
 
-// PutJob implements admin.Writer.
+// PutJob creates or replaces one job, together with its audit record in one transaction, if its current version is seen. It
+// writes nothing if nothing changes. It then waits briefly until workers have given back runs with the old settings.
 func (ed *Editor) PutJob(ctx context.Context, j job.Job, seen string) (Put, error) {
 	if err := ed.author.Who.May(access.Editor); err != nil {
 		return Put{}, err
@@ -92,7 +94,8 @@ func (ed *Editor) PutJob(ctx context.Context, j job.Job, seen string) (Put, erro
 	return put, nil
 }
 
-// DeleteJob implements admin.Writer.
+// DeleteJob deletes one job if its current version is seen. It does not wait until workers have
+// given back the job's runs. That wait is added to pending, which may be nil.
 func (ed *Editor) DeleteJob(ctx context.Context, name, seen string, pending *recalls.Set) error {
 	ed = NewEditor(ed.author.As(ed.author.Who.For(access.Editor)), ed.options, ed.turns)
 	if err := ed.author.Who.May(access.Editor); err != nil {
@@ -110,9 +113,8 @@ func (ed *Editor) DeleteJob(ctx context.Context, name, seen string, pending *rec
 	return err
 }
 
-// ensureTopics creates missing topics of clusters, if allowed, before their jobs are
-// applied. The principal needs the role editor and a scope that includes the
-// clusters.
+// ensureTopics creates the missing topics of clusters before their jobs are written, if Options.Ensure is
+// set. The principal needs the role editor and a scope that includes the clusters.
 func (ed *Editor) ensureTopics(ctx context.Context, clusters []string) error {
 	if err := ed.author.Who.May(access.Editor); err != nil {
 		return err
@@ -128,8 +130,9 @@ func (ed *Editor) ensureTopics(ctx context.Context, clusters []string) error {
 	return ed.options.Ensure(ctx, slices.Compact(slices.Sorted(slices.Values(clusters))))
 }
 
-// edit changes a job if its current version is seen. If change returns nil,
-// edit returns a *jobs.NotFoundError.
+// edit makes the change that a function derives from the job's current definition, if that has the version
+// seen. It tries again while editors in other processes fence it, so that of several concurrent edits exactly
+// one wins. If the function returns nil, the error is a *jobs.NotFoundError.
 func (ed *Editor) edit(ctx context.Context, name, seen string, change func(have *topic.Job) *Change) error {
 	shard := topic.Partition(name, ed.author.Topics.Shards)
 	release, err := ed.turns.take(ctx, shard)
@@ -154,7 +157,7 @@ func (ed *Editor) edit(ctx context.Context, name, seen string, change func(have 
 	return e.explain(fmt.Errorf("changing job %s: too many other changes at the same time: %w", name, err))
 }
 
-// edit is the state of an edit.
+// edit is one call of PutJob or DeleteJob, with what its attempts have found out.
 type edit struct {
 	editor     *Editor
 	who        access.Principal
@@ -167,8 +170,8 @@ type edit struct {
 	unsure bool
 }
 
-// try fences all other editors of the shard, reads the job and commits the
-// change. If it is fenced itself, the next try finds out whether the change was made.
+// try makes one attempt at the edit: it fences all other editors of the shard, reads the job, checks the change, and commits
+// it. If an earlier attempt did not learn whether its commit worked, it first looks for that result.
 func (e *edit) try(ctx context.Context) error {
 	id := e.editor.author.Topics.Names.Prefix + "editor." + strconv.Itoa(int(e.shard))
 	producer, err := txn.Open(ctx, e.editor.author.Topics.Kafka, id)
@@ -227,7 +230,7 @@ func (e *edit) try(ctx context.Context) error {
 	return e.commit(ctx, producer, records)
 }
 
-// current returns the current job, or nil.
+// current reads the job's definition from Kafka, or returns nil if there is no such job.
 func (e *edit) current(ctx context.Context) (*topic.Job, error) {
 	have, err := jobs.Definition(ctx, e.editor.author.Topics, e.name)
 	switch {
@@ -239,7 +242,8 @@ func (e *edit) current(ctx context.Context) (*topic.Job, error) {
 	return &have, nil
 }
 
-// tookEffect reports whether the current version is the one that the last try has written.
+// tookEffect reports whether the stored job is what the last attempt tried to
+// write. That settles a commit whose answer was lost.
 func (e *edit) tookEffect(have *topic.Job) bool {
 	if have == nil {
 		return e.made == NoVersion
@@ -247,7 +251,8 @@ func (e *edit) tookEffect(have *topic.Job) bool {
 	return have.Job.Digest() == e.made && have.AppliedAt.Equal(e.at) && have.AppliedBy == e.who.Name
 }
 
-// explain adds to an error that the change may have been made, if that is so.
+// explain wraps an error in an *UnsureError if the last commit may have worked
+// nevertheless, so that the user checks before trying again.
 func (e *edit) explain(err error) error {
 	if err != nil && e.unsure {
 		return &UnsureError{Job: e.name, Cause: err}
@@ -255,7 +260,8 @@ func (e *edit) explain(err error) error {
 	return err
 }
 
-// check compares the current version with the expected one.
+// check returns a *VersionError unless the stored job has the version that the caller has
+// seen, so that nobody overwrites another's edit unknowingly.
 func (e *edit) check(have *topic.Job) error {
 	current, by := NoVersion, ""
 	if have != nil {
@@ -267,7 +273,8 @@ func (e *edit) check(have *topic.Job) error {
 	return nil
 }
 
-// commit writes all records in one transaction. A caller that goes away does not interrupt its end.
+// commit writes the job and its audit record in one transaction, and notes if the outcome is unknown. It ends the
+// transaction even if its caller has gone, because an open one would hold up all readers.
 func (e *edit) commit(ctx context.Context, producer *txn.Producer, records []*kgo.Record) error {
 	lasting := context.WithoutCancel(ctx)
 	outcome, err := producer.Transact(lasting, func() error { return e.editor.author.ProduceWith(ctx, producer.Client(), records) })

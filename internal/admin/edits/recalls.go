@@ -10,14 +10,16 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/shard"
 )
 
-// AwaitRecalls waits briefly until workers have given back the runs that written changes concern. It warns of the others.
+// AwaitRecalls waits a few seconds until workers have given back the runs that they got before the written changes.
+// It returns a warning for each job with runs that may still start with the old settings.
 func AwaitRecalls(ctx context.Context, author *change.Author, changes ...Change) []recalls.Warning {
 	var pending recalls.Set
 	pending.Add(recalls.ReaderOf(author.Topics), recallsOfChanges(changes, author.Now())...)
 	return pending.Wait(ctx)
 }
 
-// recallsOfChanges returns which dispatched runs the changes should stop or alter.
+// recallsOfChanges returns a recall for each deleted or edited job. Workers get runs ahead of their
+// time, so those must be taken back before they start with the old settings.
 func recallsOfChanges(changes []Change, now time.Time) (pending []recalls.Recall) {
 	compiler := job.NewCompiler()
 	for i := range changes {

@@ -7,8 +7,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
 
-// refusals returns, by job, why Apply would refuse changes that a preview accepts. Programs rely on the
-// exit codes of previews, so these are warnings.
+// refusals returns, by job, why Apply would refuse a change that a preview accepts, such as a job outside of
+// the scope. Programs rely on the exit codes of previews, so these are only warnings.
 func (ed *Editor) refusals(ctx context.Context, changes []Change) map[string]string {
 	// CI plans with a viewer's token, and applies with an editor's token of the same scope.
 	editor := ed.author.Who.For(access.Editor)

@@ -10,8 +10,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// warnOfRenames adds a warning to each added job of a plan that could run beside its old
-// self. A job's name is its identity, so limits on overlap do not span a rename.
+// warnOfRenames warns in a plan of each added job that looks like a rename, and could run at the same time as
+// the old one. A job's name is its identity, so limits on overlap do not span a rename.
 func warnOfRenames(planned []JobChange, have map[string]topic.Job, want []job.Job, changes []Change) {
 	removed := map[string]bool{}
 	var added []*job.Job
@@ -40,8 +40,8 @@ func warnOfRenames(planned []JobChange, have map[string]topic.Job, want []job.Jo
 	}
 }
 
-// leaving returns, by name, the jobs that are removed or that are missing in the wanted
-// jobs of their file.
+// leaving returns the stored jobs that may be the old names of renamed ones, sorted:
+// those that are removed, and those that their file no longer has.
 func leaving(have map[string]topic.Job, want []job.Job, removed map[string]bool) []*job.Job {
 	wanted, files := map[string]bool{}, map[string]bool{}
 	for i := range want {
@@ -56,10 +56,11 @@ func leaving(have map[string]topic.Job, want []job.Job, removed map[string]bool)
 	return jobs
 }
 
+// rename is an old job and the added one that seems to replace it.
 type rename struct{ from, to *job.Job }
 
-// findRenames pairs added jobs with old ones, each at most once, and returns the pairs by
-// the new name. It does not compare variables or input, which viewers could then guess.
+// findRenames guesses which old job each added job replaces, from equal commands and schedules, and returns the pairs
+// by the new name. It does not compare variables or input, which viewers could then guess.
 func findRenames(added, old []*job.Job) map[string]rename {
 	renames, taken := map[string]rename{}, map[string]bool{}
 	for _, keyOf := range []func(*job.Job) [2]string{ // the closest likeness first

@@ -20,7 +20,8 @@ import (
 // maxValueBytes limits the old and new values in a plan.
 const maxValueBytes = 1 << 20
 
-// review adds to a forecast what its reader needs besides due times.
+// review adds to a plan what a reviewer needs besides due times: the old and new values, where each job
+// would run, whose jobs are taken over, and the warnings about the set as a whole.
 func (ed *Editor) review(ctx context.Context, f *Forecast, have map[string]topic.Job, set JobSet, changes []Change) {
 	listed := map[string]*JobChange{}
 	for i := range f.Jobs {
@@ -68,7 +69,8 @@ func (ed *Editor) review(ctx context.Context, f *Forecast, have map[string]topic
 	f.Warnings = append(f.Warnings, f.Unchecked...)
 }
 
-// unchecked says what a plan could not examine.
+// unchecked returns a warning for each check that this plan cannot make: that targets of notices exist, which
+// needs a server, and whether hidden values differ, which needs the role editor.
 func (ed *Editor) unchecked(have map[string]topic.Job, set JobSet, changes []Change) (warnings []string) {
 	var targets []string
 	for i := range changes {
@@ -88,6 +90,7 @@ func (ed *Editor) unchecked(have map[string]topic.Job, set JobSet, changes []Cha
 	return warnings
 }
 
+// hasSensitive reports whether a job has values that only editors may see, such as those of env, headers or a body.
 func hasSensitive(j *job.Job) bool {
 	for _, part := range j.Sensitive() {
 		if part.Text != "" || len(part.Values) > 0 {
@@ -97,7 +100,8 @@ func hasSensitive(j *job.Job) bool {
 	return false
 }
 
-// missingTargets warns of targets that the server lacks. They are no errors, because its settings may get them later.
+// missingTargets returns a warning if a changed job names targets of notices that this server does not
+// define, or "". That is no error, because the server's settings may get them later.
 func (ed *Editor) missingTargets(c *Change) string {
 	if ed.options.Targets == nil || c.Kind == Removed || len(c.Job.Notify) == 0 {
 		return ""
@@ -114,8 +118,8 @@ func (ed *Editor) missingTargets(c *Change) string {
 	return fmt.Sprintf("the server has no target %s, so its notices become dead letters (%s)", phrase.SomeOf(missing), known)
 }
 
-// replaced returns the owner from whom a change takes a job, or nil. A job stays with its owner within
-// a set, and if it only moves away from a path.
+// replaced returns the file or set, and the person, from whom a change takes a job over, or nil. That is worth a warning,
+// because two teams may use the same name. A job stays with its owner within a set, and if only its path changes.
 func replaced(have map[string]topic.Job, c *Change) *Owner {
 	if c.Kind != Changed || c.Before.Source == c.Job.Source {
 		return nil
@@ -127,8 +131,8 @@ func replaced(have map[string]topic.Job, c *Change) *Owner {
 	return &Owner{Source: c.Before.Source, AppliedBy: have[c.Name].AppliedBy}
 }
 
-// leftBehind names the jobs that a prune misses because their files had another path, as in an earlier
-// checkout. There is a warning for each such path, by the index of the first change that moves a job away from it.
+// leftBehind warns of jobs that a prune misses because they were applied from another path, such as an earlier checkout.
+// There is one warning for each such path. Its key is the index of the first change that moves a job away from there.
 func (ed *Editor) leftBehind(have map[string]topic.Job, set JobSet, changes []Change) map[int]string {
 	pruned, earlier := FromPaths(set.Prune...), map[string]int{}
 	for i := len(changes) - 1; i >= 0; i-- {
@@ -162,6 +166,7 @@ func (ed *Editor) leftBehind(have map[string]topic.Job, set JobSet, changes []Ch
 	return warnings
 }
 
+// joinWarnings joins the warnings that are not empty with semicolons, because a change has only one text for all of them.
 func joinWarnings(all ...string) string {
 	return strings.Join(slices.DeleteFunc(all, func(w string) bool { return w == "" }), "; ")
 }

@@ -24,12 +24,14 @@ const (
 	timerLosesKey    = "will send neither key nor parameters in the body, because the field timers is gone"
 )
 
-// concernsTimers reports whether a change can lose timers, or change their meaning.
+// concernsTimers reports whether a change can lose pending timers or change what they run with:
+// it deletes the job, or edits its parameters or its field timers.
 func concernsTimers(c Change) bool {
 	return c.Kind == Removed || c.Kind == Changed && (slices.Contains(c.Fields, "params") || slices.Contains(c.Fields, "timers"))
 }
 
-// StateWarnings says, by job, what changes do to pending timers, pauses and holds. Every way of editing a job calls it.
+// StateWarnings returns, by job, what changes would do to pending timers, and that a deletion ends a pause or a hold. These
+// are in the job's state, so comparing definitions does not show them. Every way of editing a job should call it.
 func StateWarnings(ctx context.Context, author *change.Author, changes ...Change) map[string]string {
 	changes = slices.DeleteFunc(slices.Clone(changes), func(c Change) bool { return !concernsTimers(c) })
 	if len(changes) == 0 {
@@ -59,12 +61,14 @@ func StateWarnings(ctx context.Context, author *change.Author, changes ...Change
 	return warnings
 }
 
-// TimerWarningOf is like StateWarnings for the edit of one job.
+// TimerWarningOf returns what the edit of one job would do to its pending timers, or "".
 func TimerWarningOf(ctx context.Context, author *change.Author, before, after job.Job) string {
 	c := Change{Kind: Changed, Name: before.Name, Fields: differing(before, after), Before: &before, Job: after}
 	return StateWarnings(ctx, author, c)[c.Name]
 }
 
+// timerWarning returns how many pending timers a change deletes, breaks or gives other
+// values, or "". For an edit, it reads all timers of the job.
 func timerWarning(ctx context.Context, author *change.Author, c *Change, state *jobstate.JobState) (warning string, err error) {
 	st := state.Timers
 	if lost := st.Count() + state.UnstartedTimers(); c.Kind == Removed && lost > 0 {
@@ -84,7 +88,8 @@ func timerWarning(ctx context.Context, author *change.Author, c *Change, state *
 	return warning, err
 }
 
-// effectOnTimer returns what an edit does to a timer with those values before and after it, or "".
+// effectOnTimer says what an edit does to one pending timer, as the end of a sentence, or returns "" if it fires
+// as before. The maps have the timer's parameters under the old and the new definition.
 func effectOnTimer(before, after *job.Job, valuesBefore, valuesAfter map[string]string) string {
 	was, errBefore := before.Params.CarryTimer(valuesBefore) // one that did not fit has no meaning to lose
 	now, err := after.Params.CarryTimer(valuesAfter)
@@ -103,7 +108,8 @@ func effectOnTimer(before, after *job.Job, valuesBefore, valuesAfter map[string]
 	return ""
 }
 
-// deletionWarning says that the deletion of a job also deletes what keeps it from running, or returns "".
+// deletionWarning returns a warning if the job to delete is paused or held, or "". The
+// deletion ends that, so the job would run if it were applied again.
 func deletionWarning(st *jobstate.JobState) string {
 	switch {
 	case st.Paused:

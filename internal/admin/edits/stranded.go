@@ -20,7 +20,8 @@ import (
 // maxListed is how many runs or jobs a warning names.
 const maxListed = 5
 
-// mayStrand reports whether a change can leave runs waiting, or lose waiting ones.
+// mayStrand reports whether a change can leave runs waiting for a dependency, or lose runs that
+// wait for one. Only then are the jobs' states read for a warning.
 func mayStrand(c Change) bool {
 	if c.Before == nil {
 		return false
@@ -33,8 +34,8 @@ func mayStrand(c Change) bool {
 	return stops && c.Before.Waits()
 }
 
-// warnOfStranded sets the warnings of changes, and removes hidden jobs from have. An apply does not
-// depend on the right to read the state.
+// warnOfStranded sets the Warning of each change that leaves runs waiting for a dependency, or loses them. It removes the
+// jobs that the principal may not see from have. If the states cannot be read, the warning says so, and the apply goes on.
 func (ed *Editor) warnOfStranded(ctx context.Context, have map[string]topic.Job, changes []Change) {
 	if !slices.ContainsFunc(changes, mayStrand) {
 		return
@@ -58,7 +59,8 @@ type pipelineEdit struct {
 	now           time.Time
 }
 
-// strandedRuns says, by the name of the changed job, which runs the changes leave waiting or lose.
+// strandedRuns returns, by the name of the changed job, which runs will wait for a dependency in vain or
+// be lost, because needs or outputs change, or the job is paused or deleted.
 func strandedRuns(have map[string]topic.Job, states map[string]jobstate.JobState, changes []Change, now time.Time) map[string]string {
 	if !slices.ContainsFunc(changes, mayStrand) {
 		return nil
@@ -75,7 +77,7 @@ func strandedRuns(have map[string]topic.Job, states map[string]jobstate.JobState
 	return warnings
 }
 
-// waiting returns the due times of the runs of a job that wait for needs.
+// waiting returns the due times of a job's runs that wait for their dependencies, as text for a warning.
 func (e *pipelineEdit) waiting(name string) (dues []string) {
 	if l := e.states[name].Links; l != nil {
 		for i := range l.Waiting {
@@ -85,7 +87,8 @@ func (e *pipelineEdit) waiting(name string) (dues []string) {
 	return dues
 }
 
-// waitingRuns says what becomes of the waiting runs of a changed job.
+// waitingRuns returns warnings about what a change does to the job's own runs that wait for
+// dependencies: they may be lost, skipped, blocked by a new need, or start at once.
 func (e *pipelineEdit) waitingRuns(c *Change) (warnings []string) {
 	dues := e.waiting(c.Name)
 	if len(dues) == 0 {
@@ -116,8 +119,8 @@ func (e *pipelineEdit) waitingRuns(c *Change) (warnings []string) {
 	return warnings
 }
 
-// pastInput returns the next due time of a job and the due time of a need that it takes, if the latter
-// has passed. Otherwise both are empty.
+// pastInput returns the next due time of j, and the due time of the needed job whose success that run takes, if the
+// latter has already passed. An edit made now cannot change that result. Otherwise both are empty.
 func (e *pipelineEdit) pastInput(j *job.Job, need job.Need) (due, taken string) {
 	next, ok := e.compiler.Due(j, e.now)
 	up := e.after.Job(need.Job)
@@ -132,7 +135,8 @@ func (e *pipelineEdit) pastInput(j *job.Job, need job.Need) (due, taken string) 
 	return next.UTC().Format(time.RFC3339), last.Format(time.RFC3339)
 }
 
-// newNeeds warns if the next run needs a result from before a job existed, as it does after a rename.
+// newNeeds warns if the job's next run needs a result of a newly added job from before that
+// existed, as after a rename. The run would wait until somebody backfills it.
 func (e *pipelineEdit) newNeeds(c *Change) (warnings []string) {
 	for _, need := range c.Job.Needs {
 		if e.before.Job(need.Job) != nil {
@@ -146,7 +150,8 @@ func (e *pipelineEdit) newNeeds(c *Change) (warnings []string) {
 	return warnings
 }
 
-// newOutputs warns that the results of a job lack an added output, and names the runs that take them.
+// newOutputs warns if a job declares a new output, which its earlier results lack. It names the runs
+// of dependent jobs that take those results, and may therefore be blocked.
 func (e *pipelineEdit) newOutputs(c *Change) []string {
 	added := slices.DeleteFunc(slices.Clone(c.Job.Outputs), func(name string) bool { return slices.Contains(c.Before.Outputs, name) })
 	dependants := e.after.Dependants(c.Name)
@@ -174,6 +179,7 @@ func (e *pipelineEdit) newOutputs(c *Change) []string {
 	return warnings
 }
 
+// shortList joins the first five names or times for a warning, and counts the rest.
 func shortList(all []string) string {
 	if more := len(all) - maxListed; more > 0 {
 		return fmt.Sprintf("%s and %d more", strings.Join(all[:maxListed], ", "), more)

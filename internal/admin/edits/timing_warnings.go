@@ -14,8 +14,8 @@ func TimingWarning(c *Change, now time.Time) string {
 	return joinWarnings(passedAt(c, now), shortenedWindow(c))
 }
 
-// shortenedWindow returns a warning if a start_deadline that the job already had now limits its
-// catch-up window. That happens at the first edit of a job that release 0.4 has stored.
+// shortenedWindow returns a warning if an edit lets the job's existing start_deadline shorten its catch-up
+// window, or "". That happens at the first edit of a job that release 0.4 has stored.
 func shortenedWindow(c *Change) string {
 	was, j := c.Before, &c.Job
 	if was == nil || was.StartDeadline == 0 || was.CatchUp != job.Default().CatchUp {
@@ -28,7 +28,8 @@ func shortenedWindow(c *Change) string {
 		job.FormatDuration(was.CatchUp.Window))
 }
 
-// passedAt returns a warning if a change gives a job an @at whose time has passed, and otherwise "".
+// passedAt returns a warning if a change gives a job a one-time schedule (@at) whose time has
+// passed, and otherwise "". The job then runs at once, or never.
 func passedAt(c *Change, now time.Time) string {
 	if !strings.Contains(strings.ToLower(c.Job.Schedule), "@at") || c.Before != nil && c.Before.Schedule == c.Job.Schedule {
 		return ""
@@ -43,7 +44,7 @@ func passedAt(c *Change, now time.Time) string {
 	return "the scheduled time has just passed. The job runs now, unless catch_up forbids that or it may have run already"
 }
 
-// warnOfTiming adds those warnings to changes.
+// warnOfTiming appends the TimingWarning of each change to its Warning.
 func warnOfTiming(changes []Change, now time.Time) {
 	for i := range changes {
 		if warning := TimingWarning(&changes[i], now); warning != "" {

@@ -31,8 +31,8 @@ func (ed *Editor) refuseUnreadable(ctx context.Context, changes []Change) error 
 	return members.OldMembersError{invalid}
 }
 
-// unreadable says, by job name, which members must be upgraded before the changes are made. It
-// reads the heartbeats only if a job needs more than every member reads.
+// unreadable returns, by job name, which schedulers and workers are too old to read the changed job, and must be
+// upgraded first. It only reads the heartbeats if a job uses a field that not all releases know.
 func (ed *Editor) unreadable(ctx context.Context, changes []Change) (map[string]string, error) {
 	var roster *member.Roster
 	why := map[string]string{}

@@ -16,8 +16,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// auditSide returns a job for the before or after side of an audit record. If the
-// job is too long, it only contains the name, the version and the length.
+// auditSide encodes a job for the Before or After of an audit record, or returns nil for a nil job. Of a job
+// that is too long for that, it only keeps the name, the version and the length.
 func auditSide(j *job.Job) (jsontext.Value, error) {
 	if j == nil {
 		return nil, nil
@@ -36,10 +36,9 @@ func auditSide(j *job.Job) (jsontext.Value, error) {
 	return value, nil
 }
 
-// Write makes the changes and returns when Kafka has acknowledged them all. The
-// principal needs the role editor, and a scope that covers each job before and
-// after the change, and all live members must be able to read the jobs (members.ErrOldMembers).
-// Otherwise it writes nothing. The caller checks the needs (CheckNeeds).
+// Write writes changes of jobs with their audit records, whatever their current versions, and returns when Kafka has
+// acknowledged all. It writes nothing unless the principal may edit each job before and after the change, and all live
+// members can read it (members.ErrOldMembers). The caller checks the needs (CheckNeeds).
 func (ed *Editor) Write(ctx context.Context, changes []Change) error {
 	records := make([]*kgo.Record, 0, 2*len(changes))
 	at := ed.author.Instant()
@@ -62,7 +61,8 @@ func (ed *Editor) Write(ctx context.Context, changes []Change) error {
 // If the process is killed in between, the audit log is wrong about no more than these.
 const jobsPerWrite = 1000
 
-// writeInParts writes the records of jobs, each of which is followed by its audit record.
+// writeInParts writes records of jobs, each followed by its audit record, a thousand jobs at a time. If the process is
+// killed, the audit log is then wrong about at most one part. An error says how many were written.
 func (ed *Editor) writeInParts(ctx context.Context, records []*kgo.Record) error {
 	if len(records) <= 2*jobsPerWrite {
 		return ed.author.Write(ctx, records...)
@@ -83,13 +83,15 @@ func (ed *Editor) writeInParts(ctx context.Context, records []*kgo.Record) error
 	return nil
 }
 
+// reportProgress tells Options.OnProgress how many jobs are prepared, so that a command can
+// show the progress of a large apply. A single job is not reported.
 func (ed *Editor) reportProgress(prepared, all int) {
 	if ed.options.OnProgress != nil && all > 1 {
 		ed.options.OnProgress(prepared, all)
 	}
 }
 
-// checkedRecords returns the records of a change that the principal may make.
+// checkedRecords returns the record of a changed job and its audit record, or an error if who may not make that change.
 func (ed *Editor) checkedRecords(who access.Principal, at time.Time, c *Change) ([]*kgo.Record, error) {
 	if err := mayMake(who, c); err != nil {
 		return nil, err
@@ -97,6 +99,8 @@ func (ed *Editor) checkedRecords(who access.Principal, at time.Time, c *Change) 
 	return ed.records(who, at, c, Origin{})
 }
 
+// mayMake returns an *access.DeniedError unless who is an editor whose scope covers the job both after and
+// before the change. Otherwise one team could take over another's job by its name.
 func mayMake(who access.Principal, c *Change) error {
 	if err := who.MayWith(access.Editor, c.Name, c.Job.Cluster, c.Job.Labels); err != nil {
 		return err
@@ -108,8 +112,8 @@ func mayMake(who access.Principal, c *Change) error {
 	return nil
 }
 
-// records returns the records of a change: the job and the audit record. overrides is
-// zero unless the change is an Override.
+// records encodes a change as two records: the job, or its tombstone, and the audit record, in which secret
+// values are hidden. overrides is zero unless the change edits a job that came from a file.
 func (ed *Editor) records(who access.Principal, at time.Time, c *Change, overrides Origin) ([]*kgo.Record, error) {
 	written := &kgo.Record{
 		Topic: ed.author.Topics.Names.Jobs(), Key: []byte(c.Name), Partition: topic.Partition(c.Name, ed.author.Topics.Shards),

@@ -8,7 +8,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// AuditWords says what the author of a record did, for the page and the command.
+// AuditWords says in a few words what the author of an audit record did, such as "paused" or
+// "drained worker web1". The audit page and `belfry audit` both show that.
 func AuditWords(r *audit.Record) string {
 	switch r.Action {
 	case audit.JobPut:
@@ -81,7 +82,8 @@ func AuditWords(r *audit.Record) string {
 	return string(r.Action)
 }
 
-// AuditSubject returns the token or the host of a record whose AuditWords do not name it, or "".
+// AuditSubject returns the name of the token or the hosts that an audit record is about,
+// if AuditWords does not name them. Otherwise it returns "".
 func AuditSubject(r *audit.Record) string {
 	if r.Action == audit.TokenMake || r.Action == audit.TokenRevoke {
 		return cmp.Or(NameIn(r.After), NameIn(r.Before))

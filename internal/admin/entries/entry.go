@@ -24,8 +24,8 @@ type Entry struct {
 // maxEntry is the maximum size of an entry's record, in bytes.
 const maxEntry = 1 << 20
 
-// New reads a record, which must be a JSON object. written is its timestamp, which
-// counts if it contains no time.
+// New returns the entry for a record of the audit log or of notices, which must be a JSON object. It only decodes the fields
+// that lists filter by. written is Kafka's timestamp, which counts if the record contains no time.
 func New(at topic.Position, written time.Time, value []byte) (Entry, error) {
 	if len(value) > maxEntry {
 		return Entry{}, fmt.Errorf("the record has %d bytes, which is more than the maximum of %d", len(value), maxEntry)
@@ -47,6 +47,7 @@ func New(at topic.Position, written time.Time, value []byte) (Entry, error) {
 	return Entry{at.String(), written.UTC().Truncate(time.Microsecond), fields.Job, fields.By, value}, nil
 }
 
+// Cursor returns the position of the entry in a list that is sorted by time, for paging.
 func (e Entry) Cursor() paging.Cursor { return paging.Cursor{e.At.UnixMicro(), e.ID} }
 
 // Filter selects entries. Zero fields match everything.
@@ -60,10 +61,13 @@ type Filter struct {
 	paging.Page
 }
 
-// Match reports whether the filter selects an entry.
+// Match reports whether an entry has the job, the author and the time that the
+// filter asks for. It ignores the page and HostChanges.
 func (f *Filter) Match(e *Entry) bool {
 	hasParts := phrase.HasWords(e.Job, f.JobPart) && phrase.HasWords(e.By, f.ByPart)
-	return hasParts && (f.Job == "" || e.Job == f.Job) && (f.By == "" || e.By == f.By) && !e.At.Before(f.Since)
+	jobMatches := f.Job == "" || e.Job == f.Job
+	authorMatches := f.By == "" || e.By == f.By
+	return hasParts && jobMatches && authorMatches && !e.At.Before(f.Since)
 }
 
 // Page is a page of entries, newest first. Next is empty on the last page.

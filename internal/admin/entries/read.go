@@ -13,12 +13,13 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
-// Audit implements admin.Reader.
+// Audit returns a page of the audit log from Kafka: the changes that users have made, newest first.
 func Audit(ctx context.Context, t *scan.Topics, f Filter) (Page, error) {
 	return Read(ctx, t, t.Names.Audit(), &f)
 }
 
-// Read reads a page of a topic. It leaves unreadable records to the servers.
+// Read returns a page of the named topic, which is the audit log or that of notices, newest first. While it reads, it
+// keeps no more than two pages in memory. It passes over unreadable records, which servers report.
 func Read(ctx context.Context, t *scan.Topics, name string, f *Filter) (page Page, err error) {
 	var all []Entry
 	err = t.ReadSince(ctx, name, nil, f.Since, func(r *kgo.Record) (err error) {

@@ -40,7 +40,8 @@ type adviceFacts struct {
 	hostsGone bool
 }
 
-// gather reads the facts for Advice, and the repeats. cause is the run of the last blocker, or nil.
+// gather reads what Advice must know so that the commands which it suggests are not refused: the definitions of the jobs,
+// and whether somebody has already repeated the held run or its cause. cause is the run of the last blocker, or nil.
 func (c *Chain) gather(ctx context.Context, from admin.Reader, held, cause *ledger.Run) (err error) {
 	f, last := &c.facts, &c.Blockers[len(c.Blockers)-1]
 	f.requested = held.Trigger == run.TriggerManual
@@ -78,7 +79,8 @@ func (c *Chain) gather(ctx context.Context, from admin.Reader, held, cause *ledg
 	return err
 }
 
-// hostsGone reports whether r has succeeded on all hosts but some that its job no longer has.
+// hostsGone reports whether r has only failed on hosts that its job no longer has. A requeue
+// could then run nowhere, so the advice is to mark the run as succeeded.
 func hostsGone(ctx context.Context, from admin.Reader, r *ledger.Run) (bool, error) {
 	results := r.HostResults
 	if results == nil || results.Failed.Count == 0 || results.Succeeded+len(results.Failed.Names) < results.Total() {
@@ -99,8 +101,8 @@ func hostsGone(ctx context.Context, from admin.Reader, r *ledger.Run) (bool, err
 	return len(hosts) > 0 && !slices.ContainsFunc(results.Failed.Names, func(host string) bool { return slices.Contains(hosts, host) }), err
 }
 
-// includeOwnPast extends the period of an unknown result back to the last success if its job has
-// depends_on_past. The due times in between would block its backfill.
+// includeOwnPast widens the period that the advice backfills, if the cause has no known result and its job has
+// depends_on_past. The period then begins after the last success, because the due times in between would block the backfill.
 func (c *Chain) includeOwnPast(ctx context.Context, from admin.Reader, statuses []jobs.JobStatus) error {
 	f, last := &c.facts, &c.Blockers[len(c.Blockers)-1]
 	i := slices.IndexFunc(statuses, func(j jobs.JobStatus) bool { return j.Job.Job.Name == last.Job && j.Job.Job.DependsOnPast })
@@ -116,7 +118,8 @@ func (c *Chain) includeOwnPast(ctx context.Context, from admin.Reader, statuses 
 	return err
 }
 
-// gatherDefinitions sets the facts that follow from the jobs, which are sorted by name.
+// gatherDefinitions fills in the facts for Advice that follow from the definitions: the outputs of the job that causes the
+// wait, the jobs whose schedule it follows, and which of its due times are in the way. statuses is sorted by name.
 func (c *Chain) gatherDefinitions(statuses []jobs.JobStatus) {
 	find := func(name string) *jobs.JobStatus {
 		if i, ok := slices.BinarySearchFunc(statuses, name, func(j jobs.JobStatus, name string) int { return cmp.Compare(j.Job.Job.Name, name) }); ok {
@@ -152,7 +155,8 @@ func (c *Chain) gatherDefinitions(statuses []jobs.JobStatus) {
 	}
 }
 
-// originsOf returns the jobs from which a chain reaches both cause and all that held needs and only runs on request.
+// originsOf returns the jobs at which a requested run must begin so that the held job gets all its inputs again: the
+// topmost jobs without a schedule above the held job and the cause. find looks up a job by its name.
 func originsOf(held, cause string, find func(string) *jobs.JobStatus) (origins []string) {
 	found := slices.Compact([]string{held, cause})
 	for i := 0; i < len(found); i++ {
@@ -174,8 +178,8 @@ func originsOf(held, cause string, find func(string) *jobs.JobStatus) (origins [
 	return origins
 }
 
-// dueTimesAmong returns the due times of j. It has none if it is invalid. If a job that it follows is hidden
-// from the reader, they lack the calendars from there on.
+// dueTimesAmong returns the due times of j, which may be those of a job in the graph that it follows. An invalid job has
+// none. If a followed job is hidden from the reader, the result lacks the calendars from there on.
 func dueTimesAmong(j *jobs.JobStatus, jobs *job.Graph) (times needs.DueTimes) {
 	c := job.NewCompiler().Among(jobs.Job)
 	times.Schedule, times.Except, _ = c.DueTimes(&j.Job.Job)
@@ -185,7 +189,8 @@ func dueTimesAmong(j *jobs.JobStatus, jobs *job.Graph) (times needs.DueTimes) {
 	return times
 }
 
-// repeatOf returns an unfinished run for a due time, or else its latest success with the outputs, or nil.
+// repeatOf looks for another run of a job's due time, so that the advice does not suggest repeating it twice.
+// It returns an unfinished one, or else the latest success with its outputs, or nil.
 func repeatOf(ctx context.Context, from admin.Reader, name string, due time.Time) (found *Repeat, outputs map[string]string, err error) {
 	list, err := from.Runs(ctx, runs.Filter{Job: name, Since: due})
 	var ended time.Time
@@ -204,7 +209,8 @@ func repeatOf(ctx context.Context, from admin.Reader, name string, due time.Time
 	return found, outputs, err
 }
 
-// skipped reports whether a run of the chain no longer waits, so that releasing it is not enough.
+// skipped reports whether a run of the chain was already skipped because of its dependency.
+// Fixing the cause then no longer starts it, and it must be repaired too.
 func (c *Chain) skipped() bool {
 	return slices.ContainsFunc(c.Blockers, func(b Blocker) bool { return b.Skip != "" })
 }
@@ -232,12 +238,13 @@ func (c *Chain) Advice() []advice.Advice {
 	return all
 }
 
-// only returns advice without an alternative.
+// only returns a list with a single piece of advice, formatted like advice.Format.
 func only(format string, args ...any) []advice.Advice {
 	return []advice.Advice{advice.Format(format, args...)}
 }
 
-// remedies returns the ways to make the held run start. b is the cause.
+// remedies returns the alternative ways to make the held run start, the best first, or nil if
+// there is nothing to do. b is the dependency at the root of the wait.
 func (c *Chain) remedies(b *Blocker) []advice.Advice {
 	f := &c.facts
 	switch {
@@ -265,7 +272,8 @@ func (c *Chain) remedies(b *Blocker) []advice.Advice {
 	return c.reruns(b)
 }
 
-// releases returns the remedies for a failed run for which all others still wait.
+// releases returns the remedies for a failed run b while all its dependants still wait:
+// repair the period, requeue the run, or mark it as succeeded.
 func (c *Chain) releases(b *Blocker) (all []advice.Advice) {
 	f := &c.facts
 	if !f.manual && !f.period.To.IsZero() {
@@ -275,12 +283,13 @@ func (c *Chain) releases(b *Blocker) (all []advice.Advice) {
 	return append(all, advice.Format(`"%s" runs %s again, and the chain continues after its success`, requeue, b.Job), c.mark(b))
 }
 
+// mark returns the advice to mark the failed run b as succeeded, so that its dependants go on without it.
 func (c *Chain) mark(b *Blocker) advice.Advice {
 	return advice.Format(`"%s" lets the chain continue without it`, advice.MarkSucceeded{Run: string(b.Run), Outputs: c.facts.outputs})
 }
 
-// reruns returns the remedies that run due times. A repair leaves out those that have succeeded or
-// are not known.
+// reruns returns the remedies that run due times of b's job again. That is a repair if possible, and a
+// backfill for due times that have succeeded or are unknown, which a repair leaves out.
 func (c *Chain) reruns(b *Blocker) []advice.Advice {
 	backfill, does := c.backfillSpec(b)
 	leavesCauseOut := c.facts.paused && !slices.Contains(c.repairSpec(b).Jobs, b.Job) && b.Repeat == nil
@@ -298,8 +307,11 @@ func (c *Chain) reruns(b *Blocker) []advice.Advice {
 	return all
 }
 
+// repair returns the advice to start a repair, which runs the failed and skipped due times of the chain again.
 func (c *Chain) repair(b *Blocker) advice.Advice {
 	return advise(c.repairSpec(b), "reruns what failed or was skipped, in dependency order")
 }
 
+// thenRepair returns the advice to repair as a second step, for runs that were skipped
+// and do not start by themselves once the cause is fixed.
 func (c *Chain) thenRepair(b *Blocker) advice.Advice { return advice.Format("then %s", c.repair(b)) }

@@ -22,7 +22,8 @@ type Planner interface {
 // planWithin is how long a server waits for the planner. That reads Kafka, without which the history must still be shown.
 const planWithin = 2 * time.Second
 
-// BoundedPlanner returns a planner that gives up after planWithin, or nil if p is nil.
+// BoundedPlanner returns a planner that gives up after two seconds, or nil if p is nil. A server uses it,
+// because planning reads Kafka, and a run's page must still be shown while Kafka is down.
 func BoundedPlanner(p Planner) Planner {
 	if p == nil {
 		return nil
@@ -32,16 +33,19 @@ func BoundedPlanner(p Planner) Planner {
 
 type boundedPlanner struct{ planner Planner }
 
-// StartChain implements Planner.
+// StartChain passes the dry run on, with a time limit.
 func (b boundedPlanner) StartChain(ctx context.Context, o chains.Options) (chains.Plan, error) {
 	ctx, cancel := context.WithTimeout(ctx, planWithin)
 	defer cancel()
 	return b.planner.StartChain(ctx, o)
 }
 
-// advise returns a sentence with the command for s.
+// advise returns the advice to start the run, backfill or repair s. It
+// consists of that command in quotes, and of what it does.
 func advise(s chain.Spec, does string) advice.Advice { return advice.Format(`"%s" %s`, s, does) }
 
+// runSpec returns the request that runs the pipeline again from its first jobs, with all jobs
+// downstream. That is the remedy if the cause b has no due time to repeat.
 func (c *Chain) runSpec(b *Blocker) chain.Spec {
 	s := chain.Spec{Kind: chain.Run, Jobs: c.facts.origins, Downstream: true}
 	if len(s.Jobs) == 0 {
@@ -50,7 +54,8 @@ func (c *Chain) runSpec(b *Blocker) chain.Spec {
 	return s
 }
 
-// backfillSpec returns a backfill of the cause and what it does, which is "" if a repair is enough.
+// backfillSpec returns a backfill of the job that causes the wait, and in words what that achieves,
+// such as recreating its outputs. The words are "" if a repair is enough.
 func (c *Chain) backfillSpec(b *Blocker) (s chain.Spec, does string) {
 	f := &c.facts
 	s = chain.Spec{Kind: chain.Backfill, Jobs: f.sources, From: f.period.From.UTC(), To: f.period.To.UTC(), OnlyMissed: true}
@@ -68,8 +73,8 @@ func (c *Chain) backfillSpec(b *Blocker) (s chain.Spec, does string) {
 	return s, does
 }
 
-// repairSpec names the job that failed. Otherwise it names the one that is held up, because a repair only runs
-// a skipped or discarded due time for the sake of a dependant.
+// repairSpec returns the repair that frees the held run. It names the job that failed. Otherwise it names the one that is
+// held up, because a repair only runs a skipped or discarded due time for the sake of a dependant.
 func (c *Chain) repairSpec(b *Blocker) chain.Spec {
 	name := b.Job
 	if b.Result != run.ResultFailed || c.facts.settled {
@@ -79,8 +84,8 @@ func (c *Chain) repairSpec(b *Blocker) chain.Spec {
 	return chain.Spec{Kind: chain.Repair, Jobs: []string{name}, From: since}
 }
 
-// askPlanner makes a dry run of the first remedy. If that would run nothing, the planner's reasons and advice take
-// its place. For a caller who may not plan, it stays.
+// askPlanner tests the first remedy with a dry run, so that the user is not given a command that is refused or runs nothing.
+// In that case the planner's reasons replace the remedy. For a caller who may not plan, it stays.
 func (c *Chain) askPlanner(ctx context.Context, planner Planner) {
 	cause := &c.Blockers[len(c.Blockers)-1]
 	remedies := c.remedies(cause)
@@ -105,7 +110,7 @@ func (c *Chain) askPlanner(ctx context.Context, planner Planner) {
 	}
 }
 
-// firstAction returns nil if a has no action.
+// firstAction returns the first command that a piece of advice suggests, or nil if it has none.
 func firstAction(a advice.Advice) advice.Action {
 	if len(a.Actions) == 0 {
 		return nil

@@ -60,8 +60,9 @@ type Blocker struct {
 	Repeat *Repeat `json:"repeat,omitzero"`
 }
 
-// FollowChain follows the needs that hold up r to their cause. The chain has no Blockers unless
-// r.HeldByNeeds. It only contains what the reader shows to the principal. The planner checks the advice, unless it is nil.
+// FollowChain finds out why r waits for a dependency, or was skipped because of one. It follows the needs
+// from job to job up to the root cause, as far as the reader shows them. The chain has no Blockers if no
+// need holds r up. The planner checks the advice, unless it is nil.
 func FollowChain(ctx context.Context, from admin.Reader, planner Planner, r *ledger.Run) (Chain, error) {
 	c := Chain{Job: r.Job, Run: r.ID, Due: r.Due, Blockers: []Blocker{}}
 	if r.AwaitsNeeds() {
@@ -77,7 +78,8 @@ func FollowChain(ctx context.Context, from admin.Reader, planner Planner, r *led
 	return c, err
 }
 
-// follow adds the blockers of r, and returns the run of the last one, or nil.
+// follow walks from r to the upstream run that holds it up, and on from there, and adds each to c.Blockers. It
+// stops at a cycle or at MaxBlockers, and returns the last run that it has found, or nil.
 func (c *Chain) follow(ctx context.Context, from admin.Reader, r *ledger.Run) (*ledger.Run, error) {
 	path := []string{r.Job}
 	for r != nil && r.StoppedByNeeds() {
@@ -109,7 +111,8 @@ func (c *Chain) follow(ctx context.Context, from admin.Reader, r *ledger.Run) (*
 	return r, nil
 }
 
-// dependant returns the job and the due time that blocker i holds up.
+// dependant returns the job and the due time that the blocker with index i holds up: the
+// chain's own run for the first, and otherwise the previous blocker.
 func (c *Chain) dependant(i int) (string, time.Time) {
 	if i == 0 {
 		return c.Job, c.Due
@@ -117,8 +120,8 @@ func (c *Chain) dependant(i int) (string, time.Time) {
 	return c.Blockers[i-1].Job, c.Blockers[i-1].Due
 }
 
-// unmetNeeds is like r.Unmet. For a waiting run it leaves out the needs that an edit has removed,
-// and adds those without an answer.
+// unmetNeeds returns the dependencies that hold r up. The run's events can be out of date while it waits, so this
+// leaves out the needs that an edit has removed, and adds those whose jobs have not answered yet.
 func unmetNeeds(ctx context.Context, from admin.Reader, r *ledger.Run) ([]run.NeedStatus, error) {
 	unmet := r.Unmet()
 	if variable, ok := strings.CutPrefix(r.Reason, run.ReasonMissingOutput+": "); ok { // that need was met
@@ -151,7 +154,8 @@ func unmetNeeds(ctx context.Context, from admin.Reader, r *ledger.Run) ([]run.Ne
 	return unmet, err
 }
 
-// stillWanted returns the needs of j, without those with on: any_failure if r has met one of them.
+// stillWanted returns the needs of j for which r may still wait. One failure is enough for all needs
+// with on: any_failure, so it leaves those out once r has met one of them.
 func stillWanted(j *job.Job, r *ledger.Run) []job.Need {
 	oneFailed := slices.ContainsFunc(j.Needs, func(n job.Need) bool {
 		return n.On == job.OnAnyFailure && slices.ContainsFunc(r.Needs, func(s run.NeedStatus) bool { return s.Job == n.Job && s.Verdict == run.VerdictMet })
@@ -159,7 +163,8 @@ func stillWanted(j *job.Job, r *ledger.Run) []job.Need {
 	return slices.DeleteFunc(slices.Clone(j.Needs), func(n job.Need) bool { return oneFailed && n.On == job.OnAnyFailure })
 }
 
-// blockerOf returns the first of the unmet needs of r as a Blocker.
+// blockerOf describes the first of r's unmet needs as a Blocker, with the reason if r was
+// skipped, and otherwise with the names of the other unmet needs.
 func blockerOf(r *ledger.Run, unmet []run.NeedStatus) Blocker {
 	b := Blocker{NeedStatus: unmet[0]}
 	if !r.AwaitsNeeds() {
@@ -174,7 +179,8 @@ func blockerOf(r *ledger.Run, unmet []run.NeedStatus) Blocker {
 	return b
 }
 
-// describe adds what the reader knows about the upstream run, and returns that run or nil.
+// describe looks up the upstream run that b names, and fills in its state and why it has
+// ended. It returns that run, or nil if the reader does not have it.
 func (b *Blocker) describe(ctx context.Context, from admin.Reader) (*ledger.Run, error) {
 	if b.Run == "" {
 		return nil, nil

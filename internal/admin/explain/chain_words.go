@@ -20,7 +20,8 @@ type ExplainedChain struct {
 	Steps    []string `json:"advice,omitempty" doc:"What can be done about it."`
 }
 
-// Explained returns c with its Text and its Advice.
+// Explained returns the chain together with its sentence and its advice as
+// plain text, for JSON output. clock writes the times.
 func (c *Chain) Explained(clock func(time.Time) string) *ExplainedChain {
 	explained := &ExplainedChain{Chain: *c, Sentence: c.Text(clock)}
 	for _, a := range c.Advice() {
@@ -55,7 +56,8 @@ func (c *Chain) Text(clock func(time.Time) string) string {
 	return text + ", which " + last.cause(clock) + last.Repeat.words(". That run")
 }
 
-// words says what r, which may be nil, has done for the due time that subject names.
+// words returns a sentence, beginning with subject, which says that another run has
+// repeated a due time or is doing so. It returns "" if r is nil.
 func (r *Repeat) words(subject string) string {
 	switch {
 	case r == nil:
@@ -66,7 +68,8 @@ func (r *Repeat) words(subject string) string {
 	return fmt.Sprintf("%s is being repeated as run %.8s", subject, r.Run)
 }
 
-// step says how b holds up its dependant.
+// step returns one clause of the chain's sentence, such as "waits for load" or "was skipped
+// because of load". dependant and due name the run that b holds up.
 func (b *Blocker) step(dependant string, due time.Time, clock func(time.Time) string) string {
 	name := cmp.Or(b.Job, waits.HiddenJob)
 	if b.Job == dependant {
@@ -95,7 +98,8 @@ func (b *Blocker) step(dependant string, due time.Time, clock func(time.Time) st
 	return "waits for " + name
 }
 
-// cause says what has become of the due time that b is about.
+// cause returns the last clause of the chain's sentence, which says what became of the
+// upstream run, such as "failed at 02:14: connection refused".
 func (b *Blocker) cause(clock func(time.Time) string) string {
 	because := func(why string) string { return strings.TrimSuffix(": "+why, ": ") }
 	if b.Skip == run.ReasonUpstreamSkipped && b.Result != run.ResultSkipped { // such a skip does not tell the last answer
@@ -136,7 +140,8 @@ func (b *Blocker) cause(clock func(time.Time) string) string {
 	return "has no result yet (if this lasts, run \"belfry status\")"
 }
 
-// progress says how far an upstream run is whose end the dependant has not learned of.
+// progress returns the last clause of the chain's sentence for an upstream run that has no
+// result yet as far as its dependant knows, such as "is running".
 func (b *Blocker) progress(clock func(time.Time) string) string {
 	switch {
 	case b.State == "" && b.Failure != nil && len(b.Failure.Via) > 0:

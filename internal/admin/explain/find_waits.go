@@ -19,7 +19,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// FindWaits returns what the runs wait for. It asks the reader only if one of them is overdue or has started.
+// FindWaits returns what each of the runs waits for, such as a slot or a lock, for lists. It only asks the
+// reader for workers and other runs if one of them is overdue or has started.
 func FindWaits(ctx context.Context, from admin.Reader, runs []ledger.Run, now time.Time) (waits.ByRun, error) {
 	var failed error
 	s, found := WaitSourcesOf(ctx, from, now).Situation(now, &failed), waits.ByRun{}
@@ -34,7 +35,8 @@ func FindWaits(ctx context.Context, from admin.Reader, runs []ledger.Run, now ti
 // singleJobs is how many definitions a Situation reads one by one, before it reads all.
 const singleJobs = 20
 
-// WaitSourcesOf returns sources that ask a reader.
+// WaitSourcesOf returns the functions with which package waits asks a reader for workers, locks,
+// running runs and definitions. After 20 single definitions it reads all at once.
 func WaitSourcesOf(ctx context.Context, from admin.Reader, now time.Time) waits.Sources {
 	asked := 0
 	allJobs := sync.OnceValues(func() ([]jobs.JobStatus, error) { return from.Jobs(ctx, jobs.Filter{}) })
@@ -60,7 +62,8 @@ func WaitSourcesOf(ctx context.Context, from admin.Reader, now time.Time) waits.
 	}
 }
 
-// readLocks asks only for the locks if the reader can do that. From Kafka, a status may take the events of a whole day.
+// readLocks returns the locks that are held. It takes them from the status unless the reader can
+// read only them. From Kafka, a status may take the events of a whole day.
 func readLocks(ctx context.Context, from admin.Reader) ([]states.Lock, error) {
 	direct, ok := from.(interface {
 		Locks(ctx context.Context) ([]states.Lock, error)

@@ -48,7 +48,8 @@ func Timeline(r *ledger.Run, span func(time.Duration) string) []Step {
 	return all
 }
 
-// attemptSteps returns the steps of one attempt. Those that have not happened have no time.
+// attemptSteps returns the lines of a timeline for one attempt: scheduled, assigned, started and
+// ended. Those that have not happened have no time, and Timeline drops them.
 func attemptSteps(r *ledger.Run, a *ledger.Attempt, span func(time.Duration) string) []Step {
 	started := Step{At: a.StartedAt, Event: run.EventStarting, Title: "started"}
 	if r.IsParent() {
@@ -74,6 +75,7 @@ func attemptSteps(r *ledger.Run, a *ledger.Attempt, span func(time.Duration) str
 	return all
 }
 
+// outcomeStep returns the line of a timeline for the end of an attempt: why it failed, or else how long it took.
 func outcomeStep(o *run.Outcome, span func(time.Duration) string) Step {
 	s := Step{At: o.EndedAt, Event: run.EventFinished, State: o.State, Title: "command ended", Detail: run.Why("", o)}
 	if o.Status != "" {
@@ -91,7 +93,7 @@ func outcomeStep(o *run.Outcome, span func(time.Duration) string) Step {
 	return s
 }
 
-// LatenessText says how late a start was.
+// LatenessText returns "on time", or how late a start was, as in "3s late". span formats the duration.
 func LatenessText(late time.Duration, span func(time.Duration) string) string {
 	if late < time.Millisecond {
 		return "on time"
@@ -99,8 +101,8 @@ func LatenessText(late time.Duration, span func(time.Duration) string) string {
 	return span(late) + " late"
 }
 
-// RemedyOf returns what the table of reasons advises for a run that waits or was skipped, or "" if there
-// is nothing to do. A run that has failed gets none, because its dead letter may be settled.
+// RemedyOf returns the advice of the table of reasons for a run that waits or was skipped, or "" if there is nothing
+// to do. A run that has failed gets none, because its dead letter may already be closed.
 func RemedyOf(state run.State, reason string) string {
 	remedy := run.Reason(reason).Info().Remedy
 	neverStarted := state == run.StateWaiting || state == run.StateSkipped
@@ -110,6 +112,7 @@ func RemedyOf(state run.State, reason string) string {
 	return strings.ReplaceAll(remedy, "`", `"`)
 }
 
+// triggerNote says what has caused a run, such as its schedule, a timer or a requeue, for the first line of its timeline.
 func triggerNote(r *ledger.Run) string {
 	switch r.Trigger {
 	case run.TriggerSchedule:
@@ -131,6 +134,7 @@ func triggerNote(r *ledger.Run) string {
 	return string(r.Trigger)
 }
 
+// noteWord returns the title under which a timeline shows an event of this type, such as "will be retried".
 func noteWord(t run.EventType) string {
 	switch t {
 	case run.EventRecalling:
@@ -162,6 +166,7 @@ func noteWord(t run.EventType) string {
 	return string(t)
 }
 
+// noteText returns the detail of a timeline's line about an event: its reason in words, and who has caused it.
 func noteText(n ledger.Note) string {
 	text, author := run.Words(n.Reason), noteAuthor(n)
 	switch {
@@ -173,7 +178,7 @@ func noteText(n ledger.Note) string {
 	return text + " (" + author + ")"
 }
 
-// noteAuthor says who has caused a note, or returns "" if that is not recorded.
+// noteAuthor says who has caused an event of a run, as in "reported by worker web1", or returns "" if that is not recorded.
 func noteAuthor(n ledger.Note) string {
 	switch {
 	case n.By == "":

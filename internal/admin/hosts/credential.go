@@ -20,7 +20,9 @@ import (
 // accessWait is how long a change of users and ACLs may take to have its effect.
 const accessWait = 20 * time.Second
 
-// newCredential completes the record and the file of a new host.
+// newCredential generates what a new host logs in with, and puts it into its join file f. That is
+// a Kafka user with a password, unless an administrator has made one, and for "belfry up" also a
+// certificate. The record h only gets what is not secret.
 func (s *Writer) newCredential(h *host.Host, f *host.File) (err error) {
 	if !h.External {
 		f.User, f.Password = host.UserPrefix+h.Name+"."+strings.ToLower(rand.Text()[:8]), rand.Text()
@@ -40,7 +42,9 @@ func (s *Writer) newCredential(h *host.Host, f *host.File) (err error) {
 	return nil
 }
 
-// grant makes the user and the ACLs of a host on a Kafka. Up makes its own from the record.
+// grant creates the Kafka user and the ACLs of a new host. If the caller may not do that, the error
+// lists the commands for Kafka's administrator. It does nothing for a user that exists, or for
+// "belfry up", which makes its users from the host's record.
 func (s *Writer) grant(ctx context.Context, h *host.Host, f *host.File, rights []acl.ACL) error {
 	if h.Certificate != "" || h.External {
 		return nil
@@ -67,6 +71,7 @@ func (s *Writer) grant(ctx context.Context, h *host.Host, f *host.File, rights [
 		"Then repeat this command with: --user %[2]s --password-file FILE", err, user, h.Mechanism, aclCommands(user, rights), acl.FirstACLCaution)
 }
 
+// aclCommands returns the kafka-acls commands that grant rights to a user, one on each line, for an administrator to run.
 func aclCommands(user string, rights []acl.ACL) string {
 	var lines []string
 	for _, r := range rights {
@@ -75,7 +80,8 @@ func aclCommands(user string, rights []acl.ACL) string {
 	return strings.Join(lines, "\n")
 }
 
-// revoke undoes grant for join files of one host. finish is the command that takes --keep-user, for a caller who may not do that.
+// revoke ends the access to Kafka of join files of one host. It tries all of them. finish is the command that an
+// error advises to repeat with --keep-user, once an administrator has done that part.
 func (s *Writer) revoke(ctx context.Context, finish string, files ...host.Host) error {
 	var failures []error
 	for i := range files {
@@ -87,7 +93,8 @@ func (s *Writer) revoke(ctx context.Context, finish string, files ...host.Host) 
 	return nil
 }
 
-// revokeFile deletes the user of a join file. Of a user that somebody else has made, it only deletes a worker's ACLs.
+// revokeFile ends the access to Kafka of one join file by deleting its user. Of a user that somebody else has made, it
+// only deletes a worker's ACLs. It does nothing for "belfry up", which follows the host's record.
 func (s *Writer) revokeFile(ctx context.Context, h *host.Host) error {
 	if h.Certificate != "" {
 		return nil
@@ -108,8 +115,9 @@ func (s *Writer) revokeFile(ctx context.Context, h *host.Host) error {
 		h.Name, err, h.User, strings.ReplaceAll(aclCommands(h.User, rights), " --add ", " --remove "))
 }
 
-// tryLogin waits until a Kafka accepts a new file. It leaves out a file for other addresses than
-// the caller's, which only hosts may be able to reach.
+// tryLogin logs in with a new join file until Kafka accepts it, so that a file that cannot work is never
+// handed out. It warns if the host can also use topics that it was not granted. It skips a file for other
+// addresses than the caller's, which perhaps only hosts can reach.
 func (s *Writer) tryLogin(ctx context.Context, h *host.Host, f *host.File) error {
 	own := s.author.Topics.Kafka
 	if h.Certificate != "" || !slices.Contains(f.Brokers, own.Brokers[0]) {
@@ -134,7 +142,8 @@ func (s *Writer) tryLogin(ctx context.Context, h *host.Host, f *host.File) error
 	return nil
 }
 
-// awaitUp waits until up has acted on a host's record. Making or deleting the user is the last thing that it does.
+// awaitUp waits until "belfry up" has created the user of a host, or deleted it if joined is false. That is the last
+// thing that up does after a change of the record. It returns at once for a host of another Kafka.
 func (s *Writer) awaitUp(ctx context.Context, h *host.Host, joined bool) error {
 	if h.Certificate == "" {
 		return nil
@@ -148,7 +157,8 @@ func (s *Writer) awaitUp(ctx context.Context, h *host.Host, joined bool) error {
 	})
 }
 
-// eventually repeats try until it succeeds, for at most accessWait.
+// eventually repeats try with growing pauses until it succeeds, for at most accessWait, and otherwise
+// returns its last error. Kafka takes a while to spread changes of users and ACLs.
 func eventually(ctx context.Context, try func(context.Context) error) (last error) {
 	ctx, cancel := context.WithTimeout(ctx, accessWait)
 	defer cancel()
@@ -168,7 +178,8 @@ func eventually(ctx context.Context, try func(context.Context) error) (last erro
 	}
 }
 
-// RevokeUnlisted deletes the users that a host has kept from records that are gone, and returns them.
+// RevokeUnlisted deletes the Kafka users that a host still has although its record is
+// gone, as after the topics were deleted. It returns their names.
 func (s *Writer) RevokeUnlisted(ctx context.Context, name string) ([]string, error) {
 	users := Unlisted(ctx, s.author.Topics, &s.Registry)[name]
 	for _, user := range users {

@@ -17,7 +17,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
-// Read returns the hosts that have joined.
+// Read returns the hosts that have joined, from the access topic.
 func Read(ctx context.Context, t *scan.Topics) (r host.Registry, err error) {
 	err = t.ReadAll(ctx, t.Names.Access(), nil, func(record *kgo.Record) error {
 		topic.ApplyHost(&r, string(record.Key), record.Value)
@@ -29,7 +29,8 @@ func Read(ctx context.Context, t *scan.Topics) (r host.Registry, err error) {
 	return r, nil
 }
 
-// Check returns the findings about hosts that have joined. A caller who may not read their topic gets none.
+// Check returns the findings about joined hosts that cannot connect or whose join files expire,
+// for a status. A caller who may not read the access topic gets none.
 func Check(ctx context.Context, t *scan.Topics) []topicadmin.Finding {
 	r, err := Read(ctx, t)
 	if err != nil && !kafka.Denied(err) && kafka.Classify(err) != kafka.ClassTopicGone {
@@ -38,8 +39,8 @@ func Check(ctx context.Context, t *scan.Topics) []topicadmin.Finding {
 	return diagnosis.Hosts(&r, t.CurrentTime())
 }
 
-// Unlisted returns the Kafka users of hosts that have lost their records but not their access, by host. That
-// happens when the topics are deleted. A caller who may not describe ACLs gets none.
+// Unlisted returns, by host, the Kafka users that were made for hosts which have no record any more. That happens when the
+// topics are deleted, and these hosts still have access. A caller who may not describe ACLs gets none.
 func Unlisted(ctx context.Context, t *scan.Topics, r *host.Registry) map[string][]string {
 	unlisted := map[string][]string{}
 	if r.Listener != nil { // up makes its users from the records

@@ -17,7 +17,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// RemoveFromJobs tells the jobs that expect a host not to do so any more, and returns their names.
+// RemoveFromJobs tells all jobs that run on every host, or are pinned to this one, not to wait for the host any more,
+// and returns their names. It needs the role admin, and leaves out jobs outside of the scope.
 func RemoveFromJobs(ctx context.Context, author *change.Author, host string) (names []string, err error) {
 	if err := author.Who.May(access.Admin); err != nil {
 		return nil, err

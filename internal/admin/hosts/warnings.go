@@ -17,8 +17,8 @@ import (
 // maxNamedRuns limits the runs that LostRunsWarning names. A worker can have hundreds.
 const maxNamedRuns = 20
 
-// LostRunsWarning names the runs whose results are lost if the join file that a host uses is revoked now.
-// It returns "" if there are none. It does not fail, because nothing may prevent the answer to a theft.
+// LostRunsWarning returns a warning that names the runs whose results are lost if the join file of a host is revoked now, or
+// "" if it runs none. It never fails, because nothing may keep somebody from revoking a stolen file.
 func LostRunsWarning(ctx context.Context, from runs.Reader, hostName string) string {
 	running := runs.Filter{States: []run.State{run.StateStarted}, Worker: hostName, Host: runs.AllHosts, Brief: true}
 	list, err := scan.AdvisoryRead(ctx, from.Runs, running)
@@ -39,14 +39,16 @@ func LostRunsWarning(ctx context.Context, from runs.Reader, hostName string) str
 		hostName, strings.Join(names, ", "))
 }
 
-// MayUseOldFile reports whether the worker of a host may not have its latest join file. A worker reads its file when it starts.
+// MayUseOldFile reports whether the worker of a host may still use a join file that was replaced. A worker
+// only reads its file when it starts, so that is so unless it has started since.
 func MayUseOldFile(ctx context.Context, from members.Reader, h *host.Host) bool {
 	roster, err := scan.AdvisoryRead(ctx, from.Members, members.Filter{})
 	worker := members.FindWorker(h.Name, roster.Members)
 	return err != nil || worker == nil || worker.StartedAt.Before(h.MadeAt)
 }
 
-// ExpiryWarnings describes the join files that expire within host.WarnBefore.
+// ExpiryWarnings returns a warning for each host whose join file expires within
+// host.WarnBefore, with the command that renews it.
 func ExpiryWarnings(r *host.Registry, now time.Time) (warnings []expiry.Warning) {
 	for _, h := range r.Sorted() {
 		if h.NearExpiry(now) {

@@ -37,7 +37,7 @@ type Writer struct {
 	acls   *acl.Admin
 }
 
-// NewWriter reads the hosts for a principal, who must be an admin without a scope.
+// NewWriter reads the joined hosts, and returns a writer that changes them. The author must be an admin without a scope.
 func NewWriter(ctx context.Context, author *change.Author) (*Writer, error) {
 	if err := author.Who.MayAll(access.Admin); err != nil {
 		return nil, err
@@ -63,13 +63,17 @@ type NewHost struct {
 	Grace   time.Duration
 }
 
+// warn adds a text to Warnings, for something that a change has left to an administrator.
 func (s *Writer) warn(text string) { s.Warnings = append(s.Warnings, text) }
 
+// invalidHost returns a *change.InvalidError with a formatted message, for a
+// request about a host that the user must correct.
 func invalidHost(format string, args ...any) error {
 	return &change.InvalidError{Problems: job.Problems{{Message: fmt.Sprintf(format, args...)}}}
 }
 
-// Add lets a host join, and returns its join file, which is not stored.
+// Add lets a host join: it creates its credential and its rights, tests them, and writes its record. It returns the
+// join file, which is not stored anywhere. If a step fails, it takes the new access back.
 func (s *Writer) Add(ctx context.Context, o NewHost) (host.File, error) {
 	f := o.File
 	f.Prefix = s.author.Topics.Names.Prefix
@@ -113,8 +117,8 @@ func (s *Writer) Add(ctx context.Context, o NewHost) (host.File, error) {
 	return f, s.awaitUp(ctx, &h, true)
 }
 
-// growQueues gives the queues of a cluster a partition for each host and each other live worker, or
-// warns. Schedulers with the minimum rights cannot do that.
+// growQueues gives the queues of a cluster a partition for each host and each other live worker, because a worker without
+// one gets no runs. Schedulers with the minimum rights cannot do that themselves. A failure only adds a warning.
 func (s *Writer) growQueues(ctx context.Context, cluster string) {
 	names := s.author.Topics.Names
 	roster, err := members.Read(ctx, s.author.Topics, members.Filter{})
@@ -139,6 +143,8 @@ func (s *Writer) growQueues(ctx context.Context, cluster string) {
 	}
 }
 
+// checkNew returns an error if a host cannot join: its name or cluster is invalid,
+// its name or user is taken, or there are too many hosts.
 func (s *Writer) checkNew(ctx context.Context, o *NewHost) error {
 	f := &o.File
 	if err := errors.Join(host.CheckName(f.Name), job.CheckCluster(f.Cluster)); err != nil {
@@ -164,7 +170,8 @@ func (s *Writer) checkNew(ctx context.Context, o *NewHost) error {
 	return err
 }
 
-// finishAdd revokes the replaced files only when the new one is known to work.
+// finishAdd creates the topics of a new host's cluster, tests its join file, revokes the files that it replaces, and
+// writes its record. In that order, a host never loses its old file for one that does not work.
 func (s *Writer) finishAdd(ctx context.Context, h *host.Host, f *host.File, replaced []host.Host) error {
 	if _, err := s.kafka.EnsureTopics(ctx, []string{h.Cluster}, 0, topicadmin.EnsureOptions{SkipHidden: true}); err != nil {
 		return fmt.Errorf("making the topics of %s: %w", h.Cluster, err)
@@ -178,6 +185,7 @@ func (s *Writer) finishAdd(ctx context.Context, h *host.Host, f *host.File, repl
 	return s.write(ctx, audit.HostAdd, h.Name, h)
 }
 
+// find returns the record of a joined host, or an error that wraps ErrNotFound.
 func (s *Writer) find(name string) (host.Host, error) {
 	h, ok := s.Registry.Hosts[name]
 	if !ok {
@@ -186,7 +194,8 @@ func (s *Writer) find(name string) (host.Host, error) {
 	return h, nil
 }
 
-// Renew sets the end of the access of a host of up. Its join file stays the same.
+// Renew sets a new time at which the access of a host of "belfry up" expires. Its join
+// file stays the same. Hosts of another Kafka do not expire.
 func (s *Writer) Renew(ctx context.Context, name string, endsAt time.Time) error {
 	h, err := s.find(name)
 	if err != nil {
@@ -199,8 +208,8 @@ func (s *Writer) Renew(ctx context.Context, name string, endsAt time.Time) error
 	return s.write(ctx, audit.HostRenew, name, &h)
 }
 
-// Remove ends the access of a host, also on its open connections, and returns what its record said.
-// With keepUser, it leaves the user and the ACLs on a Kafka to somebody else.
+// Remove ends the access of a host, also on its open connections, deletes its record, and returns what that
+// said. With keepUser, it leaves the Kafka user and its ACLs to an administrator.
 func (s *Writer) Remove(ctx context.Context, name string, keepUser bool) (host.Host, error) {
 	h, err := s.find(name)
 	if err == nil && !keepUser {
@@ -215,9 +224,11 @@ func (s *Writer) Remove(ctx context.Context, name string, keepUser bool) (host.H
 	return h, s.awaitUp(ctx, &h, false)
 }
 
+// removeCommand returns the command that removes a host, for errors that advise it.
 func removeCommand(name string) string { return "belfry host remove " + name }
 
-// RevokeOld ends the grace periods of the replaced join files of a host, and returns their records. keepUser is as in Remove.
+// RevokeOld revokes at once the replaced join files of a host that still work during a grace period, and
+// returns their records. With keepUser, it leaves their Kafka users to an administrator.
 func (s *Writer) RevokeOld(ctx context.Context, name string, keepUser bool) ([]host.Host, error) {
 	h, err := s.find(name)
 	old := h.OldFiles
@@ -241,7 +252,7 @@ func (s *Writer) RevokeOld(ctx context.Context, name string, keepUser bool) ([]h
 	return old, nil
 }
 
-// write writes a host, or its tombstone if h is nil, with an audit record.
+// write writes the record of a host, or its tombstone if h is nil, with an audit record. It also applies that to Registry.
 func (s *Writer) write(ctx context.Context, action audit.Action, name string, h *host.Host) error {
 	note, key := audit.Record{Action: action}, host.KeyPrefix+name
 	var value []byte
@@ -264,7 +275,7 @@ func (s *Writer) write(ctx context.Context, action audit.Action, name string, h 
 	return nil
 }
 
-// auditedHost returns what the audit log shows of a host.
+// auditedHost encodes what the audit log shows of a host. It leaves out the fingerprints and addresses of its record.
 func auditedHost(h *host.Host) ([]byte, error) {
 	return topic.Marshal(struct {
 		Name    string    `json:"name"`

@@ -32,7 +32,8 @@ type Builder struct {
 	lastPause   func(name string) audit.Record
 }
 
-// Builder returns the builder for now.
+// Builder returns a builder of statuses for the time now. It reads each source at
+// most once for a job, and stores the first error in failed.
 func (s Sources) Builder(now time.Time, failed *error) *Builder {
 	return &Builder{
 		now:         now,
@@ -42,7 +43,8 @@ func (s Sources) Builder(now time.Time, failed *error) *Builder {
 	}
 }
 
-// Status says whether and when a job runs. It only uses Paused, Pause, Aside, Adjustments and Held of st.
+// Status returns whether a job is paused or held, by whom, and when it runs next. It
+// only uses Paused, Pause, Aside, Adjustments and Held of st.
 func (b *Builder) Status(j topic.Job, st *jobstate.JobState) JobStatus {
 	s := NewStatus(b.compiler, j, st.Paused, st.Aside, b.now)
 	s.applyAdjustments(b.compiler, st.Adjustments, b.adjustments, b.now)
@@ -53,20 +55,22 @@ func (b *Builder) Status(j topic.Job, st *jobstate.JobState) JobStatus {
 	return s
 }
 
-// State is like Status, and adds the job's health from the whole of st.
+// State returns the job's Status together with its health, such as failing or
+// late. Unlike Status, it needs the whole state st.
 func (b *Builder) State(j topic.Job, st *jobstate.JobState) JobState {
 	s := JobState{JobStatus: b.Status(j, st)}
 	s.Judge(b.compiler, st, b.now)
 	return s
 }
 
-// NextToSkip returns the next due time that would run if none were skipped on request, or zero.
+// NextToSkip returns the due time that a request to skip would be about, or zero if there is none. It
+// ignores an earlier skip, so that repeating the request names the same time.
 func (b *Builder) NextToSkip(j topic.Job, st *jobstate.JobState) time.Time {
 	s := JobStatus{Job: j, Paused: st.Paused, Aside: st.Aside, Adjustments: st.Adjustments}
 	return cmp.Or(st.JitteredDue(b.now), s.nextWith(b.compiler, Omissions{{PausedUntil: st.Adjustments.PausedUntil}}, b.now))
 }
 
-// OrNil returns the definition in a result of Reader.Job. A missing job is nil, and not an error.
+// OrNil takes the result of looking up a job, and returns its definition. A missing job gives nil, and no error.
 func OrNil(j topic.Job, err error) (*job.Job, error) {
 	switch {
 	case errors.As(err, new(*NotFoundError)):

@@ -15,8 +15,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// Definitions returns all jobs by name. It ignores unreadable records, which applying
-// the job again repairs, and records in the wrong partition.
+// Definitions reads the definitions of all jobs from Kafka, by name. It ignores records in the wrong
+// partition, and unreadable ones, which applying the job again repairs.
 func Definitions(ctx context.Context, t *scan.Topics) (map[string]topic.Job, error) {
 	jobs, err := definitionsOf(ctx, t, nil, states.AnyJob)
 	if err != nil {
@@ -25,7 +25,8 @@ func Definitions(ctx context.Context, t *scan.Topics) (map[string]topic.Job, err
 	return jobs, nil
 }
 
-// DefinitionsOf is like Definitions for some jobs. It only reads their shards.
+// DefinitionsOf reads the definitions of the named jobs, by name, and leaves out
+// those that do not exist. It only reads their shards.
 func DefinitionsOf(ctx context.Context, t *scan.Topics, names []string) (map[string]topic.Job, error) {
 	if len(names) == 0 {
 		return map[string]topic.Job{}, nil
@@ -37,6 +38,8 @@ func DefinitionsOf(ctx context.Context, t *scan.Topics, names []string) (map[str
 	return jobs, nil
 }
 
+// definitionsOf reads some partitions of the jobs topic, or all if that is nil, and
+// returns the decoded definitions of the jobs whose names are wanted.
 func definitionsOf(ctx context.Context, t *scan.Topics, partitions []int32, wanted func(string) bool) (map[string]topic.Job, error) {
 	stored, err := latestDefinitions(ctx, t, partitions, wanted)
 	return stored.takeAll(), err
@@ -49,11 +52,14 @@ type storedDefinitions struct {
 	fields  job.FieldTable
 }
 
+// latestDefinitions reads the last record of each wanted job in some partitions, or in all if that
+// is nil. It does not decode them, which would take five times the memory.
 func latestDefinitions(ctx context.Context, t *scan.Topics, partitions []int32, wanted func(string) bool) (*storedDefinitions, error) {
 	return latestDefinitionsIf(ctx, t, partitions, func(name string, _ []byte) bool { return wanted(name) })
 }
 
-// latestDefinitionsIf keeps the jobs whose last record is wanted.
+// latestDefinitionsIf is like latestDefinitions, but wanted also sees the encoded record. So a caller can
+// rule out most jobs by a text that their records lack, without decoding them.
 func latestDefinitionsIf(ctx context.Context, t *scan.Topics, partitions []int32, wanted func(name string, value []byte) bool) (*storedDefinitions, error) {
 	s := &storedDefinitions{t: t, records: map[string][]byte{}}
 	return s, t.ReadAll(ctx, t.Names.Jobs(), partitions, func(r *kgo.Record) error {
@@ -69,7 +75,7 @@ func latestDefinitionsIf(ctx context.Context, t *scan.Topics, partitions []int32
 	})
 }
 
-// takeAll decodes the readable records.
+// takeAll decodes all records, and returns the readable ones by name. It leaves s empty.
 func (s *storedDefinitions) takeAll() map[string]topic.Job {
 	jobs := make(map[string]topic.Job, len(s.records))
 	for name := range s.records {
@@ -80,7 +86,8 @@ func (s *storedDefinitions) takeAll() map[string]topic.Job {
 	return jobs
 }
 
-// take decodes the record of a job and removes it. It returns nil if that is missing or unreadable.
+// take decodes the record of a job, and removes it to free its memory. It
+// returns nil if the record is missing or unreadable.
 func (s *storedDefinitions) take(name string) *topic.Job {
 	value, found := s.records[name]
 	if !found {
@@ -92,13 +99,14 @@ func (s *storedDefinitions) take(name string) *topic.Job {
 	return j
 }
 
-// Definition implements admin.Reader.
+// Definition reads the current definition of a job from its shard in Kafka, or returns a *NotFoundError.
 func Definition(ctx context.Context, t *scan.Topics, name string) (topic.Job, error) {
 	jobs, err := definitionsOf(ctx, t, t.ShardOf(name), func(other string) bool { return other == name })
 	return jobAmong(jobs, name, err)
 }
 
-// jobAmong returns one job of a result of definitionsOf.
+// jobAmong picks the named job from definitions that were just read, or returns a *NotFoundError.
+// err is the error of that read, which it returns with the job's name.
 func jobAmong(jobs map[string]topic.Job, name string, err error) (topic.Job, error) {
 	if err != nil {
 		return topic.Job{}, fmt.Errorf("looking for job %s: %w", name, err)
@@ -110,7 +118,7 @@ func jobAmong(jobs map[string]topic.Job, name string, err error) (topic.Job, err
 	return j, nil
 }
 
-// Clusters returns the clusters that have jobs, in order.
+// Clusters returns the sorted names of the clusters that have jobs, according to the definitions in Kafka.
 func Clusters(ctx context.Context, t *scan.Topics) ([]string, error) {
 	stored, err := latestDefinitions(ctx, t, nil, states.AnyJob)
 	if err != nil {
@@ -123,8 +131,8 @@ func Clusters(ctx context.Context, t *scan.Topics) ([]string, error) {
 	return slices.Sorted(maps.Keys(clusters)), nil
 }
 
-// ClusterOf returns the cluster of a record of the jobs topic, and adds it to known. Only for a new cluster
-// does it check the whole record, which takes several times as long.
+// ClusterOf returns the cluster of an encoded job, and adds it to known. Only for a cluster that is not yet
+// known does it decode and check the whole record, which takes several times as long.
 func ClusterOf(value []byte, known map[string]bool) (string, error) {
 	var record struct {
 		Job struct {
@@ -143,8 +151,9 @@ func ClusterOf(value []byte, known map[string]bool) (string, error) {
 	return j.Job.Cluster, nil
 }
 
-// LinkedDefinitions is like Definitions, but may leave out the jobs that neither have needs nor are needed.
-// It always includes the job of j's name, and those that j needs. Decoding takes most of the time of Definitions.
+// LinkedDefinitions reads the definitions against which the dependencies of j are checked: its stored
+// self, the jobs that it needs, and all jobs that have needs or are needed. Leaving out the others
+// saves decoding them, which takes most of the time of Definitions.
 func LinkedDefinitions(ctx context.Context, t *scan.Topics, j *job.Job) (map[string]topic.Job, error) {
 	names := []string{j.Name}
 	for _, need := range j.Needs {
@@ -153,7 +162,8 @@ func LinkedDefinitions(ctx context.Context, t *scan.Topics, j *job.Job) (map[str
 	return DefinitionsWithLinked(ctx, t, names)
 }
 
-// DefinitionsWithLinked returns the named jobs, and those that have needs or are needed.
+// DefinitionsWithLinked reads the definitions of the named jobs, and of all jobs that have needs or are
+// needed. That is enough for the graph of dependencies, and saves decoding the others.
 func DefinitionsWithLinked(ctx context.Context, t *scan.Topics, names []string) (map[string]topic.Job, error) {
 	named := Filter{Names: names}.Matcher()
 	stored, err := latestDefinitionsIf(ctx, t, nil, func(name string, value []byte) bool {
@@ -176,7 +186,8 @@ func DefinitionsWithLinked(ctx context.Context, t *scan.Topics, names []string) 
 	return jobs, err
 }
 
-// sharedJob is like Job, but may be a few seconds old in a batch. Job never is, because scopes are checked against it.
+// sharedJob returns the definition of a job, from a read that the requests of a batch share, so it may be
+// a few seconds old. Scopes must be checked against Definition, which never is.
 func sharedJob(ctx context.Context, t *scan.Topics, name string) (topic.Job, error) {
 	jobs, err := scan.ReadForJob(ctx, t, "definitions", name, definitionsOf)
 	return jobAmong(jobs, name, err)

@@ -49,8 +49,8 @@ func (f *Finder) Current(ctx context.Context, name string) (topic.Job, error) {
 	return j, nil
 }
 
-// OutOfScope returns the error about a job that a principal's scope does not cover. Unless another
-// grant lets it see the job, the job counts as missing.
+// OutOfScope returns the error for a change of a job that the principal's scope does not cover. It is a
+// *NotFoundError, so that it does not reveal the job, unless another grant lets the principal see it.
 func OutOfScope(who access.Principal, needed access.Role, j *job.Job) error {
 	if who.For(access.Viewer).Scope.Covers(j.Cluster, j.Labels) {
 		return &access.DeniedError{Principal: who, Needed: needed, Job: j.Name}
@@ -58,7 +58,7 @@ func OutOfScope(who access.Principal, needed access.Role, j *job.Job) error {
 	return &NotFoundError{Job: j.Name}
 }
 
-// Allowed returns the job with the name if the principal may operate it.
+// Allowed returns the definition of a job if who has the role operator for it. A job that who may not see counts as missing.
 func (f *Finder) Allowed(ctx context.Context, who access.Principal, name string) (topic.Job, error) {
 	if err := who.May(access.Operator); err != nil {
 		return topic.Job{}, err

@@ -11,8 +11,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// FollowedGraph returns the graph of j, the job whose due times it has (job.Job.Follows), and so on, as
-// far as the reader has them. It reads nothing if j follows no job.
+// FollowedGraph returns a graph with j, the job whose due times it follows (job.Job.Follows), the one which that follows,
+// and so on, as far as the reader has them. A job without a schedule of its own needs these to compute its due times.
 func FollowedGraph(ctx context.Context, from Reader, j *job.Job) (*job.Graph, error) {
 	jobs := []job.Job{*j}
 	for len(jobs) <= job.MaxFollowers {
@@ -32,7 +32,8 @@ func FollowedGraph(ctx context.Context, from Reader, j *job.Job) (*job.Graph, er
 	return job.GraphOf(jobs), nil
 }
 
-// Zone is like periods.ZoneOf, and returns the inherited zone of a job that follows another.
+// Zone returns the time zone in which the due times of j are read and shown. For a job that
+// follows another, it is the zone of the job that has the schedule.
 func Zone(ctx context.Context, from Reader, j *job.Job) (*time.Location, error) {
 	g, err := FollowedGraph(ctx, from, j)
 	if err != nil {
@@ -44,7 +45,7 @@ func Zone(ctx context.Context, from Reader, j *job.Job) (*time.Location, error) 
 	return periods.ZoneOf(j)
 }
 
-// GraphOf returns the graph of a list of jobs.
+// GraphOf returns the graph of the dependencies between the listed jobs.
 func GraphOf(jobs []JobStatus) *job.Graph {
 	return job.NewGraph(func(yield func(*job.Job) bool) {
 		for i := 0; i < len(jobs) && yield(&jobs[i].Job.Job); {
@@ -53,7 +54,7 @@ func GraphOf(jobs []JobStatus) *job.Graph {
 	})
 }
 
-// GraphOfRecords returns the graph of the jobs in records.
+// GraphOfRecords returns the graph of the dependencies between stored jobs.
 func GraphOfRecords(records map[string]topic.Job) *job.Graph {
 	return job.NewGraph(func(yield func(*job.Job) bool) {
 		for _, r := range records {

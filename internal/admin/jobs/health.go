@@ -7,7 +7,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 )
 
-// BlockedText says what b counts, or returns "" if it is nil.
+// BlockedText says how many runs of a job a dependency blocks or has caused to be skipped, as
+// in "2 runs are blocked by a dependency". It returns "" if b is nil.
 func BlockedText(b *jobstate.Blocked) string {
 	switch {
 	case b == nil:

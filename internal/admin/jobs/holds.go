@@ -37,7 +37,8 @@ type SkippedDueTimes struct {
 	To    time.Time `json:"to"`
 }
 
-// Text says how many they are, and how to run them. cause is "pause" or "hold".
+// Text says how many due times the named job has skipped, with the backfill
+// command that runs them. cause is "pause" or "hold".
 func (d SkippedDueTimes) Text(name, cause string) string {
 	count := phrase.Count(d.Count, "due time")
 	if d.More {

@@ -19,7 +19,8 @@ func ParseLabels(texts ...string) (map[string]string, error) {
 	return LabelsOf(pairs)
 }
 
-// LabelsOf is like ParseLabels for texts that have one label each.
+// LabelsOf reads a filter of labels from texts of the form key=value, one label each. It
+// refuses two values for one key, which no job could match.
 func LabelsOf(pairs []string) (labels map[string]string, err error) {
 	for _, pair := range pairs {
 		key, value, ok := strings.Cut(strings.TrimSpace(pair), "=")

@@ -10,13 +10,14 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// List implements admin.Reader.
+// List reads the jobs of a filter from Kafka, sorted by name, each with its pause and its next due time.
 func List(ctx context.Context, t *scan.Topics, f Filter) ([]JobStatus, error) {
 	all, _, err := listJobs(ctx, t, f, func(j *scannedJob) JobStatus { return j.JobStatus })
 	return all, err
 }
 
-// ListStates implements admin.Inspector.
+// ListStates is like List, and adds each job's unfinished runs, its health and what it
+// waits for. In a server, it waits for a turn of the budget.
 func ListStates(ctx context.Context, t *scan.Topics, f Filter) (JobStates, error) {
 	ctx, release, err := t.Searches.Take(ctx)
 	if err != nil {
@@ -36,7 +37,8 @@ func ListStates(ctx context.Context, t *scan.Topics, f Filter) (JobStates, error
 	return JobStates{Jobs: jobs, Unlisted: scan.unlisted}, scan.addWaits(ctx, jobs, work)
 }
 
-// listJobs returns a row for each job of a filter, by name.
+// listJobs reads the definitions and states of a filter's jobs, and returns what rowOf makes of each, sorted by
+// name. It also returns the scan, which knows the locks and running runs that explain waits.
 func listJobs[T any](ctx context.Context, t *scan.Topics, f Filter, rowOf func(*scannedJob) T) ([]T, *jobScan, error) {
 	hinted := len(f.Among.Names)+len(f.Among.Labels) > 0 || f.Mention != ""
 	if hinted && len(f.Names) == 0 {
@@ -83,7 +85,8 @@ func listJobs[T any](ctx context.Context, t *scan.Topics, f Filter, rowOf func(*
 	return kept, scan, nil
 }
 
-// candidates returns the names of the jobs that may match Among and Mention of a filter. It decodes nothing.
+// candidates returns the names of the jobs that may have the names, labels and text that a filter asks for. It
+// only searches the bytes of their records, so that the others need not be decoded.
 func candidates(ctx context.Context, t *scan.Topics, f *Filter) ([]string, error) {
 	texts := []string{f.Mention}
 	for name, value := range f.Among.Labels {

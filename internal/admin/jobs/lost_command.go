@@ -19,7 +19,8 @@ type LostCommand struct {
 // LostCommands are those of a job, oldest first.
 type LostCommands []LostCommand
 
-// LostCommandsOf returns the lost commands in the state of a job.
+// LostCommandsOf returns the commands of a job that may still be running although
+// their runs have ended as lost, as its state lists them.
 func LostCommandsOf(st *jobstate.JobState) (all LostCommands) {
 	for _, c := range st.LostCommands {
 		all = append(all, LostCommand{Run: c.ID, Worker: c.Holder, Running: c.Running, Cancelled: c.Cancelled})
@@ -27,12 +28,14 @@ func LostCommandsOf(st *jobstate.JobState) (all LostCommands) {
 	return all
 }
 
-// Has reports whether the command of a run is among them.
+// Has reports whether the command of the run with that ID may still be running.
+// Such a run can be cancelled although it has ended.
 func (all LostCommands) Has(id run.ID) bool {
 	return slices.ContainsFunc(all, func(c LostCommand) bool { return c.Run == id })
 }
 
-// LostCommandNotes returns a note for each lost command that is known to be running.
+// LostCommandNotes returns a note for each command of the job that is known to be running although its
+// run has ended as lost. The note says what that holds up, and how to stop it.
 func (j *JobStatus) LostCommandNotes() (notes []string) {
 	for _, c := range j.LostCommands {
 		if !c.Running {

@@ -22,7 +22,8 @@ type Omission struct {
 // Omissions are all pauses and skips that affect the due times of a job.
 type Omissions []Omission
 
-// OmissionOf returns the job's own pause and skip.
+// OmissionOf returns what keeps due times of a job itself from running: a pause without an end, or the end
+// of a timed pause and a skipped due time. paused says that a pause was requested.
 func OmissionOf(j *job.Job, paused bool, h jobstate.Adjustments) Omission {
 	untilResumed := paused && h.PausedUntil.IsZero()
 	if untilResumed || j.Paused {
@@ -31,11 +32,11 @@ func OmissionOf(j *job.Job, paused bool, h jobstate.Adjustments) Omission {
 	return Omission{PausedUntil: h.PausedUntil, Skip: h.Skip}
 }
 
-// Outlasts reports whether h has a pause that lasts beyond until.
+// Outlasts reports whether the job is still paused at until, because its pause ends later or has no end.
 func (h Omission) Outlasts(until time.Time) bool { return h.Indefinite || h.PausedUntil.After(until) }
 
-// OmissionsOf returns the omissions of j and of the jobs that it follows, because j loses the due times
-// that they skip. own has the OmissionOf of each job, by name.
+// OmissionsOf returns the pauses and skips that cost j due times: its own, and those of the jobs
+// whose due times it follows. own has the OmissionOf of each job, by name.
 func OmissionsOf(c *job.Compiler, j *job.Job, own map[string]Omission) Omissions {
 	var all Omissions
 	for _, link := range append([]*job.Job{j}, c.Followed(j)...) {
@@ -52,8 +53,8 @@ func OmissionsOf(c *job.Compiler, j *job.Job, own map[string]Omission) Omissions
 	return all
 }
 
-// Reason returns why a timed pause or a skip keeps a due time after now from running, or "".
-// It ignores indefinite pauses, which may end at any time.
+// Reason returns the reason for which a future due time will be skipped, such as a timed pause, or "" if it
+// will run. It ignores pauses without an end, which may be resumed at any time.
 func (hs Omissions) Reason(due, now time.Time) string {
 	if due.Before(now) {
 		return ""
@@ -73,7 +74,7 @@ func (hs Omissions) Reason(due, now time.Time) string {
 	return ""
 }
 
-// Indefinite reports whether one of the omissions is a pause without an end.
+// Indefinite reports whether the job, or one that it follows, is paused without an end.
 func (hs Omissions) Indefinite() bool {
 	return slices.ContainsFunc(hs, func(h Omission) bool { return h.Indefinite })
 }
@@ -88,7 +89,8 @@ func (hs Omissions) ResumeAt(from time.Time) time.Time {
 	return from
 }
 
-// Next returns when a job with these due times runs next, or zero. It ignores indefinite pauses.
+// Next returns the first of the due times after a time that no timed pause or skip
+// keeps from running, or zero. It ignores pauses without an end.
 func (hs Omissions) Next(times needs.DueTimes, after time.Time) time.Time {
 	due := times.Next(hs.ResumeAt(after.Add(1)).Add(-1))
 	for hs.Reason(due, after) != "" {

@@ -26,7 +26,8 @@ type Pause struct {
 	AfterFailures int       `json:"after_failures,omitzero" doc:"The number of failed runs in a row, if pause_after_failures has paused the job."`
 }
 
-// pauseOf returns the Pause of a paused job. lastPause is as in Sources.
+// pauseOf returns who has paused a paused job, when and why. That comes from the definition, the job's
+// state, or the latest audit record about its pause, which lastPause returns.
 func pauseOf(j *topic.Job, holds jobstate.Adjustments, stored *jobstate.Pause, lastPause func(name string) audit.Record) *Pause {
 	if j.Job.Paused {
 		return &Pause{By: j.AppliedBy, At: j.AppliedAt.UTC().Truncate(time.Microsecond), InDefinition: true}
@@ -59,7 +60,7 @@ type PauseNote struct {
 	PausedAt time.Time `json:"paused_at"`
 }
 
-// PauseNoteOf reads the audit record of a pause.
+// PauseNoteOf returns the reason, the end and the author of a pause from its audit record.
 func PauseNoteOf(r *audit.Record) (n PauseNote) {
 	_ = topic.Unmarshal(r.After, &n) // a pause without a reason has no fields
 	n.Reason = strings.ToValidUTF8(n.Reason[:min(len(n.Reason), MaxPauseReason)], "")
@@ -69,7 +70,8 @@ func PauseNoteOf(r *audit.Record) (n PauseNote) {
 	return n
 }
 
-// Fields returns the fields for an audit record, except Until, which comes from the request.
+// Fields returns the note as details for the audit record of a pause, from which PauseNoteOf
+// reads it back. It leaves out Until, which is added from the request.
 func (n PauseNote) Fields() map[string]any {
 	fields := map[string]any{}
 	if n.Reason != "" {
@@ -84,7 +86,8 @@ func (n PauseNote) Fields() map[string]any {
 	return fields
 }
 
-// DecodePause decodes an audit record if it is about a requested pause or its end.
+// DecodePause decodes an audit record if it is about a pause or a resume, and otherwise returns false. It rules
+// out most other records by their bytes, because the whole log is searched for these.
 func DecodePause(value []byte) (r audit.Record, ok bool) {
 	if !bytes.Contains(value, []byte(audit.JobPause)) && !bytes.Contains(value, []byte(audit.JobResume)) { // much faster than decoding
 		return r, false

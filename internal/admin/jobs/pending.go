@@ -35,14 +35,16 @@ type PendingRun struct {
 	Backfill string `json:"backfill,omitempty"`
 }
 
-// In reports whether p can start in w, whose end may be zero.
+// In reports whether p can start within the window w. A window with a zero end is
+// open, and a run without a time counts as starting now.
 func (p *PendingRun) In(w plan.Window, now time.Time) bool {
 	at := cmp.Or(p.At, now)
 	beforeEnd := w.To.IsZero() || at.Before(w.To)
 	return beforeEnd && !at.Before(w.From)
 }
 
-// IfAfter returns at if it is after now, or else zero.
+// IfAfter returns at in UTC if it is in the future, and otherwise zero. That is the
+// At of a PendingRun, where zero means as soon as possible.
 func IfAfter(at, now time.Time) time.Time {
 	if at.After(now) {
 		return at.UTC()
@@ -50,8 +52,8 @@ func IfAfter(at, now time.Time) time.Time {
 	return time.Time{}
 }
 
-// PendingRuns returns the runs that wait for an attempt. It leaves out blocked runs, and those that
-// a schedule or a backfill still counts.
+// PendingRuns returns those of the runs that wait for an attempt, for lists of what will run next. It leaves out
+// blocked runs, and those that such a list already has from a schedule or a backfill.
 func PendingRuns(runs []ledger.Run, now time.Time) []PendingRun {
 	var all []PendingRun
 	for i := range runs {
@@ -80,7 +82,8 @@ type PendingGroup struct {
 	Untimed int
 }
 
-// GroupPending groups pending runs, and sorts the groups by job and kind.
+// GroupPending puts pending runs into one group for each job and kind, such as the retries of a job, and
+// sorts the groups in that order. Each becomes one row of a list or a calendar.
 func GroupPending(all []PendingRun) []PendingGroup {
 	sorted := slices.SortedFunc(slices.Values(all), func(a, b PendingRun) int {
 		return cmp.Or(cmp.Compare(a.Job, b.Job), cmp.Compare(a.Kind, b.Kind), a.At.Compare(b.At))
@@ -100,8 +103,8 @@ func GroupPending(all []PendingRun) []PendingGroup {
 	return groups
 }
 
-// Due returns the group's times like those of a schedule. Equal times are moved a nanosecond
-// apart, so that each is counted.
+// Due returns the start times of the group in the form of a schedule, so that calendars can count them like
+// due times. Equal times are moved a nanosecond apart, so that each is counted.
 func (g *PendingGroup) Due() plan.Due {
 	times := slices.Clone(g.Times)
 	for i := 1; i < len(times); i++ {

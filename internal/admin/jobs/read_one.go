@@ -23,7 +23,8 @@ import (
 // upstreamWait limits the time for reading the states of the jobs that a job follows.
 const upstreamWait = 5 * time.Second
 
-// ReadState implements admin.Inspector.
+// ReadState reads one job with its health from Kafka, or returns a *NotFoundError. It is much cheaper
+// than ListStates, because it leaves out the job's runs and what they wait for.
 func ReadState(ctx context.Context, t *scan.Topics, name string) (JobState, error) {
 	j, st, err := jobWithState(ctx, t, name)
 	if err != nil {
@@ -48,7 +49,8 @@ func ReadState(ctx context.Context, t *scan.Topics, name string) (JobState, erro
 	return s, err
 }
 
-// endedBefore returns JobState.EndedBefore. Retries and requeues of timers may wait outside of the state.
+// endedBefore returns a time before which all of a job's due runs have ended: the earliest due time of its unfinished runs,
+// or the time of the read. It is zero if the state may not list all runs, as for a job with timers.
 func endedBefore(st *states.At) time.Time {
 	if !st.Complete || st.Timers != nil {
 		return time.Time{}
@@ -69,7 +71,7 @@ type Skippable struct {
 	Backlog []jobstate.Unstarted
 }
 
-// NextToSkip returns which due time of a job a request would skip now.
+// NextToSkip reads which due time of a job a request to skip would be about now, and which earlier runs still wait.
 func NextToSkip(ctx context.Context, t *scan.Topics, name string) (Skippable, error) {
 	j, st, err := jobWithState(ctx, t, name)
 	if err != nil {
@@ -79,6 +81,7 @@ func NextToSkip(ctx context.Context, t *scan.Topics, name string) (Skippable, er
 	return Skippable{Due: due, Paused: st.Paused || j.Job.Paused, Backlog: st.Backlog(st.ReadAt)}, err
 }
 
+// jobWithState reads the definition and the state of one job. The requests of a batch share both reads.
 func jobWithState(ctx context.Context, t *scan.Topics, name string) (topic.Job, states.At, error) {
 	j, err := sharedJob(ctx, t, name)
 	if err != nil {
@@ -88,7 +91,8 @@ func jobWithState(ctx context.Context, t *scan.Topics, name string) (topic.Job, 
 	return j, st, err
 }
 
-// jobSources returns sources without Adjustments.
+// jobSources returns the functions with which a Builder reads other jobs and the authors of pauses from
+// Kafka. The audit log is read at most once. The caller must add Adjustments.
 func jobSources(ctx context.Context, t *scan.Topics) Sources {
 	pauses := sync.OnceValues(func() (pauseLog, error) { return sharedPauses(ctx, t) })
 	return Sources{
@@ -100,7 +104,8 @@ func jobSources(ctx context.Context, t *scan.Topics) Sources {
 	}
 }
 
-// LastPause is like Sources.LastPause, but fails if the audit log is missing or may not be read.
+// LastPause returns the latest audit record that pauses or resumes a job, or a zero one. Unlike the
+// lists of jobs, it fails if the audit log is missing or may not be read.
 func LastPause(ctx context.Context, t *scan.Topics, name string) (audit.Record, error) {
 	log, err := sharedPauses(ctx, t)
 	return log.latest[name], cmp.Or(err, log.unreadable)
@@ -113,12 +118,15 @@ type pauseLog struct {
 	unreadable error
 }
 
+// sharedPauses returns the result of pauses, from a read that the requests of a batch share.
 func sharedPauses(ctx context.Context, t *scan.Topics) (pauseLog, error) {
 	return scan.ShareRead(ctx, t.Batch, "pauses", 1, func(ctx context.Context) (pauseLog, error) {
 		return pauses(ctx, t)
 	})
 }
 
+// pauses reads the audit log for the latest pause or resume of each job, which says who made it and why. A
+// log that is missing or may not be read is noted in the result, and is no error.
 func pauses(ctx context.Context, t *scan.Topics) (pauseLog, error) {
 	latest := map[string]audit.Record{}
 	err := t.ReadAll(ctx, t.Names.Audit(), nil, func(r *kgo.Record) error {

@@ -28,8 +28,9 @@ type Sample struct {
 	Unlisted, RunningDeleted int
 }
 
-// ReadSample calls factsOf for every job, in no order and without its Wait, so that the caller can count them. It keeps
-// a sample in which status.Of and diagnosis.Check find the same as in all jobs. It reads a few shards at a time.
+// ReadSample reads all jobs, but keeps only a sample in which status.Of and diagnosis.Check find the
+// same as in all of them, so that a status needs little memory. It calls factsOf for every job, in no
+// order and without its Wait, so that the caller can count them.
 func ReadSample(ctx context.Context, t *scan.Topics, factsOf func(*JobState) diagnosis.Job) (Sample, error) {
 	ctx, release, err := t.Searches.Take(ctx)
 	if err != nil {
@@ -65,7 +66,7 @@ func ReadSample(ctx context.Context, t *scan.Topics, factsOf func(*JobState) dia
 	return sample, scan.addWaits(ctx, sample.Jobs, work)
 }
 
-// graph reads the jobs that the scanned ones need, and returns a graph with both.
+// graph returns the graph of dependencies of the scanned jobs. It first reads the needed jobs that the scan has not kept.
 func (s *jobScan) graph(ctx context.Context) (*job.Graph, error) {
 	var needed []string
 	for _, j := range s.knownJobs() {
@@ -77,6 +78,7 @@ func (s *jobScan) graph(ctx context.Context) (*job.Graph, error) {
 	return job.NewGraph(slices.Values(s.knownJobs())), err
 }
 
+// knownJobs returns the definitions that the scan has kept, in no order, without the entries of missing jobs.
 func (s *jobScan) knownJobs() []*job.Job {
 	return slices.DeleteFunc(slices.Collect(maps.Values(s.known)), func(j *job.Job) bool { return j == nil })
 }
@@ -96,6 +98,8 @@ type jobGroup struct {
 	waits string
 }
 
+// offer keeps a copy of a job if it has details of its own, such as running attempts, or is
+// among the first by name of the jobs that are in the same condition.
 func (s *sampler) offer(j *scannedJob, facts diagnosis.Job) {
 	if facts.Individual() || len(j.LostCommands) > 0 {
 		s.individual = append(s.individual, new(*j))
@@ -116,6 +120,8 @@ func (s *sampler) offer(j *scannedJob, facts diagnosis.Job) {
 	}
 }
 
+// kindsOfWaits returns the different states and reasons of unfinished runs as one sorted text. Late jobs
+// with the same text probably wait for the same thing, so a few can stand for all.
 func kindsOfWaits(runs []ledger.Run) string {
 	kinds := make([]string, len(runs))
 	for i := range runs {
@@ -125,6 +131,7 @@ func kindsOfWaits(runs []ledger.Run) string {
 	return strings.Join(slices.Compact(kinds), " ")
 }
 
+// all returns the jobs that the sampler has kept, sorted by name.
 func (s *sampler) all() []*scannedJob {
 	all := s.individual
 	for _, first := range s.groups {
@@ -134,6 +141,7 @@ func (s *sampler) all() []*scannedJob {
 	return all
 }
 
+// byName compares two scanned jobs by their names, for sorting.
 func byName(a, b *scannedJob) int { return cmp.Compare(a.Job.Job.Name, b.Job.Job.Name) }
 
 // MaxTroubled is how many jobs of each condition a Status lists.

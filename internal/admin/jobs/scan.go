@@ -27,6 +27,7 @@ type unfinishedWork struct {
 	timers run.Reason
 }
 
+// isEmpty reports whether the job has no unfinished run and no due timer that waits, so that there is no wait to explain.
 func (w *unfinishedWork) isEmpty() bool { return len(w.runs) == 0 && w.timers == "" }
 
 // jobScan joins definitions with their states, and passes the jobs on one at a time, in no order. It only
@@ -53,12 +54,14 @@ type jobScan struct {
 	unlisted, runningDeleted int
 }
 
+// follower is a job that has the due times of another, with its state.
 type follower struct {
 	job   *topic.Job
 	state *jobstate.JobState
 }
 
-// newJobScan returns a scan of the named jobs, or of all if there are no names.
+// newJobScan returns a scan of the named jobs, or of all if there are no names. It reads nothing
+// yet: the caller sets visit, and calls definitions, add and finish.
 func newJobScan(ctx context.Context, t *scan.Topics, names []string) *jobScan {
 	s := &jobScan{t: t, wanted: states.AnyJob, known: map[string]*job.Job{}, adjustments: map[string]jobstate.Adjustments{}}
 	if len(names) > 0 {
@@ -71,6 +74,8 @@ func newJobScan(ctx context.Context, t *scan.Topics, names []string) *jobScan {
 	return s
 }
 
+// definitions reads the records of the scan's jobs in some partitions, or in all if
+// that is nil. They stay encoded until add needs each.
 func (s *jobScan) definitions(ctx context.Context, partitions []int32) (*storedDefinitions, error) {
 	stored, err := latestDefinitions(ctx, s.t, partitions, s.wanted)
 	if err != nil {
@@ -79,7 +84,8 @@ func (s *jobScan) definitions(ctx context.Context, partitions []int32) (*storedD
 	return stored, nil
 }
 
-// add reads the states of some partitions. stored has their definitions.
+// add reads the states in some partitions, joins each with its definition from stored, and passes the
+// job to visit. A job that no scheduler has seen yet gets an empty state.
 func (s *jobScan) add(ctx context.Context, partitions []int32, stored *storedDefinitions) error {
 	current, err := states.Each(ctx, s.t, partitions, s.wanted, func(st *jobstate.JobState) { s.take(stored.take(st.Job), st) })
 	if err != nil {
@@ -93,7 +99,8 @@ func (s *jobScan) add(ctx context.Context, partitions []int32, stored *storedDef
 	return s.failed
 }
 
-// take handles a job. j is nil if it was deleted.
+// take passes one job to visit, and keeps what other jobs depend on, such as its running runs. A job that follows
+// another waits for finish. j is nil if the job was deleted, and only its state is left.
 func (s *jobScan) take(j *topic.Job, st *jobstate.JobState) {
 	started := startedRuns(st)
 	s.started = append(s.started, started...)
@@ -117,10 +124,13 @@ func (s *jobScan) take(j *topic.Job, st *jobstate.JobState) {
 	s.emit(j, st)
 }
 
+// startedRuns returns the runs in a job's state that have started and not ended.
 func startedRuns(st *jobstate.JobState) []ledger.Run {
 	return slices.DeleteFunc(health.Unfinished(st), func(r ledger.Run) bool { return r.State != run.StateStarted })
 }
 
+// emit builds the JobState of a job from its definition and its state, and passes it to visit.
+// All jobs share one variable, so that a scan of many allocates little.
 func (s *jobScan) emit(j *topic.Job, st *jobstate.JobState) {
 	one := &s.current
 	*one = scannedJob{JobState: s.builder.State(*j, st), work: unfinishedWork{health.Unfinished(st), st.Timers.WhyDueWait()}}
@@ -130,7 +140,8 @@ func (s *jobScan) emit(j *topic.Job, st *jobstate.JobState) {
 	s.visit(one)
 }
 
-// finish reads the jobs that are followed, and passes on their followers.
+// finish passes on the jobs that follow the due times of others, and must be called after the last add. It first
+// reads those other jobs, with their pauses and skips, where the scan has not covered them.
 func (s *jobScan) finish(ctx context.Context) error {
 	var followed []string
 	for _, f := range s.followers {
@@ -172,7 +183,8 @@ func (s *jobScan) finish(ctx context.Context) error {
 	return s.failed
 }
 
-// readMissing adds the definitions of jobs to known.
+// readMissing reads the definitions of those named jobs that s.known lacks, and adds them. A job
+// that does not exist is added as nil, so that it is not looked for again.
 func (s *jobScan) readMissing(ctx context.Context, names []string) error {
 	missing := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		_, known := s.known[name]

@@ -18,7 +18,7 @@ type Selector struct {
 	Labels map[string]string
 }
 
-// Match reports whether s selects j.
+// Match reports whether j has all labels of the selector, and matches one of its names or patterns, if it has any.
 func (s Selector) Match(j *job.Job) bool {
 	for key, want := range s.Labels {
 		if value, ok := j.Labels[key]; !ok || value != want {
@@ -28,7 +28,8 @@ func (s Selector) Match(j *job.Job) bool {
 	return s.MatchesName(j.Name)
 }
 
-// MatchesName is like Match, but ignores the labels.
+// MatchesName reports whether a job's name matches one of the selector's names or patterns, if it
+// has any. It ignores the labels, and so also works for deleted jobs.
 func (s Selector) MatchesName(name string) bool {
 	return len(s.Names) == 0 || slices.ContainsFunc(s.Names, func(pattern string) bool { return MatchName(pattern, name) })
 }
@@ -49,7 +50,7 @@ func (s Selector) String() string {
 	return names + " with the label " + phrase.Pairs(s.Labels)
 }
 
-// IsPattern reports whether text is a pattern. Names of jobs never contain its characters.
+// IsPattern reports whether text contains *, ? or [, and so is a pattern. The name of a job never has these characters.
 func IsPattern(text string) bool { return strings.ContainsAny(text, "*?[") }
 
 // MatchName reports whether the name of a job matches a pattern, or equals it. Patterns are those
@@ -75,7 +76,8 @@ type Filter struct {
 	Mention string
 }
 
-// Matcher returns a function that reports whether Names and WithLinked allow the job of a name.
+// Matcher returns a function that reports quickly whether a name is among f.Names. It accepts
+// every name if there are none, or if linked jobs are wanted too.
 func (f Filter) Matcher() func(name string) bool {
 	if len(f.Names) == 0 || f.WithLinked {
 		return func(string) bool { return true }
@@ -87,7 +89,8 @@ func (f Filter) Matcher() func(name string) bool {
 	return func(name string) bool { return named[name] }
 }
 
-// Filter returns a filter for the jobs that s may select.
+// Filter returns the filter with which a reader finds at least the jobs that s selects. Plain names let
+// it read only their shards. The caller must still check each job with Match.
 func (s Selector) Filter() Filter {
 	if len(s.Names) == 0 || slices.ContainsFunc(s.Names, IsPattern) {
 		return Filter{Among: s}

@@ -12,7 +12,7 @@ import (
 // MaxStalled is how many stalled jobs a Status groups by their causes.
 const MaxStalled = 100
 
-// StallText says what keeps a stalled job from doing its work.
+// StallText says what keeps a stalled job from doing its work, such as a run that is still running or waits for a lock.
 func StallText(s *jobstate.Stall) string {
 	subject := fmt.Sprintf("run %.8s", s.Run)
 	if s.Host != "" {
@@ -44,7 +44,7 @@ func StallText(s *jobstate.Stall) string {
 	return subject + " has not started (" + run.Words(s.Reason) + ")"
 }
 
-// StallRemedy says what to do about a stalled job.
+// StallRemedy says what to do about a stalled job, with the commands that explain or cancel the run in its way.
 func StallRemedy(def *job.Job, s *jobstate.Stall) advice.Advice {
 	name, id := def.Name, string(s.Run)
 	switch {
@@ -60,7 +60,8 @@ func StallRemedy(def *job.Job, s *jobstate.Stall) advice.Advice {
 	return advice.Format(`see what it is waiting for with "%s"`, advice.Explain{Run: id})
 }
 
-// settingsForLongRun continues the advice about a run that may hang, with the settings that its job lacks.
+// settingsForLongRun returns the end of the advice about a run that may hang: to give the job a
+// timeout if it has none, or to set expected_duration if the run needs that long.
 func settingsForLongRun(def *job.Job) (text string) {
 	if def.Timeout == 0 {
 		text = " and give the job a timeout"

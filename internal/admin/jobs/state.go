@@ -12,7 +12,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/phase"
 )
 
-// Health returns the conditions of the job.
+// Health returns which conditions the job is in, such as failing, late or paused, in
+// the form from which package health picks the one to show.
 func (j *JobState) Health() health.Summary {
 	h := health.Summary{
 		Suspended: j.Aside != "", Failing: j.Failing(), Blocked: j.Blocked != nil, Late: j.Late, NotInTime: j.NotInTime,
@@ -21,13 +22,13 @@ func (j *JobState) Health() health.Summary {
 	return h.WithStall(j.Stall)
 }
 
-// Failing reports whether the job's last run failed.
+// Failing reports whether the job's last run failed, not counting skipped and cancelled ones.
 func (j *JobState) Failing() bool {
 	return j.Failed != nil && *j.Failed
 }
 
-// Judge sets Failed, Blocked, Hosts, Starved, Late, NotInTime and Stall from the job's state in its shard. c is the compiler
-// of NewStatus.
+// Judge fills in the job's health at now from the state that its shard has saved: whether it is failing, blocked, late, past
+// a deadline or stalled, and its hosts and timers. c is the compiler that was given to NewStatus.
 func (j *JobState) Judge(c *job.Compiler, st *jobstate.JobState, now time.Time) {
 	if meantToRun := !j.Paused || st.Adjustments.PausedAfterFailures > 0; meantToRun {
 		j.Deadline, j.NotInTime = health.Overdue(st)
@@ -45,7 +46,8 @@ func (j *JobState) Judge(c *job.Compiler, st *jobstate.JobState, now time.Time) 
 	j.SetStall(health.StallOf(st))
 }
 
-// SetStall sets Stall, unless another condition hides it. It must follow the others.
+// SetStall sets Stall, unless another condition, such as a pause or a failure, already explains why the
+// job does no work. So it must be called after the other conditions are set.
 func (j *JobState) SetStall(stall *jobstate.Stall) {
 	j.Stall = stall
 	if !j.Health().Stalled {
@@ -53,7 +55,7 @@ func (j *JobState) SetStall(stall *jobstate.Stall) {
 	}
 }
 
-// Running returns the number of runs that have started and not ended.
+// Running returns the number of the job's runs that have started and not ended. A run on several hosts counts once.
 func (j *JobState) Running() (n int) {
 	for i := range j.Active {
 		if j.Active[i].Phase == phase.Running && !j.Active[i].IsChild() {
@@ -95,8 +97,8 @@ type JobState struct {
 	FailuresInRow []jobstate.Summary `json:"-"`
 }
 
-// Phase returns the phase of the job's most advanced unfinished run, or "" if it has none. With each, a job is
-// running only while a host runs it.
+// Phase returns the word that lists show for the job's most advanced unfinished run, such as running or waiting, or ""
+// if it has none. A job that runs on every host is only running while one of them runs it.
 func (j *JobState) Phase(now time.Time) waits.Phase {
 	switch {
 	case j.Wait.Unknown():
@@ -111,13 +113,15 @@ func (j *JobState) Phase(now time.Time) waits.Phase {
 	return ""
 }
 
-// BoundTo reports whether the job runs on that host, and on no other in its place.
+// BoundTo reports whether the job must run on the named host, because it names that host
+// or runs on every one. No other worker can then take its place.
 func (j *JobState) BoundTo(name string) bool {
 	def := &j.Job.Job
 	return def.RunsOn[host.Label] == name || slices.Contains(def.Hosts, name) || slices.Contains((&jobstate.Roster{Hosts: j.Hosts}).Expected(), name)
 }
 
-// OnHost returns j with only the unfinished runs of one of its hosts.
+// OnHost returns the job as the page of one host shows it: with only that host's unfinished runs and
+// their wait. A job that does not run on every host is returned as it is.
 func (j *JobState) OnHost(name string) *JobState {
 	if j.Job.Job.Each == "" {
 		return j
@@ -132,7 +136,8 @@ func (j *JobState) OnHost(name string) *JobState {
 	return &own
 }
 
-// SlotsTaken returns how many of the job's runs have started on a worker.
+// SlotsTaken returns how many slots of workers the job uses. Unlike Running, it
+// counts a run once for each host on which it has started.
 func (j *JobState) SlotsTaken() (n int) {
 	for i := range j.Active {
 		if j.Active[i].Phase == phase.Running && j.Active[i].FanOut == nil {
@@ -149,7 +154,8 @@ type JobStates struct {
 	Unlisted int        `json:"unlisted"`
 }
 
-// CountUnlisted sets the numbers of the waiting runs that Active does not have.
+// CountUnlisted sets QueuedRuns and QueuedRetries from the job's state. They
+// count the waiting runs that Active does not list.
 func (j *JobState) CountUnlisted(st *jobstate.JobState) {
 	j.QueuedRuns = len(st.Deferred) + st.Links.CountWaiting(func(w *jobstate.Waiting) bool { return w.Backfill == "" && !w.Blocked() })
 	if st.Timers != nil {
@@ -157,7 +163,8 @@ func (j *JobState) CountUnlisted(st *jobstate.JobState) {
 	}
 }
 
-// PendingRuns returns the job's runs that wait for an attempt.
+// PendingRuns returns the job's runs that wait for an attempt, for lists of what will run
+// next. Those that the state only counts get one entry for each kind.
 func (j *JobState) PendingRuns(now time.Time) []PendingRun {
 	name := j.Job.Job.Name
 	st := jobstate.JobState{Job: name}
@@ -174,7 +181,8 @@ func (j *JobState) PendingRuns(now time.Time) []PendingRun {
 	return all
 }
 
-// AwaitsRetry reports whether a run of the job waits for its next attempt. since is a time before the failures, or zero.
+// AwaitsRetry reports whether a run of the job waits for its next attempt. since is a time before those
+// failures, from which their events can be searched, or zero if that is not known.
 func (j *JobState) AwaitsRetry() (since time.Time, waits bool) {
 	if j.QueuedRetries > 0 {
 		return time.Time{}, true

@@ -37,8 +37,9 @@ type JobStatus struct {
 	LostCommands LostCommands `json:"lost_commands,omitempty" doc:"Commands that may still be running, although their runs have ended as lost."`
 }
 
-// NewStatus returns the status of a job without its holds. paused says that a pause was
-// requested. For a job that follows another, c must come from Among.
+// NewStatus returns the status of a job with its next due time, but without its timed pause, skip and
+// holds, which Builder.Status adds. paused says that a pause was requested, and aside why the job is set
+// aside. For a job that follows another, c must come from Among.
 func NewStatus(c *job.Compiler, j topic.Job, paused bool, aside string, now time.Time) JobStatus {
 	s := JobStatus{Job: j, Paused: paused || j.Job.Paused, Aside: aside}
 	if j.Job.Follows() != "" {
@@ -53,7 +54,8 @@ func NewStatus(c *job.Compiler, j topic.Job, paused bool, aside string, now time
 	return s
 }
 
-// endedCalendar returns the calendar that leaves j no further due time, or "".
+// endedCalendar returns the name of the calendar that has run out, if j is never
+// due again because of that. Otherwise it returns "".
 func endedCalendar(c *job.Compiler, j *job.Job, now time.Time) string {
 	ending, _ := c.CalendarEnd(j)
 	if ending.Name == "" {
@@ -65,7 +67,8 @@ func endedCalendar(c *job.Compiler, j *job.Job, now time.Time) string {
 	return ending.Name
 }
 
-// applyAdjustments adds the holds of the job's state to a result of NewStatus. holdsOf returns those of a job that it follows.
+// applyAdjustments adds the job's timed pause, skip and mute to a result of NewStatus, and moves Next past the due times
+// that they cost. adjustmentsOf returns those of the jobs that it follows, which cost it due times too.
 func (j *JobStatus) applyAdjustments(c *job.Compiler, h jobstate.Adjustments, adjustmentsOf func(name string) jobstate.Adjustments, now time.Time) {
 	def := &j.Job.Job
 	if !h.Skip.IsZero() {
@@ -87,7 +90,8 @@ func (j *JobStatus) applyAdjustments(c *job.Compiler, h jobstate.Adjustments, ad
 	j.Next = j.nextWith(c, j.Omissions, now)
 }
 
-// nextWith returns the next due time that runs despite these holds, or zero.
+// nextWith returns the job's next due time after now that the given pauses and skips leave to run. It is
+// zero if the job is paused without an end, set aside, invalid or never due again.
 func (j *JobStatus) nextWith(c *job.Compiler, holds Omissions, now time.Time) time.Time {
 	if OmissionOf(&j.Job.Job, j.Paused, j.Adjustments).Indefinite || j.Aside != "" {
 		return time.Time{}
@@ -96,7 +100,7 @@ func (j *JobStatus) nextWith(c *job.Compiler, holds Omissions, now time.Time) ti
 	return holds.Next(needs.DueTimes{Schedule: times, Except: excluded}, now)
 }
 
-// CalendarEndedText explains JobStatus.CalendarEnded.
+// CalendarEndedText says that a job never runs again because the named calendar has run out, for JobStatus.CalendarEnded.
 func CalendarEndedText(calendar string) string {
 	return fmt.Sprintf("the calendar %q has no further day on which the job is due", calendar)
 }

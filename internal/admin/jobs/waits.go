@@ -12,7 +12,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 )
 
-// addWaits sets the Wait of jobs that s has scanned. work has that of those with any.
+// addWaits sets the Wait of scanned jobs, such as for a slot or a lock. It runs after the scan, because a wait depends on
+// the runs of other jobs. work has the unfinished runs and due timers of the jobs that have any.
 func (s *jobScan) addWaits(ctx context.Context, jobs []JobState, work map[string]unfinishedWork) (failed error) {
 	sources := waits.Sources{
 		Job:     func(name string) (*job.Job, error) { return s.known[name], nil },
@@ -35,7 +36,8 @@ func (s *jobScan) addWaits(ctx context.Context, jobs []JobState, work map[string
 	return failed
 }
 
-// readAllStarted returns the started runs of all jobs, and adds their definitions to known.
+// readAllStarted reads the running runs of all jobs, and adds their definitions to s.known. A scan of
+// only some jobs needs that to say who takes the slots for which they wait.
 func (s *jobScan) readAllStarted(ctx context.Context) (started []ledger.Run, err error) {
 	var names []string
 	err = states.EachOfAll(ctx, s.t, func(st *jobstate.JobState) {

@@ -72,6 +72,8 @@ type scanner struct {
 // itemDepth is the deepest level at which a comma ends an item.
 const itemDepth = 2
 
+// scan takes the next piece of a JSON text, and returns an *Error as soon as the
+// text so far exceeds a limit. It does not check the syntax.
 func (s *scanner) scan(text []byte) error {
 	for i, c := range text {
 		switch {

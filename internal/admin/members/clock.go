@@ -21,8 +21,9 @@ type AcceptedClock struct {
 	Time       time.Time `json:"time,omitzero" doc:"The time that their scheduler has shown. Absent if no job was waiting."`
 }
 
-// AcceptClock implements admin.Writer. Each request has the time of its scheduler, so that it has no effect after
-// that clock was set again.
+// AcceptClock tells the schedulers whose jobs wait because of a doubtful clock that their time is
+// right, and returns how many waited. Each request has the time that its scheduler has shown, so
+// it has no effect if that clock was set again meanwhile.
 func (w *Writer) AcceptClock(ctx context.Context) (accepted AcceptedClock, err error) {
 	if err := w.author.Who.MayAll(access.Operator); err != nil {
 		return accepted, err
@@ -56,8 +57,9 @@ func (w *Writer) AcceptClock(ctx context.Context) (accepted AcceptedClock, err e
 	return accepted, w.author.WriteRequests(ctx, requests...)
 }
 
-// shardsToTell returns the shards through which a scheduler is reached. One that has waited for its clock since it started
-// lists none, but reads the requests of those that it is about to load.
+// shardsToTell returns the shards to which a request for a scheduler must be sent: those that it has
+// loaded, or all if it lists none. One that has waited for its clock since it started has none yet,
+// but reads the requests of those that it is about to load.
 func (w *Writer) shardsToTell(loaded []int32) []int32 {
 	if len(loaded) > 0 {
 		return loaded

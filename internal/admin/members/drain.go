@@ -14,7 +14,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Drain implements admin.Writer.
+// Drain has a worker start no more runs until it is undrained, also across
+// restarts. It refuses if too many workers are drained already.
 func (w *Writer) Drain(ctx context.Context, worker string) error {
 	roster, cluster, err := w.findWorker(ctx, worker)
 	if err != nil {
@@ -32,7 +33,8 @@ func (w *Writer) Drain(ctx context.Context, worker string) error {
 	return w.sendDrain(ctx, audit.WorkerDrain, worker, cluster)
 }
 
-// Undrain implements admin.Writer. The request is sent whatever the heartbeats say, because a drain may be on its way.
+// Undrain lets a drained worker start runs again. The request is sent even if the
+// heartbeats show no drain, because one may still wait for a scheduler.
 func (w *Writer) Undrain(ctx context.Context, worker string) error {
 	_, cluster, err := w.findWorker(ctx, worker)
 	if err != nil {
@@ -41,7 +43,8 @@ func (w *Writer) Undrain(ctx context.Context, worker string) error {
 	return w.sendDrain(ctx, audit.WorkerUndrain, worker, cluster)
 }
 
-// findWorker returns all members and the cluster of a worker, if the principal may operate all jobs of that cluster.
+// findWorker returns all members and the cluster of the named worker, if the principal may operate all jobs of that cluster.
+// It also finds a drained worker whose heartbeats have expired. An unknown one gives a *NoWorkerError.
 func (w *Writer) findWorker(ctx context.Context, name string) (roster member.Roster, cluster string, err error) {
 	if err := w.author.Who.May(access.Operator); err != nil {
 		return roster, "", err
@@ -65,6 +68,8 @@ func (w *Writer) findWorker(ctx context.Context, name string) (roster member.Ros
 	return roster, cluster, nil
 }
 
+// sendDrain writes the request that drains or undrains a worker, as action says, with its audit
+// record. It goes to the shard that remembers that worker's drain.
 func (w *Writer) sendDrain(ctx context.Context, action audit.Action, worker, cluster string) error {
 	q := change.Request{Action: action, Fields: map[string]any{"name": worker, "cluster": cluster}}
 	q.Record = &run.Request{

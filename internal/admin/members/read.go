@@ -17,7 +17,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
-// Read implements admin.Reader.
+// Read returns the schedulers and workers, from their heartbeats in Kafka. As the filter asks, it also
+// listens for a while to see who is alive, and lists the runs that workers hold.
 func Read(ctx context.Context, t *scan.Topics, f Filter) (member.Roster, error) {
 	var view member.View
 	name := t.Names.Members()
@@ -38,7 +39,8 @@ func Read(ctx context.Context, t *scan.Topics, f Filter) (member.Roster, error) 
 	return roster, err
 }
 
-// observe adds the heartbeat in r to a view and returns it, or nil if r has none.
+// observe decodes the heartbeat in a record, adds it to the view, and returns it.
+// It returns nil for a tombstone or an unreadable record.
 func observe(view *member.View, r *kgo.Record) *member.Heartbeat {
 	b, err := topic.DecodeHeartbeat(r.Value)
 	if r.Value == nil || err != nil {
@@ -48,7 +50,8 @@ func observe(view *member.View, r *kgo.Record) *member.Heartbeat {
 	return &b
 }
 
-// listen follows the heartbeats from some offsets on, until the view knows which members live.
+// listen follows new heartbeats from some offsets on, until the view knows which members are alive, for at most
+// member.ListenFor. Stored heartbeats cannot tell a member that has stopped from one with a wrong clock.
 func listen(ctx context.Context, t *scan.Topics, view *member.View, from map[int32]int64) error {
 	listening, stop := context.WithTimeout(ctx, member.ListenFor)
 	defer stop()
@@ -73,7 +76,8 @@ func listen(ctx context.Context, t *scan.Topics, view *member.View, from map[int
 	return ctx.Err()
 }
 
-// holdings returns the runs that workers hold. It reads the states of all jobs.
+// holdings returns the runs that workers have claimed or started. Heartbeats do
+// not list them all, so it reads the states of all jobs.
 func holdings(ctx context.Context, t *scan.Topics) ([]member.Holding, error) {
 	var all []member.Holding
 	err := states.EachOfAll(ctx, t, func(st *jobstate.JobState) {

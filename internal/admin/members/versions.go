@@ -18,10 +18,13 @@ import (
 // members cannot read.
 var ErrOldMembers = errors.New("older schedulers or workers are running")
 
+// OldMembersError refuses a job that live schedulers or workers are too old to
+// read. It is both a *change.InvalidError and ErrOldMembers.
 type OldMembersError struct{ *change.InvalidError }
 
 func (e OldMembersError) Unwrap() []error { return []error{e.InvalidError, ErrOldMembers} }
 
+// Live returns the schedulers and workers that are alive, or have only just fallen silent. It is LiveAt without the time.
 func Live(ctx context.Context, author *change.Author) (member.Roster, error) {
 	live, err := LiveAt(ctx, author)
 	return live.Roster, err
@@ -34,6 +37,8 @@ type RosterAt struct {
 	At     time.Time
 }
 
+// LiveAt returns the schedulers and workers that are alive, or have only just fallen silent,
+// with the time of the read. The requests of a batch share that read.
 func LiveAt(ctx context.Context, author *change.Author) (RosterAt, error) {
 	return scan.ShareRead(ctx, author.Topics.Batch, "members", 1, func(ctx context.Context) (RosterAt, error) {
 		at := author.Now()

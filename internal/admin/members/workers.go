@@ -10,7 +10,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 )
 
-// CanRun reports whether a worker matches a job, whether or not it is live.
+// CanRun reports whether a worker has the cluster, the name, the labels and the executor that a job
+// needs, and takes first attempts. It does not ask whether the worker is alive.
 func CanRun(w *member.Heartbeat, j *job.Job) bool {
 	if w.Role != member.RoleWorker || w.Cluster != j.Cluster {
 		return false
@@ -22,6 +23,7 @@ func CanRun(w *member.Heartbeat, j *job.Job) bool {
 	return !onlyRetries && member.NeedOfJob(j).MetBy(w)
 }
 
+// canRunNow reports whether a member is a live worker that matches a job, and is neither drained nor stopping.
 func canRunNow(m *member.Listed, j *job.Job) bool {
 	return m.Status == member.StatusLive && m.TakesRuns() && CanRun(&m.Heartbeat, j)
 }
@@ -37,14 +39,15 @@ func WorkersOf(j *job.Job, members []member.Listed) []string {
 	return names
 }
 
-// OnlyOn reports whether no live worker other than the named one can run a job.
+// OnlyOn reports whether no live worker other than the named one can run a job, so
+// that the job waits if that one is drained or goes down.
 func OnlyOn(name string, j *job.Job, members []member.Listed) bool {
 	return !slices.ContainsFunc(members, func(m member.Listed) bool {
 		return m.ID != name && canRunNow(&m, j)
 	})
 }
 
-// FindWorker returns the worker with that name, or nil.
+// FindWorker returns the worker with that name among the members, or nil. A scheduler of the same name does not count.
 func FindWorker(name string, members []member.Listed) *member.Listed {
 	for i := range members {
 		if m := &members[i]; m.ID == name && m.Role == member.RoleWorker {
@@ -59,7 +62,7 @@ type NoWorkerError struct{ Worker string }
 
 func (e *NoWorkerError) Error() string { return fmt.Sprintf("there is no worker %q", e.Worker) }
 
-// Full reports whether a member is a live worker whose slots are all busy.
+// Full reports whether a member is a live worker that takes runs, and has no free slot for one.
 func Full(m *member.Listed) bool {
 	return m.Status == member.StatusLive && m.TakesRuns() && m.Runs.Total > 0 && m.Runs.Free <= 0
 }
@@ -84,7 +87,8 @@ func Load(w *member.Heartbeat) string {
 	return "idle"
 }
 
-// WorkerNeeded describes a worker that can run j.
+// WorkerNeeded describes the worker that j needs, for a warning that there is none,
+// as in "a worker in cluster web with the labels zone=eu".
 func WorkerNeeded(j *job.Job) string {
 	needs := []string{"a worker in cluster " + j.Cluster}
 	if len(j.RunsOn) > 0 {

@@ -9,8 +9,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/audit"
 )
 
-// AuditTest records that a principal sends a test notice. A server calls it before it
-// sends one, because a test can wake up whoever is on call for the target.
+// AuditTest checks that a principal may send a test notice to a target, and writes the audit record of that. It
+// must succeed before the notice is sent, because a test can wake up whoever is on call.
 func AuditTest(ctx context.Context, topics *scan.Topics, who access.Principal, target string) error {
 	who = who.For(access.Operator)
 	if err := who.May(access.Operator); err != nil {

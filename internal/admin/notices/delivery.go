@@ -25,7 +25,8 @@ import (
 // coordinatorWait is how long a status waits for the coordinator of the servers' group.
 const coordinatorWait = 10 * time.Second
 
-// Delivery asks which servers deliver notices, and how that goes. It returns nil if the caller may not know.
+// Delivery returns how many servers deliver notices, and what they report about their
+// targets. It returns nil if the caller may not read that.
 func Delivery(ctx context.Context, t *scan.Topics) (*diagnosis.Delivery, error) {
 	members, err := noticeMembers(ctx, t)
 	d := &diagnosis.Delivery{Servers: len(members)}
@@ -41,7 +42,8 @@ func Delivery(ctx context.Context, t *scan.Topics) (*diagnosis.Delivery, error) 
 	return nil, fmt.Errorf("asking which servers deliver notices: %w", err)
 }
 
-// StaleDeliveryReports returns the reports of servers that have ended.
+// StaleDeliveryReports returns the reports about notices that were left by servers
+// which are no longer running, so that they can be deleted.
 func StaleDeliveryReports(ctx context.Context, t *scan.Topics) ([]run.DeliveryReport, error) {
 	reports, errReports := deliveryReports(ctx, t, func(string) bool { return true }) // first, because a server joins before it reports
 	members, errMembers := noticeMembers(ctx, t)
@@ -51,6 +53,8 @@ func StaleDeliveryReports(ctx context.Context, t *scan.Topics) ([]run.DeliveryRe
 	return slices.DeleteFunc(reports, func(r run.DeliveryReport) bool { return slices.Contains(members, r.Member) }), nil
 }
 
+// noticeMembers returns the member IDs of the servers that deliver notices now, by asking
+// Kafka for their consumer group. A group that does not exist has none.
 func noticeMembers(ctx context.Context, t *scan.Topics) (ids []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, coordinatorWait)
 	defer cancel()
@@ -65,7 +69,8 @@ func noticeMembers(ctx context.Context, t *scan.Topics) (ids []string, err error
 	return ids, nil
 }
 
-// deliveryReports returns the latest reports of the wanted members, by server.
+// deliveryReports reads each server's latest report about its notices from the access
+// topic, sorted by server. It keeps those whose member ID is wanted.
 func deliveryReports(ctx context.Context, t *scan.Topics, wanted func(member string) bool) ([]run.DeliveryReport, error) {
 	reports := map[string]run.DeliveryReport{}
 	err := t.ReadAll(ctx, t.Names.Access(), nil, func(record *kgo.Record) error {
@@ -80,7 +85,8 @@ func deliveryReports(ctx context.Context, t *scan.Topics, wanted func(member str
 	return slices.SortedFunc(maps.Values(reports), func(a, b run.DeliveryReport) int { return strings.Compare(a.Server, b.Server) }), err
 }
 
-// CachedDelivery is to Delivery what KafkaProblems is to the problems. The function returns nil after an error.
+// CachedDelivery returns a function with which a server gets the result of Delivery for each status, without asking
+// Kafka more than once in five seconds. After an error, which it logs, that returns nil.
 func CachedDelivery(t *scan.Topics, log *slog.Logger) func(context.Context) *diagnosis.Delivery {
 	return scan.Cached(scan.StatusReuse, func(ctx context.Context) *diagnosis.Delivery {
 		d, err := Delivery(ctx, t)

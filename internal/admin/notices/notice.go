@@ -24,8 +24,8 @@ type Notice struct {
 	Settled map[string]run.Notice `json:"settled"`
 }
 
-// Join returns the notices among the entries of a page with the results of their
-// delivery, oldest first. It leaves out unreadable records.
+// Join turns the records on a page of the notices topic into notices, oldest first. Each notice has a record of its own
+// and one for each finished delivery, which Join puts together. It leaves out unreadable records.
 func Join(entries []entries.Entry) []Notice {
 	all := []Notice{}
 	listed := map[string]bool{}                   // two servers can write the same notice about a host
@@ -47,7 +47,8 @@ func Join(entries []entries.Entry) []Notice {
 	return all
 }
 
-// WhyNotInTime says which deadline a job has missed. If it has sent a notice, that also has the cause. missed may be nil.
+// WhyNotInTime says which deadline for a success a job has missed. It prefers the text of the job's notice about
+// that, which also has the cause. words writes a notice as text, and missed may be nil.
 func WhyNotInTime(ctx context.Context, from Reader, name string, missed *jobstate.Deadline, now time.Time, words func(*run.Notice) string) (string, error) {
 	page, err := from.Notices(ctx, entries.Filter{Job: name, Page: paging.Page{Limit: 100}})
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// hideInNotices removes the excerpts of deleted output from the records of notices.
+// hideInNotices removes from the records of notices, in place, what they quote of output that a user has deleted.
 func hideInNotices(ctx context.Context, t *scan.Topics, entries []entries.Entry) error {
 	var due []time.Time
 	for i := range entries {
@@ -27,7 +27,8 @@ func hideInNotices(ctx context.Context, t *scan.Topics, entries []entries.Entry)
 	return err
 }
 
-// Read implements admin.Reader.
+// Read returns a page of the records about notices from Kafka, newest first, without what
+// they quote of deleted output. Join turns them into notices.
 func Read(ctx context.Context, t *scan.Topics, f entries.Filter) (entries.Page, error) {
 	page, err := entries.Read(ctx, t, t.Names.Notices(), &f)
 	if err == nil {

@@ -25,7 +25,8 @@ type Adjustment struct {
 	Clock func(time.Time) string
 }
 
-// Outcome says what the request changes.
+// Outcome says in one line what a pause, hold, skip or mute, or its end, has
+// changed for the job, or that there was nothing to do.
 func (a Adjustment) Outcome() Outcome {
 	switch a.Request.Verb {
 	case adjustments.Pause:
@@ -48,7 +49,8 @@ func (a Adjustment) Outcome() Outcome {
 	return newf(Refused, "there is no action %q", a.Request.Verb)
 }
 
-// HasEffect reports whether a later status of the job shows a change that Outcome has announced.
+// HasEffect reports whether a status that was read after the request shows its change. Until then, no
+// scheduler has processed the request, and a caller that waits must look again.
 func (a Adjustment) HasEffect(after *jobs.JobStatus) bool {
 	h, state := a.Request, after.Adjustments
 	switch h.Verb {
@@ -72,9 +74,11 @@ func (a Adjustment) HasEffect(after *jobs.JobStatus) bool {
 	return false
 }
 
-// sameSecond compares the end in a request with a stored one, which is less precise.
+// sameSecond reports whether two times are less than a second apart. The stored end of a
+// pause or a mute is less precise than the one in its request.
 func sameSecond(a, b time.Time) bool { return a.Sub(b).Abs() < time.Second }
 
+// holdOf returns the job's hold with that name, or nil if it has none.
 func holdOf(j *jobs.JobStatus, name string) *jobstate.NamedHold {
 	i := slices.IndexFunc(j.NamedHolds, func(h jobstate.NamedHold) bool { return h.Name == name })
 	if i < 0 {
@@ -83,6 +87,7 @@ func holdOf(j *jobs.JobStatus, name string) *jobstate.NamedHold {
 	return &j.NamedHolds[i]
 }
 
+// pause says that the job is now paused, and until when, or that it already was or keeps a longer pause.
 func (a Adjustment) pause() Outcome {
 	name, until, j := a.Request.Job, a.Request.Until, a.Before
 	pausedWithoutEnd := j.Paused && j.Adjustments.PausedUntil.IsZero()
@@ -98,6 +103,8 @@ func (a Adjustment) pause() Outcome {
 	return newf(Done, "%s is paused", name)
 }
 
+// resume says that the job is resumed, or why it still does not run: its definition
+// pauses it, the pause has another reason, or it is held.
 func (a Adjustment) resume() Outcome {
 	name, j, sent := a.Request.Job, a.Before, a.Sent
 	byReason := a.Request.Reason != ""
@@ -122,6 +129,7 @@ func (a Adjustment) resume() Outcome {
 	return newf(Done, "%s is resumed", name)
 }
 
+// hold says that the job is now held, and until when, or that it keeps a longer hold of that name.
 func (a Adjustment) hold() Outcome {
 	h := a.Request
 	switch {
@@ -133,6 +141,7 @@ func (a Adjustment) hold() Outcome {
 	return newf(Done, "%s is held for %s", h.Job, h.Name)
 }
 
+// release says that the job's hold has ended and how many waiting runs continue, or that it had no such hold.
 func (a Adjustment) release() Outcome {
 	h, sent := a.Request, a.Sent
 	released := newf(Done, "%s is no longer held for %s", h.Job, h.Name)
@@ -148,6 +157,7 @@ func (a Adjustment) release() Outcome {
 	return released
 }
 
+// skip says which due time the job will skip, and whether that was already requested.
 func (a Adjustment) skip() Outcome {
 	o := newf(Done, "%s will skip its run at %s", a.Request.Job, a.Clock(a.Sent.Skip))
 	if a.StateKnown && a.Before.Adjustments.Skip.Equal(a.Sent.Skip) {
@@ -156,6 +166,7 @@ func (a Adjustment) skip() Outcome {
 	return o
 }
 
+// unskip says which due time the job runs after all, or that it had no skip to undo.
 func (a Adjustment) unskip() Outcome {
 	if a.Sent.Skip.IsZero() {
 		return newf(NothingToDo, "%s has no skip to undo", a.Request.Job)
@@ -163,6 +174,7 @@ func (a Adjustment) unskip() Outcome {
 	return newf(Done, "%s will not skip its run at %s", a.Request.Job, a.Clock(a.Sent.Skip))
 }
 
+// mute says until when the job's notices are muted, or that it keeps a longer mute.
 func (a Adjustment) mute() Outcome {
 	if a.Sent.Unchanged {
 		return newf(NothingToDo, "%s keeps its longer mute, until %s", a.Request.Job, a.Clock(a.Sent.Until))
@@ -170,6 +182,7 @@ func (a Adjustment) mute() Outcome {
 	return newf(Done, "%s is muted until %s", a.Request.Job, a.Clock(a.Request.Until))
 }
 
+// unmute says that the job's notices are sent again, or that they were not muted.
 func (a Adjustment) unmute() Outcome {
 	until := a.Before.Adjustments.MutedUntil
 	if !until.After(a.Now) {

@@ -11,7 +11,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Requeue says what has come of the requeue or the replay of a dead letter.
+// Requeue says in one line what has come of the requeue or the replay of a dead letter:
+// it was refused, waits for a scheduler, or has made a new run.
 func Requeue(r *dead.Request) Outcome {
 	switch {
 	case errors.As(r.Err, new(*dead.SettledError)):
@@ -30,7 +31,8 @@ func Requeue(r *dead.Request) Outcome {
 	return About(r.Letter, Done, fmt.Sprintf("is queued again as %s%s", r.Run, Inherited(r)))
 }
 
-// Discard says what has come of the request to discard a dead letter.
+// Discard says in one line what has come of the request to discard a dead letter: it was
+// closed before, was refused, waits for a scheduler, or is done.
 func Discard(r *dead.Request) Outcome {
 	switch {
 	case r.Letter.Settled():
@@ -43,7 +45,8 @@ func Discard(r *dead.Request) Outcome {
 	return About(r.Letter, Done, "is discarded from the list of failures")
 }
 
-// Closed says what became of a dead letter that is not open.
+// Closed says why nothing was done about a dead letter that is not open: it was
+// already requeued, discarded or marked, or is too old to tell.
 func Closed(l *dead.Letter) Outcome {
 	switch {
 	case l.Requeued && l.RequeuedAs != "":
@@ -58,7 +61,8 @@ func Closed(l *dead.Letter) Outcome {
 	return About(l, Refused, "is older than the retained history, and may have been requeued")
 }
 
-// About returns an outcome whose text begins with the name of a dead letter.
+// About returns an outcome whose text names a dead letter by its run and job, and goes on
+// with what. It adds the key if the letter is about a timer.
 func About(l *dead.Letter, r Result, what string) Outcome {
 	subject := l.ID
 	if l.Run != nil {
@@ -73,7 +77,8 @@ func About(l *dead.Letter, r Result, what string) Outcome {
 	return Outcome{r, subject + " " + what}
 }
 
-// Inherited says what the new run keeps of the dead one, or returns "".
+// Inherited returns the end of a sentence about a requeue, which says what the new run keeps of the
+// dead one, such as its parameters or hosts. It is "" if there is nothing.
 func Inherited(r *dead.Request) string {
 	text := ""
 	if r.Decided != nil && r.Decided.Trigger == run.TriggerReplay {

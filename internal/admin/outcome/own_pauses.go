@@ -26,14 +26,16 @@ func OwnPauses(jobs []jobs.JobStatus) []PausedJobs {
 	for i, g := range groups {
 		newestAndShared := i == 0 && len(g.Jobs) > 1
 		byPerson := g.Pause.AfterFailures == 0
-		if byPerson && (newestAndShared || g.Pause.Reason == "") {
+		seemsMeant := newestAndShared || g.Pause.Reason == ""
+		if byPerson && seemsMeant {
 			return slices.Delete(groups, i, i+1)
 		}
 	}
 	return groups
 }
 
-// groupPauses returns the pauses that a resume can end, the newest first.
+// groupPauses groups paused jobs by the command that has probably paused them, the newest first. It leaves
+// out jobs that are paused in their definitions, which a resume cannot change.
 func groupPauses(statuses []jobs.JobStatus) (groups []PausedJobs) {
 	paused := slices.DeleteFunc(slices.Clone(statuses), func(j jobs.JobStatus) bool { return j.Pause == nil || j.Pause.InDefinition })
 	slices.SortStableFunc(paused, func(a, b jobs.JobStatus) int { return b.Pause.At.Compare(a.Pause.At) })
@@ -50,6 +52,8 @@ func groupPauses(statuses []jobs.JobStatus) (groups []PausedJobs) {
 	return groups
 }
 
+// pausedTogether reports whether the pauses of two jobs seem to come from one command: they
+// have the same author and reason, and are a few seconds apart.
 func pausedTogether(newer, older *jobs.Pause) bool {
 	sameNote := newer.By == older.By && newer.Reason == older.Reason && newer.AfterFailures == older.AfterFailures
 	return sameNote && newer.At.Sub(older.At) <= samePauseWithin

@@ -11,7 +11,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Run says what has come of the request for a run. decided is nil until its scheduler has answered.
+// Run says in one line what has come of the request for a run: it was accepted, skipped or
+// requested before. decided is nil until its scheduler has answered.
 func Run(sent *requests.Receipt, decided *ledger.Run) Outcome {
 	name := RunName(sent.Run, sent.Job)
 	switch {
@@ -25,12 +26,13 @@ func Run(sent *requests.Receipt, decided *ledger.Run) Outcome {
 	return newf(Done, "run %s is accepted", name)
 }
 
-// Ended is the outcome of cancelling a run that has ended. state is the word for its state.
+// Ended returns the outcome of cancelling a run that has already ended. state is the word for how it ended.
 func Ended(r *ledger.Run, state string) Outcome {
 	return newf(NothingToDo, "%s has already ended: %s", RunName(r.ID, r.Job), state)
 }
 
-// Cancel says what has come of cancelling a run. after is the latest that is known of it.
+// Cancel says in one line what has come of cancelling a run. before is the run at the
+// time of the request, and after the latest that is known of it.
 func Cancel(before, after *ledger.Run) Outcome {
 	name := RunName(before.ID, before.Job)
 	switch {
@@ -44,7 +46,8 @@ func Cancel(before, after *ledger.Run) Outcome {
 	return newf(Done, "%s is cancelled", name)
 }
 
-// CancelBacklog says what has come of cancelling the waiting runs of a job.
+// CancelBacklog says how many waiting runs of a job were cancelled. decided
+// says that a scheduler has processed the requests.
 func CancelBacklog(sent *requests.Receipt, decided bool) Outcome {
 	switch {
 	case sent.Stopped == 0:
@@ -55,7 +58,8 @@ func CancelBacklog(sent *requests.Receipt, decided bool) Outcome {
 	return newf(Done, "cancelled %s of %s", phrase.Count(sent.Stopped, "waiting run"), sent.Job)
 }
 
-// Dismiss says what has come of dismissing the due times that a job has lost. before may be nil.
+// Dismiss says what has come of dismissing the runs that a job has skipped because of a dependency. before
+// describes those, and may be nil. decided says that a scheduler has processed the request.
 func Dismiss(job string, before *jobstate.Blocked, decided bool) Outcome {
 	switch {
 	case before == nil || before.LastLost == "":
@@ -66,7 +70,7 @@ func Dismiss(job string, before *jobstate.Blocked, decided bool) Outcome {
 	return newf(Done, "dismissed %s of %s", phrase.Count(before.Lost, "skipped run"), job)
 }
 
-// Mark says what has come of marking a run as succeeded.
+// Mark says what has come of marking a run as succeeded. decided says that a scheduler has processed the request.
 func Mark(r runs.Ref, decided bool) Outcome {
 	if !decided {
 		return newf(Requested, "%s will be marked as succeeded; %s", RunName(r.ID, r.Job), Undecided)
@@ -74,7 +78,8 @@ func Mark(r runs.Ref, decided bool) Outcome {
 	return newf(Done, "%s is marked as succeeded", RunName(r.ID, r.Job))
 }
 
-// Chain says what has come of a run, a backfill or a repair with several runs.
+// Chain says what has come of a run, a backfill or a repair with that many runs.
+// again says that the same request was sent before.
 func Chain(runs int, again bool) Outcome {
 	switch {
 	case again:

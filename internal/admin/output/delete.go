@@ -29,7 +29,8 @@ func NewWriter(author *change.Author, jobFinder *jobs.Finder, runFinder *runs.Fi
 	return &Writer{author: author, jobs: jobFinder, runs: runFinder}
 }
 
-// DeleteOutput implements admin.Writer. It writes only an audit record, which deletions.Set applies.
+// DeleteOutput hides the output of an ended run, and all excerpts of it, from every reader. Kafka cannot remove single
+// records, so it only writes an audit record, which package deletions applies. The result says what remains.
 func (w *Writer) DeleteOutput(ctx context.Context, ref runs.Ref) (Deleted, error) {
 	r, err := w.deletableRun(ctx, ref)
 	if err != nil {
@@ -52,7 +53,8 @@ func (w *Writer) DeleteOutput(ctx context.Context, ref runs.Ref) (Deleted, error
 	return NewDeleted(&r), nil
 }
 
-// deletableRun returns a run if the principal may delete its output, and nothing can add to that output.
+// deletableRun returns a run if the principal may delete its output, and the run has ended, so that nothing can
+// add to that output. For a run on one host, the run on all hosts must have ended too.
 func (w *Writer) deletableRun(ctx context.Context, ref runs.Ref) (ledger.Run, error) {
 	_, err := w.jobs.Allowed(ctx, w.author.Who, ref.Job)
 	if errors.As(err, new(*jobs.NotFoundError)) && w.runs.CoversOrphan(ctx, w.author.Who, ref.Job, ref.ID) {
@@ -98,7 +100,8 @@ type Deleted struct {
 	ExcerptsKeptUntil time.Time `json:"excerpts_kept_until" doc:"The same for its last 4 KiB, which events, dead letters and notices quote."`
 }
 
-// NewDeleted returns the result of deleting the output of r, which has ended.
+// NewDeleted returns the result of deleting the output of r, which has ended. It tells the user
+// which copies Belfry cannot remove, and until when Kafka keeps the bytes.
 func NewDeleted(r *ledger.Run) Deleted {
 	const layout = "2006-01-02 15:04 UTC"
 	d := Deleted{

@@ -12,8 +12,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Follow implements admin.Inspector. It calls each from a single goroutine, and never
-// after it has returned.
+// Follow calls each for the output of a run as it arrives in Kafka, and returns the run once it has ended and its last
+// output is there. Attempt 0 means all attempts. It calls each from one goroutine at a time, and never after it has
+// returned.
 func Follow(ctx context.Context, source *runs.Source, f runs.Ref, attempt int, each func(run.Output) error) (ledger.Run, error) {
 	deleted, err := deletions.Read(ctx, source.Topics, f.Due)
 	if err != nil {
@@ -55,7 +56,8 @@ func Follow(ctx context.Context, source *runs.Source, f runs.Ref, attempt int, e
 	return end, nil
 }
 
-// patienceFor returns how long the output of a run that has ended may still take to arrive.
+// patienceFor returns how long Follow waits for the last output of a run that has ended. A worker sends
+// output separately from its report of the end, so it may arrive up to 15 s later.
 func patienceFor(r *ledger.Run, now time.Time) time.Duration {
 	last, _ := r.Last()
 	if last.Outcome == nil || last.Outcome.OutputBytes == 0 {

@@ -13,7 +13,8 @@ const (
 	OutputExpired = "the output is no longer kept, has not arrived yet, or was refused by Kafka (see the log of the worker)"
 )
 
-// WroteOutput reports whether a finished attempt of r has written anything.
+// WroteOutput reports whether a finished attempt of r has written any output. If so
+// and none is found, it has expired or not arrived yet.
 func WroteOutput(r *ledger.Run) bool {
 	return slices.ContainsFunc(r.Attempts, func(a ledger.Attempt) bool { return a.Outcome != nil && a.Outcome.OutputBytes > 0 })
 }
@@ -24,7 +25,8 @@ type LogStart struct {
 	Seen, Expired bool
 }
 
-// Add takes in the next record. It reports whether that is the first one after a missing beginning.
+// Add is called with each chunk of an output, in order. It returns true for the first one if earlier
+// chunks are missing, so that the caller can say that the beginning has expired.
 func (s *LogStart) Add(o *run.Output) (afterGap bool) {
 	if s.Seen {
 		return false

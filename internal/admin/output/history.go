@@ -8,7 +8,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// completeOutput is like readOutput. It begins with the history's chunks, as far as Kafka has deleted them.
+// completeOutput calls each for the output of a run, in order. If Kafka has deleted its
+// beginning or all of it, the chunks that the history has kept come first.
 func completeOutput(ctx context.Context, source *runs.Source, f runs.Ref, attempt int, each func(run.Output) error) error {
 	begun := false
 	err := readOutput(ctx, source.Topics, f, newCollector(f.ID, attempt, func(o run.Output) error {
@@ -27,7 +28,8 @@ func completeOutput(ctx context.Context, source *runs.Source, f runs.Ref, attemp
 	return keptOutput(ctx, source, f.ID, attempt, nil, each)
 }
 
-// keptOutput calls each for the history's chunks that come before one from Kafka, or for all if that is nil.
+// keptOutput calls each for the chunks of a run's output that the history has kept, up to the first
+// chunk that Kafka still has. If before is nil, it passes on all of them.
 func keptOutput(ctx context.Context, source *runs.Source, id run.ID, attempt int, before *run.Output, each func(run.Output) error) error {
 	var chunks []run.Output
 	err := source.History.Read(ctx, func(h runs.HistoryReader) (err error) {
@@ -51,6 +53,7 @@ func keptOutput(ctx context.Context, source *runs.Source, id run.ID, attempt int
 	return nil
 }
 
+// precedes reports whether chunk a comes before chunk b in the output of a run: by attempt, and then by sequence number.
 func precedes(a, b *run.Output) bool {
 	if a.Attempt != b.Attempt {
 		return a.Attempt < b.Attempt

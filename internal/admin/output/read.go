@@ -26,11 +26,8 @@ const (
 	outputLag = 15 * time.Second
 )
 
-// Read calls each for the output records of the run so far, in order. If
-// attempt is not 0, it only covers that attempt. If each returns an error,
-// Read stops and returns it, wrapped. It first reads the partition of the
-// run's ID, and then the others, because the topic may have had fewer
-// partitions when the run wrote. For deleted output it passes on one placeholder.
+// Read calls each for the output that a run has written so far, in order. Attempt 0 means all attempts. If each returns an
+// error, Read stops and returns it, wrapped. For deleted output it passes on one placeholder.
 func Read(ctx context.Context, source *runs.Source, f runs.Ref, attempt int, each func(run.Output) error) error {
 	ctx, release, err := source.Topics.Downloads.Take(ctx)
 	if err != nil {
@@ -47,6 +44,8 @@ func Read(ctx context.Context, source *runs.Source, f runs.Ref, attempt int, eac
 	return completeOutput(ctx, source, f, attempt, each)
 }
 
+// readOutput reads a run's chunks from its cluster's output topic into o. It first reads the partition of the run's ID, and
+// the others only if that has none, because the topic may have had fewer partitions when the run wrote.
 func readOutput(ctx context.Context, t *scan.Topics, f runs.Ref, o *collector) error {
 	name := t.Names.Output(f.Cluster)
 	all, err := t.OffsetsAt(ctx, name, nil, cmp.Or(f.Output.EnqueuedAt, f.Due).Add(-scan.BeforeDue))
@@ -79,7 +78,7 @@ func readOutput(ctx context.Context, t *scan.Topics, f runs.Ref, o *collector) e
 	return nil
 }
 
-// followOutput passes on the run's output until ctx ends.
+// followOutput passes a run's chunks to o as they arrive in its cluster's output topic, until ctx ends.
 func followOutput(ctx context.Context, t *scan.Topics, f runs.Ref, o *collector) error {
 	name := t.Names.Output(f.Cluster)
 	from, err := t.OffsetsAt(ctx, name, nil, f.Due.Add(-scan.BeforeDue))
@@ -112,11 +111,13 @@ type collector struct {
 	change chan struct{} // closed when closed changes; nil if nobody waits
 }
 
+// newCollector returns a collector that calls each for the chunks of one run. Attempt 0 means all its attempts.
 func newCollector(id run.ID, attempt int, each func(run.Output) error) *collector {
 	return &collector{id: id, attempt: attempt, each: each, next: map[int32]int64{}}
 }
 
-// take handles a record of the topic, unless it has done so before.
+// take passes on the chunk in a record of the output topic if it belongs to the wanted run and attempt. It
+// skips records that it has seen, so the same part of the topic can be read twice.
 func (o *collector) take(r *kgo.Record) error {
 	// Another run in the partition may have printed 64 MiB, which would take seconds to decode.
 	if len(r.Key) > 0 && string(r.Key) != string(o.id) {
@@ -139,7 +140,8 @@ func (o *collector) take(r *kgo.Record) error {
 	return nil
 }
 
-// endsWith reports whether no output of the run comes after r.
+// endsWith reports whether r is past the end of the run's output, so that a read can stop without
+// going to the end of the topic. That is only known for a run that has ended.
 func (o *collector) endsWith(r *kgo.Record, span runs.OutputSpan) bool {
 	switch {
 	case span.EndedAt.IsZero():
@@ -152,6 +154,7 @@ func (o *collector) endsWith(r *kgo.Record, span runs.OutputSpan) bool {
 	return o.ends >= span.Attempts
 }
 
+// close notes that the last chunk of an attempt has arrived, and wakes await.
 func (o *collector) close(attempt int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -162,8 +165,8 @@ func (o *collector) close(attempt int) {
 	}
 }
 
-// await waits until an attempt's output is complete, at most for patience. If
-// the reader ends earlier, it returns the reader's error.
+// await waits until the last chunk of an attempt has arrived, at most for patience. If the goroutine
+// that reads the output ends earlier, it returns that one's error from ended.
 func (o *collector) await(attempt int, ended <-chan error, patience time.Duration) error {
 	limit := time.NewTimer(patience)
 	defer limit.Stop()

@@ -18,7 +18,7 @@ type Page struct {
 	Limit int    // 0 means MaxRows
 }
 
-// Rows returns the maximum number of rows on the page.
+// Rows returns the maximum number of rows on the page: its Limit, or MaxRows if that is missing or larger.
 func (p Page) Rows() int {
 	if p.Limit <= 0 {
 		return MaxRows
@@ -32,7 +32,8 @@ type Cursor struct {
 	ID     string
 }
 
-// Start returns the position after which the page begins, or a *CursorError.
+// Start decodes the cursor in After, and returns the position after which the page begins. Without
+// one, that is before the newest row. An invalid one gives a *CursorError.
 func (p Page) Start() (Cursor, error) {
 	if p.After == "" {
 		return Cursor{Micros: math.MaxInt64}, nil
@@ -46,18 +47,19 @@ func (p Page) Start() (Cursor, error) {
 	return Cursor{micros, string(b[n+m:])}, nil
 }
 
+// Encode returns the cursor as the opaque text that a client passes back to get the next page.
 func (c Cursor) Encode() string {
 	b := binary.AppendUvarint(binary.AppendVarint(nil, c.Micros), uint64(len(c.ID)))
 	return base64.RawURLEncoding.EncodeToString(append(b, c.ID...))
 }
 
-// Compare is positive if c is newer.
+// Compare orders positions by their times and then their IDs. It is positive if c is newer than other.
 func (c Cursor) Compare(other Cursor) int {
 	return cmp.Or(cmp.Compare(c.Micros, other.Micros), cmp.Compare(c.ID, other.ID))
 }
 
-// Cut returns the rows of a page, and the After of the next one or "". It reorders rows,
-// which must contain those of the page and, if there is one, the row after them.
+// Cut returns the rows that belong on a page, newest first, and the cursor of the next page, or "" on the last. It
+// reorders rows, which must contain those of the page and, if there is one, the row after them.
 func Cut[T interface{ Cursor() Cursor }](rows []T, p Page) ([]T, string, error) {
 	start, err := p.Start()
 	if err != nil {

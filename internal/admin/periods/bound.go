@@ -106,6 +106,8 @@ func ParseNext(text string, zone *time.Location, now time.Time) (time.Time, erro
 	return at, err
 }
 
+// parseNext reads a time like ParseBound, but moves a weekday, a time of day or a day without a year
+// forward to its next occurrence. ParseNext adds the error with examples.
 func parseNext(text string, zone *time.Location, now time.Time) (time.Time, error) {
 	first, clock, _ := strings.Cut(strings.TrimSpace(text), " ")
 	if day, ok := parseWeekday(first); ok {
@@ -141,7 +143,7 @@ func ParseSpan(text string) (time.Duration, bool) {
 	return d, err == nil && d > 0
 }
 
-// parseWeekday reads "monday" or "mon".
+// parseWeekday reads the English name of a day of the week or its first three letters, in any case.
 func parseWeekday(word string) (time.Weekday, bool) {
 	for day := time.Sunday; day <= time.Saturday; day++ {
 		if strings.EqualFold(word, day.String()) || strings.EqualFold(word, day.String()[:3]) {
@@ -151,7 +153,8 @@ func parseWeekday(word string) (time.Weekday, bool) {
 	return 0, false
 }
 
-// nextOnWeekday returns the first such time after now on that day of the week. clock may be empty.
+// nextOnWeekday returns the first instant after now that has that day of the week and the
+// time of day in clock. An empty clock means the start of the day.
 func nextOnWeekday(day time.Weekday, clock string, zone *time.Location, now time.Time) (time.Time, error) {
 	const week = 7
 	y, m, d := now.In(zone).Date()
@@ -165,13 +168,15 @@ func nextOnWeekday(day time.Weekday, clock string, zone *time.Location, now time
 	}
 }
 
-// lacksYear reports whether a bound begins with a day such as Mar 29.
+// lacksYear reports whether a typed time begins with the name of a month, as in
+// "Mar 29", and so has no year. text must not be blank.
 func lacksYear(text string) bool {
 	_, err := time.Parse("Jan", strings.Fields(text)[0])
 	return err == nil
 }
 
-// parseInstant reads the forms that need no zone.
+// parseInstant reads the times that need no time zone: an instant with an offset, "now",
+// "2h ago" and "in 3 days". It returns false for any other text.
 func parseInstant(text string, now time.Time) (time.Time, bool) {
 	if at, ok := schedule.SpeltInstant(text); ok {
 		return at, true
@@ -190,7 +195,8 @@ func parseInstant(text string, now time.Time) (time.Time, bool) {
 	return now, lower == "now"
 }
 
-// parseWall reads a day, a time of today, or both.
+// parseWall reads a day, a time of today, or both, as a clock in the zone shows them. A day alone
+// stands for all of it. It returns false if the words are none of these.
 func parseWall(words []string, zone *time.Location, now time.Time) (Bound, bool) {
 	if len(words) == 1 && strings.Contains(words[0], ":") {
 		words = strings.Split(strings.ToUpper(words[0]), "T")
@@ -210,7 +216,8 @@ func parseWall(words []string, zone *time.Location, now time.Time) (Bound, bool)
 	return Bound{first, last, first}, dayOK && clockOK
 }
 
-// parseDay returns the midnight in UTC of a date. A date without a year is the nearest to today.
+// parseDay reads a date, or "yesterday", "today" or "tomorrow", and returns its midnight
+// in UTC. A date without a year is the one nearest to today.
 func parseDay(text string, today time.Time) (time.Time, bool) {
 	y, m, d := today.Date()
 	if i := slices.Index([]string{"yesterday", "today", "tomorrow"}, strings.ToLower(text)); i >= 0 {
@@ -229,7 +236,7 @@ func parseDay(text string, today time.Time) (time.Time, bool) {
 	return nearest, !nearest.IsZero()
 }
 
-// IsClock reports whether a bound is a time without a day.
+// IsClock reports whether a typed time begins with a time of day, such as 03:00, and so names no day.
 func IsClock(text string) bool {
 	first, _, _ := strings.Cut(strings.TrimSpace(text), " ")
 	_, ok := localtime.ParseClock(first)

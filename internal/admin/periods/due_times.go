@@ -17,8 +17,8 @@ type DueTimes struct {
 	More bool
 }
 
-// DueIn returns the due times of d in w. It examines at most that many. The calendar and
-// "belfry next" use it to say what runs in a period.
+// DueIn counts the due times of d in the window w, with the first and the last, for lists of what runs in a
+// period. It examines no more than most of them, because a job can be due every second.
 func DueIn(d plan.Due, w plan.Window, most int) DueTimes {
 	var t DueTimes
 	if d.Next == nil {

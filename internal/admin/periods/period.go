@@ -10,7 +10,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/time/tzdata"
 )
 
-// ZoneOf returns the time zone of a job, in which the bounds of its due times are read.
+// ZoneOf returns the time zone in a job's definition, or UTC. Dates that users type for its due times are read in that zone.
 func ZoneOf(j *job.Job) (*time.Location, error) {
 	zone, err := tzdata.Load(cmp.Or(j.Timezone, "UTC"))
 	if err != nil {
@@ -33,7 +33,7 @@ type Period struct {
 	Timezone string    `json:"timezone" doc:"The time zone in which dates and local times were read."`
 }
 
-// New returns the period between two instants, of which either may be zero.
+// New returns the period between two instants as it is shown in a zone. Either may be zero, for an open end.
 func New(from, to time.Time, zone *time.Location) Period {
 	local := func(at time.Time) time.Time {
 		if at.IsZero() {
@@ -44,7 +44,8 @@ func New(from, to time.Time, zone *time.Location) Period {
 	return Period{local(from), local(to), zone.String()}
 }
 
-// String returns the instants with their offsets, and the zone.
+// String writes the period with offsets and its zone, as in "from 2026-03-29
+// 00:00:00 +01:00 (Europe/Berlin)". It leaves out an open end.
 func (p Period) String() string {
 	const layout = "2006-01-02 15:04:05 -07:00"
 	text := ""

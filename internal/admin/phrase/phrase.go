@@ -30,7 +30,7 @@ func AtLeast(n, limit int) string {
 	return ""
 }
 
-// Count returns "1 job" or "2 jobs".
+// Count returns a number with its noun, as in "1 job" or "2 jobs". The plural of the noun must end in a plain s.
 func Count(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
@@ -38,6 +38,7 @@ func Count(n int, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
+// IsOrAre returns the verb for a sentence about n things: "is" for one, and otherwise "are".
 func IsOrAre(n int) string {
 	if n == 1 {
 		return "is"
@@ -48,7 +49,7 @@ func IsOrAre(n int) string {
 // MaxNamed is how many members, and how many jobs, such an error names.
 const MaxNamed = 20
 
-// SomeOf lists the first MaxNamed of the different names, and counts the others.
+// SomeOf lists names for a warning, sorted and each once. After the first MaxNamed, it only counts the others.
 func SomeOf(names []string) string {
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	if len(names) > MaxNamed {

@@ -13,7 +13,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// OfRequest returns which dispatched runs a request should stop.
+// OfRequest returns the recall for a pause, a hold, a skip or a cancellation, which describes the
+// dispatched runs that the request should stop. It returns nil for other requests.
 func OfRequest(r *run.Request) []Recall {
 	switch {
 	case r.Type == run.RequestHold:
@@ -28,7 +29,8 @@ func OfRequest(r *run.Request) []Recall {
 	return nil
 }
 
-// readRuns is an Reader.
+// readRuns reads from the states of the recalls' jobs their unfinished and their latest runs, among which Set.Wait looks for
+// those that are not back yet. After an edit, it leaves out the runs that already have the new settings.
 func readRuns(ctx context.Context, t *scan.Topics, recalls []Recall) (runs []ledger.Run, err error) {
 	byJob := map[string]Recall{}
 	for _, c := range recalls {
@@ -60,8 +62,9 @@ func readRuns(ctx context.Context, t *scan.Topics, recalls []Recall) (runs []led
 	return runs, err
 }
 
-// mayBeUncommitted returns the run that a scheduler may be dispatching with the settings from before an edit. The state
-// does not show it while that commit hangs in an outage, and afterwards it can start before its recall arrives.
+// mayBeUncommitted returns the run that a scheduler may be dispatching with the settings from before an
+// edit, so that the edit waits for it too. The state does not show that run while its commit hangs in an
+// outage, and afterwards it can start before its recall arrives.
 func mayBeUncommitted(c Recall, st *jobstate.JobState) []ledger.Run {
 	undecided := c.At.After(st.Through)
 	if c.Cause != ByEdit || st.Paused || !undecided {

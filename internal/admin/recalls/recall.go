@@ -37,7 +37,8 @@ type Recall struct {
 	awaited map[run.ID]int64
 }
 
-// concerns reports whether r, a run of the job, is on its way to a start that the change should prevent.
+// concerns reports whether r, a run of the job, is on a queue or with a worker although the change should keep it from
+// starting. A pause or a skip only stops first attempts of runs that nobody has requested.
 func (c *Recall) concerns(r *ledger.Run) bool {
 	if r.State != run.StateQueued && r.State != run.StateClaimed {
 		return false
@@ -60,7 +61,8 @@ func (c *Recall) concerns(r *ledger.Run) bool {
 	return true
 }
 
-// warning says that the runs, of which there is at least one, are not back.
+// warning returns the warning that runs may still start, because workers have not confirmed
+// the change for them in time. There must be at least one run.
 func (c *Recall) warning(runs []ledger.Run) string {
 	start := "may still start"
 	if c.Cause == ByEdit {
@@ -73,8 +75,8 @@ func (c *Recall) warning(runs []ledger.Run) string {
 	return fmt.Sprintf("run %.8s of %s %s, because the %s is not confirmed for it yet. %s", runs[0].ID, c.Job, start, c.Cause, check)
 }
 
-// escaped reports whether r has started although the change was waiting for it. After an edit, it may have been
-// dispatched again with the new settings, and then has another fence.
+// escaped reports whether r has started although the change was waiting to take it back. After an edit, a run may have
+// been dispatched again with the new settings. It then has another fence, and does not count.
 func (c *Recall) escaped(r *ledger.Run) bool {
 	fence, awaited := c.awaited[r.ID]
 	switch {
@@ -86,7 +88,7 @@ func (c *Recall) escaped(r *ledger.Run) bool {
 	return r.State == run.StateStarted && r.Fence == fence
 }
 
-// escapeWarning says that r has started.
+// escapeWarning returns the warning that r has started before the change reached its worker.
 func (c *Recall) escapeWarning(r *ledger.Run) string {
 	if c.Cause == ByEdit {
 		return fmt.Sprintf("run %.8s of %s has started with the old settings, before the edit reached its worker", r.ID, c.Job)

@@ -29,7 +29,8 @@ type Set struct {
 	read Reader
 }
 
-// Add adds the recalls of a change that Kafka has acknowledged. It does nothing if r is nil.
+// Add adds the recalls of a change that Kafka has acknowledged, and the function with
+// which Wait looks for their runs. It does nothing if r is nil.
 func (r *Set) Add(read Reader, recalls ...Recall) {
 	if r != nil {
 		r.all, r.read = append(r.all, recalls...), read
@@ -39,8 +40,9 @@ func (r *Set) Add(read Reader, recalls ...Recall) {
 // Warning is the warning about a job whose runs are not back.
 type Warning struct{ Job, Text string }
 
-// Wait returns when the runs are back, or after recallWait. It warns of those that have started meanwhile or are
-// not back. The changes are made anyway, so a caller that may not read the runs only loses the warnings.
+// Wait polls until workers have given back all runs that the changes should stop, for at most five seconds. It
+// returns a warning for each job with runs that have started meanwhile or are not back. The changes are made
+// anyway, so a caller that may not read the runs only loses the warnings.
 func (r *Set) Wait(ctx context.Context) []Warning {
 	if len(r.all) == 0 {
 		return nil
@@ -68,7 +70,7 @@ func (r *Set) Wait(ctx context.Context) []Warning {
 	return started
 }
 
-// escapes returns a warning for each recall with a run that has started since the last look.
+// escapes returns a warning for each recall with a run that was still waiting at the last look, and has started since.
 func escapes(recalls []Recall, runs []ledger.Run) (warnings []Warning) {
 	byJob := runsByJob(runs)
 	for i := range recalls {
@@ -81,6 +83,7 @@ func escapes(recalls []Recall, runs []ledger.Run) (warnings []Warning) {
 	return warnings
 }
 
+// runsByJob groups runs by the names of their jobs, so that each recall only looks at those of its own.
 func runsByJob(runs []ledger.Run) map[string][]ledger.Run {
 	byJob := map[string][]ledger.Run{}
 	for i := range runs {
@@ -91,7 +94,8 @@ func runsByJob(runs []ledger.Run) map[string][]ledger.Run {
 
 const uncheckedRecalls = "runs that workers already hold may still start as before, because the schedulers' state could not be read in time"
 
-// openRecalls returns the recalls that concern some of the runs, and a warning for each.
+// openRecalls returns the recalls that still have runs on a queue or with a worker, and a warning for each. It
+// notes those runs in the recalls, so that the next look can tell whether one has started.
 func openRecalls(recalls []Recall, runs []ledger.Run) (open []Recall, warnings []Warning) {
 	byJob := runsByJob(runs)
 	for _, c := range recalls {
@@ -107,7 +111,7 @@ func openRecalls(recalls []Recall, runs []ledger.Run) (open []Recall, warnings [
 	return open, warnings
 }
 
-// Warnings is like Wait, but only returns the texts.
+// Warnings waits for the recalls like Wait, and returns only the texts of its warnings.
 func (r *Set) Warnings(ctx context.Context) (texts []string) {
 	for _, w := range r.Wait(ctx) {
 		texts = append(texts, w.Text)

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 )
 
-// WriteCSV writes a row for each group. The columns have the names of the JSON fields.
+// WriteCSV writes the report as CSV, with a header and a row for each group. The columns have the names of the JSON fields.
 func (r *Report) WriteCSV(w io.Writer) error {
 	var head []string
 	for _, c := range csvCells(r, &r.Total) {
@@ -29,6 +29,8 @@ func (r *Report) WriteCSV(w io.Writer) error {
 
 type csvCell struct{ head, value string }
 
+// csvCells returns the columns of one group's row in the CSV of a report, each with
+// its heading, so that the header and the rows cannot differ.
 func csvCells(r *Report, g *Group) []csvCell {
 	number := func(n int64) string { return strconv.FormatInt(n, 10) }
 	rate := func(share *float64) string {
@@ -65,9 +67,9 @@ func csvCells(r *Report, g *Group) []csvCell {
 	}
 }
 
-// spreadsheetText returns a cell that a spreadsheet keeps as text. It would run =1+1 as a formula, and
-// turn 007 into 7, so all that does not begin with a letter gets an apostrophe. A spreadsheet that separates
-// cells at semicolons or tabs begins a new one after each of those.
+// spreadsheetText escapes a name for a CSV cell so that a spreadsheet keeps it as text. It would run =1+1 as a
+// formula, and turn 007 into 7, so a name that does not begin with a letter gets an apostrophe. So does the text
+// after a semicolon or a tab, at which some spreadsheets begin a new cell.
 func spreadsheetText(text string) string {
 	if first, _ := utf8.DecodeRuneInString(text); text != "" && !unicode.IsLetter(first) {
 		text = "'" + text

@@ -54,7 +54,8 @@ type DueCounts struct {
 	SuccessRate *float64 `json:"success_rate,omitempty" doc:"succeeded / (succeeded + failed + missed), from 0 to 1. Absent if that sum is 0."`
 }
 
-// SetSums computes Due and SuccessRate from the other counts.
+// SetSums computes Due and SuccessRate from the other counts. Skipped,
+// cancelled and unfinished due times do not affect the rate.
 func (c *DueCounts) SetSums() {
 	judged := c.Succeeded + c.Failed + c.Missed
 	c.Due = judged + c.Skipped + c.Cancelled + c.Unfinished
@@ -95,7 +96,7 @@ type Group struct {
 	Change   *float64  `json:"success_rate_change,omitempty" doc:"The success rate minus that of the period before, if both have one."`
 }
 
-// SetSums computes the sums of both periods, and Change.
+// SetSums computes the totals and success rates of the period and of the one before, and the change between the two rates.
 func (g *Group) SetSums() {
 	g.DueCounts.SetSums()
 	g.Previous.SetSums()
@@ -104,7 +105,8 @@ func (g *Group) SetSums() {
 	}
 }
 
-// ChangeText returns Change in percentage points, as in "+0.25", or "-".
+// ChangeText returns by how many percentage points the success rate has changed since the
+// period before, as in "+0.25", or "-" if either has no rate.
 func (g Group) ChangeText() string {
 	if g.Change == nil {
 		return "-"
@@ -122,7 +124,8 @@ type Job struct {
 	DueCounts
 }
 
-// WorstJobs returns the value of Report.WorstJobs. It reorders jobs.
+// WorstJobs returns up to ten jobs that have failed or missed due times or deadlines, the
+// lowest success rate first. It reorders and overwrites its argument.
 func WorstJobs(jobs []Job) []Job {
 	trouble := func(j *Job) int64 { return j.Failed + j.Missed + j.MissedDeadlines }
 	rate := func(j *Job) float64 {
@@ -152,7 +155,7 @@ type DataGap struct {
 	Jobs   []string  `json:"jobs,omitempty" doc:"The jobs concerned. Absent if it can be any."`
 }
 
-// String returns the warning about g.
+// String returns the warning that a report's counts are incomplete for the days of the gap, with the reason.
 func (g DataGap) String() string {
 	of := ""
 	if len(g.Jobs) > 0 {
@@ -170,7 +173,8 @@ func DaysText(from, to time.Time) string {
 	return "from " + first + " to " + last
 }
 
-// CatchingUp returns the gap of a history that has not yet read all of Kafka's events.
+// CatchingUp returns the gap that marks a whole period as incomplete, for a
+// history that has not yet read all of Kafka's events.
 func CatchingUp(p periods.Period) DataGap {
 	return DataGap{From: p.From, To: p.To, Reason: "the history is still reading events from Kafka"}
 }

@@ -20,7 +20,8 @@ type Request struct {
 	Jobs jobs.Selector
 }
 
-// Periods returns the whole days in UTC that r asks for, and the period before them. Both exclude their end.
+// Periods returns the whole days in UTC that the report covers, and the period of the same length before them, to compare
+// with. Both exclude their end. It refuses a period in the future, or one whose totals are no longer kept.
 func (r *Request) Periods(now time.Time) (period, previous periods.Period, err error) {
 	today := now.UTC().Truncate(reportDay)
 	var before, from, to time.Time
@@ -53,7 +54,8 @@ func (r *Request) Periods(now time.Time) (period, previous periods.Period, err e
 	return periods.New(from, to, time.UTC), periods.New(before, from, time.UTC), nil
 }
 
-// firstDay returns the start of the day in UTC that a duration or a date leads to.
+// firstDay reads the start of a report, which is a duration before now such as
+// 30d, or a date. It returns the start of that day in UTC.
 func firstDay(since string, now time.Time) (time.Time, error) {
 	if span, ok := periods.ParseSpan(since); ok {
 		return now.Add(-span).UTC().Truncate(reportDay), nil
@@ -65,12 +67,13 @@ func firstDay(since string, now time.Time) (time.Time, error) {
 	return b.First.UTC().Truncate(reportDay), nil
 }
 
-// OldestDay returns the start of the oldest day whose totals are kept.
+// OldestDay returns the start of the oldest day in UTC for which a history still keeps daily totals.
 func OldestDay(now time.Time) time.Time {
 	return now.UTC().Truncate(reportDay).AddDate(0, 0, -KeptDays)
 }
 
-// Label returns the key of the label that r groups by, or "". "label:job" means a label with the key job.
+// Label returns the key of the label by which the report groups jobs, or "" if it groups by
+// job or by cluster. "label:job" means a label with the key job.
 func (r *Request) Label() string {
 	if r.By == ByJob || r.By == ByCluster {
 		return ""

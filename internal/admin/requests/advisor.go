@@ -34,8 +34,8 @@ const slowStateFor = 30 * time.Second
 
 var errSlowState = errors.New("reading the state has just timed out")
 
-// State reads the state of a job. After a timeout, it fails at once for a while. Otherwise, in an overload,
-// a pause of a hundred jobs would wait a hundred times for a count that it does not get.
+// State reads the state of a job for a warning. After a timeout, it fails at once for 30 s. Otherwise, in an
+// overload, a pause of a hundred jobs would wait a hundred times for a count that it does not get.
 func (a *Advisor) State(ctx context.Context, name string) (states.At, error) {
 	if at := a.timeouts.state.Load(); at != nil && a.author.Now().Sub(*at) < slowStateFor {
 		return states.At{}, errSlowState
@@ -56,14 +56,16 @@ func (a *Advisor) State(ctx context.Context, name string) (states.At, error) {
 // CountWait is how long reading the state may delay a request.
 const CountWait = 3 * time.Second
 
-// StateInTime is like state, but gives up after CountWait.
+// StateInTime reads the state of a job like State, but gives up after
+// CountWait, so that a warning does not hold up its request.
 func (a *Advisor) StateInTime(ctx context.Context, name string) (states.At, error) {
 	ctx, cancel := context.WithTimeout(ctx, CountWait)
 	defer cancel()
 	return a.State(ctx, name)
 }
 
-// MembersInTime reads the members for a warning. Like stateInTime, it gives up soon, and then fails at once for a while.
+// MembersInTime reads the live schedulers and workers for a warning. It gives up after CountWait, and then
+// fails at once for 30 s, so that it does not hold up each request of a batch.
 func (a *Advisor) MembersInTime(ctx context.Context) (members.RosterAt, error) {
 	if at := a.timeouts.members.Load(); at != nil && a.author.Now().Sub(*at) < slowStateFor {
 		return members.RosterAt{}, context.DeadlineExceeded
@@ -77,11 +79,13 @@ func (a *Advisor) MembersInTime(ctx context.Context) (members.RosterAt, error) {
 	return live, err
 }
 
+// HoldText describes a hold for a warning: its name, its author, its age and its end, with times in UTC.
 func (a *Advisor) HoldText(h *jobstate.NamedHold) string {
 	return jobs.HoldText(h, a.author.Now(), func(at time.Time) string { return at.UTC().Format(time.RFC3339) })
 }
 
-// heldWarnings says, for each hold of a job, that the runs which a request makes wait for it.
+// heldWarnings returns a warning for each hold of a job, which says that
+// requested runs wait until it ends, and how to end it.
 func (a *Advisor) heldWarnings(st *jobstate.JobState) (warnings []string) {
 	for i := range st.Held {
 		h := &st.Held[i]
@@ -91,7 +95,8 @@ func (a *Advisor) heldWarnings(st *jobstate.JobState) (warnings []string) {
 	return warnings
 }
 
-// WarnIfHeld is heldWarnings for the jobs of a request. An error only costs the warnings.
+// WarnIfHeld reads the states of the jobs that get new runs, and returns a warning for each of their
+// holds, because those runs will not start yet. An error only costs the warnings.
 func (a *Advisor) WarnIfHeld(ctx context.Context, names ...string) (warnings []string) {
 	if len(names) == 1 { // a batch shares this read
 		st, _ := a.StateInTime(ctx, names[0])

@@ -20,8 +20,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// CancelBacklog implements admin.Writer. It sends an ordinary request for each run, so schedulers
-// of all releases understand it, and the audit log names each run.
+// CancelBacklog cancels all runs of a job that wait for an attempt, except those of backfills. It sends an ordinary
+// request for each, so the audit log names each run. It warns of due timers, which still fire.
 func (s *Sender) CancelBacklog(ctx context.Context, name string, pending *recalls.Set) (Receipt, error) {
 	s = s.With(SendOptions{Recalls: pending})
 	if _, err := s.Jobs.Allowed(ctx, s.Author.Who, name); err != nil {
@@ -61,8 +61,8 @@ type Backlog struct {
 	DueTimers int
 }
 
-// ReadBacklog returns the backlog of a job: the runs of its state, and the requeues, parked retries and
-// due timers that wait in the topic timer-state.
+// ReadBacklog returns all that a job should have started by now and has not: the waiting runs in its state,
+// and the requeues, retries and due timers that wait in the topic timer-state.
 func ReadBacklog(ctx context.Context, t *scan.Topics, name string, now time.Time) (b Backlog, err error) {
 	stored, err := states.Read(ctx, t, name)
 	if err != nil {
@@ -76,6 +76,8 @@ func ReadBacklog(ctx context.Context, t *scan.Topics, name string, now time.Time
 	return b, err
 }
 
+// timerBacklog reads from the topic timer-state the requeues and retries that wait beside a job's timers, and counts the
+// timers that are due. Timers from before firstEpoch belong to a deleted job of the same name.
 func timerBacklog(ctx context.Context, t *scan.Topics, name string, firstEpoch int64, now time.Time) (b Backlog, err error) {
 	waiting := map[string]run.ID{} // by the key of the record; a due timer has no ID
 	err = t.ReadAll(ctx, t.Names.TimerState(), []int32{topic.Partition(name, t.Shards)}, func(r *kgo.Record) error {

@@ -16,11 +16,10 @@ import (
 // decisionWait is how long a request for a run waits for its shard. That is longer than a take-over.
 const decisionWait = 10 * time.Second
 
-// AwaitDecision is called after a request was sent, or found to repeat an earlier one. If it asks for a run
-// that the shard then skips, it returns a *runs.SkippedError, because the caller would wait for that run in vain.
-// Only the shard can tell, since other requests and due times compete for the same room.
-//
-// A request stays valid while no scheduler runs, so without an answer the result is only a warning.
+// AwaitDecision waits for the shard's answer to a requested run that it may skip for lack of room, and then returns a
+// *runs.SkippedError. Otherwise the user would wait for that run in vain. Only the shard can tell, since other requests
+// compete for the same room. A request stays valid while no scheduler runs, so without an answer the result is only a
+// warning.
 func (s *Sender) AwaitDecision(ctx context.Context, q *Draft, j *job.Job) (warnings []string, err error) {
 	r := &q.Request
 	if r.Type != run.RequestRun || s.Author.DryRun {
@@ -50,8 +49,8 @@ func (s *Sender) AwaitDecision(ctx context.Context, q *Draft, j *job.Job) (warni
 	return nil, nil
 }
 
-// mayBeSkipped reports whether the job could have no room for another run. Other requests do not wait for their
-// shard, which would slow down a request for many jobs.
+// mayBeSkipped reports whether a job's overlap policy or its queue could make the shard skip another requested run. Only
+// such requests wait for the shard's answer, which would slow down a command about many jobs.
 func (a *Advisor) mayBeSkipped(ctx context.Context, j *job.Job) bool {
 	if j.Overlap == job.OverlapSkip || j.MaxUnfinished > 0 {
 		return true
@@ -61,7 +60,8 @@ func (a *Advisor) mayBeSkipped(ctx context.Context, j *job.Job) bool {
 	return st.Unfinished() >= admission.MaxQueued/2 || st.OwnBytes() >= run.MaxOverrideBytes/2
 }
 
-// hasScheduler reports whether some scheduler could decide about a request now.
+// hasScheduler reports whether a scheduler is known to be alive. Without one,
+// it is no use waiting for the answer to a request.
 func (a *Advisor) hasScheduler(ctx context.Context) bool {
 	live, err := a.MembersInTime(ctx)
 	return err == nil && slices.ContainsFunc(live.Roster.Members, func(m member.Listed) bool {

@@ -5,8 +5,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Draft is a request that is being prepared. fields are added to the audit
-// record.
+// Draft is a request to a shard that is being prepared. Its sender fills in the first fields, and a Preparer the rest.
+// Action is what the audit log calls it, and Fields are added to that record. Key is an idempotency key, or "".
 type Draft struct {
 	Action   audit.Action
 	Request  run.Request

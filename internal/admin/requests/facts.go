@@ -19,7 +19,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// Facts returns the NewFacts of some jobs, as the principal may see them.
+// Facts returns the result of NewFacts, with what the principal may not see marked as hidden:
+// jobs outside of its scope, and runs from a time when their job was.
 func (p *Preparer) Facts(ctx context.Context, names ...string) (*chain.Facts, error) {
 	f, err := NewFacts(ctx, p.author.Topics, p.author.Instant(), names...)
 	f.Hidden = func(j *job.Job) bool { return !p.author.Who.Scope.Covers(j.Cluster, j.Labels) }
@@ -38,8 +39,9 @@ const maxChainRuns = 250_000
 // ErrTooManyRuns says that the ledger has more runs in a period than a chain can take into account.
 var ErrTooManyRuns = fmt.Errorf("these jobs have more than %d runs in the period", maxChainRuns)
 
-// NewFacts returns facts that only have definitions: those of the named jobs, and of all that have needs or are needed.
-// Without names, or if one is unknown, it has all, from which a hint can be made.
+// NewFacts begins the facts from which package chain plans and judges runs with dependencies. It only reads
+// definitions: those of the named jobs, and of all that have needs or are needed. Without names, or if one is
+// unknown, it reads all, so that an error can suggest a similar name.
 func NewFacts(ctx context.Context, t *scan.Topics, now time.Time, names ...string) (*chain.Facts, error) {
 	var definitions map[string]topic.Job
 	var err error
@@ -53,7 +55,8 @@ func NewFacts(ctx context.Context, t *scan.Topics, now time.Time, names ...strin
 	return chain.NewFacts(jobs.GraphOfRecords(definitions), now), err
 }
 
-// ReadFacts adds the states, the events and the requests of some jobs to f.
+// ReadFacts adds to f the states, runs and earlier requests of the jobs in reads, each for its period.
+// Package chain needs them to know which due times have a result or are under way.
 func ReadFacts(ctx context.Context, t *scan.Topics, f *chain.Facts, reads chain.Reads) error {
 	since := f.Now
 	for _, period := range reads {
@@ -70,7 +73,8 @@ func ReadFacts(ctx context.Context, t *scan.Topics, f *chain.Facts, reads chain.
 	}, func(q *run.Request) { f.Requests[q.Job] = append(f.Requests[q.Job], *q) })
 }
 
-// ReadResults adds the states of some jobs to f, and their events since an instant.
+// ReadResults adds to f the states of the jobs in reads, and their runs in the periods given there, from the
+// events written since a time. It returns ErrTooManyRuns rather than exhaust the memory.
 func ReadResults(ctx context.Context, t *scan.Topics, f *chain.Facts, reads chain.Reads, since time.Time) error {
 	wanted := func(name string) bool { _, ok := reads[name]; return ok }
 	stored, err := states.ReadShards(ctx, t, t.ShardsOfJobs(maps.Keys(reads)), wanted)

@@ -15,7 +15,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// checkHosts sorts the hosts of a requested run, and returns an error unless its job has them all.
+// checkHosts sorts the hosts to which a requested run is limited. It returns a
+// *change.InvalidError unless the job runs on every host, and has all of these.
 func (p *Preparer) checkHosts(ctx context.Context, r *run.Request, j *job.Job) error {
 	if len(r.Hosts) == 0 {
 		return nil
@@ -40,13 +41,17 @@ func (p *Preparer) checkHosts(ctx context.Context, r *run.Request, j *job.Job) e
 	return nil
 }
 
+// refOf returns the reference to the existing run that a request is about, such as the one that it requeues.
 func refOf(r *run.Request) runs.Ref { return runs.Ref{ID: r.Run, Job: r.Job, Due: r.Due} }
 
+// hostsUnknown returns the error for a requeue of a run on several hosts if its events have expired.
+// Running it everywhere could repeat work on hosts where it has succeeded.
 func hostsUnknown(r *run.Request) error {
 	return &runs.RerunError{Run: r.Run, Reason: `the history no longer shows on which hosts it succeeded. Use "belfry run --host", or a backfill for all hosts`}
 }
 
-// useParent makes a requeue or a replay of a child one of its parent, because only that is a result.
+// useParent redirects the requeue or replay of a run on one host to its parent, the run on
+// all hosts. Only the parent counts as the result of the due time.
 func (p *Preparer) useParent(ctx context.Context, q *Draft) error {
 	r := &q.Request
 	if r.Run == run.NewID(r.Job, r.Due, "") || q.Dead != nil && q.Dead.Host == "" {
@@ -63,8 +68,9 @@ func (p *Preparer) useParent(ctx context.Context, q *Draft) error {
 	return nil
 }
 
-// LimitHosts limits a requeue or a replay to the hosts that are left of its due time. One of a run
-// that has succeeded everywhere is no repair, and has the hosts of the original request.
+// LimitHosts limits the requeue or replay of a job that runs on every host to those on which its due
+// time has not succeeded. It refuses if none is left, or some are still running. A run that has
+// succeeded everywhere is repeated on the hosts of its original request.
 func (p *Preparer) LimitHosts(ctx context.Context, q *Draft) error {
 	r := &q.Request
 	if !q.each || q.Again {

@@ -29,8 +29,10 @@ type recent struct {
 	order []string
 }
 
+// newRecent returns an empty memory of requests with idempotency keys.
 func newRecent() *recent { return &recent{byID: map[string]run.Request{}} }
 
+// find returns the request with that ID, if this process has sent or seen it lately.
 func (r *recent) find(id string) (run.Request, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -38,6 +40,8 @@ func (r *recent) find(id string) (run.Request, bool) {
 	return q, ok
 }
 
+// note remembers a request with an idempotency key, so that a repetition is recognised
+// without reading Kafka. Beyond maxRecent, it forgets the oldest.
 func (r *recent) note(q run.Request) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -52,7 +56,8 @@ func (r *recent) note(q run.Request) {
 	}
 }
 
-// FindEarlier replaces the request of q by an earlier one with the same key, if there is one.
+// FindEarlier looks for an earlier request with the idempotency key of q. If there is one, it takes the place of q's request
+// and q.Again is set, so that nothing is sent twice. q.Differs then says whether it asked for something else.
 func (p *Preparer) FindEarlier(ctx context.Context, q *Draft) error {
 	if q.Key == "" {
 		return nil
@@ -65,7 +70,8 @@ func (p *Preparer) FindEarlier(ctx context.Context, q *Draft) error {
 	return err
 }
 
-// asksTheSame compares what the senders of two requests with one ID have chosen.
+// asksTheSame reports whether two requests with the same idempotency key have the same options, such as
+// parameters and period. If not, the sender has reused the key by mistake, and gets a warning.
 func asksTheSame(a, b *run.Request) bool {
 	sameValues := maps.Equal(a.Params, b.Params) && maps.Equal(a.Env, b.Env) && a.IgnoreNeeds == b.IgnoreNeeds
 	samePeriod := a.From.Equal(b.From) && a.To.Equal(b.To) && a.OnlyMissed == b.OnlyMissed && a.Parallel == b.Parallel
@@ -74,16 +80,16 @@ func asksTheSame(a, b *run.Request) bool {
 	return sameValues && samePeriod && sameHosts && bothEnd && a.Hold == b.Hold && (a.Chain == nil) == (b.Chain == nil)
 }
 
-// KeyedID returns the ID of a request with an idempotency key. It is the same for
-// the same request of the same principal.
+// KeyedID returns the ID of a request with an idempotency key. It is a hash of the sender, the job, the kind
+// of request and the key, so a repetition has the same ID and its shard ignores it.
 func KeyedID(who string, r *run.Request, key string) string {
 	parts := []string{who, r.Job, string(r.Type), string(r.Run), r.Backfill, key}
 	sum := sha256.Sum256([]byte(strings.Join(parts, "\x00")))
 	return "key-" + hex.EncodeToString(sum[:16])
 }
 
-// before returns an earlier request with the same ID, if it was sent recently
-// enough.
+// before returns the request of the last 24 hours that has the ID of r, if there is one. It asks the memory
+// of this process first, and then Kafka, where another server may have written it.
 func (p *Preparer) before(ctx context.Context, r *run.Request) (run.Request, bool, error) {
 	since := r.At.Add(-keysFor)
 	if before, ok := p.recent.find(r.ID); ok && before.At.After(since) {

@@ -16,7 +16,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// MarkSucceeded implements admin.Writer.
+// MarkSucceeded lets a run that has ended without success count as a success for the jobs that
+// need it. outputs are values for the outputs that its job declares.
 func (s *Sender) MarkSucceeded(ctx context.Context, r runs.Ref, outputs map[string]string) (Receipt, error) {
 	return s.Send(ctx, Draft{
 		Action:  audit.RunMarkSucceeded,
@@ -24,8 +25,8 @@ func (s *Sender) MarkSucceeded(ctx context.Context, r runs.Ref, outputs map[stri
 	})
 }
 
-// checkMark returns a *change.InvalidError unless the run of q has ended without success and its job
-// declares the outputs. It adds those that the run has written, and warns of those that are still missing.
+// checkMark returns a *change.InvalidError unless the run that q marks as succeeded has ended without success, and its job
+// declares the given outputs. It adds the outputs that the run has written, and warns of those that are still missing.
 func (p *Preparer) checkMark(ctx context.Context, q *Draft) error {
 	r := &q.Request
 	was, err := p.runs.Find(ctx, runs.Ref{ID: r.Run, Job: r.Job, Due: r.Due})
@@ -65,7 +66,8 @@ func (p *Preparer) checkMark(ctx context.Context, q *Draft) error {
 	return nil
 }
 
-// completeOutputs adds the written outputs for which r has no value, and returns the declared ones that still lack one.
+// completeOutputs adds to a request that marks a run as succeeded the outputs that the run has written itself, unless
+// the user has given other values. It returns the declared outputs that still have none.
 func completeOutputs(r *run.Request, j *job.Job, written map[string]string) (missing []string) {
 	all := map[string]string{}
 	for _, name := range j.Outputs {
@@ -80,7 +82,8 @@ func completeOutputs(r *run.Request, j *job.Job, written map[string]string) (mis
 	return missing
 }
 
-// outputProblems returns why a run of j could not have written these outputs.
+// outputProblems checks the outputs that a user gives for a run of j by the rules for those that a
+// command writes: declared names, one line of text each, and a limited size.
 func outputProblems(j *job.Job, outputs map[string]string) (ps job.Problems) {
 	bytes := 0
 	for name, value := range outputs {

@@ -10,8 +10,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// declaredParams returns the parameters of j. If any are involved it reads them from Kafka,
-// because j may come from a history that lacks an edit of a moment ago.
+// declaredParams returns the parameters that j declares. If j has any or values are given, it reads the
+// definition from Kafka, because j may come from a history that lacks an edit of a moment ago.
 func (p *Preparer) declaredParams(ctx context.Context, j *job.Job, values map[string]string) (job.Params, error) {
 	if len(j.Params)+len(values) == 0 {
 		return nil, nil
@@ -20,8 +20,8 @@ func (p *Preparer) declaredParams(ctx context.Context, j *job.Job, values map[st
 	return current.Job.Params, err
 }
 
-// resolveParams checks the values that somebody gave for the parameters of j, and adds the
-// defaults.
+// resolveParams checks the values that a user has given for the parameters of j,
+// and returns them with the defaults of the others.
 func (p *Preparer) resolveParams(ctx context.Context, j *job.Job, given map[string]string) (map[string]string, error) {
 	declared, err := p.declaredParams(ctx, j, given)
 	if err != nil {
@@ -31,8 +31,8 @@ func (p *Preparer) resolveParams(ctx context.Context, j *job.Job, given map[stri
 	return values, change.AsInvalid(err)
 }
 
-// carryParams gives a requeue or a replay the values of the run that it repeats. It returns an
-// *runs.RerunError if the definition that is to run does not accept them.
+// carryParams gives a requeue or a replay the parameters of the run that it repeats. It returns a
+// *runs.RerunError if the definition that is to run no longer accepts them.
 func (p *Preparer) carryParams(ctx context.Context, r *run.Request, current *job.Job, earlier map[string]string) (err error) {
 	var declared job.Params
 	if r.Definition != nil {

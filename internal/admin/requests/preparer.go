@@ -27,7 +27,9 @@ type Preparer struct {
 	creations map[string]run.Creation
 }
 
-// Complete makes q ready to be written. It returns the definition that a new run has, and the receipt.
+// Complete checks a request and makes it ready to be written: it gets its ID, time and author, and
+// what a new run inherits or needs. If its idempotency key was used before, q.Again is set. It
+// returns the definition that a new run has, and the receipt.
 func (p *Preparer) Complete(ctx context.Context, q *Draft) (j job.Job, sent Receipt, err error) {
 	if j, err = p.prepare(ctx, q); err != nil {
 		return j, sent, err
@@ -57,8 +59,9 @@ func (p *Preparer) Complete(ctx context.Context, q *Draft) (j job.Job, sent Rece
 	return j, sent, nil
 }
 
-// addKnown tells a request for a new run of j what the ledger knows of its needs, and returns warnings
-// about those that will not be met. It refuses a run for which there is no room to wait.
+// addKnown adds to the request for a run of a job with needs the results that its dependencies
+// already have, because shards only remember recent ones. It returns warnings about needs that will
+// not be met, and refuses a run for which there is no room to wait.
 func (p *Preparer) addKnown(ctx context.Context, q *Draft, j *job.Job) ([]string, error) {
 	r := &q.Request
 	id, due, _ := r.NewRun()
@@ -78,7 +81,8 @@ func (p *Preparer) addKnown(ctx context.Context, q *Draft, j *job.Job) ([]string
 	return warnings, refusalOf(r, f.CheckLimits(*r))
 }
 
-// refusalOf returns the error for the job.Problems of a request, which may be nil.
+// refusalOf returns the error for a request that exceeds the limits of its job: a *runs.RerunError if it
+// repeats a run, and otherwise a *change.InvalidError. It returns nil if problems is nil.
 func refusalOf(r *run.Request, problems error) error {
 	if problems != nil && r.Run != "" {
 		return &runs.RerunError{Run: r.Run, Reason: problems.Error()}
@@ -86,8 +90,8 @@ func refusalOf(r *run.Request, problems error) error {
 	return change.AsInvalid(problems)
 }
 
-// prepare checks that the principal may send a request, and completes it. It returns the definition
-// that a new run has.
+// prepare checks that the principal may send a request about its job, and makes the checks for its kind, such as of
+// parameters and hosts. It fills in what those find, and returns the definition that a new run has.
 func (p *Preparer) prepare(ctx context.Context, q *Draft) (job.Job, error) {
 	r := &q.Request
 	stored, err := p.jobs.Allowed(ctx, p.author.Who, r.Job)
@@ -118,8 +122,8 @@ func (p *Preparer) prepare(ctx context.Context, q *Draft) (job.Job, error) {
 	return j, nil
 }
 
-// mayEndOrphan reports whether r cancels or discards a run of a deleted job, and the
-// principal's scope covers the definition that the run had.
+// mayEndOrphan reports whether a request may be sent although its job was deleted. It must cancel or
+// discard a run, and the principal's scope must cover the definition that the run had.
 func (p *Preparer) mayEndOrphan(ctx context.Context, r *run.Request) bool {
 	ends := r.Type == run.RequestCancel || r.Type == run.RequestDiscard
 	return ends && p.runs.CoversOrphan(ctx, p.author.Who, r.Job, r.Run)

@@ -41,7 +41,8 @@ type Receipt struct {
 	Cluster string    `json:"-"`
 }
 
-// Unsent returns what r says about a request that is not sent. It names no request and no run.
+// Unsent returns the receipt as the result of a dry run: without the IDs of the
+// request, the run and the chain, which do not exist.
 func (r *Receipt) Unsent() Receipt {
 	unsent := *r
 	unsent.Request, unsent.Run, unsent.Chain, unsent.Downstream = "", "", "", nil
@@ -51,7 +52,8 @@ func (r *Receipt) Unsent() Receipt {
 	return unsent
 }
 
-// Ref returns the run that the request creates, for Follow of the same backend.
+// Ref returns the reference to the run that the request creates, so that its output can be followed. It only
+// works with the backend that gave the receipt, because a server leaves out the due time.
 func (r *Receipt) Ref() runs.Ref {
 	return runs.Ref{ID: r.Run, Job: r.Job, Due: r.Due, Cluster: r.Cluster}
 }
@@ -59,6 +61,8 @@ func (r *Receipt) Ref() runs.Ref {
 // KeyReused is the warning about a request under the idempotency key of a different one.
 const KeyReused = "this idempotency key was already used for a different request, which remains in effect. Send this request with a new key"
 
+// NewReceipt returns the receipt for a complete request, with the run that it creates or concerns.
+// cluster is that of its job, and again says that it repeats an earlier request.
 func NewReceipt(r *run.Request, cluster string, again bool) Receipt {
 	id, due, _ := r.NewRun()
 	sent := Receipt{Job: r.Job, Request: r.ID, Run: cmp.Or(id, r.Run), Again: again, EnvNames: change.EnvNames(r.Env), Params: r.Params, Hosts: r.Hosts, Due: due, Cluster: cluster}

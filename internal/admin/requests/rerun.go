@@ -16,7 +16,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// Requeue implements admin.Writer.
+// Requeue runs the due time of an ended run again, with the job's current definition. The new run keeps the
+// variables and parameters of the old one. If it cannot, the error is a *runs.RerunError.
 func (s *Sender) Requeue(ctx context.Context, r runs.Ref, o RerunOptions) (Receipt, error) {
 	return s.With(o.SendOptions).Send(ctx, Draft{
 		Action: audit.RunRequeue, Key: o.Key,
@@ -24,7 +25,8 @@ func (s *Sender) Requeue(ctx context.Context, r runs.Ref, o RerunOptions) (Recei
 	})
 }
 
-// Replay implements admin.Writer.
+// Replay is like Requeue, but the new run has the definition then, which the old one
+// had. That travels in the request, so it must not be too large.
 func (s *Sender) Replay(ctx context.Context, r runs.Ref, then job.Job, o RerunOptions) (Receipt, error) {
 	value, err := topic.Marshal(then)
 	if err != nil {
@@ -46,11 +48,9 @@ func (s *Sender) Replay(ctx context.Context, r runs.Ref, then job.Job, o RerunOp
 	return s.With(o.SendOptions).Send(ctx, q)
 }
 
-// PrepareRerun gives a requeue or a replay what the original run had of its own: its
-// variables, its parameters, its chain, whether it ignored its needs, and its definition
-// if it was a replay. A requeue of a replay
-// therefore becomes a replay. prepareRerun fails if the principal may not set these, or if the
-// definition that is to run does not accept the parameters.
+// PrepareRerun copies into a requeue or a replay what the original run had of its own: its variables,
+// parameters, timer and chain, and its definition if it was a replay. It fails if the principal may not set
+// these, or if the definition that is to run does not accept the parameters.
 func (p *Preparer) PrepareRerun(ctx context.Context, q *Draft, current *job.Job) error {
 	r := &q.Request
 	// The old definition may have been outside of the principal's scope.
@@ -91,12 +91,9 @@ func (p *Preparer) PrepareRerun(ctx context.Context, q *Draft, current *job.Job)
 	return p.carryParams(ctx, r, current, original.Params)
 }
 
-// originalRequest returns the request that created the run which q repeats. If there is none, it
-// returns one with only the run's parameters if the run is known to have had nothing else of its
-// own that q lacks, and otherwise a *runs.RerunError. Scheduled runs have nothing of their own.
-//
-// Only requests contain the values of variables, and Kafka deletes them sooner than
-// the ledger and the dead letters.
+// originalRequest returns the request that created the run which q repeats. Only that has the values of the run's variables,
+// and Kafka deletes it sooner than the run. Without it, the result has just the run's parameters if the run is known to have
+// had nothing else of its own, like a scheduled one. Otherwise the error is a *runs.RerunError.
 func (p *Preparer) originalRequest(ctx context.Context, q *Draft, current *job.Job) (run.Request, error) {
 	r := &q.Request
 	if r.Run == run.NewID(r.Job, r.Due, "") {
@@ -138,18 +135,21 @@ func (p *Preparer) originalRequest(ctx context.Context, q *Draft, current *job.J
 	return run.Request{}, &runs.RerunError{Run: r.Run, Reason: reason}
 }
 
-// hasOnlyItsTimer reports whether a run of j can have had nothing of its own but the key and the parameters of a timer.
+// hasOnlyItsTimer reports whether a run of j came from a timer, and so can have had nothing of its own but that
+// timer's key and parameters. Its requeue then need not search for the original request.
 func hasOnlyItsTimer(r *run.Run, j *job.Job) bool {
 	plainRequeue := r.Trigger == run.TriggerRequeue && !j.Waits() && j.Each == ""
 	return r.TimerKey != "" && (r.Trigger == run.TriggerManual || plainRequeue)
 }
 
-// hasNoRequest reports whether runs with the trigger never have a request of their own.
+// hasNoRequest reports whether runs with this trigger are made by their shard without a request of their own,
+// like scheduled ones. They then have no variables that a requeue would have to find.
 func hasNoRequest(t run.Trigger) bool {
 	return t == run.TriggerSchedule || t == run.TriggerCatchUp || t == run.TriggerBackfill
 }
 
-// ownVariables names the first variables of a run, for an error.
+// ownVariables returns "custom environment variables" with the first five names, for
+// the error about a run that cannot be repeated with them.
 func ownVariables(names []string) string {
 	const most = 5
 	list := strings.Join(names[:min(len(names), most)], ", ")
@@ -159,8 +159,8 @@ func ownVariables(names []string) string {
 	return "custom environment variables (" + list + ")"
 }
 
-// warnOfSuperseded warns if r repeats the run of a timer against a later request. It has been sent, so
-// an error only costs the warning.
+// warnOfSuperseded returns a warning if a sent request repeats the run of a timer that an
+// application has cancelled or set again since. An error only costs the warning.
 func (s *Sender) warnOfSuperseded(ctx context.Context, r *run.Request) []string {
 	ctx, cancel := context.WithTimeout(ctx, strandedWait)
 	defer cancel()

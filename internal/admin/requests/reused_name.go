@@ -9,8 +9,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// refuseRunOfDeletedJob fails if q repeats or marks a run of a deleted job, whose name another job has taken. That job's command would
-// otherwise get the old parameters. The shard checks the fence in the request again, so a state that cannot be read is no error.
+// refuseRunOfDeletedJob returns a *runs.RerunError if q repeats or marks a run of a deleted job whose
+// name another job has taken. That job's command would otherwise get the old parameters. The shard
+// checks this again, so a state that cannot be read is no error.
 func (p *Preparer) refuseRunOfDeletedJob(ctx context.Context, q *Draft) error {
 	r := &q.Request
 	created := p.creationOf(ctx, r.Job)
@@ -34,7 +35,8 @@ func (p *Preparer) refuseRunOfDeletedJob(ctx context.Context, q *Draft) error {
 	return &runs.RerunError{Run: r.Run, Reason: `its job was deleted, and the present job with this name is another one. To start that job, use "belfry run"`}
 }
 
-// creationOf returns the creation of a job, or zero if it is not known in time. It reads each state once for many dead letters.
+// creationOf returns when the present job of that name was created, which tells its runs from those of a deleted namesake.
+// It is zero if the state cannot be read in time. For many dead letters, each state is read once.
 func (p *Preparer) creationOf(ctx context.Context, name string) run.Creation {
 	created, known := p.creations[name]
 	if known {

@@ -14,7 +14,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/timer"
 )
 
-// RunAt sets a timer of any job. Its request goes through the commands topic, which applications may not write.
+// RunAt requests a run for a later time by setting a timer, and waits briefly for the shard's answer. It works for any job,
+// also one without the field timers, because its request goes through the commands topic, which applications may not write.
 func (s *Sender) RunAt(ctx context.Context, name string, o *RunOptions) (Receipt, error) {
 	const keyLength = 12
 	if len(o.Env)+len(o.Hosts) > 0 || o.NeedsOptions != (NeedsOptions{}) {

@@ -13,7 +13,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// describeStart adds to the receipt of a dry run what would keep a requested run from starting at once.
+// describeStart adds to the receipt of a dry run what would keep the requested run from starting
+// at once: the job's overlap policy, or the lack of a matching worker.
 func (a *Advisor) describeStart(ctx context.Context, r *run.Request, j *job.Job, sent *Receipt) {
 	if r.Type != run.RequestRun {
 		return
@@ -33,7 +34,8 @@ func (a *Advisor) describeStart(ctx context.Context, r *run.Request, j *job.Job,
 	}
 }
 
-// overlapWarning says what the overlap policy would do about a run that is requested now, or returns "".
+// overlapWarning says whether a run that is requested now would be skipped, would wait or would cancel an
+// earlier run, by the job's overlap policy. It returns "" if the job has room for it.
 func overlapWarning(j *job.Job, st *jobstate.JobState, now time.Time) (warning string, skipped bool) {
 	unfinished, competing := 0, 0
 	for _, r := range health.Unfinished(st) {

@@ -24,8 +24,9 @@ type unneeded struct {
 	at  time.Time
 }
 
-// Stranded says which runs of other jobs a request leaves waiting or lost. The request has been sent, so
-// an error only costs the warnings.
+// Stranded returns warnings about runs of dependent jobs that stay blocked or skipped despite a
+// request for a run, a requeue, a mark or a discard. The user may expect those to continue. The
+// request has been sent, so an error only costs the warnings.
 func (s *Sender) Stranded(ctx context.Context, r *run.Request) []string {
 	repairs := r.Type == run.RequestRequeue || r.Type == run.RequestReplay || r.Type == run.RequestMarkSucceeded
 	last := s.memory.unneeded.Load()
@@ -53,7 +54,8 @@ func (s *Sender) Stranded(ctx context.Context, r *run.Request) []string {
 	return chain.Stranded(f, r.Job, period, !repairs)
 }
 
-// firstFailure returns the earliest due time that a job remembers as failed, or zero.
+// firstFailure returns the earliest due time that a job still reports as failed to its
+// dependants, or zero. Their runs may be blocked from then on.
 func firstFailure(u *needs.Upstream) (first time.Time) {
 	entries := slices.Clone(u.Results)
 	for i := range u.Chained {

@@ -28,6 +28,8 @@ type hostFacts struct {
 	expected []string
 }
 
+// TimerBatches returns a TimerBatch for each job that has dead runs of timers among the failures. Each reads its facts once,
+// when they are first needed, so that requeuing thousands of timers does not read the ledger for each.
 func (p *Preparer) TimerBatches(ctx context.Context, failures []timers.Failure) map[string]*TimerBatch {
 	dueTimes := map[string][]time.Time{}
 	for _, f := range failures {
@@ -46,7 +48,8 @@ func (p *Preparer) TimerBatches(ctx context.Context, failures []timers.Failure) 
 	return batches
 }
 
-// hostsOf returns the facts about the hosts of the run that q repeats.
+// hostsOf returns the runs on each host of the due time that q repeats, and the hosts that the
+// job has now. It uses the shared read of q's batch, if there is one.
 func (p *Preparer) hostsOf(ctx context.Context, q *Draft) (hostFacts, error) {
 	if q.Batch != nil {
 		return q.Batch.hosts()
@@ -54,7 +57,8 @@ func (p *Preparer) hostsOf(ctx context.Context, q *Draft) (hostFacts, error) {
 	return p.readHosts(ctx, q.Request.Job, []time.Time{q.Request.Due})
 }
 
-// needsOf returns the facts about the needs of the run that q creates.
+// needsOf returns what is known of the dependencies of the run that q creates for a due time. It
+// uses the shared read of q's batch, unless that has too many runs.
 func (p *Preparer) needsOf(ctx context.Context, q *Draft, due time.Time) (*chain.Facts, error) {
 	if q.Batch != nil {
 		if f, err := q.Batch.needs(); !errors.Is(err, ErrTooManyRuns) {
@@ -64,7 +68,8 @@ func (p *Preparer) needsOf(ctx context.Context, q *Draft, due time.Time) (*chain
 	return p.readNeeds(ctx, q.Request.Job, due, due)
 }
 
-// repeatedRun returns the run that q repeats, or a *runs.NotFoundError.
+// repeatedRun returns the run that q requeues or replays, or a
+// *runs.NotFoundError. It looks in the shared read of q's batch first.
 func (p *Preparer) repeatedRun(ctx context.Context, q *Draft) (ledger.Run, error) {
 	if q.Batch != nil {
 		hosts, err := q.Batch.hosts()
@@ -78,12 +83,16 @@ func (p *Preparer) repeatedRun(ctx context.Context, q *Draft) (ledger.Run, error
 	return p.runs.Find(ctx, refOf(&q.Request))
 }
 
+// readHosts reads from Kafka all runs of some due times of a job that runs on every host,
+// and the hosts that it has now. due must be sorted, and not empty.
 func (p *Preparer) readHosts(ctx context.Context, name string, due []time.Time) (hostFacts, error) {
 	l, errLedger := runs.LedgerOf(ctx, p.author.Topics, name, due)
 	st, errState := states.One(ctx, p.author.Topics, name)
 	return hostFacts{ledger: l, expected: st.Roster.Expected()}, cmp.Or(errLedger, errState)
 }
 
+// readNeeds reads the definitions, states and runs that say whether the dependencies
+// of a job are met for its due times between from and to.
 func (p *Preparer) readNeeds(ctx context.Context, name string, from, to time.Time) (*chain.Facts, error) {
 	f, err := p.Facts(ctx, name)
 	if err != nil {

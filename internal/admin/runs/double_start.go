@@ -9,8 +9,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// DoubleStart says that an attempt of r has started twice or may have, or returns "". That can happen if a worker
-// announces a start after the run was taken from it and dispatched again, and does not give the run back.
+// DoubleStart returns a sentence if an attempt of r has started on two workers or may have, and otherwise "". That can
+// happen if a worker announces a start after the run was taken from it and dispatched again, and does not give the run back.
 func DoubleStart(r *ledger.Run) string {
 	for i, n := range r.Notes {
 		worker, late := lateReport(n, run.EventStarting)
@@ -35,15 +35,16 @@ func DoubleStart(r *ledger.Run) string {
 	return ""
 }
 
-// lateReport returns the worker of a note about a report of that type that came too late to count.
+// lateReport reports whether a note of a run is about a worker's report of that type which came
+// after the run was taken from it, and returns the name of that worker.
 func lateReport(n ledger.Note, report run.EventType) (worker string, is bool) {
 	worker, is = strings.CutPrefix(n.Reason, string(report)+" by ")
 	return worker, is && n.Type == run.EventLate
 }
 
-// startOfOtherDispatch returns the attempt with the number, if its start is not the one that the worker has
-// reported late. The ledger takes a late report about the latest dispatch for the attempt's start, and makes a
-// note of one about an older dispatch.
+// startOfOtherDispatch returns the attempt with the number if it has also started through another dispatch than the
+// one that the worker has reported late, and otherwise nil. The ledger takes a late report about the latest dispatch
+// for the attempt's start, and makes a note of one about an older dispatch.
 func startOfOtherDispatch(r *ledger.Run, number int, worker string) *ledger.Attempt {
 	i := slices.IndexFunc(r.Attempts, func(a ledger.Attempt) bool { return a.Number == number })
 	if i < 0 || r.Attempts[i].StartedAt.IsZero() {

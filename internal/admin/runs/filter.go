@@ -35,8 +35,9 @@ type Filter struct {
 	Hidden func(*ledger.Run) bool
 }
 
-// AllOf reports whether the filter selects the runs in a state whatever Since says. It does for the unfinished
-// states that it names, and for the started runs of a job, so that a run which has waited or run for days is found.
+// AllOf reports whether the filter selects the runs in a state however old they are, despite Since. It does for the
+// unfinished states that it names, and for the started runs of one job, so that a run which has waited or run for days is
+// found.
 func (f *Filter) AllOf(s run.State) bool {
 	if s == run.StateStarted && f.Job != "" {
 		return true
@@ -44,16 +45,17 @@ func (f *Filter) AllOf(s run.State) bool {
 	return slices.Contains(f.States, s) && slices.Contains(statesOf("unfinished"), s)
 }
 
-// AllUnstarted reports whether AllOf holds for a state of the runs that wait for an attempt.
+// AllUnstarted reports whether the filter asks for queued, claimed or waiting runs, which it selects however old they are.
 func (f *Filter) AllUnstarted() bool { return slices.ContainsFunc(statesOf("unstarted"), f.AllOf) }
 
-// WantsState reports whether the filter selects runs in a state.
+// WantsState reports whether the filter selects runs in a state. A filter without states selects all.
 func (f *Filter) WantsState(s run.State) bool {
 	return len(f.States) == 0 || slices.Contains(f.States, s)
 }
 
-// Matches applies the filters that are not about a run's job or its time. A new filter only needs a case here:
-// every reader asks Matches, and uses its indexes merely to ask about fewer runs.
+// Matches reports whether a run has the state, host, cluster, timer, trigger, worker and exit code that the
+// filter asks for. Selection checks its job and its time. A new filter only needs a case here: every reader
+// asks Matches, and uses its indexes merely to ask about fewer runs.
 func (f *Filter) Matches(r *ledger.Run) bool {
 	last, _ := r.Last()
 	exited := last.Outcome != nil && last.Outcome.Status == ""

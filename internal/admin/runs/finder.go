@@ -20,7 +20,8 @@ type Finder struct {
 	HiddenSkip func(ctx context.Context, s *ledger.Skip) bool
 }
 
-// CoversOrphan reports whether the principal's scope covers the definition that a run of a deleted job had.
+// CoversOrphan reports whether who may act on a run whose job was deleted. With a scope, that
+// depends on the definition which the run had, and only a history knows that.
 func (f *Finder) CoversOrphan(ctx context.Context, who access.Principal, jobName string, id run.ID) bool {
 	switch {
 	case who.Scope.Whole():
@@ -32,7 +33,7 @@ func (f *Finder) CoversOrphan(ctx context.Context, who access.Principal, jobName
 	return err == nil && was.Job == jobName && then != nil && who.Scope.Covers(then.Cluster, then.Labels)
 }
 
-// Find returns a run from the history, or else from Kafka.
+// Find returns a run from the server's history, or from Kafka if there is no history or that does not have the run yet.
 func (f *Finder) Find(ctx context.Context, ref Ref) (ledger.Run, error) {
 	if f.RanBy != nil {
 		if r, _, err := f.RanBy(ctx, ref.ID); !errors.As(err, new(*NotFoundError)) {

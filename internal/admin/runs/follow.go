@@ -11,7 +11,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
-// AwaitFirstEvent waits for the first event of a requested run, which says what its shard has done with it.
+// AwaitFirstEvent waits for the first event of a requested run, and returns the run as of that
+// event. It shows whether the shard has accepted or skipped the request.
 func AwaitFirstEvent(ctx context.Context, t *scan.Topics, r Ref) (ledger.Run, error) {
 	from, err := t.OffsetsAt(ctx, t.Names.Events(), t.ShardOf(r.Job), r.Due.Add(-scan.BeforeDue))
 	if err != nil {
@@ -20,7 +21,8 @@ func AwaitFirstEvent(ctx context.Context, t *scan.Topics, r Ref) (ledger.Run, er
 	return FollowEvents(ctx, t, r.ID, from, func(*ledger.Run) bool { return true })
 }
 
-// FollowEvents folds the events of a run until it is done.
+// FollowEvents follows the events topic from some offsets on, and returns the run with that ID
+// as soon as done accepts it. Only the end of ctx limits the wait.
 func FollowEvents(ctx context.Context, t *scan.Topics, id run.ID, from map[int32]int64, done func(*ledger.Run) bool) (ledger.Run, error) {
 	l := ledger.New(ledger.Options{})
 	ofRun := func(e topic.EventHead) bool { return string(e.Run) == string(id) }

@@ -35,7 +35,8 @@ type HistoryReader interface {
 	OutputTail(ctx context.Context, id run.ID) ([]run.Output, error)
 }
 
-// Read calls query with the history, if there is one. h may be nil.
+// Read opens the history and calls query with it. It does nothing if h is nil or there is no history. If Warn is
+// set, an error of the history only goes there, so that the caller still answers from Kafka.
 func (h *History) Read(ctx context.Context, query func(HistoryReader) error) error {
 	if h == nil {
 		return nil
@@ -52,7 +53,8 @@ func (h *History) Read(ctx context.Context, query func(HistoryReader) error) err
 	return err
 }
 
-// ReadHistorySince calls query with the history if Kafka has deleted events that runs due since a time can have.
+// ReadHistorySince calls query with the history, but only if Kafka has deleted events that the runs of a job since a time
+// can have. An empty name means all jobs. Otherwise Kafka's answer is complete, and the history is not opened.
 func (s *Source) ReadHistorySince(ctx context.Context, jobName string, since time.Time, query func(HistoryReader) error) error {
 	if s.History == nil {
 		return nil
@@ -64,8 +66,8 @@ func (s *Source) ReadHistorySince(ctx context.Context, jobName string, since tim
 	return s.History.Read(ctx, query)
 }
 
-// lacksEvents reports whether the history knows more about a run than Kafka. A run that failed
-// 40 days ago and was discarded yesterday has only that one event left.
+// lacksEvents reports whether Kafka has lost events of a run that the history still has, so that the history's version is
+// better. A run that failed 40 days ago and was discarded yesterday has only that one event left.
 func lacksEvents(inKafka, kept *ledger.Run) bool {
 	sameBeginning := inKafka.EnqueuedAt.Equal(kept.EnqueuedAt) && len(inKafka.Attempts) == len(kept.Attempts)
 	sameEnd := inKafka.State == kept.State && inKafka.Reason == kept.Reason
@@ -73,7 +75,8 @@ func lacksEvents(inKafka, kept *ledger.Run) bool {
 	return !historyIsBehind && (!sameBeginning || !sameEnd)
 }
 
-// AddKeptRuns adds the runs of the history to l, unless that has them whole.
+// AddKeptRuns adds runs from the history to a ledger that was read from Kafka. Where
+// both have a run, Kafka's version stays unless it lacks events.
 func AddKeptRuns(ctx context.Context, t *scan.Topics, l *ledger.Ledger, kept []ledger.Run) error {
 	kept = slices.DeleteFunc(kept, func(r ledger.Run) bool {
 		inKafka, found := l.Run(r.ID)
@@ -88,8 +91,8 @@ func AddKeptRuns(ctx context.Context, t *scan.Topics, l *ledger.Ledger, kept []l
 	return nil
 }
 
-// CompletePeriod adds the history's runs of a job that are due in a period to l, if Kafka has deleted events
-// since it began. complete is false if runs may still be missing.
+// CompletePeriod adds to l the history's runs of a job that are due in a period, if Kafka has deleted events since that
+// began. complete is false if runs may still be missing, so that a backfill cannot know what has run.
 func (s *Source) CompletePeriod(ctx context.Context, l *ledger.Ledger, name string, period run.Range) (complete bool, err error) {
 	if inKafka, err := s.Topics.LedgerReaches(ctx, name, period.From); inKafka || err != nil {
 		return inKafka, err
@@ -114,7 +117,7 @@ func (s *Source) CompletePeriod(ctx context.Context, l *ledger.Ledger, name stri
 	return complete && !cut, AddKeptRuns(ctx, s.Topics, l, kept.Runs)
 }
 
-// completeList adds the history's runs to Kafka's answer to a filter.
+// completeList adds to a list of runs from Kafka the ended ones that only the history still has, up to the filter's limit.
 func (s *Source) completeList(ctx context.Context, list List, f Filter) (List, error) {
 	full := f.Limit > 0 && len(list.Runs) >= f.Limit
 	wantsEnded := len(f.States) == 0 || slices.ContainsFunc(CandidateStates(f.States), run.State.Final)
@@ -145,7 +148,8 @@ func (s *Source) completeList(ctx context.Context, list List, f Filter) (List, e
 	return list, nil
 }
 
-// completeRun returns the run whose ID begins with prefix, among those in Kafka and the one in the history.
+// completeRun returns the one run whose ID begins with prefix, given those that were found in Kafka.
+// It asks the history if Kafka has none, or has lost the run's first events.
 func (s *Source) completeRun(ctx context.Context, prefix string, inKafka []ledger.Run) (ledger.Run, error) {
 	found, missing := Only(prefix, inKafka)
 	whole := missing == nil && !found.EnqueuedAt.IsZero()

@@ -31,12 +31,13 @@ type OutputSpan struct {
 	Attempts int
 }
 
-// RefOf returns the reference to a run.
+// RefOf returns the ID, job, due time and cluster of a run, with which its records are found without a search.
 func RefOf(r *ledger.Run) Ref {
 	return Ref{ID: r.ID, Job: r.Job, Due: r.Due, Cluster: r.Cluster}
 }
 
-// OutputRefOf is like RefOf, for reading the output of the run.
+// OutputRefOf is like RefOf, and adds when the run's output begins and ends, as far as
+// its events say. A read of the output can then stop early.
 func OutputRefOf(r *ledger.Run) Ref {
 	ref := RefOf(r)
 	ref.Output = OutputSpan{EnqueuedAt: r.EnqueuedAt, EndedAt: r.EndedAt}
@@ -51,8 +52,8 @@ func OutputRefOf(r *ledger.Run) Ref {
 	return ref
 }
 
-// Only returns the run whose ID begins with prefix, among candidates of which the
-// first of each run counts. It returns a *NotFoundError or an *AmbiguousError unless there is exactly one.
+// Only returns the one run among the candidates whose ID begins with prefix, in any case. It returns a *NotFoundError if
+// there is none, and an *AmbiguousError if there are several. Of a run that is listed twice, the first entry counts.
 func Only(prefix string, candidates []ledger.Run) (ledger.Run, error) {
 	matches := slices.DeleteFunc(slices.Clone(candidates), func(r ledger.Run) bool {
 		return prefix == "" || !strings.HasPrefix(strings.ToLower(string(r.ID)), strings.ToLower(prefix))
@@ -72,7 +73,8 @@ func Only(prefix string, candidates []ledger.Run) (ledger.Run, error) {
 	return ledger.Run{}, several
 }
 
-// Find is like from.Run for a run whose job and due time are known. Kafka finds that much faster.
+// Find returns a run whose ID, job and due time are known. A reader of Kafka uses all three, which is
+// much faster than a search for the ID. Other readers are asked by the ID.
 func Find(ctx context.Context, from Reader, ref Ref) (ledger.Run, error) {
 	if kafka, ok := from.(interface {
 		RunOf(ctx context.Context, ref Ref) (ledger.Run, error)
@@ -82,7 +84,8 @@ func Find(ctx context.Context, from Reader, ref Ref) (ledger.Run, error) {
 	return from.Run(ctx, string(ref.ID))
 }
 
-// MayBeID reports whether text can be the ID of a run or begin one, as lists show it.
+// MayBeID reports whether a text looks like the ID of a run, or like at least its first eight
+// characters. Commands use that to tell a run from the name of a job.
 func MayBeID(text string) bool {
 	return len(text) >= ShortID && strings.Trim(text, "0123456789abcdef-") == ""
 }

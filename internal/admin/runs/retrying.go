@@ -29,7 +29,8 @@ type RetryError struct {
 	Run      run.ID `json:"run"`
 }
 
-// Text returns a line for people.
+// Text returns the line of a status that names the most common error of the
+// jobs that wait for a retry, and one job that has it.
 func (e *RetryError) Text() string {
 	if e.Compared == 1 {
 		return fmt.Sprintf("The last attempt of %s failed: %s", e.Job, e.Error)
@@ -37,7 +38,7 @@ func (e *RetryError) Text() string {
 	return fmt.Sprintf("Most common error (%d of %d jobs checked, such as %s): %s", e.Jobs, e.Compared, e.Job, e.Error)
 }
 
-// AwaitsRetry reports whether r waits for its next attempt.
+// AwaitsRetry reports whether an attempt of r has failed or was lost, and its next attempt has not started yet.
 func AwaitsRetry(r *ledger.Run) bool {
 	last, _ := r.Last()
 	switch {
@@ -49,7 +50,9 @@ func AwaitsRetry(r *ledger.Run) bool {
 	return last.Outcome != nil || last.State == run.StateLost
 }
 
-// CommonRetryError compares the latest failure of each job among runs that wait for a retry. It returns nil if there is none.
+// CommonRetryError returns the error that most jobs have whose runs wait for a retry, so that a
+// status can name a shared cause, such as a database that is down. It compares each job's latest
+// failure of the last day, and returns nil if there is none.
 func CommonRetryError(runs []ledger.Run, now time.Time) *RetryError {
 	latest := map[string]failure{}
 	for i := range runs {
@@ -70,17 +73,21 @@ func CommonRetryError(runs []ledger.Run, now time.Time) *RetryError {
 	return exact
 }
 
+// failure is the last failed attempt of a run that waits for a retry.
 type failure struct {
 	run     run.ID
 	at      time.Time
 	outcome *run.Outcome
 }
 
+// after reports whether f happened later than other. Equal times are ordered by
+// the runs' IDs, so that all readers pick the same one.
 func (f failure) after(other failure) bool {
 	return cmp.Or(f.at.Compare(other.at), cmp.Compare(f.run, other.run)) > 0
 }
 
-// FailedLast returns which of two runs of a job CommonRetryError would use. a may be nil.
+// FailedLast returns that of two runs of a job whose last attempt has failed more recently,
+// which is the one that CommonRetryError would use. a may be nil.
 func FailedLast(a, b *ledger.Run) *ledger.Run {
 	if a == nil || lastFailure(b).after(lastFailure(a)) {
 		return b
@@ -88,7 +95,8 @@ func FailedLast(a, b *ledger.Run) *ledger.Run {
 	return a
 }
 
-// lastFailure returns the failure that led to the latest retry of r.
+// lastFailure returns the time and the outcome of the failed attempt that led to the latest retry
+// of r. A lost attempt has no outcome, and gets one with the state lost.
 func lastFailure(r *ledger.Run) failure {
 	f := failure{run: r.ID, outcome: &run.Outcome{State: run.StateLost}}
 	for _, a := range slices.Backward(r.Attempts) {
@@ -107,6 +115,8 @@ func lastFailure(r *ledger.Run) failure {
 	return f
 }
 
+// mostCommon groups the failures of jobs by the text that textOf gives their outcomes,
+// and returns the largest group with its first job by name.
 func mostCommon(byJob map[string]failure, textOf func(*run.Outcome) string) *RetryError {
 	most, byText := &RetryError{}, map[string]*RetryError{}
 	for _, name := range slices.Sorted(maps.Keys(byJob)) {

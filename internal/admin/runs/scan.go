@@ -84,7 +84,8 @@ type peeked struct {
 	shard  *shardScan
 }
 
-// newRunScan returns a scan that is at the end of the shards of the wanted jobs.
+// newRunScan prepares a search for the runs of a filter, which begins at the last event of each shard with wanted jobs. If
+// the filter asks for unfinished runs, it first reads the jobs' states, which list those however old they are.
 func newRunScan(ctx context.Context, t *scan.Topics, f *Filter) (*runScan, error) {
 	listJobs := func(ctx context.Context, f jobs.Filter) ([]jobs.JobStatus, error) { return jobs.List(ctx, t, f) }
 	empty, err := NewSelection(ctx, listJobs, *f)
@@ -120,7 +121,8 @@ func newRunScan(ctx context.Context, t *scan.Topics, f *Filter) (*runScan, error
 	return s, nil
 }
 
-// seedUnfinished makes the wanted unfinished runs of the states pending, however old their events are.
+// seedUnfinished makes the scan look for the events of the unfinished runs that the jobs' states list. It would
+// otherwise stop before it reaches those of a run that has waited or run for days.
 func (s *runScan) seedUnfinished(states *states.Set) {
 	onlyRunning := slices.Equal(s.f.States, []run.State{run.StateStarted})
 	for p, shard := range s.shards {
@@ -137,7 +139,7 @@ func (s *runScan) seedUnfinished(states *states.Set) {
 	}
 }
 
-// run reads until no earlier event can change the answer.
+// run reads the events backwards, step by step, until no earlier one can change the answer, and returns the list of runs.
 func (s *runScan) run(ctx context.Context) (List, error) {
 	cl, err := s.t.Kafka.Client()
 	if err != nil {
@@ -178,8 +180,9 @@ func (s *runScan) run(ctx context.Context) (List, error) {
 	return list, nil
 }
 
-// nextStep moves the shards that are furthest ahead in time, and returns what they must read. If each shard were read
-// to the end by itself, the first would have to supply the whole answer. It removes the shards that are done.
+// nextStep returns the offsets to read next, from the shards that have not gone as far back in time as
+// the others. If each shard were read to its end by itself, the first would have to supply the whole
+// answer. It finishes and removes the shards that have nothing left.
 func (s *runScan) nextStep(ctx context.Context) (fetch.Range, error) {
 	part, room := fetch.Range{From: map[int32]int64{}, Until: map[int32]int64{}}, int64(maxStep)
 	latestFirst := func(a, b *shardScan) int { return cmp.Or(cmp.Compare(a.step, b.step), b.reached.Compare(a.reached)) }
@@ -206,7 +209,8 @@ func (s *runScan) nextStep(ctx context.Context) (fetch.Range, error) {
 	return part, nil
 }
 
-// floorOf returns the offset down to which a shard must be read, as far as is known.
+// floorOf returns the offset down to which a shard must be read, as far as is known now: far enough for any run that
+// can still enter the list, and for the first events of the runs that were already found.
 func (s *runScan) floorOf(ctx context.Context, shard *shardScan) (int64, error) {
 	since := s.f.Since.Add(-reportMargin)
 	if s.known {
@@ -233,12 +237,14 @@ func (s *runScan) floorOf(ctx context.Context, shard *shardScan) (int64, error) 
 	return s.offsetAt(ctx, shard, eventsBegin(oldest))
 }
 
-// eventsBegin returns a time before the first event of a run. It is rounded, so that shards and steps share its offsets.
+// eventsBegin returns a time before the first event of any run with that due time. It is rounded to a
+// minute, so that shards and steps can share one look-up of its offsets.
 func eventsBegin(due time.Time) time.Time {
 	return due.UTC().Add(-scan.BeforeDue).Truncate(time.Minute)
 }
 
-// offsetAt returns the offset of the first record of a shard that was written since a time.
+// offsetAt returns the offset of a shard's first event that was written since a time.
+// It asks Kafka once for each time, for all shards together.
 func (s *runScan) offsetAt(ctx context.Context, shard *shardScan, at time.Time) (offset int64, err error) {
 	if s.offsets[at] == nil {
 		s.offsets[at], err = s.t.OffsetsAt(ctx, s.t.Names.Events(), slices.Collect(maps.Keys(s.shards)), at)
@@ -246,6 +252,8 @@ func (s *runScan) offsetAt(ctx context.Context, shard *shardScan, at time.Time) 
 	return s.offsets[at][shard.partition], err
 }
 
+// wantsJob reports whether the filter selects the runs of a job. It remembers the answers,
+// because it is asked for every event and matching patterns is slow.
 func (s *runScan) wantsJob(name []byte) bool {
 	wanted, seen := s.jobs[string(name)]
 	if !seen {
@@ -255,13 +263,15 @@ func (s *runScan) wantsJob(name []byte) bool {
 	return wanted
 }
 
-// rulesOut reports whether the runs with a due time are of no interest. Not every event has one.
+// rulesOut reports whether no run with this due time can enter the list any more, so that its events need not
+// be kept. A zero time rules out nothing, because not every event has a due time.
 func (s *runScan) rulesOut(due time.Time) bool {
 	wanted := s.expected.WantsDue(due) && s.found.WantsDue(due)
 	return s.known && !wanted && !due.IsZero()
 }
 
-// take handles the event before those that it has handled.
+// take adds the next event, going backwards, to the records of its run. Once it has a finished run's last dispatch, it
+// decides whether the run is wanted, and otherwise forgets it and ignores its earlier events.
 func (s *runScan) take(e *peeked) {
 	shard := e.shard
 	p := shard.pending[string(e.Run)]
@@ -286,7 +296,8 @@ func (s *runScan) take(e *peeked) {
 	}
 }
 
-// mayWant reports whether a run is worth decoding. Its earliest record is a dispatch with the fence.
+// mayWant reports from the bytes of a run's records whether it can match the filter, so that most runs need not be
+// decoded. fence is that of the run's last dispatch, which is its earliest record so far.
 func (s *runScan) mayWant(p *pendingRun, fence int64) bool {
 	if !s.known {
 		return true
@@ -302,7 +313,8 @@ func (s *runScan) mayWant(p *pendingRun, fence int64) bool {
 	return hostMatches && p.mayContain(f.Cluster) && p.mayContain(f.Worker) && p.mayContain(f.TimerKey) && p.mayContain(string(f.Trigger))
 }
 
-// wants judges a run by the events from its last dispatch on. Earlier ones do not change what a filter looks at.
+// wants reports whether a run matches the filter, judged by its events from the last dispatch on. Earlier ones do not change
+// what a filter looks at. A wanted run counts towards the limit at once, which rules out older ones.
 func (s *runScan) wants(r *ledger.Run) bool {
 	if r == nil {
 		return false
@@ -315,7 +327,8 @@ func (s *runScan) wants(r *ledger.Run) bool {
 	return wanted
 }
 
-// sweep forgets the runs that cannot have earlier events, or that later ones have displaced.
+// sweep frees memory after a step through a shard. It moves the runs that can have no earlier events
+// to the result, and forgets those that newer runs have pushed off the list.
 func (s *runScan) sweep(shard *shardScan) {
 	if shard.reached.IsZero() {
 		return // the step had no records
@@ -334,7 +347,7 @@ func (s *runScan) sweep(shard *shardScan) {
 	maps.DeleteFunc(shard.rejected, func(_ uint64, due int64) bool { return due > second })
 }
 
-// complete adds a run that has no earlier events.
+// complete folds a run whose events have all been read, and adds it to the result if the filter selects it.
 func (s *runScan) complete(p *pendingRun) {
 	if r := p.fold(); r != nil {
 		s.known = s.known || s.found.Covers(r)
@@ -342,7 +355,8 @@ func (s *runScan) complete(p *pendingRun) {
 	}
 }
 
-// prepend adds the event before the others.
+// prepend keeps a copy of an event that is earlier than those which the run has so far. It notes from the
+// event's head and bytes whether the run has ended, and whether with a success.
 func (p *pendingRun) prepend(e *peeked) {
 	finished := e.Is(run.EventFinished)
 	if finished && len(p.records) == 0 && bytes.Contains(e.value, []byte(`"outcome":{"state":"succeeded","exit_code":0,`)) {
@@ -355,11 +369,14 @@ func (p *pendingRun) prepend(e *peeked) {
 	p.records, p.folded = append(p.records, bytes.Clone(e.value)), nil // the original would keep its whole batch in memory
 }
 
+// mayContain reports whether a text, such as the name of a worker, may occur in one of the
+// run's encoded events. If not, the run cannot match a filter for it.
 func (p *pendingRun) mayContain(text string) bool {
 	return slices.ContainsFunc(p.records, func(value []byte) bool { return topic.MayContain(value, text) })
 }
 
-// fold returns the run of the records, or nil if none is readable.
+// fold decodes the events that were kept so far, and returns the run that they describe, or nil if
+// none is readable. The result is reused until another event is added.
 func (p *pendingRun) fold() *ledger.Run {
 	if p.folded != nil {
 		return p.folded

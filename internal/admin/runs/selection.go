@@ -32,7 +32,8 @@ type quotaKey struct {
 	child bool
 }
 
-// Take counts the next run of the list, and reports whether there is room for it.
+// Take counts the next run of a list, and reports whether its job is still within the limit of
+// runs for one list. Runs on single hosts have a limit of their own.
 func (q Quota) Take(r *ledger.Run) (fits bool) {
 	key, most := quotaKey{r.Job, r.IsChild()}, MaxPerJob
 	if key.child {
@@ -52,7 +53,8 @@ type Selection struct {
 	cutoff   time.Time // the due time of the last run, if the list was full then
 }
 
-// NewSelection returns an empty selection. It asks the reader only if the filter has labels.
+// NewSelection returns an empty selection for a filter. Runs do not record labels, so if the
+// filter has any, it calls listJobs to find the jobs that have them now.
 func NewSelection(ctx context.Context, listJobs func(context.Context, jobs.Filter) ([]jobs.JobStatus, error), f Filter) (Selection, error) {
 	s := Selection{f: f}
 	if len(f.Jobs.Labels) == 0 {
@@ -68,7 +70,7 @@ func NewSelection(ctx context.Context, listJobs func(context.Context, jobs.Filte
 	return s, err
 }
 
-// WantsJob reports whether the filter selects runs of a job.
+// WantsJob reports whether the named job has the name, pattern and labels that the filter asks for.
 func (s *Selection) WantsJob(name string) bool {
 	switch {
 	case s.f.Job != "" && name != s.f.Job:
@@ -79,7 +81,8 @@ func (s *Selection) WantsJob(name string) bool {
 	return s.f.Jobs.MatchesName(name)
 }
 
-// JobNames returns names that include all wanted jobs. It returns false if any job may be wanted.
+// JobNames returns names that include all jobs whose runs are wanted, so that a reader can look only
+// at those. It returns false if any job may be wanted, as with a pattern.
 func (s *Selection) JobNames() (names []string, listed bool) {
 	switch {
 	case s.f.Job != "":
@@ -94,7 +97,8 @@ func (s *Selection) JobNames() (names []string, listed bool) {
 	return names, len(names) > 0 && !slices.ContainsFunc(names, jobs.IsPattern)
 }
 
-// WantsDue reports whether a run with the due time can still be part of the answer.
+// WantsDue reports whether a run with this due time can still be part of the answer: it is in the
+// filter's period and on this page, and not older than a list that is already full.
 func (s *Selection) WantsDue(due time.Time) bool {
 	f := &s.f
 	beforeEnd := f.DueBefore.IsZero() || due.Before(f.DueBefore)
@@ -102,10 +106,12 @@ func (s *Selection) WantsDue(due time.Time) bool {
 	return beforeEnd && !onEarlierPage && !due.Before(f.DueFrom) && !due.Before(s.cutoff)
 }
 
-// Cutoff is like EarliestDue, but faster, and may be earlier.
+// Cutoff returns a due time before which no run can enter the list any more, or zero. Unlike
+// EarliestDue it does not sort the list first, so it is faster and may be earlier.
 func (s *Selection) Cutoff() time.Time { return s.cutoff }
 
-// EarliestDue returns the due time before which no run can be part of the answer any more. It may be zero.
+// EarliestDue returns the due time before which no run can be part of the answer any more, so that a reader
+// can stop there. It is zero while the list is not full and the filter has no start.
 func (s *Selection) EarliestDue() time.Time {
 	if s.f.Limit > 0 {
 		s.trim()
@@ -113,23 +119,27 @@ func (s *Selection) EarliestDue() time.Time {
 	return slices.MaxFunc([]time.Time{s.cutoff, s.f.DueFrom}, time.Time.Compare)
 }
 
-// Covers reports whether a run is of a wanted job and period, and so counts for List.Known.
+// Covers reports whether a run is of a wanted job and period, whatever its state or other details. Such a
+// run sets List.Known, which tells "no run matches" from "there are no runs".
 func (s *Selection) Covers(r *ledger.Run) bool {
 	inPeriod := s.f.AllOf(r.State) || !r.UpdatedAt().Before(s.f.Since)
 	hidden := s.f.Hidden != nil && s.f.Hidden(r)
 	return inPeriod && !hidden && s.WantsJob(r.Job)
 }
 
-// Wants reports whether a run can still be part of the answer.
+// Wants reports whether a run matches the whole filter, and is new enough to be part of the answer still.
 func (s *Selection) Wants(r *ledger.Run) bool { return s.Covers(r) && s.matches(r) }
 
+// matches reports whether a run has the due time, the place after the previous page, and the
+// details that the filter asks for. Covers checks its job and its period.
 func (s *Selection) matches(r *ledger.Run) bool {
 	f := &s.f
 	onEarlierPage := f.After != nil && ledger.NewestFirst(*r, *f.After) <= 0
 	return s.WantsDue(r.Due) && !onEarlierPage && f.Matches(r)
 }
 
-// Add adds a run if it is wanted. Each run may be added once.
+// Add adds a copy of a run if the filter selects it. Each run may be added once. From time to time,
+// the runs beyond the limit are dropped, so that the memory stays bounded.
 func (s *Selection) Add(r *ledger.Run) {
 	if !s.Covers(r) {
 		return
@@ -148,6 +158,8 @@ func (s *Selection) Add(r *ledger.Run) {
 	}
 }
 
+// withoutSuccessTails returns a copy of attempts in which the successful ones lack the end of their
+// output. A history does not keep that, so brief lists leave it out for all readers.
 func withoutSuccessTails(attempts []ledger.Attempt) []ledger.Attempt {
 	attempts = slices.Clone(attempts)
 	for i := range attempts {
@@ -159,7 +171,8 @@ func withoutSuccessTails(attempts []ledger.Attempt) []ledger.Attempt {
 	return attempts
 }
 
-// trim sorts the runs, and removes those beyond the limits.
+// trim sorts the runs, newest first, and removes those beyond the filter's limit or the limit for
+// one job. If the list is full, it notes the last due time as the cutoff.
 func (s *Selection) trim() {
 	runs := s.list.Runs
 	if len(runs) == s.trimmed {
@@ -182,7 +195,7 @@ func (s *Selection) trim() {
 	s.list.Runs, s.trimmed = kept, len(kept)
 }
 
-// List returns the answer.
+// List returns the selected runs, newest due time first and within the limits.
 func (s *Selection) List() List {
 	s.trim()
 	if s.list.Runs == nil {

@@ -25,7 +25,8 @@ type Source struct {
 	History *History
 }
 
-// Runs implements admin.Reader.
+// Runs returns the runs of a filter, newest due time first. It reads the events backwards, only
+// as far as it must, and adds from the history what Kafka has deleted.
 func (s *Source) Runs(ctx context.Context, f Filter) (List, error) {
 	ctx, release, err := s.Topics.Searches.Take(ctx)
 	if err != nil {
@@ -46,7 +47,9 @@ func (s *Source) Runs(ctx context.Context, f Filter) (List, error) {
 	return s.completeList(ctx, list, f)
 }
 
-// Fold adds to l the wanted events in the shard of a job, or in all shards (""), as eachEvent finds them.
+// Fold reads the wanted events of a job's shard, or of all shards if the name is "", and adds them to the
+// ledger l. It begins early enough for the runs that are due since a time. All wanted events must contain
+// text, which may be empty. Excerpts of deleted output are removed.
 func Fold(ctx context.Context, t *scan.Topics, l *ledger.Ledger, jobName string, since time.Time, text string, wanted func(topic.EventHead) bool) error {
 	err := t.EachEvent(ctx, t.ShardOf(jobName), since, text, wanted, func(e run.Event) error {
 		l.Fold(e)
@@ -58,8 +61,8 @@ func Fold(ctx context.Context, t *scan.Topics, l *ledger.Ledger, jobName string,
 	return deletions.HideInLedger(ctx, t, l)
 }
 
-// RunOf returns a run whose job and due time are known, or a *NotFoundError. It reads
-// less than Run.
+// RunOf returns a run whose ID, job and due time are known, or a *NotFoundError. It only
+// reads the job's shard from that time on, and so much less than Run.
 func (s *Source) RunOf(ctx context.Context, ref Ref) (ledger.Run, error) {
 	l := ledger.New(ledger.Options{})
 	if err := Fold(ctx, s.Topics, l, ref.Job, ref.Due, string(ref.ID), func(e topic.EventHead) bool { return string(e.Run) == string(ref.ID) }); err != nil {
@@ -68,7 +71,8 @@ func (s *Source) RunOf(ctx context.Context, ref Ref) (ledger.Run, error) {
 	return s.completeRun(ctx, string(ref.ID), l.Runs())
 }
 
-// LedgerOf returns a ledger with all runs of some due times of a job. due must be sorted, and not empty.
+// LedgerOf reads all runs of some due times of a job, with their repetitions and their
+// parts on hosts, into a ledger. due must be sorted, and not empty.
 func LedgerOf(ctx context.Context, t *scan.Topics, jobName string, due []time.Time) (*ledger.Ledger, error) {
 	l, wanted := ledger.New(ledger.Options{}), map[string]bool{}
 	return l, Fold(ctx, t, l, jobName, due[0], jobName, func(e topic.EventHead) bool {
@@ -85,8 +89,8 @@ func LedgerOf(ctx context.Context, t *scan.Topics, jobName string, due []time.Ti
 // uniquePrefix is the length from which a prefix is taken to name one run, as in lists.
 const uniquePrefix = 8
 
-// Run implements admin.Reader. Job states contain the unfinished and the recent runs. For
-// others, and for short prefixes, it reads the events of all jobs.
+// Run returns the one run whose ID begins with prefix. It first searches the jobs' states, which name the job and due time
+// of unfinished and recent runs. For other runs, and for short prefixes, it reads the events of all jobs.
 func (s *Source) Run(ctx context.Context, prefix string) (ledger.Run, error) {
 	ctx, release, err := s.Topics.Searches.Take(ctx)
 	if err != nil {
@@ -110,8 +114,8 @@ func (s *Source) Run(ctx context.Context, prefix string) (ledger.Run, error) {
 	return s.completeRun(ctx, prefix, append(l.Runs(), runs...))
 }
 
-// firstWithPrefix returns a function that selects the events of the runs whose ID begins with prefix. It leaves
-// out most of those that an AmbiguousError would not list: a sixteenth of all runs begins with "a".
+// firstWithPrefix returns a function that selects the events of the runs whose ID begins with prefix. It leaves out most
+// runs beyond the ten that an AmbiguousError lists, because a sixteenth of all runs begins with "a".
 func firstWithPrefix(prefix []byte) func(topic.EventHead) bool {
 	var first []string // sorted
 	return func(e topic.EventHead) bool {
@@ -127,7 +131,8 @@ func firstWithPrefix(prefix []byte) func(topic.EventHead) bool {
 	}
 }
 
-// remembered returns what the job states say about the runs whose ID begins with prefix.
+// remembered returns the unfinished and recent runs in a job's state whose ID begins with
+// prefix. They lack their attempts, but say where to look for their events.
 func remembered(st *jobstate.JobState, prefix string) []ledger.Run {
 	var runs []ledger.Run
 	add := func(r ledger.Run) {

@@ -17,7 +17,7 @@ func StateWords() []string {
 	}
 }
 
-// statesOf returns the states that one of StateWords selects.
+// statesOf returns the exact states of runs that one of StateWords stands for, such as four for "failed".
 func statesOf(word string) []run.State {
 	switch word {
 	case "unfinished":
@@ -32,8 +32,8 @@ func statesOf(word string) []run.State {
 	return []run.State{run.State(word)}
 }
 
-// ParseStates returns the states that the words select, each once. The error about an
-// unknown word lists all words.
+// ParseStates turns the words of a filter, such as "failed" or "running", into the exact states
+// of runs, each once. The error about an unknown word lists all words.
 func ParseStates(words ...string) ([]run.State, error) {
 	var states []run.State
 	for _, word := range words {
@@ -49,21 +49,24 @@ func ParseStates(words ...string) ([]run.State, error) {
 // A run has the state timed_out or lost only for the moment until its shard has decided between waiting and
 // dead. So as filters, these states also select the dead runs whose last attempt has ended in that way.
 
-// SelectsByAttempt reports whether the states select some dead runs, but not all.
+// SelectsByAttempt reports whether a filter has the state timed_out or lost, but not dead. It then
+// selects those dead runs whose last attempt has ended in that way, and no others.
 func SelectsByAttempt(states []run.State) bool {
 	hasEnding := slices.Contains(states, run.StateTimedOut) || slices.Contains(states, run.StateLost)
 	return hasEnding && !slices.Contains(states, run.StateDead)
 }
 
-// SelectedByAttempt reports whether r is one of those dead runs. It may be the part of a run on one
-// host, because the whole run has no attempts.
+// SelectedByAttempt reports whether r is a dead run whose last attempt has timed out or was lost,
+// and the filter's states ask for that ending but not for all dead runs. It may be the part of a
+// run on one host, because the whole run has no attempts.
 func SelectedByAttempt(states []run.State, r *ledger.Run) bool {
 	last, _ := r.Last()
 	hasEnding := last.State == run.StateTimedOut || last.State == run.StateLost
 	return r.State == run.StateDead && hasEnding && SelectsByAttempt(states) && slices.Contains(states, last.State)
 }
 
-// CandidateStates returns the states that a run can have if the given ones select it.
+// CandidateStates returns the states in which a reader must look for the runs of a filter with the given states.
+// It adds dead for timed_out and lost, because that is the state in which such runs end.
 func CandidateStates(states []run.State) []run.State {
 	if SelectsByAttempt(states) {
 		return append(slices.Clone(states), run.StateDead)

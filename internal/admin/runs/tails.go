@@ -26,8 +26,8 @@ type missingTails struct {
 	since    time.Time // when the first of them ended
 }
 
-// AddTails sets the Tail of the successful attempts of runs, which a server's history does not keep. It
-// reads each shard from the first such attempt to the last.
+// AddTails fills in the end of the output of the successful attempts of runs, from their events in Kafka. A server's
+// history does not keep that. It reads each shard from the first such attempt to the last.
 func AddTails(ctx context.Context, t *scan.Topics, runs []ledger.Run) error {
 	shards := tailsMissingIn(t, runs)
 	if len(shards) == 0 {
@@ -56,6 +56,8 @@ func AddTails(ctx context.Context, t *scan.Topics, runs []ledger.Run) error {
 	return deletions.HideInRuns(ctx, t, runs)
 }
 
+// tailsMissingIn returns the outcomes of the successful attempts that have written output,
+// by shard, with the time from which their events must be read.
 func tailsMissingIn(t *scan.Topics, runs []ledger.Run) map[int32]*missingTails {
 	shards := map[int32]*missingTails{}
 	for i := range runs {
@@ -79,12 +81,15 @@ func tailsMissingIn(t *scan.Topics, runs []ledger.Run) map[int32]*missingTails {
 	return shards
 }
 
+// wants reports from its head whether an event has an outcome of a run that still
+// lacks the end of its output, and so is worth decoding.
 func (m *missingTails) wants(e topic.EventHead) bool {
 	hasOutcome := e.Is(run.EventFinished) || e.Is(run.EventEnded)
 	return hasOutcome && m.outcomes[string(e.Run)] != nil
 }
 
-// take copies the Tail of an event to the same outcome. It returns scan.ErrDone when none is missing any more.
+// take copies the end of the output from an event to the same outcome of the listed run. It
+// returns scan.ErrDone when none is missing any more, which ends the read.
 func (m *missingTails) take(e run.Event) error {
 	id, reported := string(e.Run), e.Outcome
 	i := slices.IndexFunc(m.outcomes[id], func(o *run.Outcome) bool {

@@ -7,7 +7,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// HostsText says on how many hosts a parent runs, in place of a worker. It returns "" for other runs.
+// HostsText returns "3 hosts", which lists show in place of a worker for a run on several hosts. It returns "" for 0.
 func HostsText(hosts int) string {
 	if hosts == 0 {
 		return ""

@@ -13,7 +13,8 @@ const advisoryTimeout = 10 * time.Second
 // ErrAdvisoryTimeout means that such a read was given up.
 var ErrAdvisoryTimeout = fmt.Errorf("reading them takes more than %s", advisoryTimeout)
 
-// AdvisoryRead returns the result of read, or ErrAdvisoryTimeout.
+// AdvisoryRead calls read with in, but gives up after ten seconds with ErrAdvisoryTimeout. It is for reads
+// that only serve a warning, and must not hold up a change during an overload.
 func AdvisoryRead[In, Out any](ctx context.Context, read func(context.Context, In) (Out, error), in In) (Out, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, advisoryTimeout, ErrAdvisoryTimeout)
 	defer cancel()

@@ -21,12 +21,14 @@ type SharedReads struct {
 	byKey sync.Map // of *sharedRead
 }
 
+// sharedRead is one kind of read that the requests of batches share, such as that of the states of a shard.
 type sharedRead struct {
 	busy   chan struct{} // contains a token during a look-up or a read
 	latest atomic.Pointer[readResult]
 	expiry *time.Timer
 }
 
+// readResult is the result of a shared read, with the time at which that began.
 type readResult struct {
 	value any
 	began time.Time
@@ -38,15 +40,17 @@ type Batch struct {
 	reads *SharedReads
 }
 
-// NewBatch returns a batch that begins now.
+// NewBatch returns a batch that begins now, with which the requests of one command share their reads of Kafka.
 func NewBatch() *Batch { return new(SharedReads).JoinBatch(0) }
 
-// JoinBatch returns the batch for a request of a client's batch that has the given age.
+// JoinBatch returns the batch for one request to a server, whose client has begun its batch that long
+// ago. The request may use the reads of other requests that began since then.
 func (s *SharedReads) JoinBatch(age time.Duration) *Batch {
 	return &Batch{began: time.Now().Add(-age), reads: s}
 }
 
-// Age returns how long ago b began.
+// Age returns how long ago the batch began. A client sends that to the server
+// with each request, so that their clocks need not agree.
 func (b *Batch) Age() time.Duration { return time.Since(b.began) }
 
 // ShareRead returns the result of read, or in a batch that of a recent read with the same key. The result must not
@@ -79,6 +83,7 @@ func ShareRead[T any](ctx context.Context, b *Batch, key string, similar int, re
 	return value, err
 }
 
+// keep stores the result of a read for other requests, and frees it after reuse has passed. The caller must hold busy.
 func (s *sharedRead) keep(result *readResult, reuse time.Duration) {
 	if s.expiry != nil {
 		s.expiry.Stop()
@@ -87,15 +92,17 @@ func (s *sharedRead) keep(result *readResult, reuse time.Duration) {
 	s.expiry = time.AfterFunc(reuse, func() { s.latest.Store(nil) })
 }
 
-// InBatch returns a copy of t for the requests of b, which may be nil.
+// InBatch returns a copy of t whose reads about single jobs are shared with the other
+// requests of a batch. With a nil batch, nothing is shared.
 func (t *Topics) InBatch(b *Batch) *Topics {
 	shared := *t
 	shared.Batch = b
 	return &shared
 }
 
-// ReadForJob reads the records of one job from its shard. In a batch, it reads those of all jobs of the shard
-// for the other requests too. what names the kind of records.
+// ReadForJob calls read for the shard of one job, with a function that says which jobs are wanted. Alone, that is
+// only this job. In a batch, it is all jobs of the shard, and the result serves the other requests too. what names
+// the kind of records, and is part of the key under which it is shared.
 func ReadForJob[T any](ctx context.Context, t *Topics, what, name string, read func(context.Context, *Topics, []int32, func(string) bool) (T, error)) (T, error) {
 	shard, inBatch := []int32{topic.Partition(name, t.Shards)}, t.Batch != nil
 	return ShareRead(ctx, t.Batch, fmt.Sprint(what, shard), int(t.Shards), func(ctx context.Context) (T, error) {

@@ -32,12 +32,14 @@ type share struct {
 	reads int // that have one of them or wait for one
 }
 
-// NewBudget returns a budget for that many reads, of which one principal gets two thirds. Others wait in order, for at most wait.
+// NewBudget returns a budget for that many reads at a time, of which one principal gets at
+// most two thirds. Further reads wait in order, for at most wait.
 func NewBudget(reads int, wait time.Duration) *Budget {
 	return &Budget{turns: make(chan struct{}, reads), wait: wait, shares: map[string]*share{}}
 }
 
-// WithServerBudget returns a copy of t whose long reads share the budget of a server.
+// WithServerBudget returns a copy of t that runs only a few searches and downloads at a
+// time, so that many requests cannot exhaust a server's memory.
 func (t *Topics) WithServerBudget() *Topics {
 	limited := *t
 	limited.Searches, limited.Downloads = NewBudget(maxSearches, budgetWait), NewBudget(maxDownloads, budgetWait)
@@ -47,8 +49,8 @@ func (t *Topics) WithServerBudget() *Topics {
 // turnKey marks a context that has a turn of a budget.
 type turnKey struct{ of *Budget }
 
-// Take waits for a turn, or returns ErrBusy. Reads with the returned context share that turn, so
-// that a search does not wait for itself. Unless there is an error, the caller must call release once.
+// Take waits for a turn to read, or returns ErrBusy. Reads with the returned context share that turn, so that a search does
+// not wait for itself. Unless there is an error, the caller must call release once. A nil budget never waits.
 func (b *Budget) Take(ctx context.Context) (_ context.Context, release func(), err error) {
 	if b == nil || ctx.Value(turnKey{b}) != nil {
 		return ctx, func() {}, nil
@@ -83,7 +85,8 @@ func (b *Budget) Take(ctx context.Context) (_ context.Context, release func(), e
 	}, nil
 }
 
-// join returns the turns of a principal. The caller must call leave when it neither has one nor waits.
+// join returns the channel that limits the turns of one principal, and creates it for the first of its reads. The caller
+// must call leave when it neither has a turn nor waits for one, so that the entry is freed.
 func (b *Budget) join(name string) (turns chan struct{}, leave func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -15,8 +15,9 @@ import (
 // written. Runs are staged ahead, and clocks differ.
 const BeforeDue = 10 * time.Minute
 
-// EachEvent calls each for the events of some shards (nil: all) that runs due since the given time can have.
-// It decodes only those whose head is wanted. All of those contain text, which may be empty.
+// EachEvent calls each for the wanted events of some shards, or of all if that is nil. It begins
+// early enough for the runs that are due since a time. To save decoding, wanted only sees an
+// event's head, and events that lack text may be passed over.
 func (t *Topics) EachEvent(ctx context.Context, shards []int32, since time.Time, text string, wanted func(topic.EventHead) bool, each func(run.Event) error) error {
 	if err := t.SearchSince(ctx, t.Names.Events(), shards, since.Add(-BeforeDue), containing(text), DecodeWanted(wanted, each)); err != nil {
 		return fmt.Errorf("reading the ledger: %w", err)
@@ -24,7 +25,8 @@ func (t *Topics) EachEvent(ctx context.Context, shards []int32, since time.Time,
 	return nil
 }
 
-// DecodeWanted returns a function that calls each for a record if it is a readable event whose head is wanted.
+// DecodeWanted returns a handler for records of the events topic, which calls each for the events whose
+// head is wanted. It does not decode the others, and passes over unreadable ones.
 func DecodeWanted(wanted func(topic.EventHead) bool, each func(run.Event) error) func(*kgo.Record) error {
 	return func(r *kgo.Record) error {
 		if head, unreadable := topic.PeekEvent(r.Value); unreadable == nil && wanted(head) {

@@ -47,8 +47,8 @@ type Topics struct {
 	Decoded *atomic.Int64
 }
 
-// ShardOf returns the partition with the records about a job, or nil (all
-// partitions) if jobName is empty.
+// ShardOf returns the one partition with the records about a job, as a list for the functions that
+// read. For an empty name it returns nil, which means all partitions.
 func (t *Topics) ShardOf(jobName string) []int32 {
 	if jobName == "" {
 		return nil
@@ -56,7 +56,7 @@ func (t *Topics) ShardOf(jobName string) []int32 {
 	return []int32{topic.Partition(jobName, t.Shards)}
 }
 
-// ShardsOfJobs returns the partitions with the records about some jobs.
+// ShardsOfJobs returns the partitions with the records about some jobs, sorted and each once.
 func (t *Topics) ShardsOfJobs(names iter.Seq[string]) (shards []int32) {
 	for name := range names {
 		shards = append(shards, topic.Partition(name, t.Shards))
@@ -65,17 +65,19 @@ func (t *Topics) ShardsOfJobs(names iter.Seq[string]) (shards []int32) {
 	return slices.Compact(shards)
 }
 
-// ReadAll reads partitions of a topic from beginning to end.
+// ReadAll calls each for the committed records of a topic, from its beginning to its present end. Nil partitions mean all.
 func (t *Topics) ReadAll(ctx context.Context, name string, partitions []int32, each func(*kgo.Record) error) error {
 	return fetch.ReadAll(ctx, t.Kafka, name, partitions, fetch.ReadCommitted, t.Counted(name, each))
 }
 
-// ReadSince reads the records of partitions that were written since the given time.
+// ReadSince calls each for the records of a topic that were written since a
+// time, up to its present end. Nil partitions mean all.
 func (t *Topics) ReadSince(ctx context.Context, name string, partitions []int32, since time.Time, each func(*kgo.Record) error) error {
 	return t.SearchSince(ctx, name, partitions, since, nil, each)
 }
 
-// SearchSince is like readSince, but leaves out most of the records that a filter does not want.
+// SearchSince is like ReadSince, but leaves out most of the records whose bytes the filter does
+// not want, which is faster. each must still check those that it gets.
 func (t *Topics) SearchSince(ctx context.Context, name string, partitions []int32, since time.Time, filter fetch.Filter, each func(*kgo.Record) error) error {
 	from, err := t.OffsetsAt(ctx, name, partitions, since)
 	if err != nil {
@@ -90,7 +92,8 @@ func (t *Topics) SearchSince(ctx context.Context, name string, partitions []int3
 	return err
 }
 
-// containing returns the filter for the records with a text in one of their strings. It is nil if the text is empty.
+// containing returns the filter for the records that may have a text in one of their
+// strings. For an empty text it returns nil, which filters nothing.
 func containing(text string) fetch.Filter {
 	if text == "" {
 		return nil
@@ -98,7 +101,8 @@ func containing(text string) fetch.Filter {
 	return func(value []byte) bool { return topic.MayContain(value, text) }
 }
 
-// Counted returns each, reporting to OnTopic and OnRecord.
+// Counted reports to OnTopic that a topic is being read, and returns a handler that calls
+// OnRecord before each. A command shows its progress with these.
 func (t *Topics) Counted(name string, each func(*kgo.Record) error) func(*kgo.Record) error {
 	if t.OnTopic != nil {
 		t.OnTopic(name)
@@ -111,16 +115,21 @@ func (t *Topics) Counted(name string, each func(*kgo.Record) error) func(*kgo.Re
 	}
 }
 
+// CountDecoded adds one to Decoded, if that is set. The count shows whether a
+// command about one job has decoded the records of others.
 func (t *Topics) CountDecoded() {
 	if t.Decoded != nil {
 		t.Decoded.Add(1)
 	}
 }
 
+// PlaceOf returns the topic, the partition and the offset of a record, which
+// serve as the ID of a dead letter or an audit entry.
 func PlaceOf(r *kgo.Record) topic.Position {
 	return topic.Position{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset}
 }
 
+// CurrentTime returns the time of Now, which tests set, or else that of the system.
 func (t *Topics) CurrentTime() time.Time {
 	if t.Now == nil {
 		return time.Now()
@@ -128,7 +137,7 @@ func (t *Topics) CurrentTime() time.Time {
 	return t.Now()
 }
 
-// Close closes Client.
+// Close closes Client. It first logs how many definitions and states were decoded, if they are counted.
 func (t *Topics) Close() {
 	if t.Decoded != nil && t.Kafka.Log != nil {
 		t.Kafka.Log.Debug("read definitions and states of jobs", "decoded", t.Decoded.Load())
@@ -136,15 +145,15 @@ func (t *Topics) Close() {
 	t.Client.Close()
 }
 
-// LedgerReaches reports whether the events of a job are complete since the
-// given time, so that Kafka has deleted at most older ones.
+// LedgerReaches reports whether Kafka still has all events of a job since the given time, or of all
+// jobs if the name is "". If not, older runs can only be found in a history.
 func (t *Topics) LedgerReaches(ctx context.Context, jobName string, at time.Time) (bool, error) {
 	cut, err := t.Truncated(ctx, t.ShardOf(jobName), at)
 	return len(cut) == 0, err
 }
 
-// Truncated returns the partitions of which Kafka may have deleted events that were
-// written since the given time.
+// Truncated returns those of the partitions of the events topic from which Kafka's retention may have
+// deleted events that were written since the given time. Nil partitions mean all.
 func (t *Topics) Truncated(ctx context.Context, partitions []int32, since time.Time) ([]int32, error) {
 	name := t.Names.Events()
 	starts, err := fetch.AwaitOffsets(ctx, t.Client, name, fetch.Start(), partitions...)
@@ -161,8 +170,8 @@ func (t *Topics) Truncated(ctx context.Context, partitions []int32, since time.T
 	return cut, err
 }
 
-// OffsetsAt returns the offset of the first record written since the given
-// time, for each of the partitions (nil: all).
+// OffsetsAt returns for each partition the offset of the first record that was written since the
+// given time, or its end if there is none. Nil partitions mean all.
 func (t *Topics) OffsetsAt(ctx context.Context, name string, partitions []int32, since time.Time) (map[int32]int64, error) {
 	// The ends come first, so that a record that is written in between is not passed over.
 	from, err := fetch.AwaitOffsets(ctx, t.Client, name, fetch.End(), partitions...)
@@ -181,12 +190,12 @@ func (t *Topics) OffsetsAt(ctx context.Context, name string, partitions []int32,
 	return from, nil
 }
 
-// ClustersWithTopics returns the clusters that have topics.
+// ClustersWithTopics returns the clusters of workers for which topics exist in Kafka, whether or not they have jobs.
 func (t *Topics) ClustersWithTopics(ctx context.Context) ([]string, error) {
 	return topicadmin.NewAdmin(t.Client, t.Names).Clusters(ctx)
 }
 
-// Admin returns an admin client for the topics.
+// Admin returns the client that lists, checks and creates the topics of this installation.
 func (t *Topics) Admin() *topicadmin.Admin { return topicadmin.NewAdmin(t.Client, t.Names) }
 
 // ErrDone stops a read that has all it needs.
@@ -196,7 +205,8 @@ var ErrDone = errors.New("ended")
 // Each pass connects again, so a small installation gets a single one.
 const recordsAtOnce = 10_000
 
-// Passes divides the shards by the number of their records.
+// Passes divides the shards into groups with about 10,000 records of jobs each. A read of
+// all jobs takes one group at a time, which bounds its memory.
 func (t *Topics) Passes(ctx context.Context) (passes [][]int32, err error) {
 	ends, err := fetch.AwaitOffsets(ctx, t.Client, t.Names.Jobs(), fetch.End())
 	var records int64
@@ -210,7 +220,8 @@ func (t *Topics) Passes(ctx context.Context) (passes [][]int32, err error) {
 	return passes, err
 }
 
-// UnlessTopicGone ignores that the topics for timers do not exist yet.
+// UnlessTopicGone returns nil if err says that a topic does not exist, and otherwise err. Some topics, such as
+// those for timers, are only created when they are needed, and count as empty until then.
 func UnlessTopicGone(err error) error {
 	if kafka.Classify(err) == kafka.ClassTopicGone {
 		return nil

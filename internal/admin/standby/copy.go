@@ -15,8 +15,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 )
 
-// findCopy returns the most recent copy that a mirror has made on this Kafka, or nil. MirrorMaker usually puts the
-// name of the source before the prefix. A copy under another name counts only if there is no other.
+// findCopy looks on this Kafka for the topics that a mirror copies from another installation, and
+// describes the most recent copy, or returns nil. MirrorMaker usually puts the name of the source before
+// the prefix. A copy under another name counts only if there is no other.
 func findCopy(ctx context.Context, t *scan.Topics) (*diagnosis.Copy, error) {
 	about, err := metadata.Describe(ctx, t.Client)
 	if err != nil {
@@ -50,7 +51,9 @@ func findCopy(ctx context.Context, t *scan.Topics) (*diagnosis.Copy, error) {
 	return nil, nil
 }
 
-// readCopy returns nil if the topics are an installation of their own.
+// readCopy reads the end of the topics with another prefix, and returns when their last record was
+// written and which clusters had workers. It returns nil if the records were written here, so that
+// the topics are an installation of their own and no copy.
 func readCopy(ctx context.Context, t *scan.Topics, names topic.Names, hasMembers bool) (*diagnosis.Copy, error) {
 	here, err := metadata.LookUpOrigin(ctx, t.Client, names.State())
 	if err != nil {
@@ -83,7 +86,7 @@ func readCopy(ctx context.Context, t *scan.Topics, names topic.Names, hasMembers
 	return c, err
 }
 
-// readTail reads the last records of each partition.
+// readTail calls each for the last 200 records of each partition of a topic, committed or not.
 func readTail(ctx context.Context, t *scan.Topics, name string, each func(*kgo.Record)) error {
 	const tail = 200
 	from, err := fetch.EndOffsets(ctx, t.Client, name)

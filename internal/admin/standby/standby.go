@@ -21,7 +21,8 @@ import (
 // waitingSilent is how long after its last sign a scheduler no longer counts as waiting.
 const waitingSilent = 15 * time.Second
 
-// MarkedMove returns the record of the move between Kafkas for which this one is passive, or nil.
+// MarkedMove returns the record of the move that has taken the jobs from this Kafka to another, or is doing
+// so. It returns nil if this Kafka is active, or is the broker of a data folder.
 func MarkedMove(ctx context.Context, t *scan.Topics) (*topicadmin.MoveRecord, error) {
 	record, err := passiveNote(ctx, t)
 	if record != nil && record.Folder {
@@ -30,7 +31,8 @@ func MarkedMove(ctx context.Context, t *scan.Topics) (*topicadmin.MoveRecord, er
 	return record, err
 }
 
-// CachedFolderMoved returns a function that reports whether this is known to be the broker of a data folder whose jobs have moved.
+// CachedFolderMoved returns a function that reports whether this is the embedded broker of a data folder whose jobs
+// have moved to a Kafka. Changes here would have no effect. It asks at most once a minute.
 func CachedFolderMoved(t *scan.Topics) func(context.Context) bool {
 	return scan.Cached(time.Minute, func(ctx context.Context) bool {
 		record, _ := passiveNote(ctx, t) // the right to read it is not required
@@ -38,6 +40,8 @@ func CachedFolderMoved(t *scan.Topics) func(context.Context) bool {
 	})
 }
 
+// passiveNote returns the record that says why this Kafka is marked passive, such as where its jobs have
+// moved. It returns nil if the Kafka is active, or was marked without a record.
 func passiveNote(ctx context.Context, t *scan.Topics) (record *topicadmin.MoveRecord, err error) {
 	if passive, err := t.Admin().Passive(ctx); err != nil || !passive {
 		return nil, err
@@ -49,8 +53,9 @@ func passiveNote(ctx context.Context, t *scan.Topics) (record *topicadmin.MoveRe
 	return record, err
 }
 
-// CachedMoved returns a function that reports whether there is a MarkedMove. Its answer may be a second old; a move takes
-// along what comes in the seconds after its mark. While Kafka does not answer, the last answer stays.
+// CachedMoved returns a function that reports whether the jobs have moved from this Kafka to another, so
+// that changes must be refused. Its answer may be a second old; a move takes along what comes in the seconds
+// after its mark. While Kafka does not answer, the last answer stays.
 func CachedMoved(t *scan.Topics) func(context.Context) bool {
 	moved := false
 	return scan.Cached(time.Second, func(ctx context.Context) bool {
@@ -61,7 +66,8 @@ func CachedMoved(t *scan.Topics) func(context.Context) bool {
 	})
 }
 
-// Read describes a passive Kafka. It returns nil for an active one.
+// Read describes a Kafka that is marked passive: the move that has left it, the copy that a mirror keeps
+// on it, and the schedulers that wait there. It returns nil for an active one.
 func Read(ctx context.Context, t *scan.Topics) (s *diagnosis.Standby, err error) {
 	if passive, err := t.Admin().Passive(ctx); err != nil || !passive {
 		return nil, err
@@ -82,7 +88,8 @@ func Read(ctx context.Context, t *scan.Topics) (s *diagnosis.Standby, err error)
 	return s, nil
 }
 
-// Cached is to Standby what KafkaProblems is to the problems. The function returns nil after an error.
+// Cached returns a function with which a server gets the result of Read for each status, without asking Kafka
+// more than once in five seconds. After an error, which it logs, that returns nil.
 func Cached(t *scan.Topics, log *slog.Logger) func(context.Context) *diagnosis.Standby {
 	return scan.Cached(scan.StatusReuse, func(ctx context.Context) *diagnosis.Standby {
 		s, err := Read(ctx, t)
@@ -93,7 +100,8 @@ func Cached(t *scan.Topics, log *slog.Logger) func(context.Context) *diagnosis.S
 	})
 }
 
-// WaitingSchedulers returns the names of the schedulers that wait for the end of the passive mark.
+// WaitingSchedulers returns the sorted names of the schedulers that run against this passive Kafka, and wait
+// until it becomes active. They send no heartbeats, but write a sign of life of their own.
 func WaitingSchedulers(ctx context.Context, t *scan.Topics) ([]string, error) {
 	names := map[string]bool{}
 	since := t.CurrentTime().Add(-waitingSilent)

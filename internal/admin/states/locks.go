@@ -26,7 +26,8 @@ type LockRun struct {
 	Since time.Time `json:"since,omitzero" doc:"When it began to wait."`
 }
 
-// LocksOf returns the locks with these queues, by name. It leaves out those without a visible job.
+// LocksOf turns the queues of locks into lists of the runs that hold each lock and that wait for it, sorted by the lock's
+// name. Runs of jobs that are not visible stay anonymous, and a lock without a visible job is left out.
 func LocksOf(queues map[string]lock.Queue, visible func(job string) bool) (all []Lock) {
 	for _, name := range slices.Sorted(maps.Keys(queues)) {
 		l, seen := Lock{Name: name, Permits: job.MaxPermits, Holders: []LockRun{}, Waiting: []LockRun{}}, false
@@ -48,7 +49,7 @@ func LocksOf(queues map[string]lock.Queue, visible func(job string) bool) (all [
 	return all
 }
 
-// HeldBy names the first holders.
+// HeldBy names the first three runs that hold the lock, for a sentence, and counts the others.
 func (l Lock) HeldBy() string {
 	const named = 3
 	var names []string

@@ -45,7 +45,8 @@ func Search(ctx context.Context, t *scan.Topics, text string, each func(*jobstat
 	return nil
 }
 
-// jobsMentioning returns the jobs that have a text in one of their stored states, or in a later event.
+// jobsMentioning returns the names of the jobs that have a text in one of their saved states, or
+// in an event after those. It only searches bytes, and decodes no state.
 func jobsMentioning(ctx context.Context, t *scan.Topics, text string) (map[string]bool, error) {
 	cl, err := t.Kafka.Client()
 	if err != nil {

@@ -33,13 +33,13 @@ type Set struct {
 	readAt   time.Time
 }
 
-// Read returns the state of a job, or of all jobs (""). It starts from the
-// states that schedulers wrote and applies the events since then.
+// Read returns the current state of a job, or of all jobs if the name is "". It starts from the
+// states that schedulers have saved, and applies the events since then.
 func Read(ctx context.Context, t *scan.Topics, jobName string) (Set, error) {
 	return ReadShards(ctx, t, t.ShardOf(jobName), func(name string) bool { return jobName == "" || name == jobName })
 }
 
-// ReadNamed is like States for several jobs. It reads each of their shards once.
+// ReadNamed returns the current states of the named jobs. It reads each of their shards once.
 func ReadNamed(ctx context.Context, t *scan.Topics, jobNames iter.Seq[string]) (Set, error) {
 	wanted, shards := map[string]bool{}, map[int32]bool{}
 	for name := range jobNames {
@@ -48,13 +48,13 @@ func ReadNamed(ctx context.Context, t *scan.Topics, jobNames iter.Seq[string]) (
 	return ReadShards(ctx, t, slices.Sorted(maps.Keys(shards)), func(name string) bool { return wanted[name] })
 }
 
-// ReadLocks returns the locks that are held.
+// ReadLocks returns the locks that runs hold or wait for. It reads all shards, but decodes no state of a job.
 func ReadLocks(ctx context.Context, t *scan.Topics) ([]Lock, error) {
 	states, err := ReadShards(ctx, t, nil, func(key string) bool { _, isLock := run.LockOf(key); return isLock })
 	return states.Locks, err
 }
 
-// ReadWhere is like States for all jobs, but only keeps the states that keep accepts.
+// ReadWhere reads the current states of all jobs, but only keeps those that keep accepts, which saves memory.
 func ReadWhere(ctx context.Context, t *scan.Topics, keep func(*jobstate.JobState) bool) (Set, error) {
 	jobs := map[string]jobstate.JobState{}
 	states, err := Each(ctx, t, nil, AnyJob, func(st *jobstate.JobState) {
@@ -66,6 +66,8 @@ func ReadWhere(ctx context.Context, t *scan.Topics, keep func(*jobstate.JobState
 	return states, err
 }
 
+// ReadShards returns the current states of the jobs whose names are wanted,
+// from some partitions, or from all if that is nil.
 func ReadShards(ctx context.Context, t *scan.Topics, partitions []int32, wanted func(string) bool) (Set, error) {
 	jobs := map[string]jobstate.JobState{}
 	states, err := Each(ctx, t, partitions, wanted, func(st *jobstate.JobState) { jobs[st.Job] = *st })
@@ -73,7 +75,8 @@ func ReadShards(ctx context.Context, t *scan.Topics, partitions []int32, wanted 
 	return states, err
 }
 
-// EachOfAll is eachState for all jobs. It reads a few shards at a time.
+// EachOfAll calls each for the current state of every job, in no order. It reads a few
+// shards at a time, so that many jobs need little memory.
 func EachOfAll(ctx context.Context, t *scan.Topics, each func(*jobstate.JobState)) error {
 	passes, err := t.Passes(ctx)
 	if err != nil {
@@ -87,9 +90,11 @@ func EachOfAll(ctx context.Context, t *scan.Topics, each func(*jobstate.JobState
 	return nil
 }
 
+// AnyJob accepts every name. It is the argument for reads that want all jobs.
 func AnyJob(string) bool { return true }
 
-// Each calls each for the states of the wanted jobs, in no order. The result has no Jobs.
+// Each calls each for the current state of every wanted job in some partitions, or in all if that is nil, in no order.
+// The result has what belongs to no single job, such as locks and gaps, and its Jobs is nil.
 func Each(ctx context.Context, t *scan.Topics, partitions []int32, wanted func(string) bool, each func(*jobstate.JobState)) (Set, error) {
 	records, err := latestStates(ctx, t, partitions, wanted)
 	if err != nil {
@@ -134,7 +139,7 @@ func Each(ctx context.Context, t *scan.Topics, partitions []int32, wanted func(s
 	return states, nil
 }
 
-// latestStates returns the last record of the shards and of their wanted jobs, by partition and key. Until
+// latestStates returns the last encoded record of each shard and of its wanted jobs, by partition and key. Until
 // Kafka compacts the topic, most of its records are out of date, and not worth decoding.
 func latestStates(ctx context.Context, t *scan.Topics, partitions []int32, wanted func(string) bool) (map[int32]map[string][]byte, error) {
 	records := map[int32]map[string][]byte{}
@@ -153,8 +158,8 @@ func latestStates(ctx context.Context, t *scan.Topics, partitions []int32, wante
 	})
 }
 
-// replay applies the events that came after the written states. This includes
-// reports that no scheduler has read yet.
+// replay reads the wanted jobs' events that came after the saved states, from the given offsets, and adds them
+// to their shards. They include reports of workers that no scheduler has read yet.
 func replay(ctx context.Context, t *scan.Topics, shards map[int32]*storedShard, from map[int32]int64, wanted func(string) bool) error {
 	if len(from) == 0 {
 		return nil // there was never a scheduler
@@ -180,7 +185,8 @@ type At struct {
 	Complete bool
 }
 
-// One returns the state of one job. The requests of a batch share it, so it must not be changed.
+// One returns the current state of one job, with the time of the read. A job that no scheduler has seen has an
+// empty state. The requests of a batch share the result, so it must not be changed.
 func One(ctx context.Context, t *scan.Topics, name string) (At, error) {
 	states, err := scan.ReadForJob(ctx, t, "states", name, ReadShards)
 	return At{states.Jobs[name], states.readAt, states.Complete[topic.Partition(name, t.Shards)]}, err

@@ -26,6 +26,8 @@ type storedShard struct {
 	events  []run.Logged
 }
 
+// newStoredShard returns a shard with the encoded states of one partition. It decodes those of
+// locks and drained workers at once, and those of jobs when they are needed.
 func newStoredShard(t *scan.Topics, partition int32, records map[string][]byte) *storedShard {
 	s := &storedShard{t: t, config: shard.Config{Shard: partition}, records: records, aside: map[string]string{}}
 	s.core = shard.New(s.config, nil)
@@ -37,14 +39,16 @@ func newStoredShard(t *scan.Topics, partition int32, records map[string][]byte) 
 	return s
 }
 
-// namesJob reports whether a state is that of a job, and not of a lock or a drained worker.
+// namesJob reports whether a key of the state topic is the name of a job. Locks and
+// drained workers are saved in the same way, under special names.
 func namesJob(key string) bool {
 	_, isLock := run.LockOf(key)
 	_, isWorker := run.WorkerOf(key)
 	return !isLock && !isWorker
 }
 
-// restore moves a state into core, unless it is there.
+// restore decodes the saved state with that name into the shard's core, unless that was done. A
+// job whose state is unreadable is set aside, as its scheduler would do.
 func (s *storedShard) restore(name string) {
 	value := s.records[name]
 	delete(s.records, name)
@@ -60,14 +64,16 @@ func (s *storedShard) restore(name string) {
 	s.core.Restore(&st)
 }
 
-// addEvent takes an event that came after the states. each replays it, because a shard must have all
-// its states first: Restore would pack those that a replay has opened, without their changes.
+// addEvent keeps an event that came after the saved states, and decodes the state of its job. The
+// event is only replayed in each, because a shard must have all its states first: Restore would
+// pack those that a replay has opened, without their changes.
 func (s *storedShard) addEvent(e run.Logged) {
 	s.restore(e.Event.Job)
 	s.events = append(s.events, e)
 }
 
-// each replays the events, which begin at the offset from, and calls f for all states. It leaves s empty.
+// each replays the events, which begin at the offset from, and calls f for every state of the shard. It
+// decodes the states without events a few hundred at a time, and leaves s empty.
 func (s *storedShard) each(from int64, f func(*jobstate.JobState)) {
 	flush := func() {
 		s.core.EndReplay(math.MaxInt64, from)

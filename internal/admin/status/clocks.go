@@ -10,8 +10,9 @@ import (
 
 const clockJumpCheck = "clock jump"
 
-// addClocks adds a problem for each clock that is wrong or has jumped. They do not change the level, because the
-// wrong clock may be the reader's, and a jump may have been the correction, or the end of a suspend.
+// addClocks adds a problem to the status for each clock of a scheduler or worker that is wrong or
+// has jumped. They do not change the level, because the wrong clock may be the reader's, and a
+// jump may have been the correction, or the end of a suspend.
 func addClocks(roster *member.Roster, s *Status) {
 	wrong := diagnosis.WrongClocks(roster)
 	for _, f := range wrong {
@@ -31,6 +32,8 @@ func addClocks(roster *member.Roster, s *Status) {
 	}
 }
 
+// clockJump returns the problem that says when and in which direction a scheduler's
+// clock has jumped, and what that means for due times.
 func clockJump(scheduler string, jump *member.ClockJump) Problem {
 	direction, effect := "ahead", "Unless the clock comes back, catch_up applies to the due times in between"
 	if jump.To.Before(jump.From) {

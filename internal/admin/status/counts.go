@@ -37,8 +37,8 @@ type Counts struct {
 	HostsDown []string `json:"hosts_down,omitempty" doc:"Hosts that are down, and on which a job with each: worker should run."`
 }
 
-// Summary returns the level and a headline about all jobs. stopped says that a problem keeps jobs
-// from running or changing.
+// Summary returns the level and the headline of a status, such as "2 of 30 jobs are failing." stopped says that a
+// problem outside of the counts, such as a missing scheduler, keeps jobs from running or changing.
 func (c *Counts) Summary(stopped bool) (Level, string) {
 	worse, warn := c.sentences()
 	notes := c.notes()
@@ -61,7 +61,8 @@ func (c *Counts) Summary(stopped bool) (Level, string) {
 	return LevelOK, fmt.Sprintf("All %s are fine: none is failing or late.", phrase.Count(c.Jobs, "job"))
 }
 
-// sentences returns what makes the level an error, and what a warning.
+// sentences returns a sentence for each count that needs attention. Those in worse, such as
+// failing jobs, make the status an error, and those in warn a warning.
 func (c *Counts) sentences() (worse, warn []string) {
 	switch {
 	case c.Failing == 1 && c.Jobs == 1:
@@ -96,7 +97,8 @@ func (c *Counts) sentences() (worse, warn []string) {
 	return worse, warn
 }
 
-// notes returns what does not change the level, although not all jobs are fine.
+// notes returns the sentences about jobs that wait for a retry, are held, or whose calendars
+// have ended. They are worth knowing, but do not change the level.
 func (c *Counts) notes() []string {
 	notes := appendCount(nil, c.Retrying, "1 job is waiting for a retry.", "%d jobs are waiting for a retry.")
 	if c.Forgotten > 0 {

@@ -10,8 +10,8 @@ import (
 
 const doubleStartCheck = "double starts"
 
-// addDoubleStarts adds a problem for each late start that may have repeated an attempt. They do not change the
-// level, because they are over and cannot be fixed.
+// addDoubleStarts adds a problem to the status for each run that a worker has started late, and that may therefore
+// have run twice. They do not change the level, because they are over and cannot be fixed.
 func addDoubleStarts(ctx context.Context, from Reader, late []member.LateStart, s *Status) {
 	problems := len(s.Problems)
 	for _, start := range late {

@@ -10,7 +10,8 @@ import (
 
 const expiredCheck = "expired records"
 
-// addLoss adds a problem if Kafka has deleted records that no scheduler had read.
+// addLoss adds a problem to the status if Kafka has deleted records that no scheduler had read, as after a very long
+// stop. It says which runs and requests may be lost, and makes the level at least a warning.
 func addLoss(roster *member.Roster, s *Status) {
 	var loss member.Loss
 	for i := range roster.Members {

@@ -24,7 +24,8 @@ type Expiring struct {
 	Totals   map[expiry.Kind]int `json:"totals" doc:"The number of warnings of each kind."`
 }
 
-// ToPrint returns the warnings without those of join files, which are printed as problems. more counts those that are not listed.
+// ToPrint returns the warnings that a command or page lists, and how many more there are. It
+// leaves out those about join files, which the status has as problems.
 func (e *Expiring) ToPrint() (warnings []expiry.Warning, more int) {
 	for _, w := range e.Warnings {
 		if w.Kind != expiry.JoinFile {
@@ -45,7 +46,8 @@ type AccessEnds struct {
 	Servers           []expiry.Report
 }
 
-// ReadAccessEnds returns what the access topic says about expiry. If that cannot be read, CheckHosts reports it.
+// ReadAccessEnds reads from the access topic when tokens, join files and the certificates of servers
+// expire. It ignores errors, because hosts.Check reports a topic that cannot be read.
 func ReadAccessEnds(ctx context.Context, t *scan.Topics) (ends AccessEnds) {
 	var wg sync.WaitGroup
 	wg.Go(func() {
@@ -70,14 +72,16 @@ func ReadAccessEnds(ctx context.Context, t *scan.Topics) (ends AccessEnds) {
 	return ends
 }
 
-// CachedAccessEnds returns AccessEnds for a server.
+// CachedAccessEnds returns a function with which a server gets the result of ReadAccessEnds for
+// each status, without asking Kafka more than once in five seconds.
 func CachedAccessEnds(t *scan.Topics) func(context.Context) AccessEnds {
 	return scan.Cached(scan.StatusReuse, func(ctx context.Context) AccessEnds {
 		return ReadAccessEnds(ctx, t)
 	})
 }
 
-// ExpiringOf completes a list that has the ends of jobs, and returns its warnings. A caller with a scope only gets those of jobs.
+// ExpiringOf returns the warnings about all that expires soon. list already has the ends of jobs, and gets those of
+// tokens, join files, servers and members. A caller with a scope only gets those of jobs.
 func ExpiringOf(list *expiry.List, facts *diagnosis.Facts, access AccessEnds) (e Expiring) {
 	list.AddFollowers(facts.Graph)
 	if !facts.Limited {

@@ -26,7 +26,8 @@ type HeldJobs struct {
 	Forgotten bool               `json:"forgotten,omitzero" doc:"The hold has no end, and has lasted for an hour or cost a due time."`
 }
 
-// Text describes g in sentences.
+// Text says in sentences which jobs have the hold, who made it and why, and how
+// many due times it has cost. clock writes a time.
 func (g *HeldJobs) Text(now time.Time, clock func(time.Time) string) string {
 	subject := run.JobList(g.Jobs)
 	if g.Count > len(g.Jobs) {
@@ -39,7 +40,7 @@ func (g *HeldJobs) Text(now time.Time, clock func(time.Time) string) string {
 	return text
 }
 
-// Command returns the command that ends the hold of all these jobs.
+// Command returns the command that ends the hold of all these jobs. It uses the pattern '*' if there are too many to name.
 func (g *HeldJobs) Command() string {
 	if g.Count > len(g.Jobs) {
 		return jobs.ReleaseCommand("'*'", g.Hold.Name)
@@ -54,7 +55,8 @@ type HoldCounter struct {
 	byName          map[string]*HeldJobs
 }
 
-// Add counts the holds of a job, if it has any.
+// Add counts a job under each of its holds, and notes whether one of them seems
+// forgotten. It does nothing for a job without holds.
 func (c *HoldCounter) Add(name string, holds []jobstate.NamedHold, now time.Time) {
 	if len(holds) == 0 {
 		return
@@ -85,7 +87,8 @@ func (c *HoldCounter) Add(name string, holds []jobstate.NamedHold, now time.Time
 	}
 }
 
-// Groups returns the oldest holds, the forgotten ones first.
+// Groups returns up to 20 holds with their jobs, for a status. Those that seem
+// forgotten come first, and otherwise the oldest.
 func (c *HoldCounter) Groups() (groups []HeldJobs) {
 	byAge := slices.SortedFunc(maps.Values(c.byName), func(a, b *HeldJobs) int {
 		return cmp.Or(a.Hold.Since.Compare(b.Hold.Since), cmp.Compare(a.Hold.Name, b.Hold.Name))

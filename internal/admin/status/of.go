@@ -24,7 +24,8 @@ type Reader interface {
 	notices.Reader
 }
 
-// Of returns the status.
+// Of turns a survey of the jobs into their status: the level, the headline, the problems with their remedies, and the
+// first jobs that need attention. It asks the reader for details of those, such as why one fails.
 func Of(ctx context.Context, from Reader, v *Survey) (Status, error) {
 	s := Status{Counts: v.Counts, Problems: []Problem{}, Jobs: []JobTrouble{}}
 	for _, c := range []Condition{ConditionFailing, ConditionBlocked, ConditionLate, ConditionUnmet} {
@@ -100,7 +101,8 @@ func Of(ctx context.Context, from Reader, v *Survey) (Status, error) {
 	return s, nil
 }
 
-// troubleOf says why j is in a condition.
+// troubleOf returns the line of a status that says why j is failing, blocked, late or past a deadline, as
+// c asks. It reads the job's last dead letter or notice if the cause is there.
 func troubleOf(ctx context.Context, from Reader, j *jobs.JobState, c Condition, now time.Time) (JobTrouble, error) {
 	t := JobTrouble{Job: j.Job.Job.Name, Condition: c}
 	switch c {
@@ -132,7 +134,8 @@ func troubleOf(ctx context.Context, from Reader, j *jobs.JobState, c Condition, 
 	return t, nil
 }
 
-// WhyLate says why a late job has not started.
+// WhyLate says why a late job has not started: what its run waits for, or that
+// no scheduler has handled its due time or timer.
 func WhyLate(j *jobs.JobState) string {
 	switch {
 	case j.Wait != nil:
@@ -145,7 +148,8 @@ func WhyLate(j *jobs.JobState) string {
 	return "a run is due, but no scheduler has created it"
 }
 
-// blameKafkaIfLate replaces the causes of late jobs. Without heartbeats, they would name a missing scheduler or worker.
+// blameKafkaIfLate replaces the causes of late jobs while Kafka does not answer. No heartbeats
+// arrive then, so they would wrongly name a missing scheduler or worker.
 func blameKafkaIfLate(jobs []JobTrouble) {
 	for i := range jobs {
 		if jobs[i].Condition == ConditionLate {
@@ -154,7 +158,8 @@ func blameKafkaIfLate(jobs []JobTrouble) {
 	}
 }
 
-// countWarnings counts the problems that are warnings of their own.
+// countWarnings counts the problems of a status that get a sentence in its headline: optional parts
+// that are down, jobs that take too much of a worker, and a lack of memory.
 func countWarnings(s *Status) {
 	hooksAreDown := false
 	for _, p := range s.Problems {
@@ -174,7 +179,8 @@ func countWarnings(s *Status) {
 	}
 }
 
-// addNotes adds expiry, holds and retries. Of these, only a forgotten hold changes the level.
+// addNotes adds to a status what expires soon, which jobs are held, and the most common error
+// of retries. Of these, only a forgotten hold changes the level.
 func addNotes(v *Survey, s *Status) {
 	if v.Ends != nil {
 		s.Expiring = ExpiringOf(v.Ends, &v.Facts, v.Access)

@@ -22,7 +22,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
-// Read implements admin.Reader.
+// Read returns the status of all jobs from Kafka. It counts every job but keeps only a sample, and reads the dead
+// letters, the members and Kafka's own problems. from is asked for details, as in Of.
 func Read(ctx context.Context, t *scan.Topics, from Reader) (Status, error) {
 	counter := jobCounter{activeClusters: map[string]bool{}}
 	ends, retrying := expiry.NewList(t.CurrentTime()), retryingJobs{}
@@ -66,6 +67,7 @@ type jobCounter struct {
 	activeClusters map[string]bool // those with a job that is not paused
 }
 
+// add counts a job under each condition that it is in, such as failing or paused, and notes its cluster unless it is paused.
 func (c *jobCounter) add(j *jobs.JobState) {
 	count := func(n *int, counts bool) {
 		if counts {
@@ -87,7 +89,7 @@ func (c *jobCounter) add(j *jobs.JobState) {
 	}
 }
 
-// unserved returns the active clusters without a live worker, sorted.
+// unserved returns the sorted clusters that have a job which is not paused, but no live worker.
 func (c *jobCounter) unserved(roster *member.Roster) []string {
 	left := maps.Clone(c.activeClusters)
 	for i := range roster.Members {
@@ -98,7 +100,8 @@ func (c *jobCounter) unserved(roster *member.Roster) []string {
 	return slices.Sorted(maps.Keys(left))
 }
 
-// blockers returns what keeps Kafka from taking records, and hosts from connecting.
+// blockers returns the problems that are not about single jobs: Kafka refuses writes or has an unavailable
+// queue, a joined host cannot connect, or a server reports a broken webhook or part.
 func blockers(ctx context.Context, t *scan.Topics) (problems []Problem, err error) {
 	brokers := topicadmin.NewAdmin(t.Client, t.Names)
 	findings, err := brokers.Blockers(ctx)
@@ -113,7 +116,8 @@ func blockers(ctx context.Context, t *scan.Topics) (problems []Problem, err erro
 	return problems, nil
 }
 
-// KafkaProblems returns a function that tells a server what keeps Kafka from taking records.
+// KafkaProblems returns a function with which a server gets the problems of Kafka, hosts and servers for each status,
+// without asking more than once in five seconds. If Kafka does not answer, that is the one problem.
 func KafkaProblems(t *scan.Topics, log *slog.Logger) func(context.Context) []Problem {
 	return scan.Cached(scan.StatusReuse, func(ctx context.Context) []Problem {
 		problems, err := blockers(ctx, t)

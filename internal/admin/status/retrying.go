@@ -31,6 +31,7 @@ type retryingJob struct {
 	since time.Time
 }
 
+// add counts a job if one of its runs waits for a retry. It keeps the first hundred by name, whose errors a status compares.
 func (r *retryingJobs) add(j *jobs.JobState) {
 	since, waits := j.AwaitsRetry()
 	if !waits {
@@ -43,7 +44,8 @@ func (r *retryingJobs) add(j *jobs.JobState) {
 	r.first = r.first[:min(len(r.first), runs.MaxRetrySample)]
 }
 
-// retriesOf returns the runs of some jobs that wait for a retry, with only their last failure.
+// retriesOf reads the events of the last day for the runs of some jobs that wait for a retry, and returns them with only
+// their last failure. The jobs' states do not have those errors. It gives up after ten seconds.
 func retriesOf(ctx context.Context, t *scan.Topics, jobs []retryingJob) ([]ledger.Run, error) {
 	if len(jobs) == 0 {
 		return nil, nil

@@ -17,7 +17,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
-// CheckServers returns what servers report of their hooks and their optional parts. A caller who may not read the reports gets none.
+// CheckServers returns the findings about broken webhooks and optional parts that servers have reported in the access topic.
+// Servers send no heartbeats that could carry them. A caller who may not read the reports gets none.
 func CheckServers(ctx context.Context, t *scan.Topics) (findings []topicadmin.Finding) {
 	reports := map[string]run.HookReport{}
 	parts := map[string]member.PartsReport{}

@@ -26,7 +26,8 @@ type stalls struct {
 	locks []states.Lock
 }
 
-// addStalled groups the stalled jobs by their causes, and adds a problem for each of the first causes.
+// addStalled groups the stalled jobs of a status by the job that holds them up, and adds a problem for each of the
+// first causes. So one hanging run gives one problem, however many jobs wait behind it.
 func addStalled(v *Survey, s *Status) {
 	all := stalls{defs: map[string]*job.Job{}, byJob: map[string]*jobstate.Stall{}, locks: v.Locks}
 	for i := range v.jobs {
@@ -54,7 +55,8 @@ func addStalled(v *Survey, s *Status) {
 	}
 }
 
-// causeOf follows dependencies and locks to the job that waits for no other, or that is not stalled itself.
+// causeOf follows the dependencies and locks that a stalled job waits for, up to the job that waits for no
+// other or is not stalled itself. It returns that job, and its run that is in the way.
 func (all stalls) causeOf(name string) (cause string, id run.ID) {
 	for range len(all.byJob) { // they may wait for each other
 		stall := all.byJob[name]
@@ -70,7 +72,8 @@ func (all stalls) causeOf(name string) (cause string, id run.ID) {
 	return name, id
 }
 
-// behind returns the job that a stalled one waits for, if any, and its run if that is known.
+// behind returns the job that a stalled one directly waits for, as the holder of its lock or as its
+// dependency, and that job's run if it is known. It returns "" if there is none.
 func (all stalls) behind(stall *jobstate.Stall) (string, run.ID) {
 	lock, awaitsLock := stall.Lock()
 	for _, l := range all.locks {
@@ -81,6 +84,8 @@ func (all stalls) behind(stall *jobstate.Stall) (string, run.ID) {
 	return stall.Dependency, stall.DependencyRun
 }
 
+// describe returns the problem and the remedy for a group of stalled jobs: what is wrong
+// with the job that causes it, and which jobs wait behind that.
 func (all stalls) describe(g *StalledJobs) (problem string, remedy advice.Advice) {
 	behind := slices.DeleteFunc(slices.Clone(g.Jobs), func(name string) bool { return name == g.Cause })
 	areStalled := run.JobList(behind) + " are stalled"

@@ -69,8 +69,8 @@ type JobTrouble struct {
 	Why       string    `json:"why"`
 }
 
-// Headline is like Summary, but has only the sentences about problems. It leaves out dead letters,
-// because their jobs may have recovered.
+// Headline returns the level and a shorter headline with only the present problems. It leaves
+// out notes, and dead letters, because their jobs may have recovered.
 func (s *Status) Headline() (Level, string) {
 	c := s.Counts
 	c.Dead = 0

@@ -28,8 +28,9 @@ type Survey struct {
 	jobs []jobs.JobState
 }
 
-// SetJobs sets the jobs, in the order of their names. They must include the first jobs.MaxTroubled jobs
-// of each condition, the first jobs.MaxStalled that are stalled, and the first ones with a lost command that is running.
+// SetJobs gives the survey the jobs that the status can name, in the order of their names. They must
+// include the first jobs.MaxTroubled jobs of each condition, the first jobs.MaxStalled that are
+// stalled, and the first ones with a lost command that is running.
 func (v *Survey) SetJobs(jobs []jobs.JobState) {
 	v.jobs = jobs
 	for i := range jobs {
@@ -37,7 +38,8 @@ func (v *Survey) SetJobs(jobs []jobs.JobState) {
 	}
 }
 
-// attempts returns the number of running attempts in Facts. A server only looks at some of the running jobs.
+// attempts counts the running attempts of the jobs in the survey. If more are running in all, the
+// survey lacks some jobs, and slots that seem unaccounted for may be theirs.
 func (v *Survey) attempts() (n int) {
 	for i := range v.Facts.Jobs {
 		n += len(v.Facts.Jobs[i].Running)
@@ -45,7 +47,8 @@ func (v *Survey) attempts() (n int) {
 	return n
 }
 
-// FactsOf returns what package diagnosis needs to know about a job.
+// FactsOf converts a job into the facts that package diagnosis judges, such as
+// the worker that it needs and the slots that it uses.
 func FactsOf(j *jobs.JobState) diagnosis.Job {
 	facts := diagnosis.JobOf(&j.Job.Job, j.Paused)
 	facts.Hosts, facts.Starved, facts.Unknown = j.Hosts, j.Starved, diagnosis.UnknownRuns(j.Active)

@@ -31,7 +31,9 @@ type answers struct {
 	callers map[string]chan<- timer.Answer
 }
 
-// subscribe passes on the later answers of a shard whose Reply begins with caller and a dot.
+// subscribe sends to a channel the answers that a shard gives from now on to one caller's requests.
+// Their Reply begins with caller and a dot. It starts following the shard if nobody does. Call it
+// before the requests are written, or an answer could be missed.
 func (a *answers) subscribe(ctx context.Context, shard int32, caller string, into chan<- timer.Answer) (unsubscribe func(), err error) {
 	var from int64
 	if !a.keepFollowing(shard) {
@@ -58,7 +60,8 @@ func (a *answers) subscribe(ctx context.Context, shard int32, caller string, int
 	}, nil
 }
 
-// keepFollowing reports whether the answers of a shard are followed, and lets that go on for answersIdle.
+// keepFollowing reports whether a goroutine already follows the answers of a shard,
+// and if so, keeps it from stopping for another minute.
 func (a *answers) keepFollowing(shard int32) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -68,7 +71,8 @@ func (a *answers) keepFollowing(shard int32) bool {
 	return a.idle[shard] != nil
 }
 
-// follow runs until ctx ends. While it fails, callers get no answers and report their requests as accepted.
+// follow reads the answers of a shard from an offset on, and hands each to the caller that waits for it, until ctx ends. It
+// reconnects after errors. Meanwhile, callers get no answers and report their requests as accepted.
 func (a *answers) follow(ctx context.Context, shard int32, from int64) {
 	for again := true; again; again = pause(ctx) {
 		err := fetch.Follow(ctx, a.topics.Kafka, a.topics.Names.TimerState(), map[int32]int64{shard: from}, fetch.ReadResolved, func(r *kgo.Record) error {
@@ -93,7 +97,7 @@ func (a *answers) follow(ctx context.Context, shard int32, from int64) {
 	}
 }
 
-// pause waits before a retry. It returns false if ctx has ended.
+// pause waits a quarter of a second before a failed read is tried again. It returns false if ctx has ended.
 func pause(ctx context.Context) bool {
 	const wait = 250 * time.Millisecond
 	select {

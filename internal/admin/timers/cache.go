@@ -24,6 +24,7 @@ const (
 	cacheIdle = 10 * time.Minute
 )
 
+// errCacheFull means that the timers of a shard do not fit into the Cache, and must be read without it.
 var errCacheFull = errors.New("the cache of timers is full")
 
 // Cache keeps the timers of the shards whose keys are being read. Each read first fetches what was
@@ -51,7 +52,8 @@ type cachedShard struct {
 	jobsEnd int64
 }
 
-// get returns a timer, whose story is empty if there is none.
+// get returns one timer from the copy of its shard, after fetching what was written since the last read. The
+// timer's story is empty if there is none. It returns errCacheFull if the shard does not fit.
 func (c *Cache) get(ctx context.Context, t *scan.Topics, n timer.Name) (timer.Timer, error) {
 	shard := topic.Partition(n.Job, t.Shards)
 	entry, _ := c.shards.LoadOrStore(shard, &cachedShard{cache: c, busy: make(chan struct{}, 1)})
@@ -76,7 +78,8 @@ func (c *Cache) get(ctx context.Context, t *scan.Topics, n timer.Name) (timer.Ti
 	return one, nil
 }
 
-// epochOf returns the first epoch that counts for a job, or a *jobs.NotFoundError.
+// epochOf returns the first epoch whose timers belong to the present job of that name, or a *jobs.NotFoundError. Older
+// timers are those of a deleted job. The answer is kept until a definition in the shard changes.
 func (s *cachedShard) epochOf(ctx context.Context, t *scan.Topics, shard int32, name string) (int64, error) {
 	end, err := fetch.HighWatermark(ctx, t.Client, t.Names.Jobs(), shard)
 	if end != s.jobsEnd || s.epochs == nil {
@@ -92,6 +95,8 @@ func (s *cachedShard) epochOf(ctx context.Context, t *scan.Topics, shard int32, 
 	return s.epochs[name], err
 }
 
+// catchUp reads the timers that were written to the shard since the last call, or all of them the first time. If the cache
+// overflows, it drops the shard and returns errCacheFull for ten minutes. The caller must hold busy.
 func (s *cachedShard) catchUp(ctx context.Context, t *scan.Topics, shard int32) error {
 	if time.Since(s.fullAt) < cacheIdle {
 		return errCacheFull
@@ -121,6 +126,8 @@ func (s *cachedShard) catchUp(ctx context.Context, t *scan.Topics, shard int32) 
 	return err
 }
 
+// keep stores a record of the topic timer-state under its key, or removes the key for a tombstone.
+// It returns errCacheFull once all shards together exceed maxCachedBytes.
 func (s *cachedShard) keep(r *kgo.Record) error {
 	key, grown := string(r.Key), 0
 	if old, ok := s.records[key]; ok {
@@ -136,12 +143,15 @@ func (s *cachedShard) keep(r *kgo.Record) error {
 	return nil
 }
 
+// clearWhenFree waits until no read uses the shard, and then drops its timers. It runs when
+// the shard has been idle for a while, and when the cache is closed.
 func (s *cachedShard) clearWhenFree() {
 	s.busy <- struct{}{}
 	defer func() { <-s.busy }()
 	s.clear()
 }
 
+// clear drops the shard's timers, closes its connection, and gives its bytes back to the cache. The caller must hold busy.
 func (s *cachedShard) clear() {
 	if s.client != nil {
 		s.idle.Stop()
@@ -151,7 +161,7 @@ func (s *cachedShard) clear() {
 	s.client, s.records, s.next, s.bytes = nil, nil, 0, 0
 }
 
-// Close releases the connections.
+// Close drops all cached timers, and closes the connections of their shards.
 func (c *Cache) Close() {
 	for _, entry := range c.shards.Range {
 		entry.(*cachedShard).clearWhenFree()

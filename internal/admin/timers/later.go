@@ -32,6 +32,8 @@ type LaterRequests struct {
 	sent map[timer.Name]sentRequest
 }
 
+// ReadLaterRequests reads what applications have last asked for the timers of some dead letters, so that a requeue does not
+// undo a later set or cancel. to is the job that gets the timers in place of their own, or "".
 func ReadLaterRequests(ctx context.Context, t *scan.Topics, letters []Failure, to string) (later LaterRequests, err error) {
 	later.to = to
 	names, unfired := map[timer.Name]bool{}, map[timer.Name]bool{}
@@ -49,6 +51,8 @@ func ReadLaterRequests(ctx context.Context, t *scan.Topics, letters []Failure, t
 	return later, err
 }
 
+// timersOf returns the timers that a requeue of a letter would affect: its key in its own job, and
+// in the job to which it goes. It returns nil for a letter about no timer.
 func (later *LaterRequests) timersOf(l *Failure) []timer.Name {
 	if l.Key != "" {
 		return slices.Compact([]timer.Name{{Job: l.Job, Key: l.Key}, {Job: cmp.Or(later.to, l.Job), Key: l.Key}})
@@ -56,7 +60,8 @@ func (later *LaterRequests) timersOf(l *Failure) []timer.Name {
 	return nil
 }
 
-// WhySuperseded says which request has overtaken a letter, or returns "".
+// WhySuperseded says that the timer of a dead letter was cancelled or set again after it failed,
+// and when. It returns "" if not, so that the letter can be requeued.
 func (later *LaterRequests) WhySuperseded(l *Failure) string {
 	since := l.Letter.At
 	if l.Letter.Run != nil {
@@ -79,7 +84,8 @@ func (later *LaterRequests) WhySuperseded(l *Failure) string {
 	return ""
 }
 
-// overtakes reports whether the last request for the key of a letter is a later one than its own.
+// overtakes reports whether the last request in Kafka for a timer's key came after the request that the dead letter is
+// about. For a timer that has fired, only a cancel counts, because a set may merely repeat the original one.
 func overtakes(last sentRequest, l *Failure) bool {
 	switch {
 	case l.Letter.Run != nil: // a set may only repeat the one that has fired
@@ -90,8 +96,8 @@ func overtakes(last sentRequest, l *Failure) bool {
 	return last.Type == run.TimerCancel || last.Time.After(l.Letter.At)
 }
 
-// readNamed returns those of the named timers that their shards remember, as they will be after the
-// requests that still wait for a scheduler.
+// readNamed returns those of the named timers that their shards remember, as they will
+// be once a scheduler has read the requests that still wait.
 func readNamed(ctx context.Context, t *scan.Topics, names map[timer.Name]bool) (map[timer.Name]timer.Timer, error) {
 	found, shards := map[timer.Name]timer.Timer{}, map[int32]bool{}
 	for n := range names {
@@ -117,7 +123,8 @@ func readNamed(ctx context.Context, t *scan.Topics, names map[timer.Name]bool) (
 	return found, scan.UnlessTopicGone(err)
 }
 
-// applyWaiting applies the requests for some timers that lie behind the cursors of their shards.
+// applyWaiting changes the timers in the map by the requests that no scheduler has read yet.
+// cursors says how far each shard has read the topic of requests.
 func applyWaiting(ctx context.Context, t *scan.Topics, timers map[timer.Name]timer.Timer, cursors map[int32]timer.Cursor) error {
 	since := t.CurrentTime()
 	for _, one := range timers {
@@ -142,7 +149,8 @@ type sentRequest struct {
 	topic.Position
 }
 
-// readLastRequests returns the last request that Kafka has for each of the named timers, whether it had an effect or not.
+// readLastRequests returns the type, time and position of the last request that Kafka has for each of the named
+// timers, whether it had an effect or not. That also covers keys which the shard has forgotten.
 func readLastRequests(ctx context.Context, t *scan.Topics, names map[timer.Name]bool) (map[timer.Name]sentRequest, error) {
 	last := map[timer.Name]sentRequest{}
 	if len(names) == 0 {

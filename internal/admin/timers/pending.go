@@ -11,7 +11,8 @@ import (
 // maxBlackouts bounds the search for the end of blackouts that follow each other.
 const maxBlackouts = 100
 
-// Pending returns when timers of j will fire. They wait for the end of a timed pause and of blackouts.
+// Pending returns when the given timers of j will fire, for lists of what runs next. A timer waits
+// for the end of the job's timed pause, which hold has, and of blackouts.
 func Pending(j *job.Job, hold jobs.Omission, timers []Timer, now time.Time) []jobs.PendingRun {
 	excluded := job.NewCompiler().Blackouts(j)
 	all := make([]jobs.PendingRun, 0, len(timers))

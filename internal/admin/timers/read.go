@@ -30,12 +30,15 @@ type timerPosition struct {
 	offset int64
 }
 
+// compare orders timers by the time for which they are set, and then by the hashes of
+// their keys. That is the order of a list and of its pages.
 func (p timerPosition) compare(o timerPosition) int {
 	return cmp.Or(cmp.Compare(p.at, o.at), cmp.Compare(p.hash, o.hash))
 }
 
-// Read implements admin.Inspector. A job may have millions, so a first read keeps only their positions,
-// and a second one fetches the page.
+// Read returns a page of a job's timers from Kafka, the earliest first, or a *jobs.NotFoundError. A
+// job may have millions, so a first read keeps only their positions, and a second one fetches the
+// page. A single key comes from the cache, unless that is nil.
 func Read(ctx context.Context, t *scan.Topics, cache *Cache, f Filter) (List, error) {
 	const cursor = "%d.%x"
 	list, after := List{Timers: []Timer{}}, timerPosition{}
@@ -82,14 +85,16 @@ func Read(ctx context.Context, t *scan.Topics, cache *Cache, f Filter) (List, er
 	return list, err
 }
 
-// timerState returns what the state of a job says about its timers, which may be nil, or a *jobs.NotFoundError.
+// timerState returns what the state of a job says about its timers, such as their number and epoch, or
+// nil if it never had any. It returns a *jobs.NotFoundError for a missing job.
 func timerState(ctx context.Context, t *scan.Topics, name string) (*jobstate.TimerState, error) {
 	_, errJob := jobs.Definition(ctx, t, name)
 	stored, err := states.Read(ctx, t, name)
 	return stored.Jobs[name].Timers, cmp.Or(errJob, err)
 }
 
-// timerPositions returns the sorted positions of the timers that f selects.
+// timerPositions reads all timers of a job, and returns only the sorted positions of
+// those that the filter selects, which take little memory.
 func timerPositions(ctx context.Context, t *scan.Topics, f *Filter) ([]timerPosition, error) {
 	st, err := timerState(ctx, t, f.Job)
 	if err != nil || st == nil {
@@ -110,8 +115,9 @@ func timerPositions(ctx context.Context, t *scan.Topics, f *Filter) ([]timerPosi
 	return slices.SortedFunc(maps.Values(all), timerPosition.compare), err
 }
 
-// readTimers calls each for the records whose keys f selects. The timer is nil if the record deletes it, or
-// f does not match it.
+// readTimers reads the topic timer-state from an offset on, and calls each for the records with the job
+// and the key or prefix of the filter. The timer is nil if the record deletes it or the filter does not
+// match it, so that the caller can drop an earlier version.
 func readTimers(ctx context.Context, t *scan.Topics, f *Filter, from int64, each func(p timerPosition, one *timer.Timer, epoch int64)) error {
 	name, prefix := t.Names.TimerState(), []byte(timer.Name{Job: f.Job, Key: cmp.Or(f.Key, f.Prefix)}.RecordKey())
 	_, err := fetch.ReadFrom(ctx, t.Kafka, name, map[int32]int64{topic.Partition(f.Job, t.Shards): from}, fetch.ReadCommitted, t.Counted(name, func(r *kgo.Record) error {
@@ -132,7 +138,8 @@ func readTimers(ctx context.Context, t *scan.Topics, f *Filter, from int64, each
 	return err
 }
 
-// Count counts the pending timers of a job by the kind that classify gives each. It leaves out the kind "".
+// Count reads all pending timers of a job, and counts them by the kind that classify gives each, as for what an edit would
+// do to them. It leaves out the kind "", and the timers of a deleted namesake, which are from before firstEpoch.
 func Count(ctx context.Context, t *scan.Topics, name string, firstEpoch int64, classify func(*timer.Timer) string) (map[string]int, error) {
 	kinds, counts := map[uint64]string{}, map[string]int{}
 	err := readTimers(ctx, t, &Filter{Job: name, State: timer.StatePending}, fetch.FromStart, func(p timerPosition, one *timer.Timer, epoch int64) {

@@ -36,7 +36,8 @@ type Result struct {
 	Warning string `json:"warning,omitempty" doc:"Set if the ID of the request was used for a different one, or if the Kafka is passive."`
 }
 
-// Err returns why the request about a timer of the job has not done what it asked for, or nil.
+// Err returns an error if a request about a timer of the named job has not done what it asked
+// for, as when the timer has already fired. Otherwise it returns nil.
 func (r *Result) Err(name string) error {
 	switch {
 	case r.Result == timer.NotFound:
@@ -70,7 +71,8 @@ type Change struct {
 	Run    run.ID       `json:"run,omitempty"`
 }
 
-// Text describes c without its run.
+// Text describes one step in the story of a timer, as in "set, to fire at 12:00". format
+// writes the time. The caller adds the run, if there is one.
 func (c Change) Text(format func(time.Time) string) string {
 	if c.Result == timer.TooLate {
 		return "a cancel came too late"
@@ -96,8 +98,8 @@ type Filter struct {
 	Where func(*timer.Timer) bool
 }
 
-// Match reports whether f selects a timer whose key it selects. Like a run, a timer is visible if it
-// is still to come, or has ended within the reader's scope.
+// Match reports whether a stored timer has the state that the filter asks for, and may be shown. The caller has checked its
+// key. Like a run, a timer is visible if it is still to come, or has ended while its job was in the reader's scope.
 func (f *Filter) Match(t *timer.Timer) bool {
 	if f.Where != nil && !f.Where(t) {
 		return false
@@ -106,9 +108,11 @@ func (f *Filter) Match(t *timer.Timer) bool {
 	return state != "" && (f.State == "" || f.State == state) && (state == timer.StatePending || f.visible(t.EndedAt()))
 }
 
+// visible reports whether the reader may see what happened to the job at a time. A
+// job may have been outside of the reader's scope then.
 func (f *Filter) visible(at time.Time) bool { return f.Visible == nil || f.Visible(f.Job, at) }
 
-// Show returns a stored timer as the reader sees it.
+// Show converts a stored timer into the one that is shown, without the steps of its story that the reader may not see.
 func (f *Filter) Show(t *timer.Timer) Timer {
 	shown := Timer{Job: f.Job, Key: t.Key, State: t.State(), At: t.Last().At, Params: t.Params, Run: t.Last().Run}
 	for _, c := range t.Story {
@@ -134,7 +138,7 @@ func (e *NotFoundError) Error() string {
 	return fmt.Sprintf("%s has no timer %q. Timers are forgotten a day after they fire or are cancelled", e.Job, e.Key)
 }
 
-// Find returns one timer, or a *NotFoundError.
+// Find returns the timer of a job that has a key, or a *NotFoundError.
 func Find(ctx context.Context, from Reader, name, key string) (Timer, error) {
 	list, err := from.Timers(ctx, Filter{Job: name, Key: key, Limit: 1})
 	switch {
@@ -146,13 +150,15 @@ func Find(ctx context.Context, from Reader, name, key string) (Timer, error) {
 	return list.Timers[0], nil
 }
 
-// LostText says what the deletion of a job with n pending timers costs.
+// LostText returns the warning that n pending timers are deleted with their
+// job, with the command that moves them to another job.
 func LostText(name string, n int) string {
 	return fmt.Sprintf(`%s %s deleted with the job, and will not fire. To move such timers to another job, run "belfry dead requeue %s --to JOB"`,
 		phrase.Count(n, "pending timer"), phrase.IsOrAre(n), name)
 }
 
-// CancelDue cancels the timers of a job that were due at now and have not fired, and counts them.
+// CancelDue cancels the timers of a job that were due at now and have not fired, a thousand at a time, and
+// returns their number. That clears a backlog, and leaves future timers alone.
 func CancelDue(ctx context.Context, from Reader, to Changer, name string, now time.Time) (cancelled int, err error) {
 	filter := Filter{Job: name, State: timer.StatePending, Limit: MaxBatch}
 	for {

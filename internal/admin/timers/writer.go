@@ -48,7 +48,8 @@ func NewWriter(author *change.Author, finder *jobs.Finder, shards *Shards) *Writ
 	return &Writer{author: author, jobs: finder, shards: shards}
 }
 
-// ChangeTimers implements admin.Writer.
+// ChangeTimers sets and cancels timers of a job, in order and without audit records, and waits up to five seconds for the
+// shard's results. A request without an answer is reported as accepted. If one request is invalid, none is sent.
 func (w *Writer) ChangeTimers(ctx context.Context, name string, requests []run.TimerRequest) ([]Result, error) {
 	if err := w.author.Who.MayTimers(access.Operator, name); err != nil {
 		return nil, err
@@ -62,7 +63,8 @@ func (w *Writer) ChangeTimers(ctx context.Context, name string, requests []run.T
 	return w.AskShard(ctx, name, requests, AnswerWait, func(sent []run.TimerRequest) error { return w.Write(ctx, sent) })
 }
 
-// Prepare checks requests, and reports whether their topic exists.
+// Prepare checks requests for timers against the definition of their job and the principal's scope. It reports
+// whether the topics for timers exist. If they do not, there is no timer to cancel.
 func (w *Writer) Prepare(ctx context.Context, name string, requests []run.TimerRequest) (bool, error) {
 	j, err := w.checkTimers(ctx, w.jobs.Quick, name, requests)
 	if errors.As(err, new(*change.InvalidError)) { // a history may lack an edit of a moment ago
@@ -74,6 +76,8 @@ func (w *Writer) Prepare(ctx context.Context, name string, requests []run.TimerR
 	return w.awaitTimerTopics(ctx, j)
 }
 
+// Write writes requests for timers to their topic, and returns when Kafka has them. It does not
+// check them, writes no audit record, and does not wait for the shard.
 func (w *Writer) Write(ctx context.Context, requests []run.TimerRequest) error {
 	records := make([]*kgo.Record, len(requests))
 	for i, r := range requests {
@@ -86,7 +90,8 @@ func (w *Writer) Write(ctx context.Context, requests []run.TimerRequest) error {
 	return w.author.Produce(ctx, records)
 }
 
-// checkTimers holds requests against the definition that find returns.
+// checkTimers returns the job's definition, as find has it, if the principal's scope covers the job, the
+// job accepts timers, and all requests have valid keys, times and parameters.
 func (w *Writer) checkTimers(ctx context.Context, find jobs.Lookup, name string, requests []run.TimerRequest) (*job.Job, error) {
 	found, err := find(ctx, name)
 	j := &found.Job
@@ -109,8 +114,8 @@ func (w *Writer) checkTimers(ctx context.Context, find jobs.Lookup, name string,
 	return j, nil
 }
 
-// awaitTimerTopics reports whether the topics for timers exist. For a job with timers it waits until a
-// scheduler has created them, or fails.
+// awaitTimerTopics reports whether the topics for timers exist. A scheduler creates them when it sees the
+// first job with timers, so for such a job it waits up to five seconds, and then fails.
 func (w *Writer) awaitTimerTopics(ctx context.Context, j *job.Job) (bool, error) {
 	for limit := time.Now().Add(AnswerWait); !w.shards.topicsExist.Load(); {
 		_, err := fetch.HighWatermark(ctx, w.author.Topics.Client, w.author.Topics.Names.Timers(), 0)
@@ -126,7 +131,8 @@ func (w *Writer) awaitTimerTopics(ctx context.Context, j *job.Job) (bool, error)
 	return true, nil
 }
 
-// CheckTopics returns an error if the topics for timers are missing, and the schedulers cannot create them.
+// CheckTopics returns an error if the topics for timers are missing, and the schedulers report that
+// they may not create them. A run for a later time would then never start.
 func (w *Writer) CheckTopics(ctx context.Context) error {
 	if _, err := fetch.HighWatermark(ctx, w.author.Topics.Client, w.author.Topics.Names.Timers(), 0); kafka.Classify(err) != kafka.ClassTopicGone {
 		return nil
@@ -138,6 +144,7 @@ func (w *Writer) CheckTopics(ctx context.Context) error {
 	return err
 }
 
+// resultsOf returns the same result for each of the requests, for when no shard has answered them.
 func resultsOf(requests []run.TimerRequest, result timer.Result) []Result {
 	results := make([]Result, len(requests))
 	for i, r := range requests {
@@ -146,7 +153,8 @@ func resultsOf(requests []run.TimerRequest, result timer.Result) []Result {
 	return results
 }
 
-// AskShard lets send write the requests of a job, and waits for their answers.
+// AskShard gives each request a reply address, calls send to write them, and waits at most for wait until the
+// job's shard has answered all. Requests without an answer have the result Accepted.
 func (w *Writer) AskShard(ctx context.Context, name string, requests []run.TimerRequest, wait time.Duration, send func([]run.TimerRequest) error) ([]Result, error) {
 	caller, answers, sent := rand.Text(), make(chan timer.Answer, len(requests)), make([]run.TimerRequest, len(requests))
 	for i, r := range requests {

@@ -16,7 +16,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// Read implements admin.Inspector.
+// Read returns the tokens that are not revoked, with the times of their last use, sorted by name and ID.
 func Read(ctx context.Context, t *scan.Topics) ([]Token, error) {
 	tokens, used := NewSet(), map[string]time.Time{}
 	err := t.ReadAll(ctx, t.Names.Access(), nil, func(r *kgo.Record) error {
@@ -42,7 +42,8 @@ func Read(ctx context.Context, t *scan.Topics) ([]Token, error) {
 	return all, nil
 }
 
-// Revocations returns the IDs of the tokens that have an access.Revocation, oldest first.
+// Revocations returns the IDs of the revoked tokens that still have a record of that in
+// the access topic, oldest first. Their number is limited.
 func Revocations(ctx context.Context, t *scan.Topics) ([]string, error) {
 	offsets := map[string]int64{}
 	err := t.ReadAll(ctx, t.Names.Access(), nil, func(r *kgo.Record) error {

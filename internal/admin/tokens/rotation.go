@@ -11,7 +11,7 @@ import (
 // DefaultGrace is the default of Rotation.Grace.
 const DefaultGrace = 24 * time.Hour
 
-// ParseGrace reads a grace period, such as 0, 1h or 7d.
+// ParseGrace reads how long a replaced token or join file keeps working, such as 0, 1h or 7d.
 func ParseGrace(text string) (time.Duration, error) {
 	if d, err := time.ParseDuration(text); err == nil && d >= 0 {
 		return d, nil

@@ -24,7 +24,8 @@ func NewSet() *Set {
 	return &Set{ByID: map[string]access.Token{}, revoked: map[string]bool{}, deleted: map[string]bool{}}
 }
 
-// Apply takes the next record of the topic. An unreadable record removes the token that it replaces.
+// Apply updates the set with the next record of the access topic, which creates, rotates or revokes a token. It
+// ignores records about other things. An unreadable record removes the token that it replaces.
 func (s *Set) Apply(key string, value []byte) {
 	if id, ok := strings.CutPrefix(key, access.RevocationKeyPrefix); ok {
 		s.revoked[id] = true

@@ -20,8 +20,8 @@ type Token struct {
 	LastUsedAt time.Time `json:"last_used_at,omitzero"`
 }
 
-// Named returns the token with that ID, or else those with that name. It leaves out expired
-// namesakes of a valid token, which each rotation leaves behind.
+// Named returns the token with that ID, or else those with that name, for a command that takes either. It
+// leaves out expired namesakes of a valid token, which each rotation leaves behind.
 func Named(all []Token, nameOrID string, now time.Time) []Token {
 	if i := slices.IndexFunc(all, func(t Token) bool { return t.ID == nameOrID }); i >= 0 {
 		return all[i : i+1]
@@ -57,8 +57,9 @@ func Expiring(all []Token, now time.Time) (expiring []Token) {
 	return expiring
 }
 
-// usedAfterRotation reports whether a rotated token seems to have a holder still. Holders switch during the grace period,
-// so a use only counts for a few hours. rotatedAt is zero if the successor was revoked.
+// usedAfterRotation reports whether a token that was replaced is still in use, so that some client lacks the new one.
+// Clients switch during the grace period, so a use only counts for a few hours. rotatedAt is zero if the successor was
+// revoked.
 func (t *Token) usedAfterRotation(rotatedAt, now time.Time) bool {
 	const recent = 3 * access.UseEvery
 	sinceRotation := !rotatedAt.IsZero() && !t.LastUsedAt.Before(rotatedAt.Truncate(time.Second))
@@ -80,7 +81,7 @@ func ScopeText(s access.Scope) string {
 	return strings.Join(parts, " ")
 }
 
-// RightsText describes a role and its scope for use in a sentence.
+// RightsText describes a role and its scope for a sentence, as in `operator, only for jobs in cluster "web"`.
 func RightsText(role access.Role, s access.Scope) string {
 	text := string(role)
 	if len(s.Timers) > 0 {
@@ -95,7 +96,7 @@ func RightsText(role access.Role, s access.Scope) string {
 	return text
 }
 
-// ExpiryWarnings describes the Expiring.
+// ExpiryWarnings returns a warning for each token that is in use and expires soon, with what to do about it.
 func ExpiryWarnings(all []Token, now time.Time) (warnings []expiry.Warning) {
 	for _, t := range Expiring(all, now) {
 		remedy := fmt.Sprintf(`Replace it with "belfry token rotate %s", or revoke it.`, t.ID)

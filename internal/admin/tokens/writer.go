@@ -25,7 +25,8 @@ type Writer struct{ author *change.Author }
 // NewWriter returns the writer of an author.
 func NewWriter(author *change.Author) *Writer { return &Writer{author: author} }
 
-// CreateToken implements admin.Writer. It needs an admin without a scope.
+// CreateToken creates a token with the name, role, scope and end of t. It also returns the token's
+// text, of which only a hash is stored. It needs an admin without a scope.
 func (w *Writer) CreateToken(ctx context.Context, t access.Token) (access.Token, string, error) {
 	have, err := w.tokens(ctx)
 	if err != nil {
@@ -42,9 +43,8 @@ func (w *Writer) CreateToken(ctx context.Context, t access.Token) (access.Token,
 	return t, text, w.writeTokens(ctx, audit.TokenMake, nil, &t, record)
 }
 
-// RotateToken implements admin.Writer.
-//
-// It writes the old token's record again, because servers of earlier releases only know that expiry.
+// RotateToken creates a token with the name, role and scope of another, and writes the old one again with an expiry at the
+// end of the grace period. If the old token is revoked meanwhile, it revokes the new one too.
 func (w *Writer) RotateToken(ctx context.Context, id string, r Rotation) (Rotated, error) {
 	have, err := w.tokens(ctx)
 	if err != nil {
@@ -100,8 +100,9 @@ func (w *Writer) RotateToken(ctx context.Context, id string, r Rotation) (Rotate
 	return rotated, nil
 }
 
-// restoreOverwritten repeats the revocations and shorter grace periods that a rotation has just overwritten,
-// because compaction and servers of release 0.7 only keep a token's last record. It returns all tokens.
+// restoreOverwritten repairs a race after a rotation has written old tokens again. If somebody revoked
+// one of them or shortened its grace period in between, it writes that change once more, because
+// compaction only keeps a token's last record. It returns all tokens.
 func (w *Writer) restoreOverwritten(ctx context.Context, rewritten []access.Token) ([]Token, error) {
 	for {
 		have, err := w.tokens(ctx)
@@ -134,8 +135,8 @@ func (w *Writer) restoreOverwritten(ctx context.Context, rewritten []access.Toke
 	}
 }
 
-// predecessorsEndedAt returns the earlier tokens that would outlive end, with that expiry. After a leak,
-// the first token of two rotations must not keep its grace period.
+// predecessorsEndedAt returns the tokens that the one with that ID has replaced, directly or not, and that would outlive
+// end, with that as their expiry. After a leak, the first token of two rotations must not keep its longer grace period.
 func predecessorsEndedAt(end time.Time, all []Token, id string) (shortened []access.Token) {
 	for range all { // records that were written by hand can form a cycle
 		i := slices.IndexFunc(all, func(t Token) bool { return t.ReplacedBy == id })
@@ -152,7 +153,7 @@ func predecessorsEndedAt(end time.Time, all []Token, id string) (shortened []acc
 	return shortened
 }
 
-// RevokeToken implements admin.Writer.
+// RevokeToken ends a token at once, or returns an *access.NoTokenError. It needs an admin without a scope.
 func (w *Writer) RevokeToken(ctx context.Context, id string) error {
 	have, err := w.tokens(ctx)
 	if err != nil {
@@ -165,8 +166,9 @@ func (w *Writer) RevokeToken(ctx context.Context, id string) error {
 	return w.writeTokens(ctx, audit.TokenRevoke, &t, nil, append(w.revocationRecords(id), w.roomForRevocation(ctx)...)...)
 }
 
-// roomForRevocation returns the records that delete the oldest revocations, so that one more fits. Each
-// token is deleted again first, in case a rotation that was interrupted has left its record.
+// roomForRevocation returns the tombstones that delete the oldest records of revocations, so that
+// one more stays within access.MaxRevocations. Each of their tokens is deleted again first, in
+// case a rotation that was interrupted has left its record.
 func (w *Writer) roomForRevocation(ctx context.Context) (records []*kgo.Record) {
 	ids, _ := Revocations(ctx, w.author.Topics) // the revocation matters more, and the next one makes room
 	name := w.author.Topics.Names.Access()
@@ -176,7 +178,8 @@ func (w *Writer) roomForRevocation(ctx context.Context) (records []*kgo.Record) 
 	return records
 }
 
-// revocationRecords returns the records that revoke a token.
+// revocationRecords returns the records that revoke a token: a lasting note of the revocation, which a
+// concurrent rotation cannot undo, and tombstones for the token and its last use.
 func (w *Writer) revocationRecords(id string) []*kgo.Record {
 	name := w.author.Topics.Names.Access()
 	value, _ := topic.Marshal(access.Revocation{V: topic.Version, At: w.author.Instant()}) // never fails
@@ -187,7 +190,7 @@ func (w *Writer) revocationRecords(id string) []*kgo.Record {
 	}
 }
 
-// tokens returns all tokens, if the principal may manage them.
+// tokens reads all tokens that are not revoked, after checking that the principal is an admin without a scope.
 func (w *Writer) tokens(ctx context.Context) ([]Token, error) {
 	if err := w.author.Who.MayAll(access.Admin); err != nil {
 		return nil, err
@@ -195,6 +198,7 @@ func (w *Writer) tokens(ctx context.Context) ([]Token, error) {
 	return Read(ctx, w.author.Topics)
 }
 
+// tokenWithID returns the token with that ID from a list, or an *access.NoTokenError.
 func tokenWithID(all []Token, id string) (access.Token, error) {
 	i := slices.IndexFunc(all, func(t Token) bool { return t.ID == id })
 	if i < 0 {
@@ -203,7 +207,8 @@ func tokenWithID(all []Token, id string) (access.Token, error) {
 	return all[i].Token, nil
 }
 
-// newToken completes t, and returns it with its text. existing is the number of tokens.
+// newToken gives t a random secret, an ID and its author, and returns it with the text that its holder sends.
+// It refuses an invalid token, and any if the existing ones have reached the limit.
 func (w *Writer) newToken(t access.Token, existing int) (access.Token, string, error) {
 	var chance [access.TokenBytes]byte
 	_, _ = rand.Read(chance[:]) // never fails
@@ -220,6 +225,7 @@ func (w *Writer) newToken(t access.Token, existing int) (access.Token, string, e
 	return t, text, nil
 }
 
+// tokenRecord encodes a token as a record of the access topic, with its ID as the key.
 func (w *Writer) tokenRecord(t *access.Token) (*kgo.Record, error) {
 	value, err := topic.EncodeToken(*t)
 	if err != nil {
@@ -228,7 +234,8 @@ func (w *Writer) tokenRecord(t *access.Token) (*kgo.Record, error) {
 	return &kgo.Record{Topic: w.author.Topics.Names.Access(), Key: []byte(t.ID), Value: value}, nil
 }
 
-// writeTokens writes records with an audit record, either side of which may be nil.
+// writeTokens writes records of the access topic together with an audit record, which shows
+// the token before and after the change. Either of those may be nil.
 func (w *Writer) writeTokens(ctx context.Context, action audit.Action, before, after *access.Token, records ...*kgo.Record) error {
 	was, errBefore := auditToken(before)
 	is, errAfter := auditToken(after)
@@ -242,7 +249,7 @@ func (w *Writer) writeTokens(ctx context.Context, action audit.Action, before, a
 	return w.author.Write(ctx, append(records, noted)...)
 }
 
-// auditToken returns a token without its hash.
+// auditToken encodes a token for the audit log, without the hash of its secret. It returns nil for a nil token.
 func auditToken(t *access.Token) (jsontext.Value, error) {
 	if t == nil {
 		return nil, nil

@@ -21,8 +21,8 @@ type ClaimedRun struct {
 // claimedGrace is how long after its start time a claimed run is still no backlog.
 const claimedGrace = time.Second
 
-// ClaimedBacklog counts the overdue runs by the topic of their queue. Workers claim more runs than
-// they have slots for, so a consumer group's lag is only a part of its backlog.
+// ClaimedBacklog counts the runs that workers have claimed and that are overdue, by the topic of their queue. Workers claim
+// more runs than they have slots for, so a consumer group's lag is only a part of its backlog.
 func ClaimedBacklog(names topic.Names, runs []ClaimedRun, now time.Time) map[string]int64 {
 	backlog := map[string]int64{}
 	for _, r := range runs {
@@ -37,7 +37,8 @@ func ClaimedBacklog(names topic.Names, runs []ClaimedRun, now time.Time) map[str
 	return backlog
 }
 
-// claimedRuns returns the runs that workers have claimed and not started.
+// claimedRuns returns the runs that workers have claimed and not started. It asks quick,
+// unless that is nil, and otherwise reads the states of all jobs.
 func claimedRuns(ctx context.Context, t *scan.Topics, quick ClaimedRuns) ([]ClaimedRun, error) {
 	if quick != nil {
 		return quick(ctx)

@@ -22,7 +22,8 @@ type Topic struct {
 	Do          string `json:"do,omitempty" doc:"How to correct that."`
 }
 
-// List implements admin.Inspector.
+// List returns Belfry's topics with their sizes, and for each queue the number of runs that
+// wait. quick lists the claimed runs faster than Kafka, and may be nil.
 func List(ctx context.Context, t *scan.Topics, quick ClaimedRuns) ([]Topic, error) {
 	brokers := topicadmin.NewAdmin(t.Client, t.Names)
 	listed, err := brokers.ListTopics(ctx)

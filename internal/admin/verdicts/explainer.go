@@ -41,8 +41,8 @@ type definition struct {
 	Invalid error
 }
 
-// definition returns the current definition of a job. A missing job is not an
-// error, because it may still have a ledger.
+// definition reads the current definition of a job with its schedule and zone. A missing or
+// invalid job is no error, because its earlier runs can still be explained.
 func (ex *Explainer) definition(ctx context.Context, name string) (definition, error) {
 	d := definition{Name: name, Zone: time.UTC}
 	j, err := jobs.Definition(ctx, ex.Runs.Topics, name)
@@ -64,7 +64,8 @@ func (ex *Explainer) definition(ctx context.Context, name string) (definition, e
 	return d, nil
 }
 
-// inherit gives d the due times of the job that it follows.
+// inherit gives d, a job without a schedule, the due times of the job that it
+// follows. It marks d as invalid if those jobs form a cycle.
 func (ex *Explainer) inherit(ctx context.Context, d *definition) error {
 	g, err := jobs.FollowedGraph(ctx, ex.Jobs, &d.Job.Job)
 	if err != nil {
@@ -77,7 +78,8 @@ func (ex *Explainer) inherit(ctx context.Context, d *definition) error {
 	return nil
 }
 
-// Explain implements admin.Inspector.
+// Explain says what has happened to each due time of a job in a span: its run, why it was skipped, or why nothing is
+// recorded. It returns a *jobs.NotFoundError if the job has neither a definition nor events.
 func (ex *Explainer) Explain(ctx context.Context, name string, s Span) (Explained, error) {
 	ctx, release, err := ex.Runs.Topics.Searches.Take(ctx)
 	if err != nil {
@@ -127,8 +129,8 @@ func (ex *Explainer) Explain(ctx context.Context, name string, s Span) (Explaine
 	return x, ex.addWaits(ctx, x.Verdicts)
 }
 
-// ledgerOfSpan returns a ledger with the runs of a job that are due in a span, and with its skips and refusals since then.
-// hasEvents says whether the job has any of these, or later runs.
+// ledgerOfSpan reads the runs of a job that are due in a span into a ledger, with its skips and refused requests since then.
+// hasEvents says whether the job has any of these or later runs, which tells a deleted job from a mistyped name.
 func ledgerOfSpan(ctx context.Context, t *scan.Topics, name string, s Span) (l *ledger.Ledger, hasEvents bool, err error) {
 	l = ledger.New(ledger.Options{PerJob: runs.MaxPerJob})
 	err = runs.Fold(ctx, t, l, name, s.From, name, func(e topic.EventHead) bool {
@@ -142,7 +144,8 @@ func ledgerOfSpan(ctx context.Context, t *scan.Topics, name string, s Span) (l *
 	return l, hasEvents || len(l.Skips())+len(l.Refusals(name)) > 0, err
 }
 
-// postpones reports whether the due times of a job stay undecided because too many of its runs wait.
+// postpones reports whether so many runs of a job wait that its scheduler leaves further due times
+// undecided for now. Those are not lost, and an explanation must say so.
 func postpones(def *job.Job, st *jobstate.JobState) bool {
 	if def.Waits() {
 		return st.Links != nil && len(st.Links.Postponed.Ranges) > 0
@@ -151,7 +154,8 @@ func postpones(def *job.Job, st *jobstate.JobState) bool {
 	return admission.KeepsAllDueTimes(def) && st.Unfinished() >= queue
 }
 
-// completeSpan adds the history's runs of a job that are due in a span to l. It returns the skips that only the history has.
+// completeSpan adds to l the job's runs in a span that Kafka has deleted and the history still
+// has. It returns the skipped due times that only the history has.
 func (ex *Explainer) completeSpan(ctx context.Context, l *ledger.Ledger, name string, s Span) (skips []ledger.Skip, err error) {
 	f := runs.Filter{Job: name, DueFrom: s.From, DueBefore: s.To.Add(time.Microsecond), Limit: runs.MaxPerJob}
 	if s.From.Equal(s.To) {
@@ -176,7 +180,7 @@ func (ex *Explainer) completeSpan(ctx context.Context, l *ledger.Ledger, name st
 	return skips, runs.AddKeptRuns(ctx, ex.Runs.Topics, l, kept.Runs)
 }
 
-// addWaits sets the Wait of the verdicts whose run has not started.
+// addWaits sets what the unstarted runs among the verdicts wait for, also for their parts on single hosts.
 func (ex *Explainer) addWaits(ctx context.Context, verdicts []Verdict) (failed error) {
 	now := ex.Runs.Topics.CurrentTime()
 	s := ex.Waits(ctx, now).Situation(now, &failed)

@@ -23,14 +23,14 @@ type explanation struct {
 	hidden func(ledger.Entry) bool // may be nil
 }
 
+// eventless reports whether nothing is recorded about the verdict's due time: neither a run nor a skip.
 func eventless(v *Verdict) bool { return v.Run == nil && v.Skip == nil }
 
 // MaxDueTimes limits how many due times are examined.
 const MaxDueTimes = 1_000_000
 
-// verdicts says what happened to the due times between from and to. It covers
-// those in the ledger and those that only the current schedule has. It returns
-// the newest ones, at most limit, or all if limit is 0.
+// verdicts returns what has happened to the due times between from and to, oldest first. It merges those in the ledger with
+// those that only the current schedule has. It keeps the newest ones, at most limit, or all if limit is 0.
 func (e *explanation) verdicts(from, to time.Time, limit int) []Verdict {
 	entries := e.ledger.Entries(e.def.Name, from, to)
 	for i := range e.keptSkips {
@@ -70,7 +70,7 @@ func (e *explanation) verdicts(from, to time.Time, limit int) []Verdict {
 }
 
 // appendVerdict appends a verdict, or joins it to the last one if both have no events and the same fate.
-// A new job can have a whole day of them.
+// A new job can have a whole day of such due times, which then take one line.
 func appendVerdict(all []Verdict, v Verdict) []Verdict {
 	last := len(all) - 1
 	if last < 0 || !eventless(&v) || !eventless(&all[last]) || all[last].Fate != v.Fate || all[last].Gap != v.Gap {
@@ -80,8 +80,8 @@ func appendVerdict(all []Verdict, v Verdict) []Verdict {
 	return all
 }
 
-// due returns the due times of the current schedule, but only the first one
-// that is in the future.
+// due returns the due times of the job's current schedule between from and
+// to. Of those in the future, it only has the first.
 func (e *explanation) due(from, to time.Time) []time.Time {
 	if e.def.Times == nil {
 		return nil
@@ -102,6 +102,7 @@ func (e *explanation) due(from, to time.Time) []time.Time {
 	return all
 }
 
+// recorded returns the verdict for a due time that the ledger has: skipped, or the state of its run.
 func recorded(entry ledger.Entry) Verdict {
 	if entry.Skip != nil {
 		return Verdict{Entry: entry, Fate: Skipped}
@@ -109,7 +110,8 @@ func recorded(entry ledger.Entry) Verdict {
 	return Verdict{Entry: entry, Fate: Fate(entry.Run.State)}
 }
 
-// unrecorded returns the fate of a due time without events.
+// unrecorded says why a due time has no events: it is still to come, is older than the
+// definition, has expired from Kafka, or has not been decided.
 func (e *explanation) unrecorded(due time.Time) Fate {
 	switch {
 	case due.After(e.now):

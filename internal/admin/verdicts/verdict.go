@@ -86,7 +86,8 @@ type Verdict struct {
 	Count   int       `json:"count,omitzero"`
 }
 
-// HostsLeftOf asks on which hosts the due time of a run has yet to succeed.
+// HostsLeftOf returns on which hosts the due time of a run has not succeeded yet,
+// counting all its repetitions. A requeue runs only on those.
 func HostsLeftOf(ctx context.Context, from Reader, r runs.Ref) (ledger.HostsLeft, error) {
 	x, err := from.Explain(ctx, r.Job, Span{From: r.Due, To: r.Due})
 	l := ledger.New(ledger.Options{})

@@ -23,8 +23,8 @@ const (
 	PhaseCancelled Phase = "cancelled"
 )
 
-// PhaseOf returns the phase at now of a run in a state. notBefore is its start time. Both times only
-// matter for a run that has not started, which is waiting if they are zero.
+// PhaseOf returns the everyday word for a run in a state, such as running for started, or failed for dead. A run that has
+// not started is scheduled until its start time notBefore, and waiting from then on or if both times are zero.
 func PhaseOf(state run.State, notBefore, now time.Time) Phase {
 	switch state {
 	case run.StateQueued, run.StateClaimed:
@@ -43,16 +43,18 @@ func PhaseOf(state run.State, notBefore, now time.Time) Phase {
 	return Phase(state)
 }
 
-// RunPhase returns the phase of r at now.
+// RunPhase returns the everyday word for the state of r at now, such as scheduled, running or failed.
 func RunPhase(r *ledger.Run, now time.Time) Phase { return PhaseOf(r.State, r.NotBefore, now) }
 
-// ShownPhase is RunPhase for people; see OfAttempt.
+// ShownPhase returns the word that people see for the state of r. It is RunPhase,
+// except that a retry is always waiting and never scheduled.
 func ShownPhase(r *ledger.Run, now time.Time) Phase {
 	last, _ := r.Last()
 	return RunPhase(r, now).OfAttempt(last.Number)
 }
 
-// OfAttempt returns the phase to show for an attempt. A retry is waiting, also once it is handed to a worker ahead of its time.
+// OfAttempt returns the phase to show for the attempt with that number. A retry is waiting, also once it is handed to a
+// worker ahead of its time, because "scheduled" would hide that the run has failed before.
 func (p Phase) OfAttempt(number int) Phase {
 	if p == PhaseScheduled && number > 1 {
 		return PhaseWaiting
@@ -60,7 +62,8 @@ func (p Phase) OfAttempt(number int) Phase {
 	return p
 }
 
-// Given returns the phase of a run with the wait w, which may be nil. Only that tells whether a parent is running.
+// Given corrects the phase of a started run by its wait w, which may be nil. The run is unknown if its host is
+// silent, and waiting if it is a run on several hosts of which none is running it.
 func (p Phase) Given(w *Wait) Phase {
 	if p == PhaseRunning && w.Unknown() {
 		return PhaseUnknown
@@ -71,5 +74,6 @@ func (p Phase) Given(w *Wait) Phase {
 	return p
 }
 
-// StateWord returns the phase of a state, for a run that has ended or for a count of runs.
+// StateWord returns the everyday word for a state, such as "failed" for dead. It needs no
+// times, and so is for runs that have ended, and for counts.
 func StateWord(state run.State) string { return string(PhaseOf(state, time.Time{}, time.Time{})) }

@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
+// waitingFor returns a wait of a kind, with the text "waiting for " and what.
 func waitingFor(kind run.WaitKind, what string) *Wait {
 	return &Wait{For: kind, Text: "waiting for " + what}
 }
@@ -41,8 +42,8 @@ const (
 	namedInWait = 3
 )
 
-// WaitOf returns what r waits for. It returns nil if, and only if, r is known to run or has ended,
-// or its attempt has. A parent is running only while one of its hosts is.
+// WaitOf returns what r waits for, such as its due time, a dependency, a lock or a slot. It returns nil if, and only if, r
+// is known to be running or has ended, or its attempt has. A run on several hosts is only running while one of them runs it.
 func (s *Situation) WaitOf(r *ledger.Run) *Wait {
 	if r.IsParent() && r.State == run.StateStarted {
 		return s.forHosts(r)
@@ -80,7 +81,8 @@ func (s *Situation) WaitOf(r *ledger.Run) *Wait {
 	return s.onQueue(r, back)
 }
 
-// AllUnknown returns the wait of a job's started runs among runs if all of them belong to silent hosts, and otherwise nil.
+// AllUnknown returns a wait that says "result unknown" if all started runs of the named job among the runs are bound to
+// hosts that have fallen silent. Otherwise it returns nil. Nobody can tell whether such commands are still running.
 func (s *Situation) AllUnknown(runs []ledger.Run, name string) *Wait {
 	var silent []string
 	for i := range runs {
@@ -112,8 +114,8 @@ func (s *Situation) AllUnknown(runs []ledger.Run, name string) *Wait {
 	return ForSilentHosts(slices.Compact(silent)...)
 }
 
-// replacesHolder reports whether r holds a lock, and w has taken its worker's name since its start. Runs do not
-// record their worker's incarnation, but that is the time at which the process began.
+// replacesHolder reports whether r holds a lock, and its worker's name now belongs to a process w that began after r
+// started. The old process may still run the command, so the result of r stays unknown.
 func (s *Situation) replacesHolder(w *member.Heartbeat, r *ledger.Run) bool {
 	last, _ := r.Last()
 	if last.StartedAt.IsZero() || !last.StartedAt.Before(time.Unix(0, w.EndedFrom)) {
@@ -123,6 +125,7 @@ func (s *Situation) replacesHolder(w *member.Heartbeat, r *ledger.Run) bool {
 	return j != nil && j.Lock != ""
 }
 
+// belongsToHost reports whether r must run on one particular host. No other worker takes it over if that host falls silent.
 func (s *Situation) belongsToHost(r *ledger.Run) bool {
 	if r.IsChild() {
 		return true
@@ -131,7 +134,8 @@ func (s *Situation) belongsToHost(r *ledger.Run) bool {
 	return j != nil && j.RunsOn[host.Label] != ""
 }
 
-// forHosts returns the wait of a parent, or nil if one of its children is running.
+// forHosts returns the wait of a run on several hosts, and names those that are
+// down. It returns nil if a live host is running its part.
 func (s *Situation) forHosts(r *ledger.Run) *Wait {
 	running := s.Running()
 	listed := slices.ContainsFunc(running, func(other ledger.Run) bool { return other.ID == r.ID }) // the list has a limit
@@ -154,8 +158,8 @@ func (s *Situation) forHosts(r *ledger.Run) *Wait {
 	return w
 }
 
-// OldestWait returns the wait of a job's run whose phase is waiting, or nil. It takes the run that should
-// start first, so that the wait explains why the job is late.
+// OldestWait returns the wait of that unstarted run of a job which is most overdue, so that it explains why the job is
+// late. It passes over runs that only wait for their time or for other hosts, and may return nil.
 func (s *Situation) OldestWait(runs []ledger.Run) *Wait {
 	mostLateFirst := func(a, b ledger.Run) int {
 		return cmp.Or(health.StartBy(&a).Compare(health.StartBy(&b)), OldestFirst(a, b))
@@ -171,8 +175,9 @@ func (s *Situation) OldestWait(runs []ledger.Run) *Wait {
 	return nil
 }
 
-// WaitOfJob returns the one wait that lists show for a job: that of its started runs if all are unknown, or else
-// that of its unstarted runs or its due timers. started may include any other runs, and unstarted others of the job.
+// WaitOfJob returns the one wait that lists show for a job: that its started runs are all on silent
+// hosts, or else what its most overdue run or its due timers wait for. It may be nil. started may
+// include runs of other jobs, and unstarted other runs of this job.
 func (s *Situation) WaitOfJob(name string, started, unstarted []ledger.Run, timers run.Reason) *Wait {
 	if unknown := s.AllUnknown(started, name); unknown != nil {
 		return unknown
@@ -189,7 +194,8 @@ func OldestFirst(a, b ledger.Run) int {
 	return cmp.Or(a.Due.Compare(b.Due), cmp.Compare(a.Job, b.Job), cmp.Compare(a.Host, b.Host))
 }
 
-// inShard returns the wait of a run that its shard keeps off the queues, or nil.
+// inShard returns the wait of a run that its scheduler holds back and has put on no queue, as for a
+// dependency, an earlier run or a blackout. It returns nil for other runs.
 func inShard(r *ledger.Run) *Wait {
 	reason := r.Reason
 	if r.State != run.StateWaiting {
@@ -212,7 +218,8 @@ func inShard(r *ledger.Run) *Wait {
 	return w
 }
 
-// waitForReason returns what the table of reasons says about a wait, or nil if nothing waits for that reason.
+// waitForReason returns the wait that the table of reasons describes for a reason, with the name of
+// the host filled in. It returns nil for a reason that is not about waiting.
 func waitForReason(reason run.Reason, host string) *Wait {
 	info := reason.Info()
 	switch {
@@ -226,7 +233,7 @@ func waitForReason(reason run.Reason, host string) *Wait {
 	return waitingFor(info.Wait, strings.Replace(info.WaitsFor, "HOST", host, 1))
 }
 
-// OfTimers returns the wait of a job's due timers, from jobstate.TimerState.Waits. It may be nil.
+// OfTimers returns what the due timers of a job wait for, given the reason in its state, or nil if they do not wait.
 func OfTimers(reason run.Reason) *Wait {
 	w := waitForReason(reason, "")
 	if w == nil {
@@ -239,6 +246,8 @@ func OfTimers(reason run.Reason) *Wait {
 	return w
 }
 
+// neededText names the unmet dependencies of a run of the named job, to follow "waiting for". If the
+// first has failed further up, it names the jobs on the way to that failure.
 func neededText(name string, unmet []run.NeedStatus) string {
 	if len(unmet) == 0 {
 		return "its dependencies"
@@ -256,7 +265,8 @@ func neededText(name string, unmet []run.NeedStatus) string {
 	return run.JobList(names) + ", which it depends on"
 }
 
-// lastSetback returns the latest note that took the current dispatch of r back, or nil.
+// lastSetback returns the latest event that has taken the current dispatch of r back, as when a worker
+// returned it or was lost, or nil. Its reason explains why the run is still not started.
 func lastSetback(r *ledger.Run) *ledger.Note {
 	last, _ := r.Last()
 	for i, n := range slices.Backward(r.Notes) {
@@ -269,7 +279,8 @@ func lastSetback(r *ledger.Run) *ledger.Note {
 	return nil
 }
 
-// untilStart returns the wait of a run whose start time has not come.
+// untilStart returns the wait of a run whose start time has not come: for its due time,
+// its jitter, or the delay before a retry, with the last error.
 func untilStart(r *ledger.Run) *Wait {
 	w := waitingFor(run.WaitTime, "its due time")
 	last, _ := r.Last()
@@ -292,7 +303,7 @@ func untilStart(r *ledger.Run) *Wait {
 	return w
 }
 
-// live returns the live members of a role, of all clusters if cluster is "".
+// live returns the heartbeats of the live schedulers or workers of a cluster, or of all clusters if that is "".
 func (s *Situation) live(role member.Role, cluster string) []*member.Heartbeat {
 	var live []*member.Heartbeat
 	all := s.Members()
@@ -304,7 +315,7 @@ func (s *Situation) live(role member.Role, cluster string) []*member.Heartbeat {
 	return live
 }
 
-// forLock returns the wait of a run for a permit.
+// forLock returns the wait of a run for a lock, with who holds that and the run's place in its queue.
 func (s *Situation) forLock(r *ledger.Run) *Wait {
 	name := run.Reason(r.Reason).Detail()
 	w, own := waitingFor(run.WaitLock, "the lock "+name), func(o states.LockRun) bool { return o.Run == r.ID }

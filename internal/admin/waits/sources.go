@@ -21,7 +21,8 @@ type Sources struct {
 	Locks   func() ([]states.Lock, error)
 }
 
-// Situation returns the situation at now. It reads each part when that is first needed, and stores the first error in failed.
+// Situation returns the situation at now. It reads each part when that is first needed, so that a list
+// without overdue runs reads nothing. The first error is stored in failed.
 func (s Sources) Situation(now time.Time, failed *error) *Situation {
 	roster, running := readOnce(s.Members, failed), readOnce(s.Running, failed)
 	return &Situation{
@@ -33,6 +34,8 @@ func (s Sources) Situation(now time.Time, failed *error) *Situation {
 	}
 }
 
+// readOnce returns a function that calls read the first time, and then repeats its value.
+// It stores an error in failed, unless that already has one.
 func readOnce[T any](read func() (T, error), failed *error) func() T {
 	return sync.OnceValue(func() T {
 		value, err := read()

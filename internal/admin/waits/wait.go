@@ -24,15 +24,16 @@ func (w *Wait) String() string {
 	return w.Text
 }
 
-// ForWorker reports whether the run waits for a worker or for room on one. w may be nil.
+// ForWorker reports whether the run waits for a matching worker, or for a slot, memory or CPUs on one. w may be nil.
 func (w *Wait) ForWorker() bool {
 	return w != nil && slices.Contains([]run.WaitKind{run.WaitWorker, run.WaitLabel, run.WaitSlot, run.WaitResources}, w.For)
 }
 
-// Unknown reports whether the run has started on a host that is silent. w may be nil.
+// Unknown reports whether the run has started on a host that has fallen silent, so that its result is unknown. w may be nil.
 func (w *Wait) Unknown() bool { return w != nil && w.For == run.WaitSilentHost }
 
-// ForSilentHosts returns the wait of a run that has started on these hosts.
+// ForSilentHosts returns the wait of a run that has started on the named hosts, which
+// send no more heartbeats, so that its result is unknown.
 func ForSilentHosts(names ...string) *Wait {
 	return &Wait{For: run.WaitSilentHost, Text: "result unknown: no heartbeat from " + ledger.HostList(names)}
 }
@@ -46,7 +47,7 @@ type WaitingRun struct {
 	Wait *Wait `json:"wait,omitempty"`
 }
 
-// With returns the runs with their waits.
+// With returns the runs, each paired with its wait from w, or with nil if it has none.
 func (w ByRun) With(runs []ledger.Run) []WaitingRun {
 	all := make([]WaitingRun, len(runs))
 	for i, r := range runs {

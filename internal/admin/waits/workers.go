@@ -10,7 +10,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// onWorker returns the wait of a due run that a worker has claimed.
+// onWorker says why a due run has not started on the worker with that ID, which has claimed it: the
+// worker is silent, lacks a slot or memory, or cannot report to Kafka.
 func (s *Situation) onWorker(r *ledger.Run, id string) *Wait {
 	workers := slices.DeleteFunc(s.live(member.RoleWorker, ""), func(w *member.Heartbeat) bool { return w.ID != id })
 	if len(workers) == 0 {
@@ -37,13 +38,15 @@ func (s *Situation) onWorker(r *ledger.Run, id string) *Wait {
 	return waitingFor(run.WaitResources, id+" to start it: the worker has a free slot, but may be low on memory or CPUs")
 }
 
-// keepsSlotsFrom reports whether the only free slots of w are kept for other jobs than that of r.
+// keepsSlotsFrom reports whether worker w has free slots, but keeps them for
+// other jobs because the job of r already uses its share.
 func (s *Situation) keepsSlotsFrom(r *ledger.Run, w *member.Heartbeat) bool {
 	slots, _ := s.poolOf(r, w)
 	return slots.Free > 0 && slots.Limits(r.Job)
 }
 
-// onQueue returns the wait of a due run that no worker holds. back may be nil.
+// onQueue says why no worker has taken a due run from its queue: there is none, none matches, or none has
+// room. back is the event with which a worker last returned the run, or nil.
 func (s *Situation) onQueue(r *ledger.Run, back *ledger.Note) *Wait {
 	workers := s.live(member.RoleWorker, r.Cluster)
 	if r.IsChild() {
@@ -77,7 +80,8 @@ func (s *Situation) onQueue(r *ledger.Run, back *ledger.Note) *Wait {
 	return waitingFor(run.WaitWorker, "another worker: "+run.Words(back.Reason))
 }
 
-// queueOf returns the queue from which w would take r. A host without retry slots takes its retries as runs.
+// queueOf returns the queue from which worker w would take r: that of retries after the first attempt, and
+// otherwise that of runs. A host without retry slots takes its own retries as runs.
 func queueOf(r *ledger.Run, w *member.Heartbeat) run.Queue {
 	if last, _ := r.Last(); last.Number > 1 && (!r.IsChild() || w.Retries.Total > 0) {
 		return run.QueueRetries
@@ -85,7 +89,8 @@ func queueOf(r *ledger.Run, w *member.Heartbeat) run.Queue {
 	return run.QueueRuns
 }
 
-// poolOf returns the slots of a worker that r takes, and their name.
+// poolOf returns the kind of slots of worker w that r would use, such as those
+// for calls or retries, and its name for a sentence.
 func (s *Situation) poolOf(r *ledger.Run, w *member.Heartbeat) (member.Slots, string) {
 	switch j := s.Job(r.Job); {
 	case j != nil && w.HasCallSlots(j.Kind()):
@@ -98,7 +103,8 @@ func (s *Situation) poolOf(r *ledger.Run, w *member.Heartbeat) (member.Slots, st
 	return w.Runs, "slot"
 }
 
-// noSlot returns the wait of r if none of the workers has a slot for it, and otherwise nil.
+// noSlot returns the wait of r if none of the workers has a free slot for it, and
+// otherwise nil. The text names the jobs that use those slots.
 func (s *Situation) noSlot(r *ledger.Run, workers []*member.Heartbeat) *Wait {
 	var ids []string
 	total, unused, pool := 0, 0, ""

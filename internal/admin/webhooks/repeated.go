@@ -33,6 +33,8 @@ type acceptedHooks struct {
 	at map[timer.Name]time.Time
 }
 
+// note remembers that Kafka has taken a delivery, so that CloseRepeatedHooks can close a dead
+// letter of an earlier try. Beyond maxAccepted, it ignores further ones.
 func (a *acceptedHooks) note(r *run.TimerRequest) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -44,7 +46,8 @@ func (a *acceptedHooks) note(r *run.TimerRequest) {
 	}
 }
 
-// recent returns the deliveries, and then forgets those that are too old for the next call.
+// recent returns the remembered deliveries with their times. It then forgets those
+// older than 30 s, so each is returned at least once.
 func (a *acceptedHooks) recent(now time.Time) map[timer.Name]time.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -53,8 +56,9 @@ func (a *acceptedHooks) recent(now time.Time) map[timer.Name]time.Time {
 	return all
 }
 
-// CloseRepeatedHooks closes the dead letters of webhooks that SendTimer has also accepted. A server
-// calls it every few seconds. It needs Options.Letters.
+// CloseRepeatedHooks closes the dead letters of deliveries that were refused once, and that SendTimer has
+// accepted when their senders repeated them. Requeuing those would run the job twice. It must be called
+// every few seconds, and needs the function letters of NewWriter.
 func (w *Writer) CloseRepeatedHooks(ctx context.Context) error {
 	accepted, jobs := w.accepted.recent(w.author.Now()), map[string]bool{}
 	for n := range accepted {

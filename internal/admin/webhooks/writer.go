@@ -39,7 +39,8 @@ func NewWriter(author *change.Author, timers *timers.Writer, letters func(contex
 // otherwise take all places of the server, which would refuse further ones.
 const maxWaitingHooks = 128
 
-// SendTimer checks and sends the request of a webhook. It waits only briefly for the shard, because senders do.
+// SendTimer checks the delivery of a webhook, and writes it as a request for a timer. It waits two seconds for the
+// shard's answer, because senders wait no longer, and otherwise reports the request as accepted.
 func (w *Writer) SendTimer(ctx context.Context, r run.TimerRequest) (timers.Result, error) {
 	const wait = 2 * time.Second
 	requests := []run.TimerRequest{r}
@@ -72,7 +73,8 @@ func (w *Writer) SendTimer(ctx context.Context, r run.TimerRequest) (timers.Resu
 	return timers.Result{Key: r.Key, Result: timers.Accepted}, write(requests)
 }
 
-// RefuseTimer writes the dead letter of a webhook for a job. Without a request, that can only be discarded.
+// RefuseTimer writes a dead letter for a delivery to the named job that was refused, so that it is not lost. Without a
+// request, the letter can only be discarded. A repeated delivery that has an open letter gets no second one.
 func (w *Writer) RefuseTimer(ctx context.Context, name string, request *run.TimerRequest, why string) (err error) {
 	var content []byte
 	if request != nil {
@@ -93,7 +95,8 @@ func (w *Writer) RefuseTimer(ctx context.Context, name string, request *run.Time
 	return w.author.Write(ctx, records...)
 }
 
-// hasOpenLetter reports whether the same delivery is known to have an open letter of the last day, with the same reason.
+// hasOpenLetter reports whether the delivery in d already has an open dead letter from the last day, with
+// the same reason. It returns false if that cannot be found out within a second.
 func (w *Writer) hasOpenLetter(ctx context.Context, d run.DeadLetter) bool {
 	if w.letters == nil {
 		return false
