@@ -47,7 +47,7 @@ func (a *Author) auditFailure(ctx context.Context, notes []*kgo.Record) {
 	var failures []*kgo.Record
 	for _, note := range notes {
 		var r audit.Record
-		if topic.Unmarshal(note.Value, &r) != nil { // auditRecord has encoded it
+		if topic.Unmarshal(note.Value, &r) != nil { // AuditRecord has encoded it
 			continue
 		}
 		fields, errFields := AuditFields(map[string]any{"id": r.ID, "action": r.Action})

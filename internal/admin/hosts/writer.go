@@ -27,7 +27,7 @@ var ErrNotFound = errors.New("there is no host")
 
 // Writer adds and removes hosts. On a Kafka, that needs the right to make users, which servers normally lack.
 type Writer struct {
-	// Registry was read by Mutator.Hosts, and has the changes made here.
+	// Registry was read by NewWriter, and has the changes made here.
 	Registry host.Registry
 	// Warnings say what the changes leave to an administrator.
 	Warnings []string

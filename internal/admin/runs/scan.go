@@ -37,12 +37,12 @@ type runScan struct {
 	// found has whole runs. expected has the wanted runs before they are whole, so that older ones are
 	// ruled out at once: a busy installation has 100,000 runs within scan.BeforeDue.
 	found, expected Selection
-	// known is RunList.Known. No run is ruled out by its bytes alone before it is true.
+	// known is List.Known. No run is ruled out by its bytes alone before it is true.
 	known bool
 
 	shards  map[int32]*shardScan
 	jobs    map[string]bool               // whether each job that was seen is wanted
-	offsets map[time.Time]map[int32]int64 // the answers of offsetsAt
+	offsets map[time.Time]map[int32]int64 // the answers of scan.Topics.OffsetsAt
 	seed    maphash.Seed
 }
 

@@ -18,8 +18,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
-// Topics reads the topics of a Belfry installation. It implements admin.Inspector,
-// and is safe for concurrent use if OnTopic and OnRecord are.
+// Topics reads the topics of a Belfry installation. It is safe for concurrent use if OnTopic and OnRecord are.
 type Topics struct {
 	// Kafka contains the connection settings. Each read has a client of its
 	// own.
@@ -201,7 +200,7 @@ func (t *Topics) Admin() *topicadmin.Admin { return topicadmin.NewAdmin(t.Client
 // ErrDone stops a read that has all it needs.
 var ErrDone = errors.New("ended")
 
-// recordsAtOnce is how many records of the jobs topic SampleJobs reads in one pass, unless a shard has more.
+// recordsAtOnce is how many records of the jobs topic are read in one of the Passes, unless a shard has more.
 // Each pass connects again, so a small installation gets a single one.
 const recordsAtOnce = 10_000
 

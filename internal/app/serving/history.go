@@ -190,7 +190,7 @@ func (s *Server) serveFromHistory(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(http.StatusServiceUnavailable)
-	_ = json.MarshalWrite(w, map[string]any{"status": http.StatusServiceUnavailable, "title": "Service Unavailable", "detail": text})
+	_ = json.MarshalWrite(w, map[string]any{"status": http.StatusServiceUnavailable, "title": "Service Unavailable", "code": "unavailable", "detail": text})
 }
 
 // readOwnWrites returns the function to call with the records that a request has written to Kafka. It makes later
