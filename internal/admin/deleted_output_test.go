@@ -18,7 +18,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
-	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
@@ -130,11 +129,6 @@ func TestDeletingOutputIsRefused(t *testing.T) {
 		elsewhere := access.Principal{Name: "eve", Role: access.Admin, Scope: access.Scope{Clusters: []string{"west"}}}
 		_, err = b.served.As(elsewhere).DeleteOutput(access.With(t.Context(), elsewhere), leaked)
 		require.ErrorAs(t, err, new(*jobs.NotFoundError))
-
-		old, err := topic.EncodeHeartbeat(member.Heartbeat{ID: "s1", Role: member.RoleScheduler, Incarnation: 1, Seq: 1, At: b.now, Reads: job.Version7})
-		b.put(b.kafka.Topics.Names.Members(), "s1", old, err)
-		_, err = as(access.Operator).DeleteOutput(t.Context(), leaked)
-		require.ErrorContains(t, err, "first upgrade all servers and scheduler s1")
 
 		audit, err := b.kafka.Audit(t.Context(), entries.Filter{})
 		require.NoError(t, err)

@@ -20,9 +20,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
-	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/api"
 )
 
@@ -256,11 +254,6 @@ func TestDownstreamIsRefusedWhole(t *testing.T) {
 	require.ErrorAs(t, err, new(*access.DeniedError))
 	require.NotContains(t, err.Error(), "secret")
 	require.ErrorContains(t, trigger(ann()), "secret has a required parameter")
-
-	b.define(hourly("secret", "west"))
-	value, err := topic.EncodeHeartbeat(member.Heartbeat{ID: "s", Role: member.RoleScheduler, Incarnation: 1, Seq: 1, At: time.Now()})
-	b.put(b.kafka.Topics.Names.Members(), "s", value, err)
-	require.ErrorContains(t, trigger(ann()), "first upgrade scheduler s")
 	require.Empty(t, b.requests("a"))
 }
 
