@@ -1,10 +1,12 @@
 package deploy
 
 import (
+	"encoding/json"
 	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -13,7 +15,7 @@ import (
 )
 
 // TestChartsShipRulesAndDashboards checks that the two charts together contain each file
-// that Compose mounts, once.
+// that Compose mounts, once. They only add their installation.
 func TestChartsShipRulesAndDashboards(t *testing.T) {
 	const values = "monitoring.prometheusRule=true,monitoring.labels.release=prometheus,monitoring.grafanaURL=https://grafana.example.org/"
 	kafka, err := render(t, "helm/kafka", "--set", values)
@@ -32,7 +34,7 @@ func TestChartsShipRulesAndDashboards(t *testing.T) {
 		require.NoError(t, yaml.Unmarshal([]byte(part), &o), part)
 		if o.Kind == "PrometheusRule" {
 			require.Equal(t, "prometheus", o.Metadata.Labels["release"])
-			rules = append(rules, o.Spec)
+			rules = append(rules, withoutInstallation(o.Spec))
 		}
 		if o.Metadata.Labels["grafana_dashboard"] == "1" {
 			maps.Copy(dashboards, o.Data)
@@ -42,14 +44,18 @@ func TestChartsShipRulesAndDashboards(t *testing.T) {
 	var want []any
 	for _, text := range readAll(t, "prometheus/rules/*.yml") {
 		var spec any
-		require.NoError(t, yaml.Unmarshal([]byte(strings.ReplaceAll(text, "{{ $externalLabels.grafana }}", "https://grafana.example.org")), &spec))
+		link := regexp.MustCompile(`{{ with \$externalLabels.grafana }}{{ . }}(\S+){{ end }}`)
+		require.NoError(t, yaml.Unmarshal([]byte(link.ReplaceAllString(text, "https://grafana.example.org$1")), &spec))
 		want = append(want, spec)
 	}
 	require.ElementsMatch(t, want, rules)
 	files := readAll(t, "grafana/dashboards/*.json")
 	require.Len(t, dashboards, len(files))
 	for name, text := range files {
-		require.JSONEq(t, strings.ReplaceAll(text, `"belfry-prometheus"`, `"mine"`), dashboards[name], name)
+		var shipped, rendered any
+		require.NoError(t, json.Unmarshal([]byte(strings.ReplaceAll(text, `"belfry-prometheus"`, `"mine"`)), &shipped))
+		require.NoError(t, json.Unmarshal([]byte(dashboards[name]), &rendered))
+		require.Equal(t, shipped, withoutInstallation(rendered), name)
 	}
 }
 

@@ -67,7 +67,8 @@ receivers:
           severity: '{{ .CommonLabels.severity }}'
           installation: '{{ .CommonLabels.installation }}'
           alerts: '{{ range .Alerts.Firing }}{{ .Labels.alertname }} {{ end }}'
-          firing: '{{ range .Alerts.Firing }}{{ .Annotations.summary }}; {{ end }}'
+          # From 0.30 on, Alertmanager reads each value as YAML, in which a colon begins a mapping.
+          firing: '{{ range .Alerts.Firing }}{{ reReplaceAll ": " " - " .Annotations.summary }}; {{ end }}'
   - name: pages-cluster-b
     pagerduty_configs:
       - <<: *page

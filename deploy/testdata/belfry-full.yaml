@@ -908,6 +908,7 @@ spec:
           regex: (scheduler|server|worker).*
           targetLabel: job
           replacement: belfry-$1
+        - {targetLabel: installation, replacement: "belfry"}
     # Servers expose the state of jobs at a separate path.
     - port: metrics
       path: /metrics/jobs
@@ -915,6 +916,7 @@ spec:
       relabelings:
         - {sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_component], regex: server, action: keep}
         - {targetLabel: job, replacement: belfry-jobs}
+        - {targetLabel: installation, replacement: "belfry"}
     - port: metrics
       path: /metrics/jobs
       params: {job: ["heartbeat-*"]}
@@ -922,6 +924,7 @@ spec:
       relabelings:
         - {sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_component], regex: server, action: keep}
         - {targetLabel: job, replacement: belfry-heartbeat}
+        - {targetLabel: installation, replacement: "belfry"}
 ---
 # Source: belfry/templates/tests/fires.yaml
 # A job of its own is put into force, run, waited for, and deleted: the whole way
@@ -1009,7 +1012,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   # kubectl apply cannot change a Job, so other values give it another name.
-  name: belfry-topics-64f66336
+  name: belfry-topics-dd511874
   namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry

@@ -738,7 +738,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   # kubectl apply cannot change a Job, so other values give it another name.
-  name: belfry-topics-79a8d372
+  name: belfry-topics-ba188d15
   namespace: "belfry"
   labels:
     app.kubernetes.io/name: belfry

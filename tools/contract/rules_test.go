@@ -42,7 +42,7 @@ func TestAlertsAreWhole(t *testing.T) {
 		wait, err := time.ParseDuration(r.For)
 		require.NoError(t, err, "%s: for", at)
 		require.Greater(t, within, wait, "%s: detect_within is no longer than for", at)
-		require.Contains(t, r.Annotations["dashboard_url"], "{{ $externalLabels.grafana }}/d/belfry-", "%s: dashboard_url", at)
+		require.Contains(t, r.Annotations["dashboard_url"], "{{ with $externalLabels.grafana }}{{ . }}/d/belfry-", "%s: dashboard_url", at)
 
 		file := "docs/runbooks/" + r.Alert + ".md"
 		require.Equal(t, `{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}`+strings.TrimPrefix(file, "docs"), r.Annotations["runbook_url"], "%s: runbook_url", at)

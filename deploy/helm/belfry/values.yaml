@@ -213,6 +213,9 @@ monitoring:
   ruleFiles: [members, runs, server, hosts, alerting]
   # The labels by which your Prometheus selects both, such as {release: prometheus}.
   labels: {}
+  # The label installation of this release's series and alerts. Empty means the namespace,
+  # followed by the release's name unless that is belfry.
+  installation: ""
   # The beginning of the alerts' links to dashboards. Empty means Prometheus' external
   # label grafana.
   grafanaURL: ""

@@ -48,6 +48,9 @@ monitoring:
   interval: 5s
   # The labels by which your Prometheus selects both, such as {release: prometheus}.
   labels: {}
+  # The label installation of the Belfry that uses this Kafka. Empty means the namespace,
+  # or belfry in the namespace kafka.
+  installation: ""
   # The beginning of the alerts' links to dashboards. Empty means Prometheus' external
   # label grafana.
   grafanaURL: ""

@@ -13,7 +13,7 @@ groups:
         annotations:
           summary: 'Prometheus reaches Alertmanager'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/Watchdog.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-alerting'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-alerting{{ end }}'
           detect_within: 1m
           caused_by: 'always'
       - alert: NoticesFail
@@ -26,7 +26,7 @@ groups:
         annotations:
           summary: 'Alertmanager cannot deliver to {{ $labels.integration }}'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/NoticesFail.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-alerting'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-alerting{{ end }}'
           detect_within: 2m
           caused_by: 'the PagerDuty stand-in answers 500'
       - alert: RulesFail
@@ -39,6 +39,6 @@ groups:
         annotations:
           summary: 'Prometheus cannot evaluate the rule group {{ $labels.rule_group }}, so its alerts do not fire'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RulesFail.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-alerting'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-alerting{{ end }}'
           detect_within: 2m
           caused_by: 'a rule that matches many to many'

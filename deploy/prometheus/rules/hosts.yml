@@ -13,7 +13,7 @@ groups:
         annotations:
           summary: '{{ $labels.mountpoint }} of {{ $labels.instance }} has {{ $value | humanizePercentage }} left'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/DiskFull.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-hosts{{ end }}'
           detect_within: 2m
           caused_by: 'a disk filled'
       - alert: DiskFilling
@@ -26,7 +26,7 @@ groups:
         annotations:
           summary: '{{ $labels.mountpoint }} of {{ $labels.instance }} has {{ $value | humanizePercentage }} left'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/DiskFilling.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-hosts{{ end }}'
           detect_within: 10m
           caused_by: 'a disk filled'
       - alert: HostClockFree
@@ -39,7 +39,7 @@ groups:
         annotations:
           summary: 'the clock of {{ $labels.instance }} is not synchronized'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/HostClockFree.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-hosts{{ end }}'
           detect_within: 12m
           caused_by: 'chrony stopped'
       - alert: HostMemoryLow
@@ -52,7 +52,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has {{ $value | humanizePercentage }} of its memory left'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/HostMemoryLow.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-hosts{{ end }}'
           detect_within: 10m
           caused_by: 'a program that takes memory'
       - alert: PacketsLost
@@ -65,6 +65,6 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is losing packets: it retransmits {{ $value | humanizePercentage }} of its TCP segments'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/PacketsLost.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-hosts{{ end }}'
           detect_within: 10m
           caused_by: 'packet loss by tc netem'

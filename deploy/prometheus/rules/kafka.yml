@@ -29,7 +29,7 @@ groups:
         annotations:
           summary: 'Kafka has no active controller'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/NoActiveController.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-kafka{{ end }}'
           detect_within: 30s
           caused_by: 'two of three controllers killed'
       - alert: OfflinePartitions
@@ -42,7 +42,7 @@ groups:
         annotations:
           summary: '{{ $value }} Kafka partitions have no leader, and cannot be read or written'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/OfflinePartitions.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-kafka{{ end }}'
           detect_within: 30s
           caused_by: 'a broker with the only replica killed'
       - alert: UnderMinIsr
@@ -55,7 +55,7 @@ groups:
         annotations:
           summary: '{{ $value }} Kafka partitions reject writes, because too few of their replicas are in sync'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/UnderMinIsr.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-kafka{{ end }}'
           detect_within: 30s
           caused_by: 'two of three brokers killed'
       - alert: UnderReplicated
@@ -68,7 +68,7 @@ groups:
         annotations:
           summary: '{{ $value }} partitions lack a replica'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/UnderReplicated.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-kafka{{ end }}'
           detect_within: 7m
           caused_by: 'one of three brokers killed'
       - alert: BrokerDown
@@ -81,7 +81,7 @@ groups:
         annotations:
           summary: 'broker {{ $labels.instance }} does not answer'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/BrokerDown.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-kafka{{ end }}'
           detect_within: 2m
           caused_by: 'one of three brokers killed'
       - alert: UncleanElection
@@ -94,7 +94,7 @@ groups:
         annotations:
           summary: 'a replica that was not in sync was made leader: acknowledged records may be lost'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/UncleanElection.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-kafka{{ end }}'
           detect_within: 1m
           caused_by: 'an unclean election asked for'
       - alert: LogDirOffline
@@ -107,7 +107,7 @@ groups:
         annotations:
           summary: 'broker {{ $labels.instance }} has {{ $value }} offline log directories'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/LogDirOffline.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-kafka{{ end }}'
           detect_within: 1m
           caused_by: 'a broker''s folder taken away'
       - alert: RequestHandlersBusy
@@ -120,7 +120,7 @@ groups:
         annotations:
           summary: 'Kafka broker {{ $labels.instance }} is overloaded: its request threads are idle only {{ $value | humanizePercentage }} of the time'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RequestHandlersBusy.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-kafka{{ end }}'
           detect_within: 10m
           caused_by: 'a load test'
       - alert: KafkaRequestsSlow
@@ -133,7 +133,7 @@ groups:
         annotations:
           summary: 'Kafka broker {{ $labels.instance }} is slow: {{ $labels.request }} requests take {{ $value }} ms at the 99th percentile'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/KafkaRequestsSlow.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-kafka{{ end }}'
           detect_within: 10m
           caused_by: 'a slow disk'
       - alert: ZooKeeperDown
@@ -146,7 +146,7 @@ groups:
         annotations:
           summary: 'ZooKeeper {{ $labels.instance }} does not answer'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ZooKeeperDown.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-kafka{{ end }}'
           detect_within: 2m
           caused_by: 'one of three ZooKeepers killed'
       - alert: ZooKeeperSlow
@@ -159,7 +159,7 @@ groups:
         annotations:
           summary: 'ZooKeeper {{ $labels.instance }} is slow, which can delay Kafka: it answers in {{ $value }} ms on average. Check its disk and load'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ZooKeeperSlow.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-kafka{{ end }}'
           detect_within: 7m
           caused_by: 'a slow disk below ZooKeeper'
       # The verification producer sends 1,200 messages a second while it runs.
@@ -173,7 +173,7 @@ groups:
         annotations:
           summary: 'Kafka is slow or down: it accepts only {{ $value | humanize }} test messages a second from the monitoring producer'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/VerificationSlow.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-kafka{{ end }}'
           detect_within: 25s
           caused_by: 'brokers that hang while test/faults/verify runs'
       # MirrorMaker copies a heartbeat each second, so a mirror that copies nothing
@@ -188,6 +188,6 @@ groups:
         annotations:
           summary: 'MirrorMaker is more than a minute behind in copying the topics to {{ $labels.target }}'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/MirrorLag.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-kafka{{ end }}'
           detect_within: 3m
           caused_by: 'the Kafka to which MirrorMaker copies frozen'

@@ -17,7 +17,7 @@ groups:
         annotations:
           summary: 'all schedulers are down, so jobs are not being scheduled'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/NoScheduler.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-schedulers{{ end }}'
           detect_within: 30s
           caused_by: 'kill -9 of all schedulers'
       # Shards are also missing from the sum if Prometheus does not reach a scheduler that
@@ -38,7 +38,7 @@ groups:
         annotations:
           summary: 'some jobs are not running, because only {{ $value }} of the groups of jobs (shards) have a scheduler. Run belfry doctor'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ShardsWithoutOwner.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-schedulers{{ end }}'
           detect_within: 30s
           caused_by: 'a shard record of a later release in `state`'
       - alert: SchedulersDoNotStart
@@ -51,7 +51,7 @@ groups:
         annotations:
           summary: 'no scheduler has finished starting after several minutes, so jobs are not being scheduled. See their logs'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/SchedulersDoNotStart.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-schedulers{{ end }}'
           detect_within: 5m30s
           caused_by: 'schedulers started without Kafka'
       - alert: CutOffFromKafka
@@ -64,7 +64,7 @@ groups:
         annotations:
           summary: '{{ $value | humanizePercentage }} of the schedulers and workers cannot reach Kafka'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/CutOffFromKafka.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-kafka{{ end }}'
           detect_within: 1m
           caused_by: 'all brokers frozen'
       - alert: ClusterWithoutWorkers
@@ -79,7 +79,7 @@ groups:
         annotations:
           summary: 'cluster {{ $labels.cluster }} has no live worker'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ClusterWithoutWorkers.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-schedulers{{ end }}'
           detect_within: 30s
           caused_by: 'kill -9 of the last worker'
       - alert: WorkerHoldsRuns
@@ -92,7 +92,7 @@ groups:
         annotations:
           summary: 'worker {{ $labels.instance }} is not starting {{ $value }} overdue runs. Check its log'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/WorkerHoldsRuns.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-schedulers{{ end }}'
           detect_within: 1m
           caused_by: '`events` cannot be written to'
       - alert: ExecutorUnhealthy
@@ -105,7 +105,7 @@ groups:
         annotations:
           summary: 'worker {{ $labels.instance }} cannot run {{ $labels.executor }} jobs. Run belfry doctor on its host'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ExecutorUnhealthy.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-schedulers{{ end }}'
           detect_within: 1m30s
           caused_by: 'the container engine stopped'
       - alert: PartDown
@@ -119,7 +119,7 @@ groups:
         annotations:
           summary: 'the optional part {{ $labels.part }} of {{ $labels.instance }} is down. Jobs continue. Run belfry status'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/PartDown.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-job{{ end }}'
           detect_within: 1m30s
           caused_by: 'the identity provider stopped'
       - alert: WorkerOverloaded
@@ -132,7 +132,7 @@ groups:
         annotations:
           summary: 'worker {{ $labels.instance }} is overloaded: it hands {{ $value | humanize }} runs a second back to the scheduler because it has no free slot. Add workers, or raise --slots'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/WorkerOverloaded.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-schedulers{{ end }}'
           detect_within: 10m
           caused_by: 'more runs than slots'
       - alert: MemberDown
@@ -145,7 +145,7 @@ groups:
         annotations:
           summary: '{{ $labels.job }} {{ $labels.instance }} does not answer'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/MemberDown.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-schedulers{{ end }}'
           detect_within: 2m
           caused_by: 'kill -9 of one of several members'
       - alert: MemberUnready
@@ -158,7 +158,7 @@ groups:
         annotations:
           summary: 'the Belfry process at {{ $labels.instance }} is not ready ({{ $labels.code }}). Check its log'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/MemberUnready.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-schedulers{{ end }}'
           detect_within: 2m
           caused_by: 'a queue''s rights taken away'
       - alert: EmbeddedBrokerBroken
@@ -171,7 +171,7 @@ groups:
         annotations:
           summary: 'the embedded broker of {{ $labels.instance }} cannot store records, so runs do not start: {{ $labels.code }}'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/EmbeddedBrokerBroken.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-overview{{ end }}'
           detect_within: 1m
           caused_by: 'the disk of `belfry up` filled'
       - alert: CommitsStuck
@@ -184,7 +184,7 @@ groups:
         annotations:
           summary: 'a Kafka transaction of {{ $labels.instance }} has been open for {{ $value | humanizeDuration }}, which delays runs. Check Kafka, and the log of that process'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/CommitsStuck.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-kafka{{ end }}'
           detect_within: 45s
           caused_by: 'a transaction coordinator frozen'
       - alert: CommitsSlow
@@ -197,7 +197,7 @@ groups:
         annotations:
           summary: 'Kafka is slow, so runs may start late: transactions take {{ $value | humanizeDuration }} at the 99th percentile'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/CommitsSlow.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-kafka{{ end }}'
           detect_within: 15m
           caused_by: 'slow brokers'
       - alert: ShardsGivenUp
@@ -210,7 +210,7 @@ groups:
         annotations:
           summary: 'errors ({{ $labels.class }}) interrupted the schedulers {{ $value | humanize }} times in 10 minutes, so runs may start late. See their logs'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ShardsGivenUp.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-schedulers{{ end }}'
           detect_within: 2m
           caused_by: 'a broker frozen for a while'
       - alert: ClocksDiffer
@@ -223,7 +223,7 @@ groups:
         annotations:
           summary: 'the clock of a scheduler or worker differs by {{ $value | humanizeDuration }} from that of {{ $labels.instance }}. Run belfry doctor to find it, and check its NTP'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ClocksDiffer.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-hosts{{ end }}'
           detect_within: 2m
           caused_by: 'a clock set ahead by two seconds (libfaketime)'
       - alert: ClockJumped
@@ -236,7 +236,7 @@ groups:
         annotations:
           summary: 'the clock of {{ $labels.instance }} jumped. Check its time synchronization (NTP)'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ClockJumped.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-hosts{{ end }}'
           detect_within: 1m
           caused_by: 'the clock set while a scheduler runs'
       - alert: EventsUnread
@@ -249,7 +249,7 @@ groups:
         annotations:
           summary: 'a scheduler has not yet read {{ $value | humanize }} reports from workers (shard {{ $labels.shard }}), so retries and waiting runs start late. Check its load and Kafka'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/EventsUnread.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-schedulers{{ end }}'
           detect_within: 3m
           caused_by: 'a scheduler without processor time'
       - alert: NameTakenTwice
@@ -264,7 +264,7 @@ groups:
         annotations:
           summary: 'two workers may have the same --name, or one keeps crashing. Run belfry members to see which one keeps restarting'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/NameTakenTwice.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-schedulers{{ end }}'
           detect_within: 1m
           caused_by: 'two workers under one name'
       - alert: KeeperDied
@@ -277,7 +277,7 @@ groups:
         annotations:
           summary: 'the process that supervises commands on {{ $labels.instance }} died, which killed them. Run belfry runs to see which failed'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/KeeperDied.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-schedulers{{ end }}'
           detect_within: 1m
           caused_by: 'kill -9 of a keeper'
       - alert: MemberCrashed
@@ -290,7 +290,7 @@ groups:
         annotations:
           summary: '{{ $labels.job }} {{ $labels.instance }} crashed {{ $value | humanizeDuration }} ago'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/MemberCrashed.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-schedulers{{ end }}'
           detect_within: 1m
           caused_by: 'kill -QUIT of a worker that is started again'
       - alert: MemoryNearLimit
@@ -303,7 +303,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of the memory limit of its container or service, and may be killed'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/MemoryNearLimit.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-hosts{{ end }}'
           detect_within: 10m
           caused_by: 'a command that takes memory'
       - alert: KafkaConnectionsFail
@@ -316,7 +316,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} fails to connect to brokers {{ $value | humanize }} times a second'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/KafkaConnectionsFail.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-kafka{{ end }}'
           detect_within: 10m
           caused_by: 'one of three brokers stopped'
       - alert: CertificateEnds
@@ -329,7 +329,7 @@ groups:
         annotations:
           summary: 'the certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/CertificateEnds.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-kafka{{ end }}'
           detect_within: 1m
           caused_by: 'a certificate of some days'
       - alert: JoinFileEnds
@@ -342,7 +342,7 @@ groups:
         annotations:
           summary: 'the credentials (join file) of a host expire in {{ $value | humanizeDuration }}. Run belfry host list to find it, then belfry host renew'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/JoinFileEnds.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-kafka{{ end }}'
           detect_within: 1m
           caused_by: 'a join file of some days'
       - alert: TokenExpires
@@ -355,7 +355,7 @@ groups:
         annotations:
           summary: 'tokens that are in use expire soon or have just expired: {{ $value }}. Run belfry doctor to find them, then belfry token rotate'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/TokenExpires.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-kafka{{ end }}'
           detect_within: 1m
           caused_by: 'a token of some minutes'
       # The three kinds that it leaves out have the alerts above.
@@ -369,6 +369,6 @@ groups:
         annotations:
           summary: 'something expires soon or has expired, and then stops work ({{ $labels.kind }}). Run belfry status to see what to do'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ExpiresSoon.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-kafka{{ end }}'
           detect_within: 1m
           caused_by: 'a calendar of some days'

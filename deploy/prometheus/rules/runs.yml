@@ -35,7 +35,7 @@ groups:
         annotations:
           summary: 'all slots of {{ $labels.cluster }} are taken and runs wait{{ range printf "topk(1, belfry_scheduler_busiest_job_slots{cluster=%q} > 0)" $labels.cluster | query }}; {{ .Labels.name }} takes {{ .Value }} of them{{ end }}'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/NoFreeSlot.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-schedulers{{ end }}'
           detect_within: 1m30s
           caused_by: 'commands that do not end fill all slots'
       - alert: OldestRunWaits
@@ -48,7 +48,7 @@ groups:
         annotations:
           summary: 'a run of {{ $labels.cluster }} should have started {{ $value | humanizeDuration }} ago'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/OldestRunWaits.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-overview{{ end }}'
           detect_within: 1m
           caused_by: 'a worker that claims and is frozen'
       # These two alerts ignore the first hour of a cluster, because its first runs wait
@@ -63,7 +63,7 @@ groups:
         annotations:
           summary: '{{ $value | humanizePercentage }} of the runs of {{ $labels.cluster }} started more than a second late in the last 5 minutes'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RunsLateFast.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-overview{{ end }}'
           detect_within: 2m
           caused_by: 'a worker slowed to a tenth'
       - alert: RunsLateSlow
@@ -80,7 +80,7 @@ groups:
         annotations:
           summary: '{{ $value | humanizePercentage }} of the runs of {{ $labels.cluster }} started more than a second late in the last 30 minutes'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RunsLateSlow.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-overview{{ end }}'
           detect_within: 15m
           caused_by: 'the same, weaker'
       - alert: DueTimesMissed
@@ -93,7 +93,7 @@ groups:
         annotations:
           summary: 'about {{ $value | humanize }} scheduled runs were missed in the last 10 minutes. Run belfry status to see why'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/DueTimesMissed.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-overview{{ end }}'
           detect_within: 1m
           caused_by: 'schedulers stopped for longer than catch_up covers'
       - alert: DueTimesKeepMissing
@@ -106,7 +106,7 @@ groups:
         annotations:
           summary: 'scheduled runs have been missed for several minutes, {{ $value | humanize }} of them in the last minute. Run belfry status to see why'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/DueTimesKeepMissing.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-overview{{ end }}'
           detect_within: 3m30s
           caused_by: 'schedulers that do not keep up'
       - alert: RunsMayBeDoubled
@@ -119,7 +119,7 @@ groups:
         annotations:
           summary: 'a run may have run twice, because one worker started it after another had received it. Check the logs of the workers'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RunsMayBeDoubled.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-overview{{ end }}'
           detect_within: 1m
           caused_by: 'a forged start in `events`'
       - alert: RunsLost
@@ -132,7 +132,7 @@ groups:
         annotations:
           summary: 'about {{ $value | humanize }} runs were lost or reassigned because their workers died. Run belfry runs --state lost'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RunsLost.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-schedulers{{ end }}'
           detect_within: 1m
           caused_by: 'kill -9 of a worker with runs'
       - alert: DeadLettersGrow
@@ -145,7 +145,7 @@ groups:
         annotations:
           summary: 'about {{ $value | humanize }} runs failed with no retries left, or records could not be read, in the last 10 minutes. Run belfry dead list'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/DeadLettersGrow.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-overview{{ end }}'
           detect_within: 1m
           caused_by: 'unreadable records in `commands`'
       - alert: RunsRefused
@@ -158,7 +158,7 @@ groups:
         annotations:
           summary: 'workers of {{ $labels.cluster }} refused about {{ $value | humanize }} runs: their signatures are not valid, or the worker policy forbids them'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RunsRefused.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-overview{{ end }}'
           detect_within: 1m
           caused_by: 'a run without a signature'
       - alert: RetryStorm
@@ -171,7 +171,7 @@ groups:
         annotations:
           summary: 'many runs are failing: retries ({{ $value | humanize }} a second) outnumber finished runs. Run belfry status'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RetryStorm.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-job{{ end }}'
           detect_within: 10m
           caused_by: 'a job whose command fails at once, with many retries'
       - alert: RunsFail
@@ -184,7 +184,7 @@ groups:
         annotations:
           summary: '{{ $value | humanizePercentage }} of the runs of {{ $labels.cluster }} fail'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RunsFail.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-job{{ end }}'
           detect_within: 15m
           caused_by: 'jobs whose command fails'
       - alert: LongRunningCommand
@@ -197,7 +197,7 @@ groups:
         annotations:
           summary: 'a command on {{ $labels.instance }} has run for {{ $value | humanizeDuration }}'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/LongRunningCommand.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-job{{ end }}'
           detect_within: 1m
           caused_by: 'a command that sleeps'
       - alert: JobFilesInvalid
@@ -210,7 +210,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} found errors in its job files, and keeps the previous definitions'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/JobFilesInvalid.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-job{{ end }}'
           detect_within: 2m
           caused_by: 'a broken job file'
       - alert: JobsSetAside
@@ -223,7 +223,7 @@ groups:
         annotations:
           summary: 'an error has stopped a job, or all jobs of a cluster ({{ $labels.reason }}). Run belfry status to see which'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/JobsSetAside.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-schedulers{{ end }}'
           detect_within: 1m
           caused_by: 'the right to write a queue taken away'
       - alert: TimersOverdue
@@ -236,6 +236,6 @@ groups:
         annotations:
           summary: 'a run that was requested for a set time (a timer) is more than two minutes late. Run belfry status'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/TimersOverdue.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-schedulers{{ end }}'
           detect_within: 4m
           caused_by: 'more timers than the workers of their job can take'

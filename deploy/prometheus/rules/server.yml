@@ -15,7 +15,7 @@ groups:
         annotations:
           summary: 'jobs of {{ $labels.cluster }} may not be running: the job that monitors the cluster last succeeded {{ $value | humanizeDuration }} ago. Run belfry doctor'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/HeartbeatLost.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-overview{{ end }}'
           detect_within: 1m
           caused_by: 'a heartbeat whose command fails'
       - alert: HistoryBehind
@@ -28,7 +28,7 @@ groups:
         annotations:
           summary: 'the pages and the API of {{ $labels.instance }} show stale data. Check that it can reach Kafka'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/HistoryBehind.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-overview{{ end }}'
           detect_within: 3m
           caused_by: 'the disk of a server filled'
       - alert: NoticesGivenUp
@@ -41,7 +41,7 @@ groups:
         annotations:
           summary: 'about {{ $value | humanize }} notifications could not be delivered to {{ $labels.target }}. Run belfry notices list'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/NoticesGivenUp.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-overview{{ end }}'
           detect_within: 1m
           caused_by: 'a target that answers 400'
       - alert: JobsBlocked
@@ -54,7 +54,7 @@ groups:
         annotations:
           summary: '{{ $value | humanize }} jobs have runs that are blocked or were skipped because of a dependency. Run belfry status'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/JobsBlocked.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-job{{ end }}'
           detect_within: 7m
           caused_by: 'a failed run that another job needs'
       - alert: HostsDown
@@ -67,7 +67,7 @@ groups:
         annotations:
           summary: '{{ $value | humanize }} hosts are down, so jobs that run on every host are not running there. Run belfry status'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/HostsDown.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-job{{ end }}'
           detect_within: 7m
           caused_by: 'a stopped worker that a job with each expects'
       - alert: LockWaitLong
@@ -80,6 +80,6 @@ groups:
         annotations:
           summary: 'a run has waited for the lock {{ $labels.lock }} for more than an hour. Run belfry status to see what holds it'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/LockWaitLong.md'
-          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
+          dashboard_url: '{{ with $externalLabels.grafana }}{{ . }}/d/belfry-job{{ end }}'
           detect_within: 7m
           caused_by: 'a command that hangs while it holds a lock'

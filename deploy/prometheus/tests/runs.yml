@@ -28,7 +28,7 @@ tests:
             exp_annotations:
               summary: all slots of cluster-a are taken and runs wait; greedy takes 15 of them
               runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/NoFreeSlot.md
-              dashboard_url: /d/belfry-schedulers
+              dashboard_url: ''
               detect_within: 1m30s
               caused_by: commands that do not end fill all slots
     promql_expr_test:

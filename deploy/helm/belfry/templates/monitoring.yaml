@@ -8,7 +8,6 @@
 {{- if not ($.Files.Glob "files/rules/*") }}
 {{- fail "files/rules is a symbolic link, which this copy of the chart lacks. Flux drops links from a Git source. Install the result of helm package instead." }}
 {{- end }}
-{{- $link := "{{ $externalLabels.grafana }}" }}
 {{- range .ruleFiles }}
 {{- $rules := $.Files.Get (printf "files/rules/%s.yml" .) | required (printf "monitoring.ruleFiles has %q, but there is no deploy/prometheus/rules/%s.yml. Name the files without .yml." . .) }}
 ---
@@ -23,7 +22,7 @@ metadata:
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
-  {{- $rules | replace $link ($monitoring.grafanaURL | default $link | trimSuffix "/") | nindent 2 }}
+  {{- include "belfry.rules" (dict "root" $ "name" . "text" $rules) | nindent 2 }}
 {{- end }}
 {{- end }}
 {{- if .dashboards }}
@@ -41,8 +40,8 @@ metadata:
     {{- include "belfry.labels" $ | nindent 4 }}
     grafana_dashboard: "1"
 data:
-  {{ base $path }}: |
-    {{- $.Files.Get $path | replace (quote "belfry-prometheus") ($monitoring.datasource | default "prometheus" | quote) | nindent 4 }}
+  {{ base $path | trimSuffix ".json" }}{{ include "belfry.dashboardSuffix" $ }}.json: |
+    {{- include "belfry.dashboard" (dict "root" $ "text" ($.Files.Get $path)) | nindent 4 }}
 {{- end }}
 {{- end }}
 {{- end }}

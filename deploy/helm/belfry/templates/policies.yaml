@@ -124,6 +124,7 @@ spec:
           regex: (scheduler|server|worker).*
           targetLabel: job
           replacement: belfry-$1
+        - {targetLabel: installation, replacement: {{ include "belfry.installation" . | quote }}}
     # Servers expose the state of jobs at a separate path.
     - port: metrics
       path: /metrics/jobs
@@ -131,6 +132,7 @@ spec:
       relabelings:
         - {sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_component], regex: server, action: keep}
         - {targetLabel: job, replacement: belfry-jobs}
+        - {targetLabel: installation, replacement: {{ include "belfry.installation" . | quote }}}
     - port: metrics
       path: /metrics/jobs
       params: {job: ["heartbeat-*"]}
@@ -138,4 +140,5 @@ spec:
       relabelings:
         - {sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_component], regex: server, action: keep}
         - {targetLabel: job, replacement: belfry-heartbeat}
+        - {targetLabel: installation, replacement: {{ include "belfry.installation" . | quote }}}
 {{- end }}

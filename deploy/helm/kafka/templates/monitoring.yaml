@@ -22,11 +22,11 @@ spec:
       interval: {{ .interval | default "5s" }}
       relabelings:
         - {targetLabel: job, replacement: kafka} # alerts and dashboards know the brokers by this name
+        - {targetLabel: installation, replacement: {{ include "kafka.installation" $ | quote }}}
         # A pod's name outlasts it and its address does not, so BrokerDown ends when it is back.
         - {sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}
 {{- end }}
 {{- if .prometheusRule }}
-{{- $link := "{{ $externalLabels.grafana }}" }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
@@ -35,6 +35,6 @@ metadata:
   namespace: {{ $.Release.Namespace | quote }}
   labels: {{ toJson $labels }}
 spec:
-  {{- $.Files.Get "files/kafka.yml" | required "files/kafka.yml is a symbolic link, which this copy of the chart lacks. Flux drops links from a Git source. Install the result of helm package instead." | replace $link (.grafanaURL | default $link | trimSuffix "/") | nindent 2 }}
+  {{- include "kafka.rules" $ | nindent 2 }}
 {{- end }}
 {{- end }}
