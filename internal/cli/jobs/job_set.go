@@ -48,7 +48,7 @@ func (f *jobSetFlags) read(ctx context.Context, s *cmdutil.Session) (edits.JobSe
 		return edits.JobSet{}, nil, err
 	}
 	f.skipped = found.Skipped
-	parsed, err := parseSet(found.Read)
+	parsed, err := parseSet(ctx, found.Read)
 	f.parsed = parsed
 	f.noteEmptyLimits(s, &parsed)
 	s.NoteAll(parsed.ZoneNotes(time.Now())) // not among the warnings, so that --strict does not depend on the machine

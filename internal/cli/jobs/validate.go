@@ -46,9 +46,18 @@ func (c *ValidateCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return err
 	}
-	set, problems := jobfile.ParseAll(files)
-	problems = append(problems, c.checkNeeds(&set, problems)...)
-	answers := cmdutil.AnswersOf(problems, lint.Check(set, at))
+	var set jobfile.Set
+	var answers []cmdutil.FindingAnswer
+	err = unlessInterrupted(ctx, func() error {
+		var problems job.Problems
+		set, problems = jobfile.ParseAll(files)
+		problems = append(problems, c.checkNeeds(&set, problems)...)
+		answers = cmdutil.AnswersOf(problems, lint.Check(set, at))
+		return nil
+	})
+	if err != nil {
+		return err
+	}
 	if err := c.show(s, answers); err != nil {
 		return err
 	}
@@ -162,14 +171,34 @@ func ReadSet(ctx context.Context, s *cmdutil.Session, depth jobsource.Depth, pat
 	if err != nil {
 		return jobfile.Set{}, err
 	}
-	return parseSet(files.Read)
+	return parseSet(ctx, files.Read)
 }
 
 // parseSet reads job files into one set of jobs.
-func parseSet(files []jobfile.File) (jobfile.Set, error) {
-	set, err := jobfile.Parse(files)
+func parseSet(ctx context.Context, files []jobfile.File) (jobfile.Set, error) {
+	var set jobfile.Set
+	err := unlessInterrupted(ctx, func() (err error) {
+		set, err = jobfile.Parse(files)
+		return err
+	})
 	if problems, ok := cmdutil.AsProblems(err); ok {
 		return jobfile.Set{}, &cmdutil.ProblemsError{Problems: problems}
 	}
-	return set, err
+	if err != nil {
+		return jobfile.Set{}, err
+	}
+	return set, nil
+}
+
+// unlessInterrupted runs a computation that takes no context, and returns at once if ctx ends. Large job files
+// take seconds to check. The computation then goes on until the process exits, so its results must not be read.
+func unlessInterrupted(ctx context.Context, compute func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- compute() }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }

@@ -27,17 +27,17 @@ func (j Job) RecoversBy(due time.Time) bool {
 func (j Job) Failure(a *jobstate.Active, ev *run.Event, failures int) Condition {
 	c := AboutEnd(job.WhenFailing, a, ev)
 	c.Count, c.CountBefore = failures, failures-1
-	c.Blocks = j.blockedByFailure()
+	c.Blocks = j.blockedBy(a)
 	if a.FanOut != nil && a.FanOut.NewFailure {
 		c.CountBefore = 0 // it is the first failure on that host
 	}
 	return c
 }
 
-// blockedByFailure returns the dependants that wait if a run of j fails.
-func (j Job) blockedByFailure() (names []string) {
+// blockedBy returns the dependants that wait because a has failed.
+func (j Job) blockedBy(a *jobstate.Active) (names []string) {
 	links := j.State.Links
-	if links == nil {
+	if links == nil || !isAwaited(links, a) {
 		return nil
 	}
 	for i := range links.Dependants {
@@ -47,6 +47,16 @@ func (j Job) blockedByFailure() (names []string) {
 	}
 	slices.Sort(names)
 	return names
+}
+
+// isAwaited reports whether dependants need the success of a. They do not wait for a manual run or one with other
+// parameters, except in a chain. Nor do they wait for the repetition of a due time that has succeeded.
+func isAwaited(links *jobstate.Links, a *jobstate.Active) bool {
+	if a.Trigger == run.TriggerManual || a.Override.HasOtherParams() {
+		return links.ChainedRun(a.ID) != nil
+	}
+	result := links.Results.Find(a.Due)
+	return result == nil || result.Result != run.ResultSucceeded
 }
 
 // FailurePause returns the condition that pause_after_failures has paused j.

@@ -80,7 +80,7 @@ func (a *Action) Fields(yield func(Field) bool) {
 			Help: "Files of `NAME=value` lines on the worker, read at each start. The field `env` overrides their variables.",
 		},
 		{Name: "secrets", Value: &a.Secrets, For: CommandsAndPods, Version: Version2, RecordOnly: true, Help: "The names of secrets by the names of variables. The worker looks the values up when it starts the command."},
-		{Name: "working_dir", Value: &a.WorkingDir, For: Commands, Version: Version1, Unset: "the worker's working directory. If `user` is set, that user's home folder (`/` for `nobody`)", Help: "The folder in which the command runs: an absolute path, or `~` for the user's home."},
+		{Name: "working_dir", Value: &a.WorkingDir, For: Commands, Version: Version1, Unset: "the worker's working directory. If `user` is set, that user's home folder (`/` for `nobody`)", Help: "The folder in which the command runs: an absolute path, or one in the user's home, such as `~` or `~/shop`."},
 		{Name: "user", Value: &a.User, For: Commands, Version: Version1, Unset: "the worker's user. A worker that runs as root uses `nobody` instead, unless it is `belfry up` or has `--allow-root`", Help: "The user who runs the command."},
 		{
 			Name: "linger", Value: &a.Linger, For: CommandsButContainers, Version: Version1, Page: "jobs/scripts.md#background-processes",

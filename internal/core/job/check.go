@@ -232,8 +232,10 @@ func (c *Checker) command(j *Job) {
 			c.fail(fmt.Sprintf("command[%d]", i), "contains a NUL character", "")
 		}
 	}
-	if j.WorkingDir != "" && j.WorkingDir != Home && (j.WorkingDir[0] != '/' || strings.Contains(j.WorkingDir, "\x00")) {
-		c.fail("working_dir", fmt.Sprintf("%q is not an absolute path", j.WorkingDir), "it must begin with /, because the job may run on several hosts, or be ~ for the user's home")
+	_, inHome := BelowHome(j.WorkingDir)
+	isRooted := j.WorkingDir == "" || j.WorkingDir[0] == '/' || inHome
+	if !isRooted || strings.Contains(j.WorkingDir, "\x00") {
+		c.fail("working_dir", fmt.Sprintf("%q is not an absolute path", j.WorkingDir), "it must begin with /, because the job may run on several hosts, or with ~/ for the user's home")
 	}
 	if strings.ContainsAny(j.User, " \t\r\n\x00") {
 		c.fail("user", "is not a valid user name", "")

@@ -1,6 +1,9 @@
 package job
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // Job is a valid job with all defaults filled in. It is part of the records in
 // the jobs topic, so its JSON names belong to the protocol. Durations are
@@ -127,6 +130,14 @@ func (j *Job) Fields(yield func(Field) bool) {
 
 // Home is the WorkingDir that stands for the home of the command's user.
 const Home = "~"
+
+// BelowHome returns what follows the home in a WorkingDir such as ~/shop, which is "" for Home. It returns false for other folders.
+func BelowHome(dir string) (rest string, ok bool) {
+	if dir == Home {
+		return "", true
+	}
+	return strings.CutPrefix(dir, Home+"/")
+}
 
 // Isolation is a way to keep a command apart from the worker's host.
 type Isolation string

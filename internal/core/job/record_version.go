@@ -3,6 +3,7 @@ package job
 import (
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/schedule"
 )
@@ -40,7 +41,7 @@ func (j *Job) RecordVersion() int {
 	// Besides the fields themselves, these values of older fields need a later version.
 	return max(
 		jobVersions().of(reflect.ValueOf(j).Elem()),
-		j.Isolation.recordVersion(),
+		j.versionOfValues(),
 		versionIf(Version5, slices.ContainsFunc(j.Needs, onAnyFailure)),
 		versionIf(Version6, j.NotifiesOn(WhenSucceeded)),
 		versionIf(Version7, schedule.IsList(j.Schedule)),
@@ -62,17 +63,19 @@ func (j *Job) RunFeatures() RunFeatures {
 func (a *Action) RunVersion(r RunFeatures) int {
 	return max(
 		runVersions().of(reflect.ValueOf(a).Elem()),
-		a.Isolation.recordVersion(),
+		a.versionOfValues(),
 		versionIf(Version4, r.Inputs),
 		versionIf(Version5, r.Host || r.Lock),
 	)
 }
 
-func (i Isolation) recordVersion() int {
-	if i == IsolationContainer {
-		return Version3
-	}
-	return versionIf(Version2, i != "" && i != IsolationExec)
+// versionOfValues returns the version that the values of older fields of a need.
+func (a *Action) versionOfValues() int {
+	return max(
+		versionIf(Version2, a.Isolation != "" && a.Isolation != IsolationExec),
+		versionIf(Version3, a.Isolation == IsolationContainer),
+		versionIf(Version11, strings.HasPrefix(a.WorkingDir, Home+"/")),
+	)
 }
 
 // versionIf returns the version if a feature is used, and otherwise Version1.

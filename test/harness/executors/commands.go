@@ -99,6 +99,10 @@ func (s *commands) exitCodes(t *testing.T) {
 func (s *commands) refusals(t *testing.T) {
 	nowhere, nobody, unknown := s.base, s.base, s.base
 	nowhere.Command, nowhere.WorkingDir = []string{"true"}, "/no/such/folder"
+	notInHome := nowhere
+	notInHome.WorkingDir = "~/no-such-folder"
+	o, _ := s.run(t.Context(), t, notInHome)
+	require.Regexp(t, `working directory "/[^~]*no-such-folder" does not exist`, o.StartFailure)
 	nobody.Command, nobody.User = []string{"true"}, "no-such-user"
 	unknown.Command = []string{"no-such-command"}
 	for want, c := range map[string]executor.Attempt{

@@ -64,8 +64,10 @@ func (e *Executor) findDir(ctx context.Context, name string, key dirKey) (string
 	defer cancel()
 	dir := key.dir
 	var err error
-	if key.dir == job.Home {
+	below, inHome := job.BelowHome(key.dir)
+	if inHome {
 		dir, err = e.home(ctx, name, key.user)
+		dir = path.Join("/", dir, below)
 	}
 	if err == nil {
 		_, err = e.engine.ContainerStatPath(ctx, name, client.ContainerStatPathOptions{Path: dir})
@@ -75,7 +77,7 @@ func (e *Executor) findDir(ctx context.Context, name string, key dirKey) (string
 		return dir, nil
 	case !errdefs.IsNotFound(err):
 		return "", e.engine.explain("looking for the working directory", err)
-	case key.dir == job.Home:
+	case inHome && below == "":
 		return "/", nil
 	}
 	return "", fmt.Errorf("working directory %q does not exist in the container", dir)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 
@@ -86,10 +87,13 @@ func valueOr(value, fallback string) string {
 // directory returns the absolute path of the directory to run in; empty for the
 // worker's own. It says in the output if a home is missing, except for an account that is meant to have none.
 func directory(c *executor.Attempt, a account, out executor.Output) (string, error) {
+	below, inHome := job.BelowHome(c.WorkingDir)
 	switch {
 	case c.WorkingDir == "" && c.User == "":
 		return "", nil
-	case c.WorkingDir != "" && c.WorkingDir != job.Home:
+	case inHome && below != "":
+		return lookup.Directory(filepath.Join("/", a.home, below))
+	case c.WorkingDir != "" && !inHome:
 		return lookup.Directory(c.WorkingDir)
 	}
 	dir := lookup.Home(a.home)

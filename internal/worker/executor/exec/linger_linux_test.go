@@ -2,6 +2,7 @@ package exec_test
 
 import (
 	"errors"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -73,6 +74,15 @@ func TestHomeIsTheWorkingDirectory(t *testing.T) {
 		require.Equal(t, tt.want+"\n", r.stdout.String())
 		require.Equal(t, tt.want == "/", strings.Contains(r.stderr.String(), "the command runs in /"))
 	}
+}
+
+func TestWorkingDirectoryBelowHome(t *testing.T) {
+	shop := filepath.Join(t.TempDir(), "shop")
+	require.NoError(t, os.Mkdir(shop, 0o700))
+	t.Setenv("HOME", filepath.Dir(shop))
+	r := begin(t, newExecutor(t, exec.Options{}), executor.Attempt{Action: job.Action{Command: shell("pwd"), WorkingDir: "~/shop"}})
+	require.Equal(t, run.StateSucceeded, r.end(t).State)
+	require.Equal(t, shop+"\n", r.stdout.String())
 }
 
 // A process that lingers may write more than a pipe holds after its run has ended.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -54,8 +55,11 @@ func start(c *wire.Command) (*process, error) {
 	attr := &syscall.ProcAttr{Env: c.Env, Sys: &syscall.SysProcAttr{Setsid: true, Credential: who.credential}}
 	attr.Env = withAccount(attr.Env, who.name, who.home)
 	attr.Dir = c.Dir
-	if attr.Dir == "" || attr.Dir == "~" {
+	switch {
+	case attr.Dir == "" || attr.Dir == "~" || attr.Dir == "~/":
 		attr.Dir = lookup.Home(who.home)
+	case strings.HasPrefix(attr.Dir, "~/"):
+		attr.Dir = path.Join("/", who.home, attr.Dir[1:])
 	}
 	if attr.Dir, err = lookup.Directory(attr.Dir); err != nil {
 		return nil, err
