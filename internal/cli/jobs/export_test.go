@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -24,7 +25,7 @@ func exported(t require.TestingT, jobs []job.Job, format string) ([]job.Job, str
 	var out, notes bytes.Buffer
 	err := (&ExportCmd{Output: format}).write(cmdutil.NewSession("", "", &out, &notes), slices.Clone(jobs))
 	require.NotZero(t, out.Len(), "%v: %s", err, &notes)
-	set, invalid := parseSet(t.Context(), []jobfile.File{{Name: "jobs." + format, Data: out.Bytes()}})
+	set, invalid := parseSet(context.Background(), []jobfile.File{{Name: "jobs." + format, Data: out.Bytes()}})
 	require.NoError(t, invalid, out.String())
 	return set.Jobs, notes.String(), err
 }
