@@ -1,4 +1,4 @@
-# Archives and packages of a release; goreleaser v2.11 or later. `make test-release` builds
+# Archives and packages of a release; goreleaser v2.11 or later. `make suite NAME=release` builds
 # and installs those for this machine.
 version: 2
 project_name: belfry

@@ -1,4 +1,4 @@
-# `make` lists the everyday targets, and `make help-all` all of them.
+# `make` lists the everyday targets, `make help-all` more of them, and `make suite` the test suites.
 # The targets are in mk/, by subject. This file has the settings that they share.
 
 # The flags are part of SHELL, because make 3.81 of macOS ignores .SHELLFLAGS.
@@ -26,7 +26,7 @@ WITH_BINARY := BELFRY_TEST_BINARY="$(CURDIR)/bin/belfry"
 CACHED := env GOGC=400 $(GO) test -vet=off -p 4 -parallel 4 -timeout 30m
 GOTEST := $(CACHED) -count=1
 
-# Property tests get the same inputs in each run. test-seeds draws new ones.
+# Property tests get the same inputs in each run. The suite seeds draws new ones.
 export RAPID_SEED ?= 1
 
 # `make help-all` follows this order.

@@ -8,7 +8,7 @@ import (
 )
 
 // TestWorkerUnitAllowsDevices checks that no setting hides /dev/kvm from workers, or other devices
-// from commands. ProtectClock= only does so before systemd 252, which `make test-systemd` cannot see.
+// from commands. ProtectClock= only does so before systemd 252, which `make suite NAME=systemd` cannot see.
 func TestWorkerUnitAllowsDevices(t *testing.T) {
 	unit, err := os.ReadFile("systemd/belfry-worker@.service")
 	require.NoError(t, err)

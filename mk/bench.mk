@@ -21,7 +21,7 @@ bench-microvm: ## Compare a run in a virtual machine with a bare boot; VMM=firec
 	  $(GO) test -run '^$$' -bench Cgroups -benchtime 1x -timeout 20m ./internal/worker/executor/microvm/
 
 .PHONY: bench-containers
-bench-containers: ## Compare a run in a container with docker run; needs what test-containers needs.
+bench-containers: ## Compare a run in a container with docker run; needs what the suite containers needs.
 	BELFRY_TEST_CONTAINERS=docker $(GO) test -run '^$$' -bench Run -benchtime 30x ./internal/worker/executor/container/
 
 .PHONY: bench-schedule

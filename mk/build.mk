@@ -22,7 +22,7 @@ PLATFORMS ?= darwin/arm64 linux/arm64
 
 # Without optimisation and debugging information, the compiler finds the same errors sooner.
 .PHONY: cross
-cross: ## Check that belfry compiles for macOS and arm64; PLATFORMS="darwin/arm64 linux/arm64".
+cross:
 	for platform in $(PLATFORMS); do \
 	  CGO_ENABLED=0 GOOS=$${platform%/*} GOARCH=$${platform#*/} \
 	    GOGC=400 $(GO) build -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' -o /dev/null ./cmd/belfry; \

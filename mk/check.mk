@@ -32,7 +32,7 @@ TYPED_PYTHON := test/e2e/acceptance/testdata
 PYTHON_TOOLS := $(TOOLS)/python-$(firstword $(shell cksum $(TYPED_PYTHON)/requirements.txt))
 
 .PHONY: lint-python
-lint-python: $(PYTHON_TOOLS)/installed ## Run ruff and mypy (apt: python3-venv).
+lint-python: $(PYTHON_TOOLS)/installed
 	$(PYTHON_TOOLS)/bin/ruff check --no-cache $(TYPED_PYTHON)
 	$(PYTHON_TOOLS)/bin/mypy --strict --cache-dir $(PYTHON_TOOLS)/mypy $(TYPED_PYTHON)
 
@@ -41,10 +41,6 @@ $(PYTHON_TOOLS)/installed:
 	$(@D)/bin/pip install -q --no-compile -r $(TYPED_PYTHON)/requirements.txt
 	touch $@
 
-.PHONY: typecheck-darwin
-typecheck-darwin: ## Check that all code and all tests compile for macOS.
-	$(GO) run ./tools/typecheck darwin/arm64 ./...
-
 .PHONY: tidy-check
-tidy-check: ## Fail if go.mod or go.sum is not tidy, or a module was modified.
+tidy-check:
 	for module in $(MODULES); do $(GO) -C $$module mod tidy -diff; $(GO) -C $$module mod verify; done

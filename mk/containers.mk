@@ -48,8 +48,9 @@ images-push: ## Push the built images; REGISTRY=registry.example.org/belfry.
 images-local: ## Build them without an image registry (root; apt: docker.io debootstrap).
 	TARGETS="$(IMAGES)" TAG=$(TAG) tools/images-local
 
+# The images that test-kubernetes needs.
 .PHONY: images-test
-images-test: ## Build the images that test-kubernetes needs, as images-local does.
+images-test:
 	@$(MAKE) --no-print-directory images-local IMAGES="$(IMAGES) worker-spark pipeline-web postgres"
 
 .PHONY: up
@@ -73,14 +74,9 @@ deploy/compose/secrets/pagerduty-key:
 	touch $@
 
 .PHONY: test-compose
-test-compose: build deploy/compose/secrets/session-key ## Test compose.yaml and the single container, use each main feature on three brokers, and kill a scheduler and a broker.
+test-compose: build deploy/compose/secrets/session-key
 	$(WITH_BINARY) BELFRY_TEST_COMPOSE="$(COMPOSE)" $(GOTEST) -v -run Compose ./test/e2e/acceptance/
 	BELFRY_TEST_COMPOSE="$(COMPOSE)" $(GO) test -count=1 -timeout 30m -v ./test/e2e/compose/
-
-.PHONY: test-containers
-test-containers: build ## Runs in containers, on an engine that the tests start; needs root and Java (apt: docker.io busybox-static).
-	$(WITH_BINARY) BELFRY_TEST_CONTAINERS=$(or $(ENGINE),docker) \
-	  $(GO) test -count=1 -p 1 -timeout 20m -v ./internal/worker/executor/container/ ./test/e2e/containers/
 
 .PHONY: test-ship
 test-ship: ## Check the files in deploy/: charts, scripts, units, workflows, Terraform.

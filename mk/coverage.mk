@@ -16,7 +16,7 @@ coverage: ## Run the quick and the slow tests, and list the functions of interna
 	rm -rf "$(COVERAGE)"
 	mkdir -p -m 1777 "$(COVERAGE)"/tests "$(COVERAGE)"/processes # some processes run as another user
 	GOGC=400 $(GO) build $(COVER) -tags coverage -o "$(COVERAGE)"/belfry ./cmd/belfry
-	@$(call cover,-tags coverage $(call except,./...,$(NOT_COVERED) $(OWN_TARGET) $(LONG_TIMED) $(LONG_VIRTUAL))) || failed=1; \
+	@$(call cover,-tags coverage $(call except,./...,$(NOT_COVERED) $(OWN_SUITE) $(LONG_TIMED) $(LONG_VIRTUAL))) || failed=1; \
 	$(call cover,-tags synctests $(VIRTUAL)) || failed=1; \
 	$(call cover,$(LONG_TIMED)) || failed=1; \
 	$(MAKE) --no-print-directory coverage-report; \

@@ -26,21 +26,5 @@ chaos-containers: ## Stop, kill and pause the containers of Kafka and ZooKeeper 
 chaos-heal: ## Remove what a killed `make chaos` left.
 	$(GO) run ./test/faults/chaos heal
 
-.PHONY: test-chaos
-test-chaos: ## Test that each attack takes effect and is undone (root).
-	BELFRY_TEST_CHAOS=1 $(GO) test -count=1 -timeout 30m -v -run Attack ./test/faults/chaos/
-
-.PHONY: test-clusters
-test-clusters: ## Test that the harness starts, stops and cuts off real brokers (root to cut one off).
-	BELFRY_TEST_CLUSTERS=1 $(GO) test -count=1 -timeout 20m -v ./test/harness/kafka/
-
-.PHONY: test-mirror
-test-mirror: build ## Move between two Kafkas, and recover from MirrorMaker's copy (Java, Maven).
-	$(WITH_BINARY) $(GO) run ./test/faults/verify/mirror move
-
-# The duration of `hostile`.
+# The duration of the suite hostile.
 FOR ?= 10m
-
-.PHONY: hostile
-hostile: ## Send malformed records to all topics for FOR (10m); SEED=7 KINDS=garbage,stranger.
-	SEED=$(SEED) FOR=$(FOR) KINDS=$(KINDS) $(GO) test -count=1 -timeout 3h -v -run NothingThatIsSent ./test/e2e/hostile/

@@ -11,21 +11,17 @@ test-kafka: build ## Run tests on real Kafka; KAFKAS="4.3.1 3.9.2", or BELFRY_TE
 	@$(WITH_BINARY) BELFRY_TEST_UPGRADE_FROM=$(RELEASES) tools/test-kafka "$(KAFKAS)" $(ON_KAFKA)
 
 .PHONY: test-kafka-latest
-test-kafka-latest: ## The same on the latest Kafka, and with the latest release.
+test-kafka-latest:
 	@$(MAKE) --no-print-directory test-kafka KAFKAS=$(firstword $(KAFKAS)) RELEASES=latest
 
 INTEGRATIONS := $(CURDIR)/bin/integrations
 
 .PHONY: test-integrations
-test-integrations: build ## Use a proxy, an OIDC provider and an OTLP receiver, in up and on real Kafka (apt: tinyproxy-bin python3-venv).
+test-integrations: build
 	$(GO) -C test/harness/otlp/receiver build -o "$(INTEGRATIONS)/receiver" .
 	python3 -m venv "$(INTEGRATIONS)/venv"
 	"$(INTEGRATIONS)/venv/bin/pip" install -q -r test/e2e/acceptance/testdata/requirements.txt
 	$(WITH_BINARY) BELFRY_TEST_INTEGRATIONS="$(INTEGRATIONS)" $(GOTEST) -v -run Integrations ./test/e2e/acceptance/
-
-.PHONY: test-acceptance
-test-acceptance: build ## Use each main feature on real Kafka with the least rights.
-	$(WITH_BINARY) BELFRY_TEST_ACCEPTANCE=$(firstword $(KAFKAS)) $(GOTEST) -v -run LeastRights ./test/e2e/acceptance/
 
 .PHONY: test-tutorial
 test-tutorial: build ## Follow the tutorial, with a real broker for its last step.
@@ -38,16 +34,12 @@ CMD ?=
 test-worker: ## Test whether a worker follows docs/internals/protocol.md; CMD="python3 examples/worker-python/worker.py".
 	BELFRY_TEST_KAFKA=$(firstword $(KAFKAS)) BELFRY_TEST_WORKER='$(CMD)' $(GO) test -count=1 -timeout 20m -v ./test/e2e/worker/
 
-.PHONY: test-pingpong
-test-pingpong: ## Test examples/pingpong with 10,000 events and faults on real Kafka.
-	BELFRY_TEST_KAFKA=$(firstword $(KAFKAS)) PINGPONG_REQUESTS=10000 $(GO) test -count=1 -timeout 20m -v -run OnKafka ./examples/pingpong/
-
 .PHONY: test-actions
 test-actions: build ## Count the messages and calls of 10,000 due times on real Kafka, with members and brokers killed and frozen (up to 10 minutes).
 	$(WITH_BINARY) BELFRY_TEST_ACTIONS=$(firstword $(KAFKAS)) $(GO) test -count=1 -timeout 30m -v -run OnRealKafka ./test/e2e/actions/
 
 .PHONY: test-clients
-test-clients: build ## Read jobs' messages with librdkafka, kafka-python and KafkaJS, and set timers with Java's client and librdkafka (apt: kcat python3-venv npm default-jdk-headless maven).
+test-clients: build
 	python3 -m venv bin/clients
 	bin/clients/bin/pip install --quiet kafka-python==3.0.13 confluent-kafka==2.16.2
 	npm install --silent --ignore-scripts --prefix bin/clients kafkajs@2.2.4
@@ -57,18 +49,6 @@ test-clients: build ## Read jobs' messages with librdkafka, kafka-python and Kaf
 test-acls: ## Test the rights that `belfry acls` grants on real Kafka, from the oldest version that Belfry supports to the latest.
 	BELFRY_TEST_ACLS=1 $(GO) test -count=1 -timeout 20m -v ./test/e2e/acls/
 
-.PHONY: test-hosts
-test-hosts: build ## Take three hosts in network namespaces from cron to Belfry, with `up` and with real Kafka (root; apt: iproute2).
-	$(WITH_BINARY) BELFRY_TEST_HOSTS=1 $(GO) test -count=1 -timeout 20m -v -skip BesideCron ./test/e2e/hosts/
-
-.PHONY: test-oauth
-test-oauth: ## Test OAUTHBEARER on real Kafka, with tokens that expire under load.
-	BELFRY_TEST_OAUTH=1 $(GO) test -count=1 -v ./test/e2e/oauth/
-
 .PHONY: test-services
 test-services: ## Test the topic rules of managed services on real Kafka, and count idle requests (needs javac).
 	BELFRY_TEST_SERVICES=1 $(GO) test -count=1 -v ./test/e2e/services/
-
-.PHONY: test-exporters
-test-exporters: ## Test deploy/jmx with real brokers and ZooKeeper.
-	BELFRY_TEST_EXPORTERS=1 $(GO) test -count=1 -v -run Exporters ./test/harness/kafka/

@@ -1,18 +1,18 @@
 ##@ Test in virtual machines
 
 .PHONY: test-microvm
-test-microvm: ## Commands in real virtual machines, emulated: no KVM is needed (apt: qemu-system-x86; fetches a kernel).
+test-microvm:
 	tools/microvm-parts bin/microvm
 	BELFRY_TEST_MICROVM="$(CURDIR)/bin/microvm" BELFRY_TEST_VMM=$(or $(VMM),emulation) \
 	  $(GO) test -count=1 -timeout 20m -v ./internal/worker/executor/microvm/
 
 .PHONY: test-firecracker
-test-firecracker: ## The same with Firecracker, which must be in PATH, on a host with KVM; VMM=qemu for QEMU there.
+test-firecracker:
 	@test -w /dev/kvm || { echo "/dev/kvm is not there, or not for this user" >&2; exit 1; }
 	@$(MAKE) test-microvm VMM=$(or $(VMM),firecracker)
 
 .PHONY: test-systemd
-test-systemd: build ## Start, restart and upgrade the systemd units in an emulated Debian (root; apt: qemu-system-x86 debootstrap e2fsprogs).
+test-systemd: build
 	tools/microvm-parts bin/microvm
 	tools/debian-root bin/systemd
 	$(WITH_BINARY) BELFRY_TEST_SYSTEMD="$(CURDIR)/bin" $(GO) test -count=1 -timeout 30m -v ./test/e2e/systemd/

@@ -4,10 +4,6 @@
 test-web: ## Test the web interface in a headless browser, also on real Kafka (apt: chromium).
 	BELFRY_TEST_WEB=1 $(GO) test -count=1 -timeout 30m -v ./internal/server/web/ | grep -vE '^(=== |\s+[a-z_]+_test.go.*INFO)'
 
-.PHONY: test-web-short
-test-web-short: build ## Log in, run a job and pause it in a headless browser (apt: chromium).
-	$(WITH_BINARY) BELFRY_TEST_WEB=1 $(GOTEST) -v -run '^TestUpInABrowser$$' ./internal/server/web/
-
 .PHONY: screenshots
 screenshots: ## Update the pictures of the README and of docs/jobs/web.md (apt: chromium).
 	mkdir -p docs/web
@@ -32,7 +28,7 @@ venv/bin/pyspark:
 	venv/bin/pip install -q -r examples/pipeline/requirements.txt
 
 .PHONY: test-api
-test-api: $(filter venv/%,$(PYTHON_BIN)/schemathesis) ## Test the API with a generated client and schemathesis; PYTHON_BIN=venv/bin.
+test-api: $(filter venv/%,$(PYTHON_BIN)/schemathesis)
 	BELFRY_TEST_PYTHON="$(abspath $(PYTHON_BIN))" $(GO) test -count=1 -timeout 20m -v ./test/e2e/api/
 
 .PHONY: test-pipeline
@@ -42,16 +38,12 @@ test-pipeline: examples/pipeline/jars $(filter venv/%,$(PYTHON_BIN)/pyspark) ## 
 examples/pipeline/jars:
 	mvn -q -B -f examples/pipeline/pom.xml dependency:copy-dependencies -DoutputDirectory=jars
 
-.PHONY: test-recipes
-test-recipes: build ## Run and break the jobs of docs/jobs/recipes.md (apt: postgresql restic logrotate nginx-light python3-django php-cli php-laravel-framework).
-	$(WITH_BINARY) BELFRY_TEST_RECIPES=1 $(GOTEST) -v ./test/e2e/recipes/
-
 .PHONY: test-cron
 test-cron: ## Compare schedules with Debian's cron (root; apt: cron libfaketime tzdata).
 	BELFRY_TEST_CRON=1 $(GO) test -count=1 -timeout 30m ./test/e2e/cron/...
 
 .PHONY: test-beside-cron
-test-beside-cron: ## Run one crontab under Debian's cron and under a static build, through a network cut and restarts (7 minutes; root; apt: cron iproute2).
+test-beside-cron:
 	CGO_ENABLED=0 $(GO) build -o bin/belfry-static ./cmd/belfry
 	BELFRY_TEST_BINARY="$(CURDIR)/bin/belfry-static" BELFRY_TEST_HOSTS=1 $(GOTEST) -v -run BesideCron ./test/e2e/hosts/
 
@@ -65,31 +57,8 @@ $(KEYCLOAK):
 	mv '$@.partial/$(@F)' '$@' && rm -rf '$@.partial'
 
 .PHONY: test-login
-test-login: build $(KEYCLOAK) ## Log in at a real Keycloak, and follow runs through a real nginx (Java, Maven; apt: nginx chromium).
+test-login: build $(KEYCLOAK)
 	$(WITH_BINARY) BELFRY_TEST_KEYCLOAK='$(KEYCLOAK)' $(GOTEST) -v ./test/e2e/login/
 
-.PHONY: test-mail
-test-mail: ## Test e-mail on a real Exim that only queues it (apt: exim4-daemon-light; run as root).
-	BELFRY_TEST_EXIM=/usr/sbin/exim4 $(GO) test -count=1 -v -run Exim ./internal/server/notify/
-
-.PHONY: test-release
-test-release: ## Build the archive, the deb and the rpm, install them and `go install` in temporary folders, and run a job; needs goreleaser (apt: rpm man-db zsh fish).
-	BELFRY_TEST_RELEASE=1 $(GO) test -count=1 -timeout 30m -v ./test/e2e/release/
-
-.PHONY: test-workflows
-test-workflows: ## Run the GitHub workflows with act, without a network and with stand-ins for builds and registries; needs act and helm (apt: iproute2).
-	BELFRY_TEST_WORKFLOWS=1 $(GOTEST) -v ./test/e2e/workflows/
-
+# The command that the suites first-start, first-images and arm share.
 FIRST_START := BELFRY_TEST_FIRST_START=1 $(GOTEST) -timeout 90m -v ./test/e2e/firststart/
-
-.PHONY: test-first-start
-test-first-start: ## Run the README's commands as an ordinary user, with other umasks, another locale and time zone; needs root (apt: locales tzdata).
-	$(FIRST_START) -run OrdinaryUser
-
-.PHONY: test-first-images
-test-first-images: ## Build the images from a clone with CRLF and umask 077, and start Compose; needs root, Maven and Compose (apt: docker.io debootstrap).
-	BELFRY_TEST_CONTAINERS=docker $(FIRST_START) -run Images
-
-.PHONY: test-arm
-test-arm: ## Run the demo on emulated arm64 and 32-bit ARM; needs root and Linux 6.7 (apt: qemu-user).
-	$(FIRST_START) -run ARM

@@ -17,7 +17,7 @@ SEEDED_TESTS = $(shell grep -hoE '^func Test[[:alnum:]_]*' $(SEEDED_FILES) | cut
 WORLDS := -messages -graph -hosts -timers -admission -holds -slow-commits -pauses -clocks -deployments -overload
 
 .PHONY: test-seeds seeds-properties seeds-sim seeds-model
-test-seeds: ## Run the property tests, the simulator and the model with new seeds; SEED=7 repeats a run.
+test-seeds:
 	@seed=$(or $(SEED),$$((RANDOM * 32768 + RANDOM + 1))); failed=; \
 	for part in seeds-properties seeds-sim seeds-model; do \
 	  echo "=== make $$part SEED=$$seed"; \
@@ -32,26 +32,16 @@ seeds-sim:
 seeds-model:
 	$(GOTEST) ./test/sim/model ./test/sim/health -skip MutantsAreFound -first $(SEED)
 
-.PHONY: sim-day
-sim-day: ## Simulate 1,000 jobs for a day.
-	$(GO) run ./test/sim/run -day -seeds 1
-
-.PHONY: sim-traffic
-sim-traffic: ## Measure the traffic of a worker and a scheduler among 20 to 2,000 workers.
-	$(GO) test -count=1 -v -run Traffic ./test/sim/traffic/
-
 .PHONY: virtual-answers
 virtual-answers: SEEDS = 20
 virtual-answers: ## Give real processes every answer that Kafka allows, in virtual time, with SEEDS (20) seeds.
 	$(GOTEST) -tags synctests -timeout 3h ./test/sim/virtual/ -run EveryAnswer -seeds $(SEEDS)
 
 .PHONY: virtual-day
-virtual-day: ## Run real schedulers and workers with faults for a day of virtual time (9 minutes); SEED=7.
+virtual-day:
 	SPAN=24h $(GO) test -count=1 -tags synctests -timeout 1h -v -run Hours ./test/sim/virtual/ | grep -E 'seed|^(---|ok|FAIL|panic)'
 
-.PHONY: test-spec spec-short
+.PHONY: test-spec
 test-spec: ## Check that an attempt starts at most once, with Spin and in all orders of events (apt: spin gcc).
 	test/spec/check
 	$(GOTEST) -v -run AllOrders ./test/spec -depth 14
-spec-short: ## Check a smaller Spin model. test-long checks the orders of events up to a smaller depth.
-	test/spec/check -short

@@ -22,8 +22,8 @@ LONG := ./test/... ./tools/... ./deploy ./examples/... ./cmd/... \
 # Of those, these judge lateness, so they run after the others.
 LONG_TIMED     := ./test/e2e/hostile
 LONG_COMPUTING := ./test/sim ./test/sim/model ./test/sim/health ./test/spec $(filter ./internal/core/%,$(SAMPLED))
-# These skip all tests unless their own target runs them, so nothing else links them.
-OWN_TARGET := $(addprefix ./test/e2e/,acls alerts clients compose containers cron firststart hosts kubernetes/... login oauth recipes release services systemd workflows)
+# These skip all tests unless their own suite runs them, so nothing else links them.
+OWN_SUITE := $(addprefix ./test/e2e/,acls alerts clients compose containers cron firststart hosts kubernetes/... login oauth recipes release services systemd workflows)
 
 # $(call except,A,B) lists the packages of the patterns A that have tests and are not in B.
 tested = $(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $(1))
@@ -49,7 +49,7 @@ quick-client:
 test-long: build ## Run the slow tests: floods, simulations, whole processes, upgrades; they need Go and the git history.
 	@$(MAKE) --no-print-directory -k -j3 long-waiting long-computing long-virtual
 long-waiting:
-	@$(WITH_BINARY) $(GOTEST) -p 6 $(call except,./test/e2e/...,$(LONG_TIMED) $(OWN_TARGET)) ./internal/worker || failed=1; \
+	@$(WITH_BINARY) $(GOTEST) -p 6 $(call except,./test/e2e/...,$(LONG_TIMED) $(OWN_SUITE)) ./internal/worker || failed=1; \
 	$(WITH_BINARY) $(GOTEST) $(call except,$(SAMPLED) $(LONG),./test/e2e/... $(LONG_COMPUTING) $(VIRTUAL)) || failed=1; \
 	[ -n "$${BELFRY_TEST_SAMPLE:-}" ] || $(WITH_BINARY) $(GOTEST) $(LONG_TIMED); \
 	exit $${failed:-0}
@@ -61,13 +61,20 @@ long-virtual:
 # The gate's part of test-long. Tests that call repo.InSample use fewer seeds or releases. Floods of malformed
 # records and planted faults are left out. `test` has a sample of the other packages of core.
 .PHONY: test-long-sample sample-computing sample-virtual
-test-long-sample: build ## Run test-long with fewer inputs, worlds and old releases, and without planted faults and floods.
+test-long-sample: build
 	@BELFRY_TEST_SAMPLE=1 $(MAKE) --no-print-directory -k -j3 long-waiting sample-computing sample-virtual
 sample-computing:
 	@nice $(GOTEST) -timeout 1h -p 2 -skip 'MutantsAreFound|BugsAreFound|OverloadWithoutKeptSlots' ./test/sim ./test/sim/model ./test/sim/health ./internal/core/shard ./internal/core/claim/...
 # Of the worlds of TestEveryAnswer, this runs rows-1 and scenes-1 for each version of Kafka.
 sample-virtual:
 	@nice $(GOTEST) -timeout 1h -tags synctests -skip 'TestEveryAnswer///-[2-9]$$' $(LONG_VIRTUAL)
+
+.PHONY: suite recipe-of-row
+suite: ## Run one suite of .ci/suites; NAME=fuzz. Without NAME, list the suites.
+	@$(if $(NAME),.ci/run $(NAME),.ci/select)
+# .ci/run sets RECIPE to the command in the suite's row.
+recipe-of-row:
+	$(RECIPE)
 
 # The parts of .ci/suites for test-all; all if empty.
 PARTS ?=
@@ -81,22 +88,18 @@ test-changed: ## Print and run the suites that your changes concern; BASE=main.
 	[ -z "$$suites" ] || .ci/run $$suites
 
 .PHONY: race
-race: build ## Run the quick and the slow tests with the race detector (slow; needs cgo).
+race: build
 	$(WITH_BINARY) $(GO) test -count=1 -race -timeout 1h ./...
 	$(GO) test -count=1 -race -timeout 1h -tags synctests $(VIRTUAL)
 
-# The packages that start goroutines. The tests of server/ingest also cover concurrent use of the history.
-# Only `race` tests cli, server/api and the executors exec and microvm, which take minutes each.
+# The packages for the suite race: those that start goroutines. The tests of server/ingest also cover concurrent use of the history.
+# Only the suite race-all tests cli, server/api and the executors exec and microvm, which take minutes each.
 RACED := $(addprefix ./internal/,app/... telemetry/exporter recovery tokencache kafka/broker/... kafka kafka/metadata kafka/fetch kafka/txn kafka/heartbeat kafka/topicadmin scheduler/... worker $(addprefix worker/,claiming death loop output reporting) worker/keeper worker/image worker/executor) \
   $(addprefix ./internal/worker/executor/,container kubernetes message shim) \
   $(addprefix ./internal/server/,auth hook ingest notify) \
   $(addprefix ./internal/admin/,change direct output recalls scan)
 
-.PHONY: race-short
-race-short: ## Run the tests of concurrent packages with the race detector (needs cgo).
-	CGO_ENABLED=1 $(GOTEST) -race $(RACED)
-
-# Only compiles what race-short runs.
+# Only compiles what the suite race runs.
 .PHONY: race-build
 race-build:
 	CGO_ENABLED=1 $(GO) list -race -test -export $(RACED) >/dev/null
@@ -106,7 +109,7 @@ race-build:
 INPUTS ?= 20000
 
 .PHONY: fuzz
-fuzz: ## Give each fuzz target INPUTS (20000) inputs.
+fuzz:
 	@grep -rlE '^func Fuzz' --include='*_test.go' internal | while read -r file; do \
 	  for target in $$(sed -nE 's/^func (Fuzz[A-Za-z0-9_]*)\(.*/\1/p' "$$file"); do \
 	    echo "== $$(dirname "$$file") $$target"; \

@@ -1,6 +1,6 @@
 # Runs the gate and builds the images for each push and each release. A pull request gets the gate and the
 # suites that it concerns. Once a week, all suites and govulncheck run. .ci/suites lists the suites.
-# The only actions are GitHub's own. `make test-workflows` tests this file.
+# The only actions are GitHub's own. `make suite NAME=workflows` tests this file.
 name: ci
 
 on:

@@ -17,7 +17,7 @@ import (
 
 // row is a suite of .ci/suites.
 type row struct {
-	name             string
+	name, recipe     string
 	arguments, paths []string
 }
 
@@ -30,39 +30,119 @@ func readRows(t *testing.T) (rows []row) {
 		columns := strings.Split(line, " |")
 		require.Len(t, columns, 6, "the columns of %s", line)
 		require.Regexp(t, `^ +[1-9][0-9]*$`, columns[2], "the minutes of %s", line)
-		rows = append(rows, row{name: strings.TrimSpace(columns[0]), arguments: strings.Fields(columns[3]), paths: strings.Fields(columns[5])})
+		arguments, recipe, _ := strings.Cut(columns[3], ";")
+		rows = append(rows, row{name: strings.TrimSpace(columns[0]), recipe: recipe, arguments: strings.Fields(arguments), paths: strings.Fields(columns[5])})
 	}
 	return rows
 }
 
-// readTargets returns the targets that `make help-all` lists, each with its heading.
-func readTargets(t *testing.T) map[string]string {
+// target is a target of a file in mk/.
+type target struct {
+	heading string
+	listed  bool // by `make help-all`
+}
+
+// readTargets returns the targets by name, and the text of their files.
+func readTargets(t *testing.T) (targets map[string]target, text string) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(repo.Path(t, "mk"), "*.mk"))
 	require.NoError(t, err)
-	targets := map[string]string{}
+	targets = map[string]target{}
 	for _, file := range files {
-		text := read(t, file)
-		heading, _, _ := strings.Cut(strings.TrimPrefix(text, "##@ "), "\n")
-		for _, match := range regexp.MustCompile(`(?m)^([a-z][a-z0-9-]*):.*## `).FindAllStringSubmatch(text, -1) {
-			targets[match[1]] = heading
+		content := read(t, file)
+		text += content
+		heading, _, _ := strings.Cut(strings.TrimPrefix(content, "##@ "), "\n")
+		for _, match := range regexp.MustCompile(`(?m)^([a-z][a-z0-9-]*):(.*## )?`).FindAllStringSubmatch(content, -1) {
+			targets[match[1]] = target{heading: heading, listed: match[2] != ""}
 		}
 	}
 	require.Contains(t, targets, "test")
-	return targets
+	return targets, text
+}
+
+func isInRow(rows []row, target string) bool {
+	return slices.ContainsFunc(rows, func(r row) bool { return slices.Contains(r.arguments, target) })
 }
 
 func TestEachTestTargetIsInARow(t *testing.T) {
-	noSuites := []string{"test-all", "test-changed", "promises", "mutation", "fmt", "generate", "screenshots", "diagrams", "chaos-heal"}
+	noSuites := []string{"suite", "test-all", "test-changed", "promises", "mutation", "fmt", "generate", "screenshots", "diagrams", "chaos-heal"}
 	isTestHeading := regexp.MustCompile(`^(Test|Check|Simulate)`).MatchString
 	rows := readRows(t)
-	for target, heading := range readTargets(t) {
-		isTest := strings.HasPrefix(target, "test") || isTestHeading(heading)
-		inRow := slices.ContainsFunc(rows, func(r row) bool { return slices.Contains(r.arguments, target) })
-		if isTest && !inRow && !slices.Contains(noSuites, target) {
-			t.Errorf("No suite runs make %s. Add a row to .ci/suites.", target)
+	targets, _ := readTargets(t)
+	for name, target := range targets {
+		isListedTest := target.listed && isTestHeading(target.heading)
+		isTest := strings.HasPrefix(name, "test") || isListedTest
+		if isTest && !isInRow(rows, name) && !slices.Contains(noSuites, name) {
+			t.Errorf("No suite runs make %s. Add a row to .ci/suites.", name)
 		}
 	}
+}
+
+func TestEachUnlistedTargetIsUsed(t *testing.T) {
+	rows := readRows(t)
+	targets, text := readTargets(t)
+	text += read(t, repo.Path(t, "Makefile")) + read(t, repo.Path(t, ".ci/run"))
+	// Comments and the declarations of targets are no uses.
+	text = regexp.MustCompile(`(?m)^\.PHONY:.*|(^| )#.*|^[a-z0-9-]+:`).ReplaceAllString(text, "")
+	used := regexp.MustCompile(`[\w-]+`).FindAllString(text, -1)
+	for name, target := range targets {
+		if !target.listed && !isInRow(rows, name) && !slices.Contains(used, name) {
+			t.Errorf("Nothing runs make %s. Add a row to .ci/suites, or delete the target.", name)
+		}
+	}
+}
+
+// make expands a misspelt variable to nothing, and the test that it should have enabled would skip itself.
+func TestRecipesOfRowsUseDefinedVariables(t *testing.T) {
+	withoutDefault := []string{"CURDIR", "SEED", "KINDS", "DASHBOARDS", "ENGINE"}
+	_, text := readTargets(t)
+	text += read(t, repo.Path(t, "Makefile"))
+	for _, r := range readRows(t) {
+		for _, match := range regexp.MustCompile(`\$\(([A-Z_]+)\)`).FindAllStringSubmatch(r.recipe, -1) {
+			defined := regexp.MustCompile(`(?m)^` + match[1] + ` *[:?]?=`).MatchString(text)
+			if !defined && !slices.Contains(withoutDefault, match[1]) {
+				t.Errorf("The suite %s uses %s, which the Makefile does not define.", r.name, match[0])
+			}
+		}
+	}
+}
+
+func TestMentionedSuitesExist(t *testing.T) {
+	trackedFiles(t, "Makefile") // skips the test outside a clone
+	rows := readRows(t)
+	mentions := run(t, repo.Path(t, "."), "git", "grep", "-oE", "make suite NAME=[a-z][a-z0-9.-]*[a-z0-9]")
+	for mention := range strings.Lines(mentions) {
+		_, name, _ := strings.Cut(strings.TrimSpace(mention), "NAME=")
+		if !slices.ContainsFunc(rows, func(r row) bool { return r.name == name }) {
+			t.Errorf("There is no such suite: %s", mention)
+		}
+	}
+}
+
+func TestMakeSuiteRunsTheRecipeOfARow(t *testing.T) {
+	dir := t.TempDir()
+	for _, file := range trackedFiles(t, "Makefile", "mk", ".ci", "test/e2e/acceptance/testdata") {
+		write(t, dir, file, read(t, repo.Path(t, file)))
+	}
+	// .ci/run installs nothing if it finds helm and the programs of .ci/packages.
+	write(t, dir, ".ci/packages", "make make\n")
+	write(t, dir, "bin/helm", "")
+	t.Setenv("PATH", filepath.Join(dir, "bin")+string(os.PathListSeparator)+os.Getenv("PATH"))
+	run(t, dir, "chmod", "+x", ".ci/run", ".ci/select", "bin/helm")
+	if exec.CommandContext(t.Context(), "bash", "-c", `[ "${BASH_VERSINFO[0]}" -ge 4 ]`).Run() != nil {
+		t.Skip("NOT CHECKED: .ci/run needs bash 4")
+	}
+	write(t, dir, ".ci/suites", `good | go | 9 | help; echo '^a  b$$' $(firstword $(KAFKAS)) >result | |
+bad  | go | 9 | ; false | |
+`)
+
+	require.Contains(t, run(t, dir, "make", "suite"), "good\nbad\n")
+	require.Contains(t, run(t, dir, "make", "suite", "NAME=good", "KAFKAS=1.2 3.4"), "make demo", "the target before the semicolon")
+	require.Equal(t, "^a  b$ 1.2\n", read(t, filepath.Join(dir, "result")))
+
+	out, err := exec.CommandContext(t.Context(), "make", "-C", dir, "suite", "NAME=bad").CombinedOutput()
+	require.Error(t, err)
+	require.Contains(t, string(out), "bad: FAILED")
 }
 
 // The rows for any file do not count, or this test could not fail.
@@ -83,14 +163,15 @@ func TestEachPackageIsInARow(t *testing.T) {
 }
 
 func TestRowsNameWhatExists(t *testing.T) {
-	targets, files, names := readTargets(t), trackedFiles(t, "."), map[string]bool{}
+	targets, _ := readTargets(t)
+	files, names := trackedFiles(t, "."), map[string]bool{}
 	for _, r := range readRows(t) {
 		require.NotContains(t, names, r.name, "two rows have one name")
 		names[r.name] = true
 		for _, argument := range r.arguments {
 			isTarget := !strings.HasPrefix(argument, "-") && !strings.Contains(argument, "=")
-			if isTarget && targets[argument] == "" {
-				t.Errorf("The suite %s runs make %s, which make help-all does not list.", r.name, argument)
+			if _, exists := targets[argument]; isTarget && !exists {
+				t.Errorf("The suite %s runs make %s, which does not exist.", r.name, argument)
 			}
 		}
 		for _, prefix := range r.paths {

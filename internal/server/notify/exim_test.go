@@ -49,7 +49,7 @@ plain:
 func TestEmailOnExim(t *testing.T) {
 	program := os.Getenv("BELFRY_TEST_EXIM")
 	if program == "" {
-		t.Skip("SKIPPED: mail to a real Exim is tested by make test-mail")
+		t.Skip("SKIPPED: mail to a real Exim is tested by make suite NAME=mail")
 	}
 	dir := t.TempDir()
 	require.NoError(t, os.Chmod(filepath.Dir(dir), 0o755)) // Exim gives up root

@@ -17,10 +17,10 @@ import (
 
 const patience = 4 * time.Minute
 
-// need returns the variable with which a target of the Makefile enables a test, or skips the test.
-func need(t *testing.T, variable, target string) string {
+// need returns the variable with which a suite enables a test, or skips the test.
+func need(t *testing.T, variable, suite string) string {
 	if os.Getenv(variable) == "" {
-		t.Skipf("SKIPPED: make %s runs it", target)
+		t.Skipf("SKIPPED: make suite NAME=%s runs it", suite)
 	}
 	return os.Getenv(variable)
 }

@@ -21,7 +21,7 @@ var hookScript string
 // TestCompose starts the profile full. Three more workers run on this machine.
 func TestCompose(t *testing.T) {
 	project := fmt.Sprint("belfry-acceptance-", os.Getpid())
-	command := strings.Fields(need(t, "BELFRY_TEST_COMPOSE", "test-compose"))
+	command := strings.Fields(need(t, "BELFRY_TEST_COMPOSE", "compose"))
 	compose := program(t, append(command, "-p", project, "-f", repo.Path(t, "deploy/compose/compose.yaml"), "--profile", "full")...)
 	docker := program(t, "docker")
 	for _, port := range []string{"PORT_KAFKA_1", "PORT_KAFKA_2", "PORT_KAFKA_3", "PORT_SERVER"} {
@@ -54,7 +54,7 @@ func TestCompose(t *testing.T) {
 
 // TestHelm installs both charts with the scripts of docs/operating/kubernetes.md.
 func TestHelm(t *testing.T) {
-	need(t, "BELFRY_TEST_KUBERNETES", "test-kubernetes")
+	need(t, "BELFRY_TEST_KUBERNETES", "kubernetes")
 	kubectl := program(t, "kubectl", "--namespace", "belfry")
 	script := func(name string, args ...string) { program(t, repo.Path(t, "bin/"+name))(args...) }
 	for _, namespace := range []string{"belfry", "kafka"} {

@@ -33,7 +33,7 @@ type counterparts struct {
 }
 
 func startCounterparts(t *testing.T) *counterparts {
-	programs := need(t, "BELFRY_TEST_INTEGRATIONS", "test-integrations")
+	programs := need(t, "BELFRY_TEST_INTEGRATIONS", "otel-proxy")
 	c := &counterparts{dir: t.TempDir(), provider: startProvider(t)}
 	c.startShop(t)
 

@@ -40,7 +40,7 @@ func TestUp(t *testing.T) {
 // TestLeastRights follows "Permissions" in docs/operating/kafka.md, on a Kafka that refuses what was not granted.
 func TestLeastRights(t *testing.T) {
 	roles := []string{"scheduler", "server", "operator"}
-	k := kafkatest.Run(t, kafkatest.Options{Version: need(t, "BELFRY_TEST_ACCEPTANCE", "test-acceptance"), Brokers: 1, Users: roles})
+	k := kafkatest.Run(t, kafkatest.Options{Version: need(t, "BELFRY_TEST_ACCEPTANCE", "acceptance"), Brokers: 1, Users: roles})
 	as := func(user string) *site.Site {
 		return newSite(t, "BELFRY_BROKERS="+k.Brokers()[0], "BELFRY_SASL_MECHANISM=PLAIN", "BELFRY_SASL_USER="+user, "BELFRY_SASL_PASSWORD="+user, "BELFRY_CREATE_TOPICS=false")
 	}

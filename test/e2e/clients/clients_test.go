@@ -25,7 +25,7 @@ const patience = 2 * time.Minute
 func TestClientsReadMessages(t *testing.T) {
 	installed := os.Getenv("BELFRY_TEST_CLIENTS")
 	if installed == "" {
-		t.Skip("SKIPPED: it needs kcat, Python and Node.js; run make test-clients")
+		t.Skip("SKIPPED: it needs kcat, Python and Node.js; run make suite NAME=clients")
 	}
 	page, err := os.ReadFile(repo.Path(t, "docs/jobs/kafka-messages.md"))
 	require.NoError(t, err)

@@ -2,5 +2,5 @@
 // KafkaJS read the messages of jobs from `belfry up`, with the examples of docs/jobs/kafka-messages.md.
 // Java's client and librdkafka set timers in their own transactions on real Kafka.
 //
-// BELFRY_TEST_CLIENTS names the folder into which `make test-clients` installs the packages of Python and Node.js.
+// BELFRY_TEST_CLIENTS names the folder into which `make suite NAME=clients` installs the packages of Python and Node.js.
 package clients

@@ -27,7 +27,7 @@ const (
 func TestClientsSetTimers(t *testing.T) {
 	installed := os.Getenv("BELFRY_TEST_CLIENTS")
 	if installed == "" {
-		t.Skip("SKIPPED: it needs a JDK, Maven and Python; run make test-clients")
+		t.Skip("SKIPPED: it needs a JDK, Maven and Python; run make suite NAME=clients")
 	}
 	s := newShop(t)
 	jars, err := kafkatest.Jars(t.Context(), kafkatest.Latest)

@@ -68,7 +68,7 @@ func current() version {
 }
 
 // sampledReleases returns the releases for the tests of job files: all of them,
-// or only the last one in `make test-long-sample`.
+// or only the last one in `make suite NAME=long-sample`.
 func sampledReleases() []Release {
 	if repo.InSample() {
 		return []Release{Latest()}

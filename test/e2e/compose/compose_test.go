@@ -21,7 +21,7 @@ import (
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
-// make test-compose sets the command of Compose; BELFRY_TEST_PROFILE=small is for
+// make suite NAME=compose sets the command of Compose; BELFRY_TEST_PROFILE=small is for
 // machines that bear no three brokers.
 const (
 	composeVariable = "BELFRY_TEST_COMPOSE"
@@ -72,7 +72,7 @@ func TestNothingIsLost(t *testing.T) {
 func newProject(t *testing.T, jobs string, images ...string) *project {
 	text := os.Getenv(composeVariable)
 	if text == "" {
-		t.Skip("make test-compose runs it")
+		t.Skip("make suite NAME=compose runs it")
 	}
 	command := strings.Fields(text)
 	if _, err := exec.LookPath(command[0]); err != nil {

@@ -26,7 +26,7 @@ type terminal struct {
 // newTerminal returns a terminal whose Compose project is removed after the test.
 func newTerminal(t *testing.T, dir string) *terminal {
 	if os.Getenv(composeVariable) == "" {
-		t.Skip("make test-compose runs it")
+		t.Skip("make suite NAME=compose runs it")
 	}
 	term := &terminal{t: t, dir: dir, project: fmt.Sprintf("belfry-%s-%d", strings.ToLower(t.Name()), os.Getpid())}
 	term.env = append(os.Environ(), "COMPOSE_PROJECT_NAME="+term.project)

@@ -17,7 +17,7 @@ import (
 // are killed and frozen.
 func TestOneContainerPerAttempt(t *testing.T) {
 	if os.Getenv(docker.Variable) == "" {
-		t.Skip("SKIPPED: this test needs a real container engine; run make test-containers")
+		t.Skip("SKIPPED: this test needs a real container engine; run make suite NAME=containers")
 	}
 	broker := kafkatest.Run(t, kafkatest.Options{Brokers: 1})
 	w := newWorld(t, broker.Brokers()...)

@@ -18,7 +18,7 @@ func TestARM(t *testing.T) {
 		machine        elf.Machine
 	}{{"arm64", "qemu-aarch64", elf.EM_AARCH64}, {"arm", "qemu-arm", elf.EM_ARM}} {
 		t.Run(c.arch, func(t *testing.T) {
-			need(t, "test-arm", "unshare", c.emulator)
+			need(t, "arm", "unshare", c.emulator)
 			dir := t.TempDir()
 			term := terminal{dir: filepath.Join(dir, "belfry"), env: os.Environ(), enter: emulating(c.emulator, c.machine)}.
 				with("GOARCH="+c.arch, "CGO_ENABLED=0", "MAKEFLAGS=", "XDG_STATE_HOME="+dir, "XDG_RUNTIME_DIR="+dir)

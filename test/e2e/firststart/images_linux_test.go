@@ -15,7 +15,7 @@ import (
 // TestImages starts Compose in a clone with the line endings of Git for Windows, and with umask 077.
 // The engine cannot reach a registry, so images-local builds the images.
 func TestImages(t *testing.T) {
-	need(t, "test-first-images", "dockerd", "debootstrap", "mvn")
+	need(t, "first-images", "dockerd", "debootstrap", "mvn")
 	if err := exec.CommandContext(t.Context(), "docker", "compose", "version").Run(); err != nil {
 		t.Skip("SKIPPED: Docker's plugin compose is not installed")
 	}

@@ -25,10 +25,10 @@ import (
 const patience = 10 * time.Minute
 
 // need skips the test unless its target runs it, as root and with these programs.
-func need(t *testing.T, target string, programs ...string) {
+func need(t *testing.T, suite string, programs ...string) {
 	t.Helper()
 	if os.Getenv("BELFRY_TEST_FIRST_START") == "" || os.Getuid() != 0 {
-		t.Skipf("SKIPPED: run make %s as root", target)
+		t.Skipf("SKIPPED: run make suite NAME=%s as root", suite)
 	}
 	for _, program := range programs {
 		if _, err := exec.LookPath(program); err != nil {

@@ -15,7 +15,7 @@ import (
 
 // TestOrdinaryUser builds a source archive with empty caches, in a path with a space and an accent.
 func TestOrdinaryUser(t *testing.T) {
-	need(t, "test-first-start", "unshare", "setpriv", "localedef")
+	need(t, "first-start", "unshare", "setpriv", "localedef")
 	home := newUser(t)
 	inArchive := func(t *testing.T, name, umask string) terminal {
 		t.Helper()

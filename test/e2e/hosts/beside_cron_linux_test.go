@@ -50,7 +50,7 @@ exec /usr/sbin/cron -f -L 0
 // minutes, then its worker is restarted, and then the centre. A due time passes during each of those.
 func TestBesideCron(t *testing.T) {
 	if _, err := os.Stat("/usr/sbin/cron"); err != nil {
-		t.Skip("SKIPPED: make test-beside-cron runs this test, and needs Debian's package cron")
+		t.Skip("SKIPPED: make suite NAME=beside-cron runs this test, and needs Debian's package cron")
 	}
 	w, stopCentre := newWorldWithUp(t)
 	w.run(centre, "belfry host add web1 --cluster cluster-a > web1.join")

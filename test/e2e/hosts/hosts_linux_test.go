@@ -37,7 +37,7 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	if os.Getenv("BELFRY_TEST_HOSTS") == "" || os.Geteuid() != 0 {
-		t.Skip("SKIPPED: make test-hosts runs this test, and needs root for network namespaces")
+		t.Skip("SKIPPED: make suite NAME=hosts runs this test, and needs root for network namespaces")
 	}
 	w := &world{t: t, dir: t.TempDir(), bin: t.TempDir(), machines: map[string]*kafkatest.Host{}}
 	bin, err := site.Binary(t.Context(), t.TempDir())

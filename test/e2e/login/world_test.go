@@ -42,7 +42,7 @@ func newWorld(t *testing.T) *world {
 	t.Helper()
 	keycloak := os.Getenv("BELFRY_TEST_KEYCLOAK")
 	if keycloak == "" {
-		t.Skip("SKIPPED: it needs Keycloak, nginx and Chromium; make test-login runs it")
+		t.Skip("SKIPPED: it needs Keycloak, nginx and Chromium; make suite NAME=login runs it")
 	}
 	dir := site.TempDir(t)
 	program, err := site.Binary(t.Context(), dir)

@@ -29,7 +29,7 @@ type machine struct {
 func newMachine(t *testing.T, text string, programs ...string) *machine {
 	t.Helper()
 	if os.Getenv("BELFRY_TEST_RECIPES") == "" {
-		t.Skip("THE RECIPES ARE NOT TESTED: run make test-recipes")
+		t.Skip("THE RECIPES ARE NOT TESTED: run make suite NAME=recipes")
 	}
 	for _, program := range programs {
 		if _, err := exec.LookPath(program); err != nil {

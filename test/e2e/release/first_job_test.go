@@ -20,7 +20,7 @@ const variable = "BELFRY_TEST_RELEASE"
 func need(t *testing.T, programs ...string) {
 	t.Helper()
 	if os.Getenv(variable) == "" {
-		t.Skipf("SKIPPED: %s is not set; run make test-release", variable)
+		t.Skipf("SKIPPED: %s is not set; run make suite NAME=release", variable)
 	}
 	for _, name := range programs {
 		if _, err := exec.LookPath(name); err != nil {

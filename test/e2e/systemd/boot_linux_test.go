@@ -28,7 +28,7 @@ const (
 func TestInDebian(t *testing.T) {
 	bin := os.Getenv("BELFRY_TEST_SYSTEMD")
 	if bin == "" {
-		t.Skip("SKIPPED, systemd does not start the units: make test-systemd does")
+		t.Skip("SKIPPED, systemd does not start the units: make suite NAME=systemd does")
 	}
 	kernels, err := filepath.Glob(filepath.Join(bin, "microvm", "boot", "vmlinu*"))
 	require.NoError(t, err)

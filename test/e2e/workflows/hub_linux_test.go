@@ -27,7 +27,7 @@ type hub struct {
 func newHub(t *testing.T) *hub {
 	t.Helper()
 	if os.Getenv("BELFRY_TEST_WORKFLOWS") == "" {
-		t.Skip("THE WORKFLOWS ARE NOT TESTED: run make test-workflows")
+		t.Skip("THE WORKFLOWS ARE NOT TESTED: run make suite NAME=workflows")
 	}
 	h := &hub{t: t, dir: t.TempDir()}
 	h.clone = filepath.Join(h.dir, "clone")

@@ -42,7 +42,7 @@ type Engine struct {
 func Start(t testing.TB) *Engine {
 	t.Helper()
 	if os.Getenv(Variable) == "" {
-		t.Skip("SKIPPED: this test needs a real container engine; run make test-containers")
+		t.Skip("SKIPPED: this test needs a real container engine; run make suite NAME=containers")
 	}
 	dir, err := shortTempDir()
 	require.NoError(t, err)

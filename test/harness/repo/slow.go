@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// InSample reports whether `make test-long-sample` runs the test, which should then use fewer inputs.
+// InSample reports whether `make suite NAME=long-sample` runs the test, which should then use fewer inputs.
 func InSample() bool { return os.Getenv("BELFRY_TEST_SAMPLE") != "" }
 
 // Slow marks a test as slow, and skips it under -short. The reason says what

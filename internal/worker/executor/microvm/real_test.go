@@ -50,13 +50,13 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// parts returns the kernel and the busybox that `make test-microvm` and `make
-// test-firecracker` have laid out, and which VMM to test.
+// parts returns the kernel and the busybox that the suites microvm and
+// firecracker have laid out, and which VMM to test.
 func parts(t testing.TB) (vmm microvm.VMM, kernel, busybox string) {
 	t.Helper()
 	dir := os.Getenv("BELFRY_TEST_MICROVM")
 	if dir == "" {
-		t.Skip("SKIPPED, no virtual machine is booted: make test-microvm does")
+		t.Skip("SKIPPED, no virtual machine is booted: make suite NAME=microvm does")
 	}
 	kernels, err := filepath.Glob(filepath.Join(dir, "boot", "vmlinu*"))
 	require.NoError(t, err)
