@@ -209,27 +209,20 @@ linters:
             - github.com/belfry-cron/belfry/internal/worker/executor$
             - github.com/belfry-cron/belfry/internal/worker/keeper$
           deny: *worker-layers
-        worker-process:
+        worker-services:
           list-mode: lax
-          files: ["**/internal/worker/process/*.go"]
+          files:
+            - "**/internal/worker/reporting/*.go"
+            - "**/internal/worker/output/*.go"
+            - "**/internal/worker/cpuuse/*.go"
           allow:
             - github.com/belfry-cron/belfry/internal/worker/incarnation$
             - github.com/belfry-cron/belfry/internal/worker/metrics$
             - github.com/belfry-cron/belfry/internal/worker/topics$
             - github.com/belfry-cron/belfry/internal/worker/inbox$
-            - github.com/belfry-cron/belfry/internal/worker/status$
             - github.com/belfry-cron/belfry/internal/worker/death$
             - github.com/belfry-cron/belfry/internal/worker/executor$
-          deny: *worker-layers
-        worker-writers:
-          list-mode: lax
-          files:
-            - "**/internal/worker/reporting/*.go"
-            - "**/internal/worker/output/*.go"
-          allow:
-            - github.com/belfry-cron/belfry/internal/worker/metrics$
-            - github.com/belfry-cron/belfry/internal/worker/process$
-            - github.com/belfry-cron/belfry/internal/worker/executor$
+            - github.com/belfry-cron/belfry/internal/worker/keeper$
           deny: *worker-layers
         worker-parts:
           list-mode: lax
@@ -241,9 +234,10 @@ linters:
           allow:
             - github.com/belfry-cron/belfry/internal/worker/incarnation$
             - github.com/belfry-cron/belfry/internal/worker/metrics$
+            - github.com/belfry-cron/belfry/internal/worker/topics$
             - github.com/belfry-cron/belfry/internal/worker/inbox$
             - github.com/belfry-cron/belfry/internal/worker/status$
-            - github.com/belfry-cron/belfry/internal/worker/process$
+            - github.com/belfry-cron/belfry/internal/worker/death$
             - github.com/belfry-cron/belfry/internal/worker/reporting$
             - github.com/belfry-cron/belfry/internal/worker/output$
             - github.com/belfry-cron/belfry/internal/worker/executor$

@@ -18,12 +18,13 @@
 //	loop
 //	claiming, control, running, heartbeats    none of them imports another
 //	reporting, output, cpuuse
-//	process                                   hands the packages below it to those above
 //	inbox, status, death
 //	incarnation, topics, metrics
 //
-// The way back to the loop is a channel, in package inbox. What goroutines share besides that is mostly in
-// package status.
+// The constructor of each part takes what that part uses, and wire.go shows who gets what.
+//
+// The way back to the loop is a channel, in package inbox, which has a method for each question that a part may
+// ask. What goroutines share besides that is mostly in package status.
 //
 // Workers and schedulers exchange records in topics and nothing else: this package must never import
 // scheduler or shard.

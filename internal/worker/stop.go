@@ -42,7 +42,7 @@ func (w *worker) watchFinish(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-w.o.Finish:
-			w.p.Inbox.Send(claim.Finish{})
+			w.inbox.Send(claim.Finish{})
 			if commands, _ := w.runner.Commands(); len(commands) > 0 {
 				w.o.Log.Info("this worker stops when its running commands have finished", "commands", run.JobList(commands))
 			}

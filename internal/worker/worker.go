@@ -13,7 +13,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/time/rate"
 
 	"github.com/belfry-cron/belfry/internal/core/claim"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -26,10 +25,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 	"github.com/belfry-cron/belfry/internal/worker/claiming"
 	"github.com/belfry-cron/belfry/internal/worker/control"
-	"github.com/belfry-cron/belfry/internal/worker/cpuuse"
 	"github.com/belfry-cron/belfry/internal/worker/death"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
-	"github.com/belfry-cron/belfry/internal/worker/executor/shim"
 	"github.com/belfry-cron/belfry/internal/worker/heartbeats"
 	"github.com/belfry-cron/belfry/internal/worker/inbox"
 	"github.com/belfry-cron/belfry/internal/worker/incarnation"
@@ -38,8 +35,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/worker/metrics"
 	"github.com/belfry-cron/belfry/internal/worker/output"
 	"github.com/belfry-cron/belfry/internal/worker/outputlog"
-	"github.com/belfry-cron/belfry/internal/worker/process"
-	"github.com/belfry-cron/belfry/internal/worker/reporting"
 	"github.com/belfry-cron/belfry/internal/worker/running"
 	"github.com/belfry-cron/belfry/internal/worker/secret"
 	"github.com/belfry-cron/belfry/internal/worker/status"
@@ -225,16 +220,27 @@ func (o *Options) callKinds() []job.Kind {
 // goroutine that called Run uses it, and no part has a pointer to it.
 type worker struct {
 	o Options
-	p *process.Process
+
+	// These are set by newWorker, and shared by the parts.
+	self    *incarnation.Self
+	topics  *topics.Topics
+	inbox   *inbox.Inbox
+	status  *status.Worker
+	metrics *metrics.Metrics
+	// client does all reading but that of the queues.
+	client *kgo.Client
 	// reports, outputs and each lane have clients of their own, so that none waits behind the records of another.
 	reports, outputs *kafka.Writer
+
+	// lastHeartbeat is set by openExecutors.
+	lastHeartbeat *death.LastHeartbeat
 
 	// These are set by wire.
 	heartbeater *heartbeats.Heartbeater
 	runner      *running.Runner
 	follower    *control.Follower
+	claimers    *claiming.Claimers
 	loop        *loop.Loop
-	reporter    *reporting.Reporter
 }
 
 // Run runs a worker until ctx ends. Then the worker returns the runs that have not
@@ -248,9 +254,9 @@ func Run(ctx context.Context, o Options) error {
 	}
 	defer w.close()
 	if w.o.Observe != nil {
-		w.o.Observe(w.p.Status.Readiness)
+		w.o.Observe(w.status.Readiness)
 	}
-	defer context.AfterFunc(ctx, func() { w.p.Status.Leaving.Set(time.Now()) })()
+	defer context.AfterFunc(ctx, func() { w.status.Leaving.Set(time.Now()) })()
 	own, err := w.openExecutors(ctx)
 	if err != nil {
 		return err
@@ -277,12 +283,14 @@ func (w *worker) openExecutors(ctx context.Context) (executor.Table, error) {
 	host := executor.Host{Name: w.o.Name, Keeper: w.o.Keeper, Registry: w.o.Registry, Log: w.o.Log}
 	host.Settings.Exec = w.o.Commands.execSettings()
 	own, err := w.o.Drivers.Open(ctx, true, host)
+	var register func([]byte)
 	for kind, e := range own {
 		w.o.Executors[kind] = e
 		if reporter, ok := e.(executor.DeathReporter); ok {
-			w.p.LastHeartbeat.Register = reporter.SetDeathMessage
+			register = reporter.SetDeathMessage
 		}
 	}
+	w.lastHeartbeat = death.NewLastHeartbeat(w.o.Executors, register)
 	return own, err
 }
 
@@ -297,28 +305,25 @@ func newWorker(o Options) (*worker, error) {
 		}
 	}
 	self := &incarnation.Self{Name: o.Name, StartedAt: time.Now()}
-	w := &worker{o: o, p: &process.Process{
-		Kafka: o.Kafka, Names: o.Names, Cluster: o.Cluster, Executors: o.Executors,
-		Successor: o.Successor, SlowWhenIdle: o.SlowWhenIdle, OnEvent: o.OnEvent, Log: o.Log,
-		Self: self, Topics: topics.New(o.Names, o.Cluster), Inbox: inbox.New(), Status: status.New(self),
-		LastHeartbeat: &death.LastHeartbeat{Executors: o.Executors}, Metrics: metrics.New(o.Registry),
-	}}
+	w := &worker{
+		o: o, self: self, topics: topics.New(o.Names, o.Cluster), inbox: inbox.New(), status: status.New(self), metrics: metrics.New(o.Registry),
+	}
 	for _, q := range o.Queues {
 		// Without slots, partitions would be owned and never read.
 		if slots := o.slots()[q]; slots > 0 {
-			w.p.Status.Queues[q] = &status.Queue{}
-			w.p.Metrics.Slots.WithLabelValues(string(q)).Set(float64(slots))
+			w.status.Queues[q] = &status.Queue{}
+			w.metrics.Slots.WithLabelValues(string(q)).Set(float64(slots))
 		}
 	}
-	w.p.Status.Expose(w.p.Metrics.Factory)
-	if len(w.p.Status.Queues) == 0 {
+	w.status.Expose(w.metrics.Factory)
+	if len(w.status.Queues) == 0 {
 		return nil, fmt.Errorf("worker %s has no slots for any of its queues %v", o.Name, o.Queues)
 	}
 	var errs [3]error
-	w.p.Client, errs[0] = o.Kafka.Client()
-	w.p.Kafka.MetadataClient = w.p.Client
-	w.reports, errs[1] = w.p.Kafka.NewWriter(kgo.MaxBufferedRecords(maxReports), kgo.ProducerLinger(reportLinger))
-	w.outputs, errs[2] = w.p.Kafka.NewWriter(output.ClientOptions()...)
+	w.client, errs[0] = o.Kafka.Client()
+	w.o.Kafka.MetadataClient = w.client
+	w.reports, errs[1] = w.o.Kafka.NewWriter(kgo.MaxBufferedRecords(maxReports), kgo.ProducerLinger(reportLinger))
+	w.outputs, errs[2] = w.o.Kafka.NewWriter(output.ClientOptions()...)
 	if err := errors.Join(errs[:]...); err != nil {
 		w.close()
 		return nil, err
@@ -330,52 +335,23 @@ func newWorker(o Options) (*worker, error) {
 // partition counts, its incarnation, and the stored recalls. Run calls it after openExecutors. It returns the
 // offset from which to follow the control topic.
 func (w *worker) prepare(ctx context.Context) (offsets map[int32]int64, err error) {
-	if err := w.p.Topics.Learn(ctx, w.p.Client); err != nil {
+	if err := w.topics.Learn(ctx, w.client); err != nil {
 		return nil, err
 	}
 	if len(w.o.callKinds()) == 0 {
 		w.o.CallSlots = 0
 	}
-	members := incarnation.Members{Client: w.p.Client, Kafka: w.p.Kafka, Topic: w.o.Names.Members(), Lanes: min(int(w.p.Topics.Members.Partitions()), member.LanesMost)}
-	w.wire(members.Lanes)
-	if err := w.heartbeater.Connect(); err != nil {
+	members := incarnation.Members{Client: w.client, Kafka: w.o.Kafka, Topic: w.o.Names.Members(), Lanes: min(int(w.topics.Members.Partitions()), member.LanesMost)}
+	if err := w.wire(members.Lanes); err != nil {
 		return nil, err
 	}
 	for _, q := range []run.Queue{claim.QueueHeavy, claim.QueueCalls} {
-		w.p.Metrics.Slots.WithLabelValues(string(q)).Set(float64(w.o.slots()[q]))
+		w.metrics.Slots.WithLabelValues(string(q)).Set(float64(w.o.slots()[q]))
 	}
-	if err := w.p.Self.Load(ctx, members); err != nil {
+	if err := w.self.Load(ctx, members); err != nil {
 		return nil, err
 	}
 	return w.follower.ReadStored(ctx, w.loop.Step)
-}
-
-// wire creates the parts of the worker, and gives each the others that it calls. It starts nothing. prepare
-// calls it once the executors are open and the partition counts are known.
-func (w *worker) wire(lanes int) {
-	p, o, commands := w.p, &w.o, &w.o.Commands
-	w.reporter = &reporting.Reporter{P: p, Writer: w.reports}
-	out := &output.Writer{
-		P: p, Kafka: w.outputs, Max: cmp.Or(commands.MaxOutput, output.DefaultMax), LossWarnings: rate.Sometimes{Interval: time.Minute},
-		Budgets: output.NewBudgets(cmp.Or(commands.OutputBudget, max(output.DefaultBudget, commands.MaxOutput))),
-	}
-	w.runner = &running.Runner{
-		P: p, Owner: shim.Owner{Installation: p.Topics.Installation, Worker: o.Name}, Reporter: w.reporter, Output: out,
-		Keeper: o.Keeper, Shim: o.Shim, Exec: commands.execSettings(), Policy: commands.Rules.Policy,
-		Secrets: &commands.Secrets, OnClientCertificate: o.OnClientCertificate, OutputLog: commands.OutputLog, Tracer: commands.Tracer,
-	}
-	w.heartbeater = &heartbeats.Heartbeater{P: p, Output: out, Fixed: member.Heartbeat{
-		ID: o.Name, Role: member.RoleWorker, Host: o.Host, Version: o.Version, Zones: o.Zones, StartedAt: p.Self.StartedAt.UTC().Round(0),
-		Lanes: lanes, Cluster: o.Cluster, Reads: job.NewestVersion, Labels: o.Labels, Temporary: o.Temporary, CallExecutors: o.callKinds(), ChecksStarts: true,
-	}}
-	w.follower = control.NewFollower(p, w.reporter)
-	w.loop = loop.New(p, loop.Config{
-		DrainTime: o.Drain, LockedOut: o.LockedOut, Runner: w.runner, Reporter: w.reporter, Heartbeater: w.heartbeater,
-		Meter: &cpuuse.Meter{CPUs: commands.Room.CPU, Executors: o.Executors},
-	}, claim.New(claim.Config{
-		Name: o.Name, Cluster: o.Cluster, Slots: o.Slots, RetrySlots: o.RetrySlots, HeavySlots: o.HeavySlots, CallSlots: o.CallSlots,
-		Limits: o.Limits, Lanes: lanes, Labels: o.Labels, Executors: o.capabilities(), Room: commands.Room,
-	}))
 }
 
 // serve starts all goroutines, runs the loop on the caller's, and stops them in turn. Run calls it after
@@ -387,22 +363,18 @@ func (w *worker) serve(ctx context.Context, offsets map[int32]int64) error {
 	defer stop()
 	ctx, retire := context.WithCancelCause(ctx)
 	defer retire(nil)
-	claims := &claiming.Config{
-		Shards: w.o.Shards, Rules: w.o.Commands.Rules, Ready: w.o.Ready, Limits: w.o.Commands.Room.Run,
-		Reporter: w.reporter, Heartbeats: w.heartbeater.Sender, Retire: retire,
-	}
 	w.succeedPrevious(ctx)
 	w.watchFinish(ctx)
 	go w.nameAwaited(ctx)
 	var roles, claimers sync.WaitGroup
-	roles.Go(func() { w.heartbeater.Sender.Run(background) })
+	roles.Go(func() { w.heartbeater.Run(background) })
 	roles.Go(func() { w.follower.Follow(background, offsets, retire) })
 	roles.Go(func() { w.follower.LookUpEnds(background) })
-	roles.Go(func() { claiming.WarnUnassigned(background, w.p, w.o.Queues) })
-	roles.Go(func() { loop.FollowPressure(background, w.o.MemoryPressure, w.p.Inbox) })
+	roles.Go(func() { w.claimers.WarnUnassigned(background, w.o.Queues) })
+	roles.Go(func() { loop.FollowPressure(background, w.o.MemoryPressure, w.inbox) })
 	roles.Go(func() { w.loop.FollowCPUUse(background) })
-	roles.Go(func() { w.p.Topics.Follow(background, w.p.Client) })
-	claimers.Go(func() { claiming.Run(ctx, w.p, claims) })
+	roles.Go(func() { w.topics.Follow(background, w.client) })
+	claimers.Go(func() { w.claimers.Run(ctx, retire) })
 	err := w.loop.Run(ctx)
 	if ctx.Err() == nil { // only Options.Finish ends the loop before ctx
 		w.o.Finished()
@@ -425,7 +397,7 @@ func (w *worker) serve(ctx context.Context, offsets map[int32]int64) error {
 func (w *worker) succeedPrevious(ctx context.Context) {
 	// No run waits for a temporary worker, and the lock on the data folder of up proves the same as the file.
 	if !w.o.Temporary && !w.o.Successor {
-		w.p.Self.RecordRestart(w.o.StateDir, w.p.Topics.Installation, w.o.Log)
+		w.self.RecordRestart(w.o.StateDir, w.topics.Installation, w.o.Log)
 	}
 	w.loop.Adopt(ctx)
 	if w.o.Successor {
@@ -435,7 +407,7 @@ func (w *worker) succeedPrevious(ctx context.Context) {
 	if w.o.ReportDeath {
 		last = w.heartbeater.PrepareLast()
 	}
-	w.p.LastHeartbeat.Arm(last)
+	w.lastHeartbeat.Arm(last)
 }
 
 // close waits up to flushWait for the last output to be written, closes all Kafka clients, and unlocks the
@@ -453,13 +425,13 @@ func (w *worker) close() {
 			writer.Close()
 		}
 	}
-	if w.p.Client != nil {
-		w.p.Client.Close()
+	if w.client != nil {
+		w.client.Close()
 	}
-	if w.heartbeater != nil && w.heartbeater.Sender != nil {
-		w.heartbeater.Sender.Close()
+	if w.heartbeater != nil {
+		w.heartbeater.Close()
 	}
-	w.p.Self.Close()
+	w.self.Close()
 }
 
 // Metrics describes a worker's metrics for the catalogue, without starting a worker.

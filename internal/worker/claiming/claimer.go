@@ -16,10 +16,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/txn"
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
-	"github.com/belfry-cron/belfry/internal/worker/inbox"
 	"github.com/belfry-cron/belfry/internal/worker/incarnation"
 	"github.com/belfry-cron/belfry/internal/worker/metrics"
-	"github.com/belfry-cron/belfry/internal/worker/process"
 	"github.com/belfry-cron/belfry/internal/worker/status"
 )
 
@@ -47,8 +45,8 @@ const (
 // claimer polls the runs of one queue and claims them. Its fields belong to its goroutine. The callbacks of
 // its Kafka client only write to revoked, wake and status.
 type claimer struct {
-	p            *process.Process
 	cfg          *Config
+	retire       context.CancelCauseFunc // stops the worker
 	queue        run.Queue
 	topic, group string
 	status       *status.Queue
@@ -84,7 +82,7 @@ type claimer struct {
 // partitions.
 func (c *claimer) runUnlessDrained(ctx context.Context) {
 	for ctx.Err() == nil {
-		unchanged, drained := c.p.Status.Drain.Watch(ctx)
+		unchanged, drained := c.cfg.Drain.Watch(ctx)
 		if !drained {
 			c.run(unchanged)
 			continue
@@ -107,14 +105,14 @@ func (c *claimer) run(ctx context.Context) {
 			return
 		}
 		c.status.Fail(err)
-		c.p.Metrics.CountError(metrics.WhatClaim, err)
-		c.p.Log.Warn("this worker cannot take runs from its queue; retrying. If this repeats, run belfry doctor", "queue", c.queue, "class", kafka.Classify(err), "error", err)
+		c.cfg.Metrics.CountError(metrics.WhatClaim, err)
+		c.cfg.Log.Warn("this worker cannot take runs from its queue; retrying. If this repeats, run belfry doctor", "queue", c.queue, "class", kafka.Classify(err), "error", err)
 		if !clock.Sleep(ctx, sessionRetry) {
 			return
 		}
 		// A new session would fence the process that has taken our name.
-		if c.p.Self.Replaced(ctx, err) {
-			c.cfg.Retire(incarnation.ErrReplaced)
+		if c.cfg.Self.Replaced(ctx, err) {
+			c.retire(incarnation.ErrReplaced)
 			return
 		}
 	}
@@ -130,8 +128,8 @@ func (c *claimer) session(ctx context.Context) error {
 		return err
 	}
 	session, err := txn.Join(
-		c.p.Kafka, c.group, c.p.Self.Name,
-		c.p.Names.Claims(c.p.Self.Name, string(c.queue)),
+		c.cfg.Kafka, c.group, c.cfg.Self.Name,
+		c.cfg.Names.Claims(c.cfg.Self.Name, string(c.queue)),
 		[]string{c.topic}, append(c.watch(), begin.options()...)...)
 	if err != nil {
 		return err
@@ -221,8 +219,8 @@ func (c *claimer) leave(session *txn.Session, forGood bool) {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), leaveWait)
 		defer cancel()
-		if err := txn.LeaveGroup(ctx, c.cfg.Reporter.Writer.Client(), c.group, c.p.Self.Name, member); err != nil {
-			c.p.Log.Warn("leaving the consumer group failed; other workers take over this queue after its session timeout", "queue", c.queue, "error", err)
+		if err := txn.LeaveGroup(ctx, c.cfg.Reports.Client(), c.group, c.cfg.Self.Name, member); err != nil {
+			c.cfg.Log.Warn("leaving the consumer group failed; other workers take over this queue after its session timeout", "queue", c.queue, "error", err)
 		}
 	}()
 	select {
@@ -248,7 +246,7 @@ func (c *claimer) checkMembership(cl *kgo.Client) {
 func (c *claimer) markReady() {
 	if !c.inGroup {
 		c.inGroup = true
-		c.p.Status.Join(c.cfg.Ready)
+		c.cfg.Joined()
 	}
 }
 
@@ -279,15 +277,14 @@ func (c *claimer) reset(ctx context.Context, session *txn.Session) error {
 // it waits until the worker can take runs again, for at most pollWait. It still returns 0 then, and the
 // session asks again.
 func (c *claimer) limit() (int, bool) {
-	asked := inbox.Limit{Queue: c.queue}
-	answered := c.p.Inbox.Ask(&asked)
-	if !answered || asked.Runs > 0 {
-		return asked.Runs, answered
+	limit, answered := c.cfg.Inbox.Limit(c.queue)
+	if !answered || limit.Runs > 0 {
+		return limit.Runs, answered
 	}
 	select {
-	case <-asked.CanPoll:
+	case <-limit.CanPoll:
 	case <-time.After(pollWait):
-	case <-c.p.Inbox.Stopped:
+	case <-c.cfg.Inbox.Stopped():
 	}
 	return 0, true
 }
@@ -320,10 +317,10 @@ func (c *claimer) poll(ctx context.Context, session *txn.Session, limit int) ([]
 		}
 		c.pollFails = true
 		c.status.Fail(e.Err)
-		c.p.Metrics.CountError(metrics.WhatPoll, e.Err)
+		c.cfg.Metrics.CountError(metrics.WhatPoll, e.Err)
 		if class != c.pollClass || time.Since(c.pollLoggedAt) > pollLogEvery {
 			c.pollClass, c.pollLoggedAt = class, time.Now()
-			c.p.Log.Warn("this worker cannot read its queue in Kafka; retrying. If this repeats, run belfry doctor", "topic", e.Topic, "partition", e.Partition, "error", e.Err)
+			c.cfg.Log.Warn("this worker cannot read its queue in Kafka; retrying. If this repeats, run belfry doctor", "topic", e.Topic, "partition", e.Partition, "error", e.Err)
 		}
 	}
 	return fetches.Records(), nil
@@ -364,7 +361,7 @@ func (c *claimer) own(gained, lost []int32) {
 		return
 	}
 	owned := c.status.Reassign(gained, lost)
-	c.p.Metrics.Partitions.WithLabelValues(string(c.queue)).Set(float64(len(owned)))
-	c.p.Log.Debug("partitions changed", "queue", c.queue, "partitions", owned)
-	c.cfg.Heartbeats.Soon()
+	c.cfg.Metrics.Partitions.WithLabelValues(string(c.queue)).Set(float64(len(owned)))
+	c.cfg.Log.Debug("partitions changed", "queue", c.queue, "partitions", owned)
+	c.cfg.HeartbeatSoon()
 }

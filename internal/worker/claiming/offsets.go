@@ -64,20 +64,20 @@ func (c *claimer) loadOffsets(ctx context.Context) (startOffsets, error) {
 	defer cancel()
 	// Committed offsets come first: other workers go on claiming, and so the ends
 	// that are looked up later cannot be below them.
-	committed, err := kadm.NewClient(c.p.Client).FetchOffsets(ctx, c.group)
+	committed, err := kadm.NewClient(c.cfg.Client).FetchOffsets(ctx, c.group)
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return begin, fmt.Errorf("asking what group %s has committed: %w", c.group, err)
 	}
 	// Partitions without a leader are left out, so that runs are claimed from the others.
-	starts, err := fetch.Offsets(ctx, c.p.Client, c.topic, fetch.Start())
+	starts, err := fetch.Offsets(ctx, c.cfg.Client, c.topic, fetch.Start())
 	if len(starts) == 0 {
 		return begin, err
 	}
-	ends, err := fetch.EndOffsets(ctx, c.p.Client, c.topic)
+	ends, err := fetch.EndOffsets(ctx, c.cfg.Client, c.topic)
 	if len(ends) == 0 {
 		return begin, err
 	}
-	recent, err := fetch.Offsets(ctx, c.p.Client, c.topic, fetch.After(time.Now().Add(-lookBack)))
+	recent, err := fetch.Offsets(ctx, c.cfg.Client, c.topic, fetch.After(time.Now().Add(-lookBack)))
 	if len(recent) == 0 {
 		return begin, err
 	}
@@ -108,7 +108,7 @@ func (c *claimer) loadOffsets(ctx context.Context) (startOffsets, error) {
 		}
 	}
 	if len(lost) > 0 {
-		c.p.Log.Warn("the consumer group's offsets or their records were deleted. "+
+		c.cfg.Log.Warn("the consumer group's offsets or their records were deleted. "+
 			"Runs from the last hour start once a scheduler confirms them, and older runs are queued again",
 			"group", c.group, "partitions", lost, "asked_offsets", doubted, "left_offsets", skipped)
 	}

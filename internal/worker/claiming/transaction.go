@@ -29,27 +29,26 @@ func (c *claimer) claim(ctx context.Context, session *txn.Session, polled []*kgo
 	offline := c.offlineShards(ctx)
 	runs = slices.DeleteFunc(runs, func(p claim.Polled) bool { return slices.Contains(offline, p.Run.Shard) })
 	unfit = slices.DeleteFunc(unfit, func(r refused) bool { return slices.Contains(offline, r.run.Shard) })
-	decision := inbox.Decide{Queue: c.queue, Polled: runs}
-	answered := c.p.Inbox.Ask(&decision)
+	decision, answered := c.cfg.Inbox.Decide(c.queue, runs)
 	if !answered {
 		return nil
 	}
-	events, records := c.encode(&decision, unfit, dead)
+	events, records := c.encode(runs, &decision, unfit, dead)
 	outcome, err := c.commit(ctx, session, records)
 	took := time.Since(begin)
-	defer c.p.Metrics.ClaimSeconds.Observe(took.Seconds())
+	defer c.cfg.Metrics.ClaimSeconds.Observe(took.Seconds())
 	// The runs do not start after an unknown outcome either. If the claim was committed, their shard
 	// sees that no heartbeat lists them, and dispatches them again.
 	if outcome != txn.Committed {
-		c.p.Inbox.Send(claim.Unclaimed{Queue: c.queue, Number: decision.Claim.Number})
-		c.p.Metrics.ClaimsAborted.Inc()
+		c.cfg.Inbox.Send(claim.Unclaimed{Queue: c.queue, Number: decision.Claim.Number})
+		c.cfg.Metrics.ClaimsAborted.Inc()
 		return err
 	}
 	c.status.Failing.Clear()
 	for _, r := range polled {
 		c.claimed.Claimed(r.Partition, r.Offset+1)
 	}
-	c.p.Inbox.Send(claim.Claimed{Queue: c.queue, Number: decision.Claim.Number})
+	c.cfg.Inbox.Send(claim.Claimed{Queue: c.queue, Number: decision.Claim.Number})
 	c.afterCommit(events, decision.Claim.Claims, len(dead))
 	return nil
 }
@@ -63,16 +62,16 @@ type runEvent struct {
 // encode returns the events of a claim once the loop has decided, and appends their records to records. A
 // refused run gets a `dropped` event and a dead letter. A run that the worker already holds or has started
 // gets nothing.
-func (c *claimer) encode(decision *inbox.Decide, unfit []refused, records []*kgo.Record) ([]runEvent, []*kgo.Record) {
-	events := make([]runEvent, 0, len(decision.Polled)+len(unfit))
+func (c *claimer) encode(runs []claim.Polled, decision *inbox.Decision, unfit []refused, records []*kgo.Record) ([]runEvent, []*kgo.Record) {
+	events := make([]runEvent, 0, len(runs)+len(unfit))
 	for i := range unfit {
 		ev, letter := c.refusal(&unfit[i])
 		records = append(records, c.cfg.Reporter.Record(ev, unfit[i].run.Shard), letter)
 		events = append(events, runEvent{ev, &unfit[i].run})
 	}
 	for i, verdict := range decision.Claim.Verdicts {
-		r := &decision.Polled[i].Run
-		if ev, say := c.p.Self.Author().Decided(verdict, r, decision.Heartbeat, time.Now()); say {
+		r := &runs[i].Run
+		if ev, say := c.cfg.Self.Author().Decided(verdict, r, decision.Heartbeat, time.Now()); say {
 			records = append(records, c.cfg.Reporter.Record(ev, r.Shard))
 			events = append(events, runEvent{ev, r})
 		}
@@ -87,7 +86,7 @@ func (c *claimer) encode(decision *inbox.Decide, unfit []refused, records []*kgo
 func (c *claimer) commit(ctx context.Context, session *txn.Session, records []*kgo.Record) (outcome txn.Outcome, err error) {
 	lasting, cancel := txn.TransactionContext(ctx, lastWait)
 	defer cancel()
-	err = txn.WhileOnline(lasting, c.p.Client, records, func(ctx context.Context) (err error) {
+	err = txn.WhileOnline(lasting, c.cfg.Client, records, func(ctx context.Context) (err error) {
 		outcome, err = session.Commit(ctx, records)
 		return err
 	})
@@ -105,7 +104,7 @@ func (c *claimer) offlineShards(ctx context.Context) (offline []int32) {
 	if !c.metOffline {
 		return nil
 	}
-	leaders, err := fetch.Leaders(ctx, c.p.Client, c.p.Names.Events())
+	leaders, err := fetch.Leaders(ctx, c.cfg.Client, c.cfg.Names.Events())
 	if err != nil {
 		return nil
 	}
@@ -126,13 +125,13 @@ func (c *claimer) decode(polled []*kgo.Record) (runs []claim.Polled, unfit []ref
 	for _, r := range polled {
 		decoded, err := c.readRun(r)
 		if err != nil {
-			c.p.Log.Error("a queued run cannot be read, so it does not start. Run belfry dead list to see it",
+			c.cfg.Log.Error("a queued run cannot be read, so it does not start. Run belfry dead list to see it",
 				"topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "error", err)
 			dead = append(dead, c.cfg.Reporter.Unreadable(r, err))
 			continue
 		}
 		if why := c.cfg.Rules.Why(&decoded, time.Now(), c.taken); why != "" {
-			c.p.Log.Error("this worker refused a run, which now counts as failed. Run belfry dead list to see why", "job", decoded.Job, "run", decoded.ID,
+			c.cfg.Log.Error("this worker refused a run, which now counts as failed. Run belfry dead list to see why", "job", decoded.Job, "run", decoded.ID,
 				"topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "why", why)
 			unfit = append(unfit, refused{run: decoded, record: r, why: why})
 			continue
@@ -140,7 +139,7 @@ func (c *claimer) decode(polled []*kgo.Record) (runs []claim.Polled, unfit []ref
 		decoded.TreatAsCronDoes(c.cfg.Limits)
 		runs = append(runs, claim.Polled{
 			Run: decoded, At: r.Timestamp, Size: len(r.Value), Doubted: c.claimed.Doubts(r.Partition, r.Offset),
-			Stale: c.p.Successor && r.Timestamp.Before(c.p.Self.StartedAt), InTouchSince: c.p.Status.Acks.InTouchSince(),
+			Stale: c.cfg.Successor && r.Timestamp.Before(c.cfg.Self.StartedAt), InTouchSince: c.cfg.Acks.InTouchSince(),
 		})
 	}
 	return runs, unfit, dead
@@ -149,36 +148,36 @@ func (c *claimer) decode(polled []*kgo.Record) (runs []claim.Polled, unfit []ref
 // readRun decodes one record of the queue, and checks that its key, its cluster and its shard are the right
 // ones for the run. A record without a version has no shard, so that is computed from the job's name.
 func (c *claimer) readRun(r *kgo.Record) (run.Run, error) {
-	decoded, err := topic.DecodeRun(r.Value, c.p.Cluster)
+	decoded, err := topic.DecodeRun(r.Value, c.cfg.Cluster)
 	if err != nil {
 		return run.Run{}, err
 	}
 	if decoded.V == 0 {
 		decoded.Shard = topic.Partition(decoded.Job, c.cfg.Shards)
 	}
-	return decoded, topic.CheckRunPartition(r.Key, &decoded, c.p.Cluster, c.cfg.Shards)
+	return decoded, topic.CheckRunPartition(r.Key, &decoded, c.cfg.Cluster, c.cfg.Shards)
 }
 
 // afterCommit updates the metrics for a committed claim, and passes each of its events to OnEvent. It also
 // lets the executor of each claimed run work ahead, for example to pull an image. It is called after the loop
 // has been told, so none of this delays a start.
 func (c *claimer) afterCommit(events []runEvent, claims, unreadable int) {
-	c.p.Metrics.Claimed.SetToCurrentTime()
-	c.p.Metrics.Claims.WithLabelValues(string(c.queue)).Add(float64(claims))
-	c.p.Metrics.DeadLetters.Add(float64(unreadable))
+	c.cfg.Metrics.Claimed.SetToCurrentTime()
+	c.cfg.Metrics.Claims.WithLabelValues(string(c.queue)).Add(float64(claims))
+	c.cfg.Metrics.DeadLetters.Add(float64(unreadable))
 	for _, e := range events {
 		ev, r := e.event, e.run
-		c.p.Metrics.CountEvent(ev)
+		c.cfg.Metrics.CountEvent(ev)
 		if ev.Type == run.EventClaimed {
-			c.p.Metrics.ClaimedAhead.Observe(max(0, time.Until(r.NotBefore)).Seconds())
-			if p, ok := c.p.Executors[r.Kind()].(executor.Preparer); ok {
+			c.cfg.Metrics.ClaimedAhead.Observe(max(0, time.Until(r.NotBefore)).Seconds())
+			if p, ok := c.cfg.Executors[r.Kind()].(executor.Preparer); ok {
 				p.Prepare(&r.Action)
 			}
 		}
 		if ev.Confirm {
-			c.p.Metrics.Asked.Inc()
+			c.cfg.Metrics.Asked.Inc()
 		}
-		c.p.OnEvent(ev, *r)
+		c.cfg.OnEvent(ev, *r)
 	}
 }
 
@@ -193,12 +192,12 @@ type refused struct {
 // leaves out the run's sensitive fields, and says where the original record is.
 func (c *claimer) refusal(r *refused) (run.Event, *kgo.Record) {
 	now := time.Now()
-	ev := c.p.Self.Author().Event(run.EventDropped, &r.run, now)
+	ev := c.cfg.Self.Author().Event(run.EventDropped, &r.run, now)
 	ev.Reason = run.ReasonRefused + ": " + r.why
 	kept := r.run
 	kept.Action = kept.WithoutSensitive() // the record is where the letter says
 	letter := run.DeadLetter{
-		At: now.UTC(), By: c.p.Self.Name, Reason: ev.Reason, Run: &kept,
+		At: now.UTC(), By: c.cfg.Self.Name, Reason: ev.Reason, Run: &kept,
 		Topic: r.record.Topic, Partition: r.record.Partition, Offset: r.record.Offset,
 	}
 	return ev, c.cfg.Reporter.DeadLetter(string(kept.ID), letter)

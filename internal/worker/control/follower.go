@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -11,11 +12,14 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/worker/inbox"
 	"github.com/belfry-cron/belfry/internal/worker/incarnation"
 	"github.com/belfry-cron/belfry/internal/worker/metrics"
-	"github.com/belfry-cron/belfry/internal/worker/process"
 	"github.com/belfry-cron/belfry/internal/worker/reporting"
+	"github.com/belfry-cron/belfry/internal/worker/status"
+	"github.com/belfry-cron/belfry/internal/worker/topics"
 )
 
 const (
@@ -28,18 +32,35 @@ const (
 	idleControlFetchWait = member.IdleEvery + 100*time.Millisecond
 )
 
+// Config is what a Follower uses.
+type Config struct {
+	Kafka  kafka.Options
+	Client *kgo.Client
+	// Topic is the control topic.
+	Topic   *topics.Topic
+	Cluster string
+	// SlowWhenIdle says that the schedulers write less often while they are idle, so fetches wait longer.
+	SlowWhenIdle bool
+
+	Self     *incarnation.Self
+	Progress *status.Control
+	Inbox    *inbox.Inbox
+	Reporter *reporting.Reporter
+	Metrics  *metrics.Metrics
+	Log      *slog.Logger
+}
+
 // Follower reads the cluster's partition of the control topic, and passes what schedulers say there to the
-// loop. Follow and LookUpEnds each run on a goroutine of their own, and share only status.Control.
+// loop. Follow and LookUpEnds each run on a goroutine of their own, and share only Config.Progress.
 type Follower struct {
-	p        *process.Process
-	reporter *reporting.Reporter
+	cfg Config
 	// partition is that of the worker's cluster. The control topic never grows.
 	partition int32
 }
 
-// NewFollower returns a follower that has read nothing yet. The worker calls it once, when the partition counts are known.
-func NewFollower(p *process.Process, reporter *reporting.Reporter) *Follower {
-	return &Follower{p: p, reporter: reporter, partition: topic.ControlPartition(p.Cluster, p.Topics.Control.Partitions())}
+// NewFollower returns a follower that has read nothing yet. The partitions of cfg.Topic must have been counted.
+func NewFollower(cfg Config) *Follower {
+	return &Follower{cfg: cfg, partition: topic.ControlPartition(cfg.Cluster, cfg.Topic.Partitions())}
 }
 
 // ReadStored reads what the control topic already holds, and returns the offset from which Follow goes on. It
@@ -48,7 +69,7 @@ func NewFollower(p *process.Process, reporter *reporting.Reporter) *Follower {
 // about each run for a day, which bounds the work.
 func (f *Follower) ReadStored(ctx context.Context, step func(...claim.Input)) (map[int32]int64, error) {
 	from := map[int32]int64{f.partition: fetch.FromStart}
-	return fetch.ReadWith(ctx, f.p.Client, f.p.Kafka.Log, f.p.Names.Control(), from, fetch.ReadCommitted, func(r *kgo.Record) error {
+	return fetch.ReadWith(ctx, f.cfg.Client, f.cfg.Kafka.Log, f.cfg.Topic.Name, from, fetch.ReadCommitted, func(r *kgo.Record) error {
 		c, err := f.decode(r)
 		// The workers that ran when an unreadable record was written have written its dead letter.
 		applies := len(r.Value) > 0 && err == nil && f.concerns(c)
@@ -58,7 +79,7 @@ func (f *Follower) ReadStored(ctx context.Context, step func(...claim.Input)) (m
 		switch c.Type {
 		case run.ControlFree, run.ControlCalls, run.ControlConfirm: // out of date
 		case run.ControlReplaced:
-			f.p.Self.Raise(c)
+			f.cfg.Self.Raise(c)
 		case run.ControlRecall, run.ControlCancel, run.ControlDrain, run.ControlUndrain:
 			step(claim.Controlled{Control: c})
 		}
@@ -74,19 +95,19 @@ func (f *Follower) Follow(ctx context.Context, from map[int32]int64, retire cont
 	reached := func(_ int32, next int64) {
 		from[f.partition] = next
 		f.noteProgress(func(h *claim.ControlProgress) (time.Duration, bool) { return h.Read(next) })
-		if f.p.Status.Control.Paused.Load() {
-			f.p.Inbox.Send(claim.ControlFetched{})
+		if f.cfg.Progress.Paused() {
+			f.cfg.Inbox.Send(claim.ControlFetched{})
 		}
 	}
-	options := f.p.Kafka
+	options := f.cfg.Kafka
 	options.FetchWait = controlFetchWait
-	if f.p.SlowWhenIdle {
+	if f.cfg.SlowWhenIdle {
 		options.FetchWait = idleControlFetchWait
 	}
 	reached(f.partition, from[f.partition])
 	var offsets claim.ControlOffsets
 	for {
-		err := fetch.FollowWith(ctx, f.p.Client, options, f.p.Names.Control(), from, fetch.ReadCommitted, func(r *kgo.Record) error {
+		err := fetch.FollowWith(ctx, f.cfg.Client, options, f.cfg.Topic.Name, from, fetch.ReadCommitted, func(r *kgo.Record) error {
 			from[r.Partition] = r.Offset + 1
 			f.pass(r, &offsets, retire)
 			return nil
@@ -94,12 +115,12 @@ func (f *Follower) Follow(ctx context.Context, from map[int32]int64, retire cont
 		if ctx.Err() != nil {
 			return
 		}
-		f.p.Metrics.CountError(metrics.WhatControl, err)
-		f.p.Log.Warn("cannot read the instructions of the schedulers from Kafka; retrying", "error", err)
+		f.cfg.Metrics.CountError(metrics.WhatControl, err)
+		f.cfg.Log.Warn("cannot read the instructions of the schedulers from Kafka; retrying", "error", err)
 		if fetch.OffsetsInvalid(err) {
 			from[f.partition] = fetch.FromStart
-			f.p.Status.Control.Reset()
-			f.p.Inbox.Send(claim.ControlMissed{})
+			f.cfg.Progress.Reset()
+			f.cfg.Inbox.Send(claim.ControlMissed{})
 		}
 		if !clock.Sleep(ctx, followRetry) {
 			return
@@ -112,9 +133,9 @@ func (f *Follower) Follow(ctx context.Context, from map[int32]int64, retire cont
 // end, which proves that no recall was waiting in the topic.
 func (f *Follower) LookUpEnds(ctx context.Context) {
 	// All committed records are below the high watermark, and so are those of open transactions.
-	finder := fetch.NewEndFinder(f.p.Client, f.p.Names.Control(), f.partition)
+	finder := fetch.NewEndFinder(f.cfg.Client, f.cfg.Topic.Name, f.partition)
 	for {
-		asked := f.p.Self.Mono()
+		asked := f.cfg.Self.Mono()
 		limited, cancel := context.WithTimeout(ctx, member.ControlFresh)
 		end, err := finder.Find(limited)
 		cancel()
@@ -122,20 +143,20 @@ func (f *Follower) LookUpEnds(ctx context.Context) {
 		case ctx.Err() != nil:
 			return
 		case err != nil:
-			f.p.Metrics.CountError(metrics.WhatControl, err)
-			f.p.Log.Debug("looking up the end of the control topic failed", "error", err)
+			f.cfg.Metrics.CountError(metrics.WhatControl, err)
+			f.cfg.Log.Debug("looking up the end of the control topic failed", "error", err)
 		default:
 			f.noteProgress(func(h *claim.ControlProgress) (time.Duration, bool) { return h.Ended(asked, end) })
 		}
 		var again <-chan time.Time
-		if !f.p.Status.Control.Paused.Load() {
-			again = time.After(asked + claim.ControlEvery - f.p.Self.Mono())
+		if !f.cfg.Progress.Paused() {
+			again = time.After(asked + claim.ControlEvery - f.cfg.Self.Mono())
 		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-again:
-		case <-f.p.Status.Control.LookUpNow:
+		case <-f.cfg.Progress.LookUpNow():
 		}
 	}
 }
@@ -143,16 +164,16 @@ func (f *Follower) LookUpEnds(ctx context.Context) {
 // noteProgress applies change to the shared progress, after a fetch or a look-up. If the topic has now been
 // read up to a further end, it sends the loop ControlRead, for which starts wait.
 func (f *Follower) noteProgress(change func(*claim.ControlProgress) (time.Duration, bool)) {
-	asked, reached := f.p.Status.Control.Update(change)
+	asked, reached := f.cfg.Progress.Update(change)
 	if reached {
-		f.p.Inbox.Send(claim.ControlRead{Asked: asked})
+		f.cfg.Inbox.Send(claim.ControlRead{Asked: asked})
 	}
 }
 
 // concerns reports whether a control record is meant for this worker's cluster. It is asked for each record,
 // because several clusters may share a partition. Records of earlier releases name no cluster, and concern
 // all.
-func (f *Follower) concerns(c run.Control) bool { return c.Cluster == "" || c.Cluster == f.p.Cluster }
+func (f *Follower) concerns(c run.Control) bool { return c.Cluster == "" || c.Cluster == f.cfg.Cluster }
 
 // decode decodes a record of the control topic. If the record is for this cluster, it also checks that its key
 // matches its content.
@@ -178,8 +199,8 @@ func (f *Follower) pass(r *kgo.Record, offsets *claim.ControlOffsets, retire con
 		f.skipUnreadable(r, err)
 	case !f.concerns(c):
 	case c.Type != run.ControlReplaced:
-		f.p.Inbox.Send(claim.Controlled{Control: c, Incarnation: f.p.Self.Number, Contiguous: offsets.TakeContiguous()})
-	case c.Member == f.p.Self.Name && c.Incarnation > f.p.Self.Number: // shards believe the newer process
+		f.cfg.Inbox.Send(claim.Controlled{Control: c, Incarnation: f.cfg.Self.Number, Contiguous: offsets.TakeContiguous()})
+	case c.Member == f.cfg.Self.Name && c.Incarnation > f.cfg.Self.Number: // shards believe the newer process
 		retire(incarnation.ErrReplaced)
 	}
 }
@@ -187,13 +208,8 @@ func (f *Follower) pass(r *kgo.Record, offsets *claim.ControlOffsets, retire con
 // skipUnreadable counts and logs a control record that cannot be decoded, and produces a dead letter for it
 // without waiting. Every worker that reads the record does so, and all these letters have the same key.
 func (f *Follower) skipUnreadable(r *kgo.Record, err error) {
-	f.p.Metrics.Unreadable.WithLabelValues(metrics.OfControl).Inc()
-	f.p.Log.Error("ignoring an instruction from a scheduler, because it cannot be read. Run belfry dead list to see it",
+	f.cfg.Metrics.Unreadable.WithLabelValues(metrics.OfControl).Inc()
+	f.cfg.Log.Error("ignoring an instruction from a scheduler, because it cannot be read. Run belfry dead list to see it",
 		"partition", r.Partition, "offset", r.Offset, "error", err)
-	f.reporter.Writer.Produce(context.Background(), f.reporter.Unreadable(r, err), func(_ *kgo.Record, err error) {
-		if err != nil {
-			f.p.Metrics.CountError(metrics.WhatDeadLetter, err)
-			f.p.Log.Error("Kafka did not acknowledge a dead letter, so belfry dead list may not show that failure", "error", err)
-		}
-	})
+	f.cfg.Reporter.SendDeadLetter(f.cfg.Reporter.Unreadable(r, err))
 }

@@ -17,16 +17,24 @@ const executorsWait = time.Second
 
 // Meter takes samples of the commands. It is not safe for concurrent use.
 type Meter struct {
-	// CPUs is the worker's --cpus, or 0.
-	CPUs      float64
-	Executors executor.Table
-	// Adopted has the IDs of the shims that an earlier process has started. Set it before the first Sample.
-	Adopted []int
-
+	cpus      float64
+	executors executor.Table
+	// adopted has the IDs of the shims that an earlier process has started.
+	adopted []int
 	// foreign has the processes that are not the worker's. Reading those again would cost most of the time on a
 	// busy host.
 	foreign map[int]bool
 }
+
+// NewMeter returns a meter for the commands of this process and the containers of executors. cpus is the worker's
+// --cpus, or 0.
+func NewMeter(cpus float64, executors executor.Table) *Meter {
+	return &Meter{cpus: cpus, executors: executors}
+}
+
+// Adopt makes the meter count the processes below a shim that an earlier process has started. It must be called
+// before the first Sample.
+func (m *Meter) Adopt(shimPID int) { m.adopted = append(m.adopted, shimPID) }
 
 // process is what the system says about one process.
 type process struct {
@@ -67,7 +75,7 @@ func (m *Meter) Sample(ctx context.Context, now time.Duration) Sample {
 	}
 	ctx, cancel := context.WithTimeout(ctx, executorsWait)
 	defer cancel()
-	for _, e := range m.Executors {
+	for _, e := range m.executors {
 		if reporter, ok := e.(executor.CPUReporter); ok {
 			maps.Copy(s.external, reporter.CPUTimes(ctx))
 		}
@@ -79,7 +87,7 @@ func (m *Meter) Sample(ctx context.Context, now time.Duration) Sample {
 func (m *Meter) ownProcesses(all []process, self int) (own []process) {
 	children := map[int][]process{}
 	for _, p := range all {
-		if p.pid == self || slices.Contains(m.Adopted, p.pid) {
+		if p.pid == self || slices.Contains(m.adopted, p.pid) {
 			own = append(own, p)
 			continue
 		}
@@ -94,7 +102,7 @@ func (m *Meter) ownProcesses(all []process, self int) (own []process) {
 	for _, p := range all {
 		listed[p.pid] = true
 	}
-	m.Adopted = slices.DeleteFunc(m.Adopted, func(pid int) bool { return !listed[pid] })
+	m.adopted = slices.DeleteFunc(m.adopted, func(pid int) bool { return !listed[pid] })
 	m.foreign = map[int]bool{}
 	for parent, others := range children {
 		for _, p := range others {
@@ -110,8 +118,8 @@ func (m *Meter) ownProcesses(all []process, self int) (own []process) {
 // thread that is runnable in both samples counts as a whole CPU.
 func (m *Meter) Between(first, second Sample) claim.CPUUse {
 	use := claim.CPUUse{From: first.at, Available: float64(runtime.GOMAXPROCS(0))} // it follows the limit of a container
-	if m.CPUs > 0 {
-		use.Available = min(use.Available, m.CPUs)
+	if m.cpus > 0 {
+		use.Available = min(use.Available, m.cpus)
 	}
 	cpus := func(used time.Duration) float64 { return float64(used) / float64(max(second.at-first.at, 1)) }
 	const busy = 0.5

@@ -11,7 +11,7 @@ import (
 
 func TestOnlyTheWorkersOwnProcessesCount(t *testing.T) {
 	const self, keeper, command, child, shim, adopted, neighbour, orphan = 10, 11, 12, 13, 20, 21, 30, 40
-	m := Meter{Adopted: []int{shim, 99}}
+	m := Meter{adopted: []int{shim, 99}}
 	all := []process{
 		{pid: 1},
 		{pid: child, parent: command},
@@ -29,7 +29,7 @@ func TestOnlyTheWorkersOwnProcessesCount(t *testing.T) {
 	}
 	require.ElementsMatch(t, []int{self, keeper, command, child, shim, adopted}, own)
 	require.Equal(t, map[int]bool{1: true, neighbour: true, orphan: false}, m.foreign)
-	require.Equal(t, []int{shim}, m.Adopted, "the ID of a shim that has ended may be reused")
+	require.Equal(t, []int{shim}, m.adopted, "the ID of a shim that has ended may be reused")
 }
 
 func TestUseBetweenTwoSamples(t *testing.T) {
@@ -54,6 +54,6 @@ func TestUseBetweenTwoSamples(t *testing.T) {
 	} {
 		c.first.at, c.second.at = time.Second, 2*time.Second
 		want := claim.CPUUse{From: time.Second, Used: c.used, Available: 0.5, Computing: c.computing}
-		require.Equal(t, want, (&Meter{CPUs: 0.5}).Between(c.first, c.second), name)
+		require.Equal(t, want, NewMeter(0.5, nil).Between(c.first, c.second), name)
 	}
 }

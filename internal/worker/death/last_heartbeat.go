@@ -18,9 +18,8 @@ import (
 //
 // The goroutines of runs, the reporter and the heartbeater all write it, and only the keeper reads the result.
 type LastHeartbeat struct {
-	Executors executor.Table
-	// Register hands an encoded Message to the keeper. It is nil if there is no keeper, and is set before Arm.
-	Register func([]byte)
+	executors executor.Table
+	register  func([]byte)
 
 	mu           sync.Mutex
 	message      *heartbeat.LastHeartbeat // nil if none is wanted
@@ -28,22 +27,28 @@ type LastHeartbeat struct {
 	cleanups     map[job.Kind][]byte      // what the keeper must do first, and in any case
 }
 
+// NewLastHeartbeat returns a LastHeartbeat that tells the keeper nothing before Arm. register hands an encoded
+// Message to the keeper, and is nil if there is no keeper.
+func NewLastHeartbeat(executors executor.Table, register func([]byte)) *LastHeartbeat {
+	return &LastHeartbeat{executors: executors, register: register}
+}
+
 // Arm gives the keeper its first Message. It is called once at startup, before the first heartbeat. With a nil
 // message, the keeper only cleans up.
 func (l *LastHeartbeat) Arm(message *heartbeat.LastHeartbeat) {
-	if l.Register == nil {
+	if l.register == nil {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.message, l.cleanups = message, CleanupArguments(l.Executors)
+	l.message, l.cleanups = message, CleanupArguments(l.executors)
 	l.update()
 }
 
 // MayOutliveKeeper reports whether the command of r may go on after the worker has died and its keeper has
 // cleaned up. Such a run needs Withhold before its start, and Settle after its end.
 func (l *LastHeartbeat) MayOutliveKeeper(r *run.Run) bool {
-	e, offered := l.Executors[r.Kind()]
+	e, offered := l.executors[r.Kind()]
 	return r.OnWorkerExit == job.ExitKeep || r.Linger || !offered || !e.Capabilities().EndsWithWorker
 }
 
@@ -92,5 +97,5 @@ func (l *LastHeartbeat) update() {
 		m.Heartbeat, _ = topic.Marshal(l.message) // without it, silence says the same, only later
 	}
 	encoded, _ := topic.Marshal(m) // it has only bytes
-	l.Register(encoded)
+	l.register(encoded)
 }

@@ -18,7 +18,7 @@ import (
 func TestLastHeartbeatSaysOnlyWhatIsTrue(t *testing.T) {
 	var registered []byte
 	f := LastHeartbeat{
-		Register: func(message []byte) { registered = message },
+		register: func(message []byte) { registered = message },
 		message:  &heartbeat.LastHeartbeat{Heartbeat: member.Heartbeat{ID: "w1", Role: member.RoleWorker, Died: true}},
 	}
 	kept, said := run.Key{ID: "kept", Fence: 1}, run.Claims{Announced: []run.Row{{3, 5}}}
@@ -56,7 +56,7 @@ func TestCleanupComesBeforeLastHeartbeat(t *testing.T) {
 			t.Parallel()
 			var registered []byte
 			f := LastHeartbeat{
-				Register: func(message []byte) { registered = message },
+				register: func(message []byte) { registered = message },
 				message:  c.message, cleanups: map[job.Kind][]byte{job.KindContainer: []byte("socket")},
 			}
 			f.update()

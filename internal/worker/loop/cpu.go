@@ -40,10 +40,10 @@ func (l *Loop) FollowCPUUse(ctx context.Context) {
 func (l *Loop) measureWhileNeeded(ctx context.Context) {
 	meter := l.cfg.Meter
 	meter.Reset()
-	previous := meter.Sample(ctx, l.p.Self.Mono())
+	previous := meter.Sample(ctx, l.cfg.Self.Mono())
 	for needed := true; needed && clock.Sleep(ctx, measureEvery); {
-		next := meter.Sample(ctx, l.p.Self.Mono())
-		l.p.Inbox.Send(meter.Between(previous, next))
+		next := meter.Sample(ctx, l.cfg.Self.Mono())
+		l.cfg.Inbox.Send(meter.Between(previous, next))
 		previous = next
 		select {
 		case needed = <-l.cpuDemand:

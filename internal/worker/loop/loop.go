@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/claim"
@@ -11,11 +12,12 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/worker/cpuuse"
+	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/shim"
 	"github.com/belfry-cron/belfry/internal/worker/heartbeats"
 	"github.com/belfry-cron/belfry/internal/worker/inbox"
 	"github.com/belfry-cron/belfry/internal/worker/incarnation"
-	"github.com/belfry-cron/belfry/internal/worker/process"
+	"github.com/belfry-cron/belfry/internal/worker/metrics"
 	"github.com/belfry-cron/belfry/internal/worker/reporting"
 	"github.com/belfry-cron/belfry/internal/worker/running"
 	"github.com/belfry-cron/belfry/internal/worker/status"
@@ -25,12 +27,26 @@ import (
 // ended and the last events are in the log.
 const reportWait = 20 * time.Second
 
-// Config has the settings that only the loop needs, and the parts that it calls.
+// Config is what a Loop uses.
 type Config struct {
 	// These are as in worker.Options, where DrainTime is called Drain.
+	Cluster   string
+	Executors executor.Table
 	DrainTime time.Duration
 	LockedOut func() bool
+	OnEvent   func(run.Event, run.Run)
 
+	// The loop publishes these for other goroutines.
+	Control *status.Control
+	Drain   *status.Drain
+	Summary *status.Summary
+
+	Self    *incarnation.Self
+	Inbox   *inbox.Inbox
+	Metrics *metrics.Metrics
+	Log     *slog.Logger
+
+	// These are the parts that the loop calls.
 	Runner      *running.Runner
 	Reporter    *reporting.Reporter
 	Heartbeater *heartbeats.Heartbeater
@@ -41,7 +57,6 @@ type Config struct {
 // Loop owns a worker's claim.State. It passes inputs to the state, hands the effects to the other parts, and
 // answers their questions. Except for FollowCPUUse, it belongs to the goroutine that called worker.Run.
 type Loop struct {
-	p       *process.Process
 	cfg     Config
 	state   *claim.State
 	clock   claim.Clock
@@ -61,9 +76,9 @@ type Loop struct {
 }
 
 // New returns a loop that owns state from now on. Step and Adopt may be called before Run.
-func New(p *process.Process, cfg Config, state *claim.State) *Loop {
+func New(cfg Config, state *claim.State) *Loop {
 	return &Loop{
-		p: p, cfg: cfg, state: state, running: map[run.Key]context.CancelCauseFunc{},
+		cfg: cfg, state: state, running: map[run.Key]context.CancelCauseFunc{},
 		idleClaimers: map[run.Queue]chan struct{}{}, unavailable: map[job.Kind]unavailability{}, cpuDemand: make(cpuDemand, 1),
 	}
 }
@@ -73,23 +88,23 @@ func New(p *process.Process, cfg Config, state *claim.State) *Loop {
 // believes this process's heartbeats. It returns when a `claimed` event for each is in the log, or when ctx
 // ends.
 func (l *Loop) Adopt(ctx context.Context) {
-	found, err := shim.Find(l.cfg.Runner.Owner)
+	found, err := l.cfg.Runner.FindDetached()
 	if err != nil {
-		l.p.Log.Warn("cannot reattach to the commands that the previous worker process started. Their runs are marked as lost", "error", err)
+		l.cfg.Log.Warn("cannot reattach to the commands that the previous worker process started. Their runs are marked as lost", "error", err)
 	}
 	for _, s := range found {
-		r, err := topic.DecodeRun(s.Memo, l.p.Cluster)
+		r, err := topic.DecodeRun(s.Memo, l.cfg.Cluster)
 		if err != nil {
-			l.p.Log.Warn("cannot reattach to a command that the previous worker process started. Its run is marked as lost", "error", err)
+			l.cfg.Log.Warn("cannot reattach to a command that the previous worker process started. Its run is marked as lost", "error", err)
 			continue
 		}
-		ev := l.state.Adopt(r, l.p.Self.Author(), l.now())
-		l.p.Log.Info("reattached to a running command", "job", r.Job, "run", r.ID, "fence", r.Fence)
+		ev := l.state.Adopt(r, l.cfg.Self.Author(), l.now())
+		l.cfg.Log.Info("reattached to a running command", "job", r.Job, "run", r.ID, "fence", r.Fence)
 		if !l.cfg.Reporter.WriteSync(ctx, ev, r.Shard) {
 			return
 		}
-		l.p.OnEvent(ev, r)
-		l.cfg.Meter.Adopted = append(l.cfg.Meter.Adopted, s.PID())
+		l.cfg.OnEvent(ev, r)
+		l.cfg.Meter.Adopt(s.PID())
 		l.cfg.Runner.Reattach(l.killable(r.Key()), r, s)
 	}
 }
@@ -101,7 +116,7 @@ func (l *Loop) Adopt(ctx context.Context) {
 // Run returns nil when the last event of every run is in the log. If that takes reportWait longer, or Kafka
 // has locked the worker out, it kills what still runs and returns an error.
 func (l *Loop) Run(ctx context.Context) error {
-	defer close(l.p.Inbox.Stopped)
+	defer l.cfg.Inbox.Stop()
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	l.stepped = l.now()
@@ -113,11 +128,11 @@ func (l *Loop) Run(ctx context.Context) error {
 		}
 		l.sleep(timer)
 		select {
-		case a := <-l.p.Inbox.Requests:
+		case a := <-l.cfg.Inbox.Requests():
 			l.handle(a)
 		case <-timer.C:
 			l.Step(claim.Tick{})
-		case <-l.batch.Due:
+		case <-l.batch.Due():
 			l.cfg.Reporter.Flush(&l.batch)
 		case <-drain:
 			drain = nil
@@ -126,7 +141,7 @@ func (l *Loop) Run(ctx context.Context) error {
 				l.Step(claim.Replaced{})
 				break
 			}
-			l.p.Log.Info("draining", "limit", l.cfg.DrainTime)
+			l.cfg.Log.Info("draining", "limit", l.cfg.DrainTime)
 			expired = time.After(l.cfg.DrainTime)
 			l.Step(claim.Drain{})
 		case <-expired:
@@ -139,13 +154,13 @@ func (l *Loop) Run(ctx context.Context) error {
 				kill(errors.New(run.ReasonDraining))
 			}
 			return fmt.Errorf("worker %s stopped before Kafka accepted its reports about %d runs: they will count as lost",
-				l.p.Self.Name, b.Runs)
+				l.cfg.Self.Name, b.Runs)
 		}
 		l.wakeClaimers()
 		busy := l.state.NeedsControlEnd(l.now())
-		l.p.Status.Control.SetNeeded(busy)
+		l.cfg.Control.SetNeeded(busy)
 		if busy {
-			l.p.Status.Summary.Busy.Store(true)
+			l.cfg.Summary.Busy.Store(true)
 		}
 	}
 	return nil
@@ -156,7 +171,7 @@ func (l *Loop) Run(ctx context.Context) error {
 // one may have passed since that step.
 func (l *Loop) sleep(timer *time.Timer) {
 	if in, ok := l.state.Wake(l.stepped); ok {
-		timer.Reset(in - (l.p.Self.Mono() - l.stepped.Mono))
+		timer.Reset(in - (l.cfg.Self.Mono() - l.stepped.Mono))
 		return
 	}
 	timer.Stop()
@@ -178,56 +193,82 @@ func (l *Loop) handle(a inbox.Request) {
 	var inputs []claim.Input
 	for a.Question == nil {
 		inputs = append(inputs, a.Input)
-		if len(l.p.Inbox.Requests) == 0 {
+		if len(l.cfg.Inbox.Requests()) == 0 {
 			l.Step(inputs...)
 			return
 		}
-		a = <-l.p.Inbox.Requests // cannot block: only the loop receives
+		a = <-l.cfg.Inbox.Requests() // cannot block: only the loop receives
 	}
 	if len(inputs) > 0 {
 		l.Step(inputs...)
 	}
 	l.answer(a.Question)
-	a.Answered <- struct{}{}
 }
 
-// answer does what a question from another goroutine asks for, and writes the answer into it. The asker is
-// blocked in Inbox.Ask meanwhile. Package inbox describes each question.
-func (l *Loop) answer(question any) {
+// answer does what a question from another goroutine asks for, and replies. The asker is blocked meanwhile.
+// Package inbox describes each question.
+func (l *Loop) answer(question inbox.Question) {
 	switch q := question.(type) {
-	case *inbox.Limit:
-		q.Runs = l.state.Limit(q.Queue, l.now())
-		if q.Runs == 0 {
-			q.CanPoll = make(chan struct{})
-			l.idleClaimers[q.Queue] = q.CanPoll
-		}
-	case *inbox.Decide:
-		q.Claim, q.Heartbeat = l.state.Decide(q.Queue, q.Polled, l.now()), l.heartbeat
-		if q.Claim.Claims > 0 {
-			l.p.Status.Control.Refresh() // a run that is due starts once control was read up to now
-		}
-	case *inbox.Heartbeat:
-		l.checkHealth()
-		q.Answer = l.state.Heartbeat(l.now())
-		l.heartbeat = q.Answer.Number
-		l.cpuDemand.set(q.Answer.NeedsCPUUse)
-		l.p.Status.Summary.Busy.Store(q.Answer.Runs > 0)
-		runs, longest := l.state.Overdue(l.now())
-		l.p.Status.Summary.Overdue.Set(status.Overdue{Runs: runs, Oldest: time.Now().Add(-longest)})
-	case *inbox.MayCommit:
-		q.Answer = l.state.MayCommit(q.Key, l.now())
-		if q.Answer == claim.AskAgain {
-			q.Stepped = make(chan struct{})
-			l.awaitingStep = append(l.awaitingStep, q.Stepped)
-		}
-	case *inbox.Unavailable:
-		l.unavailable[q.Kind] = unavailability{q.Err, l.p.Self.Mono() + unavailableFor}
-		l.checkHealth()
-		l.release(q.Key, nil)
-		l.Step(claim.Unavailable{Key: q.Key})
-	case *inbox.Pressure:
+	case *inbox.LimitQuestion:
+		q.Reply.Send(l.limit(q.Queue))
+	case *inbox.DecideQuestion:
+		q.Reply.Send(l.decide(q.Queue, q.Polled))
+	case *inbox.HeartbeatQuestion:
+		q.Reply.Send(l.nextHeartbeat())
+	case *inbox.CommitQuestion:
+		q.Reply.Send(l.mayCommit(q.Key))
+	case *inbox.UnavailableReport:
+		l.noteUnavailable(q.Key, q.Kind, q.Err)
+		q.Reply.Send(struct{}{})
+	case *inbox.PressureReport:
 		l.notePressure(q.Percent)
+		q.Reply.Send(struct{}{})
 	}
+}
+
+// limit returns how many runs the claimer of queue may poll. If that is none, the loop wakes the claimer as soon as
+// it may poll again.
+func (l *Loop) limit(queue run.Queue) inbox.Limit {
+	if runs := l.state.Limit(queue, l.now()); runs != 0 {
+		return inbox.Limit{Runs: runs}
+	}
+	canPoll := make(chan struct{})
+	l.idleClaimers[queue] = canPoll
+	return inbox.Limit{CanPoll: canPoll}
+}
+
+// decide returns what a claimer is to do with the runs that it has polled from queue.
+func (l *Loop) decide(queue run.Queue, polled []claim.Polled) inbox.Decision {
+	decided := l.state.Decide(queue, polled, l.now())
+	if decided.Claims > 0 {
+		l.cfg.Control.Refresh() // a run that is due starts once control was read up to now
+	}
+	return inbox.Decision{Claim: decided, Heartbeat: l.heartbeat}
+}
+
+// nextHeartbeat checks the executors, and returns what the next heartbeat says about runs and slots. It also
+// publishes whether the worker is busy, and which runs are overdue.
+func (l *Loop) nextHeartbeat() claim.Heartbeat {
+	l.checkHealth()
+	said := l.state.Heartbeat(l.now())
+	l.heartbeat = said.Number
+	l.cpuDemand.set(said.NeedsCPUUse)
+	l.cfg.Summary.Busy.Store(said.Runs > 0)
+	runs, longest := l.state.Overdue(l.now())
+	l.cfg.Summary.Overdue.Set(status.Overdue{Runs: runs, Oldest: time.Now().Add(-longest)})
+	return said
+}
+
+// mayCommit returns whether the transaction of a run may be committed. If the state cannot tell yet, the loop wakes
+// the asker after its next step.
+func (l *Loop) mayCommit(key run.Key) inbox.CommitAnswer {
+	permission := l.state.MayCommit(key, l.now())
+	if permission != claim.AskAgain {
+		return inbox.CommitAnswer{Permission: permission}
+	}
+	stepped := make(chan struct{})
+	l.awaitingStep = append(l.awaitingStep, stepped)
+	return inbox.CommitAnswer{Permission: permission, Stepped: stepped}
 }
 
 // Step passes inputs to the state and carries out the resulting effects. Before that, it frees what was kept
@@ -247,7 +288,7 @@ func (l *Loop) Step(inputs ...claim.Input) {
 			l.cfg.Runner.Settled(in.Key)
 		case claim.Controlled:
 			if in.Control.Type == run.ControlFree {
-				l.clock.Observe(in.Control.At, l.p.Self.Mono())
+				l.clock.Observe(in.Control.At, l.cfg.Self.Mono())
 			}
 		}
 	}
@@ -260,7 +301,7 @@ func (l *Loop) Step(inputs ...claim.Input) {
 	}
 	l.awaitingStep = nil
 	l.publishDrain()
-	if l.batch.Urgent {
+	if l.batch.Urgent() {
 		l.cfg.Reporter.Flush(&l.batch)
 	}
 }
@@ -272,21 +313,21 @@ func (l *Loop) perform(e claim.Effect) {
 	case claim.Exec:
 		ctx, decided := l.killable(e.Run.Key()), l.now()
 		// `starting` was in the log before; it is shown now that the command starts.
-		l.p.OnEvent(l.p.Self.Author().Event(run.EventStarting, &e.Run, time.Now()), e.Run)
+		l.cfg.OnEvent(l.cfg.Self.Author().Event(run.EventStarting, &e.Run, time.Now()), e.Run)
 		l.cfg.Runner.Start(ctx, e, decided)
 	case claim.SendHeartbeat:
-		l.cfg.Heartbeater.Sender.Soon()
+		l.cfg.Heartbeater.Soon()
 	case claim.LookUpControl:
-		l.p.Status.Control.Refresh()
+		l.cfg.Control.Refresh()
 	case claim.ReadLane:
 		go l.cfg.Heartbeater.ReadLane(e)
 	case claim.Kill:
-		l.p.Log.Info("killing a command", "run", e.Key.ID, "fence", e.Key.Fence, "reason", e.Reason)
+		l.cfg.Log.Info("killing a command", "run", e.Key.ID, "fence", e.Key.Fence, "reason", e.Reason)
 		if cancel := l.running[e.Key]; cancel != nil {
 			cancel(errors.New(e.Reason))
 		}
 	case claim.Leave:
-		l.p.Log.Info("leaving a command running for the next worker process", "run", e.Key.ID, "fence", e.Key.Fence)
+		l.cfg.Log.Info("leaving a command running for the next worker process", "run", e.Key.ID, "fence", e.Key.Fence)
 		l.release(e.Key, shim.ErrLeft)
 	case claim.SendStarting, claim.SendFinished, claim.SendReturned, claim.SendDropped:
 		l.cfg.Reporter.Queue(&l.batch, e)
@@ -326,18 +367,18 @@ func (l *Loop) wakeClaimers() {
 // after every step.
 func (l *Loop) publishDrain() {
 	drained := l.state.Drained()
-	changed := l.p.Status.Drain.Set(drained)
+	changed := l.cfg.Drain.Set(drained)
 	switch {
 	case !changed:
 	case drained:
-		l.p.Log.Info("this worker is drained and does not start new runs")
+		l.cfg.Log.Info("this worker is drained and does not start new runs")
 	default:
-		l.p.Log.Info("this worker is no longer drained")
+		l.cfg.Log.Info("this worker is no longer drained")
 	}
 }
 
 // now reads the wall clock and the monotonic clock, for each call of the state. If the wall clock is far ahead
 // of the schedulers' time, it returns their time instead.
 func (l *Loop) now() claim.Now {
-	return l.clock.Correct(claim.Now{Wall: time.Now().Round(0), Mono: l.p.Self.Mono()})
+	return l.clock.Correct(claim.Now{Wall: time.Now().Round(0), Mono: l.cfg.Self.Mono()})
 }

@@ -11,13 +11,27 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/worker/inbox"
 	"github.com/belfry-cron/belfry/internal/worker/incarnation"
-	"github.com/belfry-cron/belfry/internal/worker/process"
 	"github.com/belfry-cron/belfry/internal/worker/status"
 )
 
 func newLoop() *Loop {
-	p := &process.Process{Self: &incarnation.Self{StartedAt: time.Now()}, Inbox: inbox.New(), Status: &status.Worker{}}
-	return New(p, Config{}, claim.New(claim.Config{Slots: 1}))
+	self := &incarnation.Self{StartedAt: time.Now()}
+	cfg := Config{Self: self, Inbox: inbox.New(), Control: &status.Control{}, Drain: &status.Drain{}, Summary: &status.Summary{}}
+	return New(cfg, claim.New(claim.Config{Slots: 1}))
+}
+
+// ask calls question on another goroutine, lets the loop handle its inbox once, and returns the answer.
+func ask[Answer any](t *testing.T, l *Loop, question func() (Answer, bool)) (answer Answer) {
+	answered := make(chan bool)
+	go func() {
+		var ok bool
+		answer, ok = question()
+		answered <- ok
+	}()
+	synctest.Wait() // the loop is busy until the question is in the inbox
+	l.handle(<-l.cfg.Inbox.Requests())
+	require.True(t, <-answered)
+	return answer
 }
 
 // TestAnswersReflectEarlierInputs checks that the answer to a question reflects all earlier inputs, even if
@@ -26,21 +40,13 @@ func newLoop() *Loop {
 func TestAnswersReflectEarlierInputs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLoop()
-		ask := func(question any) {
-			answered := make(chan bool)
-			go func() { answered <- l.p.Inbox.Ask(question) }()
-			synctest.Wait() // the loop is busy until the question is in the inbox
-			l.handle(<-l.p.Inbox.Requests)
-			require.True(t, <-answered)
-		}
 		for range 2000 {
-			decision := inbox.Decide{Queue: run.QueueRuns, Polled: []claim.Polled{{Run: run.Run{ID: "a", Fence: 1}}}}
-			ask(&decision)
+			polled := []claim.Polled{{Run: run.Run{ID: "a", Fence: 1}}}
+			decision := ask(t, l, func() (inbox.Decision, bool) { return l.cfg.Inbox.Decide(run.QueueRuns, polled) })
 			require.Equal(t, run.EventClaimed, decision.Claim.Verdicts[0].Event)
-			l.p.Inbox.Send(claim.Unclaimed{Queue: decision.Claim.Queue, Number: decision.Claim.Number})
-			var heartbeat inbox.Heartbeat
-			ask(&heartbeat)
-			require.Zero(t, heartbeat.Answer.Runs)
+			l.cfg.Inbox.Send(claim.Unclaimed{Queue: decision.Claim.Queue, Number: decision.Claim.Number})
+			heartbeat := ask(t, l, l.cfg.Inbox.Heartbeat)
+			require.Zero(t, heartbeat.Runs)
 		}
 	})
 }

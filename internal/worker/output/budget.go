@@ -22,10 +22,10 @@ const (
 	pruneBudgetsEvery = time.Minute
 )
 
-// Budgets limits how much output each job may store in an hour, so that one job cannot fill Kafka's disks.
+// jobBudgets limits how much output each job may store in an hour, so that one job cannot fill Kafka's disks.
 // Each job has a bucket that refills steadily. The goroutines of runs take from them, and the heartbeats read
 // which jobs have lost output. All times are by the worker's monotonic clock.
-type Budgets struct {
+type jobBudgets struct {
 	size job.Size
 
 	mu sync.Mutex
@@ -34,14 +34,14 @@ type Budgets struct {
 	prunedAt       time.Duration
 }
 
-// NewBudgets returns budgets that allow each job size bytes an hour. A worker has one for all of its runs.
-func NewBudgets(size job.Size) *Budgets {
-	return &Budgets{size: size, fullAt: map[string]time.Duration{}, lostAt: map[string]time.Duration{}}
+// newJobBudgets returns budgets that allow each job size bytes an hour. A worker has one for all of its runs.
+func newJobBudgets(size job.Size) *jobBudgets {
+	return &jobBudgets{size: size, fullAt: map[string]time.Duration{}, lostAt: map[string]time.Duration{}}
 }
 
 // take charges a job for n bytes of output, before the chunk is written. If they exceed what is left of its
 // budget, it charges nothing and returns false.
-func (b *Budgets) take(name string, n int, now time.Duration) (granted bool) {
+func (b *jobBudgets) take(name string, n int, now time.Duration) (granted bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.prune(now)
@@ -56,7 +56,7 @@ func (b *Budgets) take(name string, n int, now time.Duration) (granted bool) {
 
 // noteLoss records that output of a job was dropped because of its budget, so that heartbeats name the job.
 // first is true if the job had lost nothing lately, and the caller then logs a warning.
-func (b *Budgets) noteLoss(name string, now time.Duration) (first bool) {
+func (b *jobBudgets) noteLoss(name string, now time.Duration) (first bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	_, known := b.lostAt[name]
@@ -64,9 +64,9 @@ func (b *Budgets) noteLoss(name string, now time.Duration) (first bool) {
 	return !known
 }
 
-// Exceeded returns the jobs that have lost output within about overBudgetFor, for each heartbeat. They are
+// exceeded returns the jobs that have lost output within about overBudgetFor, for each heartbeat. They are
 // sorted by name, and cut off at member.MaxLimitedJobs.
-func (b *Budgets) Exceeded(now time.Duration) []string {
+func (b *jobBudgets) exceeded(now time.Duration) []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.prune(now)
@@ -75,8 +75,8 @@ func (b *Budgets) Exceeded(now time.Duration) []string {
 }
 
 // prune forgets the jobs whose budgets are full again and the losses that are old, so that the maps do not
-// grow for ever. take and Exceeded call it with mu held, and it does its work at most once a minute.
-func (b *Budgets) prune(now time.Duration) {
+// grow for ever. take and exceeded call it with mu held, and it does its work at most once a minute.
+func (b *jobBudgets) prune(now time.Duration) {
 	if now-b.prunedAt < pruneBudgetsEvery {
 		return
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 func TestAnHourlyJobNeverMeetsTheDefaultBudget(t *testing.T) {
-	b := NewBudgets(DefaultBudget)
+	b := newJobBudgets(DefaultBudget)
 	for hour := range 48 {
 		for attempt := range 4 {
 			require.True(t, b.take("hourly", 16<<20, time.Duration(hour)*time.Hour+time.Duration(attempt)*time.Second), "hour %d", hour)
@@ -17,13 +17,13 @@ func TestAnHourlyJobNeverMeetsTheDefaultBudget(t *testing.T) {
 }
 
 func TestABudgetRefills(t *testing.T) {
-	b := NewBudgets(6000)
+	b := newJobBudgets(6000)
 	require.True(t, b.take("a", 6000, 0))
 	require.False(t, b.take("a", 101, time.Minute))
 	require.True(t, b.take("a", 100, time.Minute))
 
 	b.noteLoss("a", time.Minute)
-	require.Equal(t, []string{"a"}, b.Exceeded(time.Minute+overBudgetFor))
-	require.Empty(t, b.Exceeded(2*time.Hour))
+	require.Equal(t, []string{"a"}, b.exceeded(time.Minute+overBudgetFor))
+	require.Empty(t, b.exceeded(2*time.Hour))
 	require.Empty(t, b.fullAt, "a job with a full budget takes no memory")
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -16,8 +17,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
+	"github.com/belfry-cron/belfry/internal/worker/incarnation"
 	"github.com/belfry-cron/belfry/internal/worker/metrics"
-	"github.com/belfry-cron/belfry/internal/worker/process"
+	"github.com/belfry-cron/belfry/internal/worker/topics"
 )
 
 const (
@@ -41,27 +43,48 @@ const (
 // DefaultMax is the default of worker.Commands.MaxOutput.
 const DefaultMax = 64 * job.MiB
 
-// Writer writes the output of all attempts of a worker to the output topic. The goroutines of runs and the
-// produce callbacks write to it, and the heartbeater reads Denied and Budgets.
-type Writer struct {
-	P *process.Process
+// Config is what a Writer uses.
+type Config struct {
 	// Kafka must have been created with ClientOptions.
-	Kafka   *kafka.Writer
-	Max     job.Size // the highest output_limit that applies
-	Budgets *Budgets
-	// Denied says that Kafka's ACLs denied the latest write.
-	Denied atomic.Bool
-	// LossWarnings limits the warnings about lost output. An outage loses thousands of chunks.
-	LossWarnings rate.Sometimes
+	Kafka *kafka.Writer
+	Topic *topics.Topic
+	// Max is the highest output_limit that applies.
+	Max job.Size
+	// Budget is how much output of one job is stored in an hour.
+	Budget job.Size
+
+	Self    *incarnation.Self
+	Metrics *metrics.Metrics
+	Log     *slog.Logger
 }
+
+// Writer writes the output of all attempts of a worker to the output topic. Any goroutine may use it.
+type Writer struct {
+	cfg     Config
+	budgets *jobBudgets
+	denied  atomic.Bool
+	// lossWarnings limits the warnings about lost output. An outage loses thousands of chunks.
+	lossWarnings rate.Sometimes
+}
+
+// NewWriter returns a writer with a full budget for each job. The partitions of cfg.Topic must have been counted.
+func NewWriter(cfg Config) *Writer {
+	return &Writer{cfg: cfg, budgets: newJobBudgets(cfg.Budget), lossWarnings: rate.Sometimes{Interval: time.Minute}}
+}
+
+// Denied reports whether Kafka's ACLs denied the latest write. Each heartbeat says so.
+func (w *Writer) Denied() bool { return w.denied.Load() }
+
+// OverBudget returns the jobs that have recently lost output because of their budgets. Each heartbeat names them.
+func (w *Writer) OverBudget() []string { return w.budgets.exceeded(w.cfg.Self.Mono()) }
 
 // Limit returns the output_limit of r, or the worker's maximum if that is lower, in which case it logs a
 // warning. The runner calls it before each start.
 func (w *Writer) Limit(r *run.Run) job.Size {
-	if r.OutputLimit > w.Max {
-		w.P.Log.Warn("output_limit is above --max-output, which applies instead", "job", r.Job, "output_limit", r.OutputLimit.String(), "max_output", w.Max.String())
+	if r.OutputLimit > w.cfg.Max {
+		w.cfg.Log.Warn("output_limit is above --max-output, which applies instead", "job", r.Job, "output_limit", r.OutputLimit.String(), "max_output", w.cfg.Max.String())
 	}
-	return min(r.OutputLimit, w.Max)
+	return min(r.OutputLimit, w.cfg.Max)
 }
 
 // ClientOptions returns the options for the Kafka client that writes output. Its buffer is twice as large as
@@ -78,19 +101,17 @@ func ClientOptions() []kgo.Opt {
 // Attempt writes the output of one attempt. A chunk that does not fit the client's buffer is dropped, and the
 // next record says how many bytes are missing. It is not safe for concurrent use.
 type Attempt struct {
-	// Seq is the number of the next chunk. The caller raises it if an earlier process has written chunks.
-	Seq int
-	// CutBytes counts the bytes that were dropped here, for the attempt's outcome.
-	CutBytes int64
-	// Taken, if set, is called when Kafka has acknowledged or failed a record that is produced from now on.
-	Taken func()
+	w *Writer
+	r run.Run
+	// taken, if set, is called when Kafka has acknowledged or failed a record that is produced from now on.
+	taken func()
 
-	w       *Writer
-	r       run.Run
-	missing int64  // dropped since the last chunk that was produced
-	sent    int64  // passed to store in all
-	stalled bool   // a wait for room has timed out, and there has been no room since
-	excess  excess // empty while the job has budget left
+	seq      int    // the number of the next chunk
+	cutBytes int64  // dropped in all
+	missing  int64  // dropped since the last chunk that was produced
+	sent     int64  // passed to store in all
+	stalled  bool   // a wait for room has timed out, and there has been no room since
+	excess   excess // empty while the job has budget left
 	// toldOfBudget says that the output has a line about the budget.
 	toldOfBudget bool
 }
@@ -98,11 +119,26 @@ type Attempt struct {
 // Attempt returns the writer for the output of r. The run's goroutine calls it once for each attempt.
 func (w *Writer) Attempt(r run.Run) *Attempt { return &Attempt{w: w, r: r} }
 
+// SkipTo raises the number of the next chunk to seq, unless it is higher already. It is needed when an earlier
+// process has written chunks of the same attempt, because readers skip the numbers that they have seen.
+func (o *Attempt) SkipTo(seq int) { o.seq = max(o.seq, seq) }
+
+// CutBytes returns how many bytes this writer has dropped, for the attempt's outcome.
+func (o *Attempt) CutBytes() int64 { return o.cutBytes }
+
+// Forward is like Send, for a chunk that a shim has stored and numbered. Until the next Forward, it calls taken
+// for each record that Kafka has acknowledged or failed.
+func (o *Attempt) Forward(chunk run.Output, taken func()) {
+	o.SkipTo(chunk.Seq)
+	o.taken = taken
+	o.Send(chunk)
+}
+
 // Send takes each chunk that the command prints; calls must not overlap. While the job has budget left, it
 // passes the chunk on to Kafka. Otherwise it keeps only the end of stdout and stderr, and writes those when
 // the budget has room for them or the last chunk arrives.
 func (o *Attempt) Send(chunk run.Output) {
-	budgets, now := o.w.Budgets, o.w.P.Self.Mono()
+	budgets, now := o.w.budgets, o.w.cfg.Self.Mono()
 	e := &o.excess
 	granted := budgets.take(o.r.Job, len(e.tails[0])+len(e.tails[1])+len(chunk.Data), now)
 	if granted {
@@ -138,12 +174,12 @@ func (o *Attempt) storeExcess(at time.Time) {
 // noteDropped counts n bytes that Send has dropped because the job is over its budget, and logs a warning if
 // that is new for the job. The first time, the reason is also written into the attempt's output.
 func (o *Attempt) noteDropped(n int64, chunk *run.Output) {
-	budgets := o.w.Budgets
-	o.CutBytes += n
-	o.w.P.Metrics.OutputCut.Add(float64(n))
-	isNews := budgets.noteLoss(o.r.Job, o.w.P.Self.Mono())
+	budgets := o.w.budgets
+	o.cutBytes += n
+	o.w.cfg.Metrics.OutputCut.Add(float64(n))
+	isNews := budgets.noteLoss(o.r.Job, o.w.cfg.Self.Mono())
 	if isNews {
-		o.w.P.Log.Warn("a job prints more than --output-budget allows, so its runs keep only their last lines", "job", o.r.Job, "output_budget", budgets.size.String())
+		o.w.cfg.Log.Warn("a job prints more than --output-budget allows, so its runs keep only their last lines", "job", o.r.Job, "output_budget", budgets.size.String())
 	}
 	if !o.toldOfBudget {
 		o.toldOfBudget = true
@@ -164,8 +200,8 @@ func (o *Attempt) store(chunk run.Output) {
 	if !room {
 		n := int64(len(chunk.Data))
 		o.missing += n + chunk.CutBytes // the outcome counts the latter already
-		o.CutBytes += n
-		o.w.P.Metrics.OutputCut.Add(float64(n))
+		o.cutBytes += n
+		o.w.cfg.Metrics.OutputCut.Add(float64(n))
 	}
 	gapEnds, endIsDropped := room && o.missing > 0, !room && chunk.Last
 	if gapEnds || endIsDropped {
@@ -180,7 +216,7 @@ func (o *Attempt) store(chunk run.Output) {
 // hasRoom reports whether the output of all runs that waits for Kafka is within bufferBytes and
 // maxOutputChunks. It is asked before each chunk is produced.
 func (o *Attempt) hasRoom(bufferBytes int64) bool {
-	cl := o.w.Kafka.Client()
+	cl := o.w.cfg.Kafka.Client()
 	return cl.BufferedProduceBytes() <= bufferBytes && cl.BufferedProduceRecords() <= maxOutputChunks
 }
 
@@ -204,21 +240,21 @@ func (o *Attempt) awaitRoom() bool {
 // produce numbers a chunk and hands it to the Kafka client without waiting, once store has decided to write
 // it. If Kafka does not take the record, the loss is counted and logged, and the chunk is not sent again.
 func (o *Attempt) produce(chunk run.Output) {
-	chunk.Run, chunk.Attempt, chunk.Fence, chunk.Seq = o.r.ID, o.r.Attempt, o.r.Fence, o.Seq
+	chunk.Run, chunk.Attempt, chunk.Fence, chunk.Seq = o.r.ID, o.r.Attempt, o.r.Fence, o.seq
 	value, err := topic.EncodeOutput(chunk)
 	if err != nil {
-		o.w.P.Log.Error("internal error: cannot encode a part of a run's output, so it is missing from the log. Please report this as a bug", "error", err)
+		o.w.cfg.Log.Error("internal error: cannot encode a part of a run's output, so it is missing from the log. Please report this as a bug", "error", err)
 		return
 	}
-	o.Seq++
-	taken := o.Taken
-	o.w.Kafka.TryProduce(context.Background(), o.w.P.Topics.Output.Record(string(o.r.ID), value), func(_ *kgo.Record, err error) {
-		o.w.Denied.Store(kafka.Denied(err))
+	o.seq++
+	taken := o.taken
+	o.w.cfg.Kafka.TryProduce(context.Background(), o.w.cfg.Topic.Record(string(o.r.ID), value), func(_ *kgo.Record, err error) {
+		o.w.denied.Store(kafka.Denied(err))
 		if err != nil {
-			o.w.P.Metrics.OutputCut.Add(float64(len(chunk.Data)))
-			o.w.P.Metrics.CountError(metrics.WhatOutput, err)
-			o.w.LossWarnings.Do(func() {
-				o.w.P.Log.Warn("output is missing from the logs of runs, because it could not be written to Kafka", "topic", o.w.P.Topics.Output.Name, "run", o.r.ID, "error", err)
+			o.w.cfg.Metrics.OutputCut.Add(float64(len(chunk.Data)))
+			o.w.cfg.Metrics.CountError(metrics.WhatOutput, err)
+			o.w.lossWarnings.Do(func() {
+				o.w.cfg.Log.Warn("output is missing from the logs of runs, because it could not be written to Kafka", "topic", o.w.cfg.Topic.Name, "run", o.r.ID, "error", err)
 			})
 		}
 		if taken != nil {

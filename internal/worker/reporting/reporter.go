@@ -2,6 +2,7 @@ package reporting
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -12,20 +13,41 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/worker/death"
+	"github.com/belfry-cron/belfry/internal/worker/inbox"
+	"github.com/belfry-cron/belfry/internal/worker/incarnation"
 	"github.com/belfry-cron/belfry/internal/worker/metrics"
-	"github.com/belfry-cron/belfry/internal/worker/process"
+	"github.com/belfry-cron/belfry/internal/worker/topics"
 )
 
 // reportRetry is the pause before an event that Kafka refused is sent again. While Kafka
 // does not answer, the client itself keeps trying.
 const reportRetry = time.Second
 
-// Reporter encodes a worker's events and dead letters, and writes those that are not part of a transaction.
-// Its fields do not change, so any goroutine may use it.
-type Reporter struct {
-	P      *process.Process
-	Writer *kafka.Writer
+// Config is what a Reporter uses.
+type Config struct {
+	// Writer produces the events and the dead letters.
+	Writer      *kafka.Writer
+	EventsTopic string
+	DeadTopic   *topics.Topic
+	// OnEvent is called with the last event of each run, once that is in the log.
+	OnEvent func(run.Event, run.Run)
+
+	Self          *incarnation.Self
+	Inbox         *inbox.Inbox
+	LastHeartbeat *death.LastHeartbeat
+	Metrics       *metrics.Metrics
+	Log           *slog.Logger
 }
+
+// Reporter encodes a worker's events and dead letters, and writes those that are not part of a transaction.
+// It has no state of its own, so any goroutine may use it.
+type Reporter struct {
+	cfg Config
+}
+
+// New returns a reporter. The partitions of cfg.DeadTopic must have been counted.
+func New(cfg Config) *Reporter { return &Reporter{cfg: cfg} }
 
 // Record encodes an event as a record for the partition of its run's shard. It does not write it, so that
 // claimers and transactional executors can put it into their transactions.
@@ -33,17 +55,17 @@ func (w *Reporter) Record(ev run.Event, shard int32) *kgo.Record {
 	value, err := topic.EncodeEvent(ev)
 	if err != nil {
 		// It cannot happen: our events hold only values that JSON can express.
-		w.P.Log.Error("internal error: cannot encode a report about a run. Please report this as a bug", "type", ev.Type, "run", ev.Run, "error", err)
+		w.cfg.Log.Error("internal error: cannot encode a report about a run. Please report this as a bug", "type", ev.Type, "run", ev.Run, "error", err)
 	}
-	return &kgo.Record{Topic: w.P.Names.Events(), Partition: shard, Key: []byte(ev.Job), Value: value}
+	return &kgo.Record{Topic: w.cfg.EventsTopic, Partition: shard, Key: []byte(ev.Job), Value: value}
 }
 
 // Queue adds the event that e asks for to b, and counts it. The loop calls it for each SendStarting,
 // SendFinished, SendReturned and SendDropped. Nothing is sent before Flush.
 func (w *Reporter) Queue(b *Batch, e claim.Effect) {
-	ev, r, _ := w.P.Self.Author().Report(e, time.Now())
-	w.P.Metrics.CountEvent(ev)
-	b.add(report{ev, r, w.Record(ev, r.Shard)}, w.P.Self.Mono())
+	ev, r, _ := w.cfg.Self.Author().Report(e, time.Now())
+	w.cfg.Metrics.CountEvent(ev)
+	b.add(report{ev, r, w.Record(ev, r.Shard)}, w.cfg.Self.Mono())
 }
 
 // Flush hands all events in b to the Kafka client and empties b, without waiting for acknowledgements. The
@@ -58,20 +80,20 @@ func (w *Reporter) Flush(b *Batch) {
 		}
 	}
 	clear(b.reports)
-	b.reports, b.Urgent, b.Due = b.reports[:0], false, nil
+	b.reports, b.urgent, b.due = b.reports[:0], false, nil
 }
 
 // sendStarting produces a `starting` event for Flush, and later sends the loop StartingAcked or
 // StartingFailed. It does not retry, because only claim.State knows whether the run is still to start.
 func (w *Reporter) sendStarting(r report) {
 	key := r.run.Key()
-	w.Writer.Produce(context.Background(), r.record, func(_ *kgo.Record, err error) {
+	w.cfg.Writer.Produce(context.Background(), r.record, func(_ *kgo.Record, err error) {
 		if err != nil {
 			w.reportFailed(run.EventStarting, key.ID, err)
-			w.P.Inbox.Send(claim.StartingFailed{Key: key})
+			w.cfg.Inbox.Send(claim.StartingFailed{Key: key})
 			return
 		}
-		w.P.Inbox.Send(claim.StartingAcked{Key: key})
+		w.cfg.Inbox.Send(claim.StartingAcked{Key: key})
 	})
 }
 
@@ -79,19 +101,19 @@ func (w *Reporter) sendStarting(r report) {
 // Kafka acknowledges the event or the loop has ended. After the acknowledgement it sends the loop Settled,
 // upon which the worker forgets the run.
 func (w *Reporter) sendLast(r report) {
-	w.Writer.Produce(context.Background(), r.record, func(_ *kgo.Record, err error) {
+	w.cfg.Writer.Produce(context.Background(), r.record, func(_ *kgo.Record, err error) {
 		if err == nil {
-			w.P.OnEvent(r.event, r.run)
-			if w.P.LastHeartbeat.MayOutliveKeeper(&r.run) {
-				go w.P.LastHeartbeat.Settle(r.run.Key()) // it may wait for the keeper
+			w.cfg.OnEvent(r.event, r.run)
+			if w.cfg.LastHeartbeat.MayOutliveKeeper(&r.run) {
+				go w.cfg.LastHeartbeat.Settle(r.run.Key()) // it may wait for the keeper
 			}
-			w.P.Inbox.Send(claim.Settled{Key: r.run.Key()})
+			w.cfg.Inbox.Send(claim.Settled{Key: r.run.Key()})
 			return
 		}
 		w.reportFailed(r.event.Type, r.run.ID, err)
 		time.AfterFunc(reportRetry, func() {
 			select {
-			case <-w.P.Inbox.Stopped:
+			case <-w.cfg.Inbox.Stopped():
 			default:
 				w.sendLast(report{r.event, r.run, w.Record(r.event, r.run.Shard)})
 			}
@@ -104,7 +126,7 @@ func (w *Reporter) sendLast(r report) {
 // in the log before the first heartbeat.
 func (w *Reporter) WriteSync(ctx context.Context, ev run.Event, shard int32) bool {
 	for {
-		err := w.Writer.ProduceSync(ctx, w.Record(ev, shard))
+		err := w.cfg.Writer.ProduceSync(ctx, w.Record(ev, shard))
 		if err == nil {
 			return true
 		}
@@ -117,14 +139,14 @@ func (w *Reporter) WriteSync(ctx context.Context, ev run.Event, shard int32) boo
 
 // reportFailed counts and logs an event that Kafka has not acknowledged. Sending it again is up to the caller.
 func (w *Reporter) reportFailed(what run.EventType, id run.ID, err error) {
-	w.P.Metrics.CountError(metrics.WhatReport, err)
-	w.P.Log.Warn("Kafka did not acknowledge a report about a run; retrying", "type", what, "run", id, "error", err)
+	w.cfg.Metrics.CountError(metrics.WhatReport, err)
+	w.cfg.Log.Warn("Kafka did not acknowledge a report about a run; retrying", "type", what, "run", id, "error", err)
 }
 
 // Unreadable returns the dead letter for a record of a queue or of the control topic that cannot be decoded.
 // The caller writes it.
 func (w *Reporter) Unreadable(r *kgo.Record, why error) *kgo.Record {
-	letter := topic.Unreadable(time.Now().UTC(), w.P.Self.Name, why, fetch.PlaceOf(r), r.Key, r.Value)
+	letter := topic.Unreadable(time.Now().UTC(), w.cfg.Self.Name, why, fetch.PlaceOf(r), r.Key, r.Value)
 	return w.DeadLetter(topic.DeadKey(&letter), letter)
 }
 
@@ -133,9 +155,20 @@ func (w *Reporter) Unreadable(r *kgo.Record, why error) *kgo.Record {
 func (w *Reporter) DeadLetter(key string, letter run.DeadLetter) *kgo.Record {
 	value, err := topic.EncodeDeadLetter(letter)
 	if err != nil {
-		w.P.Log.Error("internal error: cannot encode a failure, so it is missing from belfry dead list. Please report this as a bug", "error", err)
+		w.cfg.Log.Error("internal error: cannot encode a failure, so it is missing from belfry dead list. Please report this as a bug", "error", err)
 	}
-	return w.P.Topics.Dead.Record(key, value)
+	return w.cfg.DeadTopic.Record(key, value)
+}
+
+// SendDeadLetter produces a dead letter outside a transaction, and does not wait for Kafka. A failure is counted
+// and logged, and the letter is not sent again.
+func (w *Reporter) SendDeadLetter(letter *kgo.Record) {
+	w.cfg.Writer.Produce(context.Background(), letter, func(_ *kgo.Record, err error) {
+		if err != nil {
+			w.cfg.Metrics.CountError(metrics.WhatDeadLetter, err)
+			w.cfg.Log.Error("Kafka did not acknowledge a dead letter, so belfry dead list may not show that failure", "error", err)
+		}
+	})
 }
 
 const (
@@ -152,14 +185,18 @@ const (
 // the request. A Batch belongs to the loop, and its zero value is empty.
 type Batch struct {
 	reports []report
-	// Urgent says that the loop must flush the batch at the end of this step. Otherwise it does so when Due
-	// fires, which is nil while nothing waits.
-	Urgent bool
-	Due    <-chan time.Time
+	urgent  bool
+	due     <-chan time.Time
 	// n counts recent `finished` events. It is halved with each batchWindow, last at since.
 	n     int
 	since time.Duration
 }
+
+// Urgent reports whether the loop must flush the batch at the end of this step.
+func (b *Batch) Urgent() bool { return b.urgent }
+
+// Due returns a channel that fires when a batch that is not urgent must be flushed. It is nil while nothing waits.
+func (b *Batch) Due() <-chan time.Time { return b.due }
 
 // report is an event that waits to be sent, with its run and its encoded record.
 type report struct {
@@ -174,15 +211,15 @@ type report struct {
 func (b *Batch) add(r report, now time.Duration) {
 	b.reports = append(b.reports, r)
 	if r.event.Type != run.EventFinished {
-		b.Urgent = true
+		b.urgent = true
 		return
 	}
 	if age := now - b.since; age >= batchWindow {
 		b.since, b.n = now, b.n>>(age/batchWindow)
 	}
 	if b.n++; b.n <= batchAfter {
-		b.Urgent = true
-	} else if b.Due == nil {
-		b.Due = time.After(min(batchWindow*time.Duration(1+b.n/(2*batchAfter)), batchMaxWait))
+		b.urgent = true
+	} else if b.due == nil {
+		b.due = time.After(min(batchWindow*time.Duration(1+b.n/(2*batchAfter)), batchMaxWait))
 	}
 }

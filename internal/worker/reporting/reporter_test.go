@@ -16,18 +16,18 @@ func TestHowLongEventsGather(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var g Batch
 			for i := range rate {
-				g.Urgent, g.Due = false, nil
+				g.urgent, g.due = false, nil
 				g.add(report{event: run.Event{Type: run.EventFinished}}, time.Duration(i)*time.Second/time.Duration(rate))
 			}
 			ended := time.Now()
-			if !g.Urgent {
-				<-g.Due
+			if !g.urgent {
+				<-g.due
 			}
 			require.Equal(t, want, time.Since(ended), "%d a second", rate)
 
-			g.Urgent = false
+			g.urgent = false
 			g.add(report{event: run.Event{Type: run.EventStarting}}, time.Second)
-			require.True(t, g.Urgent)
+			require.True(t, g.urgent)
 		})
 	}
 }

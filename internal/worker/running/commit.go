@@ -7,7 +7,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/claim"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
-	"github.com/belfry-cron/belfry/internal/worker/inbox"
 )
 
 // commit carries out an attempt whose executor writes its action and its `finished` event in one Kafka
@@ -16,17 +15,17 @@ import (
 // the action takes effect once.
 func (u *Runner) commit(ctx context.Context, r run.Run, a executor.Attempt) {
 	finished := func(o run.Outcome) run.Event {
-		ev, _, _ := u.P.Self.Author().Report(claim.SendFinished{Run: r, Outcome: o}, time.Now())
+		ev, _, _ := u.cfg.Self.Author().Report(claim.SendFinished{Run: r, Outcome: o}, time.Now())
 		return ev
 	}
-	stream := executor.NewStream(executor.Limits{}, u.Output.Attempt(r).Send)
+	stream := executor.NewStream(executor.Limits{}, u.cfg.Output.Attempt(r).Send)
 	logged := u.outputLog(&r)
-	outcome, submitted := u.P.Executors[r.Kind()].(executor.Committer).Commit(ctx, a, executor.Transaction{
+	outcome, submitted := u.cfg.Executors[r.Kind()].(executor.Committer).Commit(ctx, a, executor.Transaction{
 		Finished: func(o run.Outcome) executor.Record {
-			record := u.Reporter.Record(finished(o), r.Shard)
+			record := u.cfg.Reporter.Record(finished(o), r.Shard)
 			return executor.Record{Topic: record.Topic, Partition: record.Partition, Key: record.Key, Value: record.Value}
 		},
-		Written:   func() { u.P.Inbox.Send(claim.Written{Key: r.Key()}) },
+		Written:   func() { u.cfg.Inbox.Send(claim.Written{Key: r.Key()}) },
 		MayCommit: func() bool { return u.mayCommit(r.Key()) },
 	}, alsoTo(logged, stream.Output))
 	logged.Flush()
@@ -37,12 +36,12 @@ func (u *Runner) commit(ctx context.Context, r run.Run, a executor.Attempt) {
 	}
 	if outcome.State == run.StateSucceeded { // otherwise only the shard learns how it ended
 		ev := finished(outcome)
-		u.P.Metrics.CountEvent(ev)
-		u.P.Metrics.RunSeconds.Observe(outcome.EndedAt.Sub(outcome.StartedAt).Seconds())
-		u.P.OnEvent(ev, r)
+		u.cfg.Metrics.CountEvent(ev)
+		u.cfg.Metrics.RunSeconds.Observe(outcome.EndedAt.Sub(outcome.StartedAt).Seconds())
+		u.cfg.OnEvent(ev, r)
 	}
 	u.exportSpan(&r, &outcome)
-	u.P.Inbox.Send(claim.Committed{Key: r.Key()})
+	u.cfg.Inbox.Send(claim.Committed{Key: r.Key()})
 }
 
 // mayCommit reports whether the transaction of a run may be committed. The executor calls it when its records
@@ -50,14 +49,16 @@ func (u *Runner) commit(ctx context.Context, r run.Run, a executor.Attempt) {
 // returns false if the loop ends first.
 func (u *Runner) mayCommit(k run.Key) bool {
 	for {
-		asked := inbox.MayCommit{Key: k, Answer: claim.Abort}
-		u.P.Inbox.Ask(&asked)
-		if asked.Answer != claim.AskAgain {
-			return asked.Answer == claim.Commit
+		answer, answered := u.cfg.Inbox.MayCommit(k)
+		if !answered {
+			return false
+		}
+		if answer.Permission != claim.AskAgain {
+			return answer.Permission == claim.Commit
 		}
 		select {
-		case <-asked.Stepped:
-		case <-u.P.Inbox.Stopped:
+		case <-answer.Stepped:
+		case <-u.cfg.Inbox.Stopped():
 			return false
 		}
 	}

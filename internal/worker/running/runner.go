@@ -3,6 +3,7 @@ package running
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -10,32 +11,50 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/policy"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/worker/death"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/shim"
 	"github.com/belfry-cron/belfry/internal/worker/inbox"
+	"github.com/belfry-cron/belfry/internal/worker/incarnation"
+	"github.com/belfry-cron/belfry/internal/worker/metrics"
 	"github.com/belfry-cron/belfry/internal/worker/output"
 	"github.com/belfry-cron/belfry/internal/worker/outputlog"
-	"github.com/belfry-cron/belfry/internal/worker/process"
 	"github.com/belfry-cron/belfry/internal/worker/reporting"
 	"github.com/belfry-cron/belfry/internal/worker/secret"
+	"github.com/belfry-cron/belfry/internal/worker/status"
 )
 
-// Runner carries out the attempts that the loop starts, each on a goroutine of its own. Those goroutines tell
-// the loop through the inbox how their attempts ended. The exported fields do not change after startup.
-type Runner struct {
-	P     *process.Process
-	Owner shim.Owner // identifies the worker to shims
+// Config is what a Runner uses.
+type Config struct {
 	// These are as in worker.Options and worker.Commands.
-	Keeper, Shim        []string
-	Exec                executor.ExecSettings
+	Executors           executor.Table
 	Policy              *policy.Policy
 	Secrets             *secret.Source
 	OnClientCertificate func(name, value string)
+	OnEvent             func(run.Event, run.Run)
 	OutputLog           *outputlog.Log
 	Tracer              *Tracer
 
-	Reporter *reporting.Reporter
-	Output   *output.Writer
+	Shims ShimConfig
+
+	// Acks and Control are checked just before each start.
+	Acks    *status.Acks
+	Control *status.Control
+
+	Self          *incarnation.Self
+	Commands      *status.Commands
+	Inbox         *inbox.Inbox
+	LastHeartbeat *death.LastHeartbeat
+	Reporter      *reporting.Reporter
+	Output        *output.Writer
+	Metrics       *metrics.Metrics
+	Log           *slog.Logger
+}
+
+// Runner carries out the attempts that the loop starts, each on a goroutine of its own. Those goroutines tell
+// the loop through the inbox how their attempts ended.
+type Runner struct {
+	cfg Config
 
 	goroutines sync.WaitGroup
 	commands   sync.Map // of run.Key to *command
@@ -44,10 +63,13 @@ type Runner struct {
 	shims, releases, lookedUp sync.Map
 }
 
+// New returns a runner that has no attempts yet.
+func New(cfg Config) *Runner { return &Runner{cfg: cfg} }
+
 // Start carries out an attempt on a new goroutine, and returns at once. The loop calls it for each claim.Exec,
 // with the time of that decision. Cancelling ctx kills the command, and the cause says why.
 func (u *Runner) Start(ctx context.Context, e claim.Exec, decided claim.Now) {
-	goesOn := e.Keep || u.P.Executors[e.Run.Kind()].Capabilities().Adoptable
+	goesOn := e.Keep || u.cfg.Executors[e.Run.Kind()].Capabilities().Adoptable
 	u.follow(&e.Run, goesOn, func() { u.execute(ctx, e, decided) })
 }
 
@@ -77,30 +99,30 @@ func (u *Runner) Wait() { u.goroutines.Wait() }
 func (u *Runner) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 	r := e.Run
 	secrets, missing := u.lookUp(ctx, &r)
-	a := NewAttempt(&r, u.P.Self.Name, secrets, u.Policy)
+	a := NewAttempt(&r, u.cfg.Self.Name, secrets, u.cfg.Policy)
 	a.TraceParent = u.traceParent(&r)
-	a.OutputLimit = u.Output.Limit(&r)
-	if u.P.LastHeartbeat.MayOutliveKeeper(&r) {
-		u.P.LastHeartbeat.Withhold(r.Key())
+	a.OutputLimit = u.cfg.Output.Limit(&r)
+	if u.cfg.LastHeartbeat.MayOutliveKeeper(&r) {
+		u.cfg.LastHeartbeat.Withhold(r.Key())
 	}
-	if !claim.MayStart(u.P.Self.Mono(), decided.Mono, u.P.Status.Acks.LastSent(), u.P.Status.Control.ReadAsOf(), e.Cleared) {
-		u.P.Metrics.Refused.Inc()
+	if !claim.MayStart(u.cfg.Self.Mono(), decided.Mono, u.cfg.Acks.LastSent(), u.cfg.Control.ReadAsOf(), e.Cleared) {
+		u.cfg.Metrics.Refused.Inc()
 		if len(r.SecretNames()) > 0 {
 			u.lookedUp.Store(r.Key(), lookup{secrets, missing})
 		}
-		u.P.Inbox.Send(claim.Refused{Key: r.Key()})
+		u.cfg.Inbox.Send(claim.Refused{Key: r.Key()})
 		return
 	}
 	if r.Takeovers == 0 {
-		u.P.Metrics.Starts.WithLabelValues(r.Trigger.Label()).Inc()
-		u.P.Metrics.ObserveLateness(decided.Wall.Add(u.P.Self.Mono()-decided.Mono).Sub(r.NotBefore).Seconds(), &r)
+		u.cfg.Metrics.Starts.WithLabelValues(r.Trigger.Label()).Inc()
+		u.cfg.Metrics.ObserveLateness(decided.Wall.Add(u.cfg.Self.Mono()-decided.Mono).Sub(r.NotBefore).Seconds(), &r)
 	}
-	defer u.P.Status.Commands.Begin(r.Key(), time.Now())()
+	defer u.cfg.Commands.Begin(r.Key(), time.Now())()
 	cause := context.Cause(ctx)
 	killed := cause != nil && !errors.Is(cause, shim.ErrLeft)
 	switch {
 	case cause == nil && e.TooLarge:
-		u.P.Metrics.NeverFit.Inc()
+		u.cfg.Metrics.NeverFit.Inc()
 		outcome := executor.NotStarted(errors.New(run.Words(run.ReasonNeverFits)))
 		outcome.Reason = run.ReasonNeverFits
 		u.ended(r, outcome)
@@ -108,20 +130,20 @@ func (u *Runner) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 		u.cannotStart(ctx, r, missing)
 	case e.Keep && !killed:
 		u.startDetached(ctx, r, a)
-	case u.P.Executors[a.Kind()].Capabilities().Adoptable:
+	case u.cfg.Executors[a.Kind()].Capabilities().Adoptable:
 		u.executeAdoptable(ctx, r, a, decided.Mono)
 	case r.Kind().Transactional():
 		u.commit(ctx, r, a)
 	default:
 		a.TimeLeft = u.timeLeft(&r)
-		out := u.Output.Attempt(r)
+		out := u.cfg.Output.Attempt(r)
 		stream := executor.NewStream(a.OutputLimits(), out.Send)
 		outcome := u.run(ctx, &r, a, stream.Output)
 		if u.returnUnavailable(&r, &outcome) {
 			return
 		}
 		stream.Close(&outcome)
-		outcome.OutputCutBytes += out.CutBytes
+		outcome.OutputCutBytes += out.CutBytes()
 		u.ended(r, outcome)
 	}
 }
@@ -143,7 +165,7 @@ func (u *Runner) returnUnavailable(r *run.Run, o *run.Outcome) (returned bool) {
 	if o.Reason != run.ReasonUnhealthy {
 		return false
 	}
-	u.P.Inbox.Ask(&inbox.Unavailable{Key: r.Key(), Kind: r.Kind(), Err: errors.New(o.StartFailure)})
+	u.cfg.Inbox.ReportUnavailable(r.Key(), r.Kind(), errors.New(o.StartFailure))
 	return true
 }
 
@@ -163,11 +185,11 @@ func NewAttempt(r *run.Run, worker string, secrets map[string]string, p *policy.
 // that ends when its worker is out of touch has until claim.HeartbeatLost after the latest acknowledged
 // heartbeat. Another run with a lock has until its timeout and its stop_grace, after which it loses the lock.
 func (u *Runner) timeLeft(r *run.Run) func() time.Duration {
-	switch end := u.P.Self.Mono() + r.Timeout + r.StopGrace; {
+	switch end := u.cfg.Self.Mono() + r.Timeout + r.StopGrace; {
 	case r.EndsOutOfTouch():
-		return func() time.Duration { return claim.HeartbeatLost - u.P.Status.Acks.Age() }
+		return func() time.Duration { return claim.HeartbeatLost - u.cfg.Acks.Age() }
 	case r.LockFence > 0 && r.Timeout > 0:
-		return func() time.Duration { return end - u.P.Self.Mono() }
+		return func() time.Duration { return end - u.cfg.Self.Mono() }
 	}
 	return nil
 }
@@ -200,9 +222,9 @@ func (u *Runner) lookUp(ctx context.Context, r *run.Run) (map[string]string, err
 		}
 	})
 	defer stop()
-	values, err := u.Secrets.Resolve(limited, names)
-	if chain := values[job.ClientCertSecret]; chain != "" && u.OnClientCertificate != nil {
-		u.OnClientCertificate(names[job.ClientCertSecret], chain)
+	values, err := u.cfg.Secrets.Resolve(limited, names)
+	if chain := values[job.ClientCertSecret]; chain != "" && u.cfg.OnClientCertificate != nil {
+		u.cfg.OnClientCertificate(names[job.ClientCertSecret], chain)
 	}
 	return values, err
 }
@@ -214,10 +236,10 @@ func (u *Runner) ended(r run.Run, outcome run.Outcome) {
 		if outcome.EndedAt.Before(outcome.StartedAt) { // the clock was set back
 			outcome.EndedAt = outcome.StartedAt
 		}
-		u.P.Metrics.RunSeconds.Observe(outcome.EndedAt.Sub(outcome.StartedAt).Seconds())
+		u.cfg.Metrics.RunSeconds.Observe(outcome.EndedAt.Sub(outcome.StartedAt).Seconds())
 	}
 	u.exportSpan(&r, &outcome)
-	u.P.Inbox.Send(claim.Exited{Key: r.Key(), Outcome: outcome})
+	u.cfg.Inbox.Send(claim.Exited{Key: r.Key(), Outcome: outcome})
 }
 
 // run gives a to the executor of its kind, and blocks until the attempt has ended. The output goes to out with
@@ -226,7 +248,7 @@ func (u *Runner) ended(r run.Run, outcome run.Outcome) {
 func (u *Runner) run(ctx context.Context, r *run.Run, a executor.Attempt, out executor.Output) run.Outcome {
 	logged := u.outputLog(r)
 	defer logged.Flush()
-	return RunMasked(ctx, u.P.Executors[a.Kind()], a, alsoTo(logged, out))
+	return RunMasked(ctx, u.cfg.Executors[a.Kind()], a, alsoTo(logged, out))
 }
 
 // RunMasked runs a on e until it ends, and masks the values of its secrets in the output and in the outcome's

@@ -28,36 +28,36 @@ func (t *Tracer) TraceID(id run.ID) string { return id.TraceID(t.Installation).S
 
 // traceParent returns the W3C traceparent that an attempt is given at its start, or "" if tracing is off.
 func (u *Runner) traceParent(r *run.Run) string {
-	if u.Tracer == nil {
+	if u.cfg.Tracer == nil {
 		return ""
 	}
-	return u.Tracer.TraceParent(r)
+	return u.cfg.Tracer.TraceParent(r)
 }
 
 // exportSpan queues the span of an attempt that has ended here, if tracing is on. An attempt that is handed
 // over gets no span from this worker, because the worker that adopts it exports one.
 func (u *Runner) exportSpan(r *run.Run, o *run.Outcome) {
-	if u.Tracer == nil {
+	if u.cfg.Tracer == nil {
 		return
 	}
 	adoptable := r.Kind().Properties().Location != nil
 	goesOn := adoptable && o.State == run.StateLost && run.HandsOver(o.Reason)
 	if !goesOn {
-		u.Tracer.Export(r, u.P.Self.Name, o)
+		u.cfg.Tracer.Export(r, u.cfg.Self.Name, o)
 	}
 }
 
 // outputLog returns what copies the output of an attempt to the worker's stdout, for --log-output. It is
 // called once for each attempt. Without that flag it returns nil, whose methods do nothing.
 func (u *Runner) outputLog(r *run.Run) *outputlog.Attempt {
-	if u.OutputLog == nil {
+	if u.cfg.OutputLog == nil {
 		return nil
 	}
 	attrs := []slog.Attr{slog.String("job", r.Job), slog.String("run", string(r.ID)), slog.Int("attempt", r.Attempt)}
-	if u.Tracer != nil {
-		attrs = append(attrs, slog.String("trace_id", u.Tracer.TraceID(r.ID)))
+	if u.cfg.Tracer != nil {
+		attrs = append(attrs, slog.String("trace_id", u.cfg.Tracer.TraceID(r.ID)))
 	}
-	return u.OutputLog.Attempt(attrs, func(lines int) { u.P.Metrics.LinesDropped.Add(float64(lines)) })
+	return u.cfg.OutputLog.Attempt(attrs, func(lines int) { u.cfg.Metrics.LinesDropped.Add(float64(lines)) })
 }
 
 // alsoTo returns an output that writes to logged and then to out, for an attempt that is about to start. If

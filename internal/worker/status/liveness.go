@@ -13,7 +13,7 @@ import (
 // goroutines of runs, the claimers and /readyz read it, because they cannot wait for the loop, whose
 // claim.State has the same facts. All instants are by Self.Mono.
 type Acks struct {
-	Self *incarnation.Self
+	self *incarnation.Self
 
 	mu sync.Mutex
 	// byLane has when the latest heartbeat was sent that each lane has acknowledged, and latest the latest of those.
@@ -27,7 +27,7 @@ type Acks struct {
 // notes whether this ends a silence, because the new heartbeat would hide that.
 func (a *Acks) Acked(lane int, sent time.Duration) {
 	if a.Age() > claim.HeartbeatStale {
-		a.silenceEnded.Store(int64(a.Self.Mono()))
+		a.silenceEnded.Store(int64(a.self.Mono()))
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -40,7 +40,7 @@ func (a *Acks) LastSent() time.Duration { return time.Duration(a.latest.Load()) 
 
 // Age returns how long ago the latest acknowledged heartbeat was sent. Shards may have heard nothing newer, so
 // running commands use it to tell how long they may go on.
-func (a *Acks) Age() time.Duration { return a.Self.Mono() - a.LastSent() }
+func (a *Acks) Age() time.Duration { return a.self.Mono() - a.LastSent() }
 
 // LaneAge returns the same as Age for one lane. If that has acknowledged nothing, it is the age of the
 // process. The heartbeater reads it for the metrics before each heartbeat.
@@ -48,13 +48,13 @@ func (a *Acks) LaneAge(lane int) (age time.Duration, acknowledged bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	sent, acknowledged := a.byLane[lane]
-	return a.Self.Mono() - sent, acknowledged
+	return a.self.Mono() - sent, acknowledged
 }
 
 // InTouchSince returns when the worker's last silence ended, or when it started if there was none. A claimer
 // attaches it to each polled run: a staged run that became due before then needs its shard's confirmation.
 func (a *Acks) InTouchSince() time.Time {
-	return time.Now().Add(time.Duration(a.silenceEnded.Load()) - a.Self.Mono())
+	return time.Now().Add(time.Duration(a.silenceEnded.Load()) - a.self.Mono())
 }
 
 // SilentSince reports whether shards may have taken this worker for lost at any time after since. An executor asks
@@ -67,23 +67,27 @@ func (a *Acks) SilentSince(since time.Duration) bool {
 // goroutines of control.Follower write the progress, and the goroutines of runs read it just before a start.
 // The loop pauses and resumes the look-ups.
 type Control struct {
-	// LookUpNow has a value while the loop wants the end looked up at once. It must have a capacity of one.
-	LookUpNow chan struct{}
-	// Paused is true while the end is not looked up regularly. Only SetNeeded and Refresh write it.
-	Paused atomic.Bool
+	lookUpNow chan struct{} // has a capacity of one
+	paused    atomic.Bool
 
 	mu sync.Mutex
 	of claim.ControlProgress
 	at atomic.Int64 // see ReadAsOf
 }
 
+// Paused reports whether the regular look-ups of the topic's end are paused, because the worker is idle.
+func (c *Control) Paused() bool { return c.paused.Load() }
+
+// LookUpNow returns a channel that has a value while the loop wants the topic's end looked up at once.
+func (c *Control) LookUpNow() <-chan struct{} { return c.lookUpNow }
+
 // SetNeeded pauses or resumes the regular look-ups of the topic's end. The loop calls it after everything that
 // it handles, so that an idle worker does not keep asking Kafka.
 func (c *Control) SetNeeded(needed bool) {
 	switch {
 	case !needed:
-		c.Paused.Store(true)
-	case c.Paused.Load():
+		c.paused.Store(true)
+	case c.paused.Load():
 		c.Refresh()
 	}
 }
@@ -91,9 +95,9 @@ func (c *Control) SetNeeded(needed bool) {
 // Refresh asks the follower to look up the topic's end at once, and regularly from then on. The loop calls it
 // when runs are claimed or announced, because their start waits for that. It never blocks.
 func (c *Control) Refresh() {
-	c.Paused.Store(false)
+	c.paused.Store(false)
 	select {
-	case c.LookUpNow <- struct{}{}:
+	case c.lookUpNow <- struct{}{}:
 	default:
 	}
 }

@@ -15,9 +15,8 @@ import (
 )
 
 // Worker collects the shared state of one worker, for /readyz and the metrics. It exists before Kafka has
-// answered. The type of each field says who writes and who reads it.
+// answered. A part of the worker gets only the fields that it uses. The type of each says who writes and who reads it.
 type Worker struct {
-	Self     *incarnation.Self
 	Acks     Acks
 	Control  Control
 	Drain    Drain
@@ -28,12 +27,18 @@ type Worker struct {
 	// Leaving is set when the worker's context ends.
 	Leaving readiness.AtomicTime
 
+	self   *incarnation.Self
 	joined atomic.Int32
 }
 
 // New returns the status of a worker that has no queues yet.
 func New(self *incarnation.Self) *Worker {
-	return &Worker{Self: self, Acks: Acks{Self: self, byLane: map[int]time.Duration{}}, Control: Control{LookUpNow: make(chan struct{}, 1)}, Queues: map[run.Queue]*Queue{}}
+	return &Worker{
+		self:    self,
+		Acks:    Acks{self: self, byLane: map[int]time.Duration{}},
+		Control: Control{lookUpNow: make(chan struct{}, 1)},
+		Queues:  map[run.Queue]*Queue{},
+	}
 }
 
 // Join counts a claimer that has joined its consumer group, or stays out of it because the worker is drained.
@@ -49,10 +54,10 @@ func (w *Worker) Join(ready func()) {
 // the loop, so it also answers while the loop is stuck.
 func (w *Worker) Readiness() readiness.Worker {
 	state := readiness.Worker{Role: readiness.Role{
-		Name: w.Self.Name, StartedAt: w.Self.StartedAt, Working: int(w.joined.Load()) == len(w.Queues), Leaving: w.Leaving.Get(),
+		Name: w.self.Name, StartedAt: w.self.StartedAt, Working: int(w.joined.Load()) == len(w.Queues), Leaving: w.Leaving.Get(),
 	}}
 	if lastHeartbeat := w.Acks.LastSent(); lastHeartbeat > 0 {
-		state.LastHeartbeat = w.Self.StartedAt.Add(lastHeartbeat)
+		state.LastHeartbeat = w.self.StartedAt.Add(lastHeartbeat)
 	}
 	overdue := w.Summary.Overdue.Get()
 	state.Overdue, state.Oldest = overdue.Runs, overdue.Oldest
