@@ -9,7 +9,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
-// Active is an unfinished run. Records have it as an ActiveRecord.
+// Active is an unfinished run. It is stored as an ActiveRecord.
 type Active struct {
 	ID        run.ID      `json:"run"`
 	Due       time.Time   `json:"due" clock:"keep"`
@@ -19,7 +19,7 @@ type Active struct {
 	Fence     int64       `json:"fence,omitzero" bound:"maxFence"`
 	Hops      int         `json:"hops,omitzero" bound:"small"`
 
-	// Phase says how far the run has come. Only the methods in transitions.go change it, and Reason.
+	// Phase says how far the run has come. Only the methods in transitions.go change Phase and Reason.
 	Phase phase.Phase `json:"-" record:"State run.State state; Yields bool yields,omitzero"`
 
 	// Cluster is the cluster of the run's queue, and Staged the time when the run was put there.
@@ -32,15 +32,16 @@ type Active struct {
 	BlackoutEnd time.Time `json:"held_until,omitzero" clock:"keep"`
 	// Ready is when the run was made, or when its needs were met. Zero means its due time.
 	Ready time.Time `json:"ready,omitzero" clock:"keep"`
-	// Stranded is when the run lost its last worker while it waited for a slot or its turn, or zero. Such a run
-	// was not missed, whatever the catch-up policy says.
+	// Stranded is when the last worker that could take the run went away while the run waited for a slot or its turn,
+	// or zero. Such a run does not count as missed, whatever the catch-up policy says.
 	Stranded time.Time `json:"stranded,omitzero" clock:"keep"`
 
-	// Waited is how far NotBefore has moved while the run waited for its turn. It is only kept
-	// with a start deadline, and for a retry with a lock.
+	// Waited is how far NotBefore has been postponed while the run waited for its turn, so that the planned start can
+	// still be computed. It is only kept if the job has a start deadline, and for a retry with a lock.
 	Waited time.Duration `json:"waited_ms,omitzero"`
 
-	// Placed is the worker for which this owner has put the run on its queue. It is not written.
+	// Placed is the worker that the shard chose when it put the run on a queue. It is not stored, so a new owner does
+	// not know it.
 	Placed string `json:"-" copy:"clear"`
 
 	// Holder is the worker that claimed the run, Incarnation its process, and
@@ -56,22 +57,25 @@ type Active struct {
 	Recall string `json:"recall,omitempty" bound:"maxReason"`
 	Cancel string `json:"cancel,omitempty" bound:"maxReason"`
 
-	// Started is the time when its worker announced the start. Late is the
-	// delay of the last notice that reported the run as late. Long means that a
-	// notice has reported the run as long.
-	Started time.Time     `json:"started,omitzero" clock:"limit"`
-	Late    time.Duration `json:"late_ms,omitzero"`
-	Long    bool          `json:"long,omitzero"`
+	// Started is when the worker announced the start.
+	Started time.Time `json:"started,omitzero" clock:"limit"`
+	// Late is the late_after of the last notice that reported the run as late, or zero.
+	Late time.Duration `json:"late_ms,omitzero"`
+	// Long says that a notice has reported the run as taking too long.
+	Long bool `json:"long,omitzero"`
 
-	// Suspended is for how long its machine has been suspended or silent since, or its clock has jumped. SuspendedUntil is when that last ended.
+	// Suspended is the time since Started that does not count as running time, because the machine was suspended or
+	// silent, or its clock jumped. SuspendedUntil is when the last such period ended.
 	Suspended      time.Duration `json:"suspended_ms,omitzero" bound:"count" clock:"forgetJump"`
 	SuspendedUntil time.Time     `json:"suspended_until,omitzero" clock:"limit"`
-	// PinnedTo is the host that the runs_on of a job without each has named at the latest dispatch, unless it was removed since.
-	// A child has it once an edit has dropped its host.
+	// PinnedTo is the only host that can run this attempt, or "". While that host is silent, the shard waits for it and
+	// does not count the run as lost. It is set at the dispatch if runs_on names one host, and cleared if that host is
+	// removed. A child only has it once an edit has dropped its host from the job.
 	PinnedTo string `json:"pinned_to,omitempty" bound:"maxWho"`
 	// Silent is since when the result of a started run is unknown, because its host is silent.
 	Silent time.Time `json:"silent,omitzero" clock:"keep"`
-	// CancelledUnknown says that the holder of a lock was cancelled while its result was unknown.
+	// CancelledUnknown says that the run holds a lock, and was cancelled while its host was silent. An earlier cancel
+	// does not end the wait for that host, because the lock must not pass on while the command may still be running.
 	CancelledUnknown bool `json:"cancelled_unknown,omitzero"`
 	// Location is where the attempt goes on without its worker, or "" if it does not. Takeovers
 	// and Stop are as in run.Run. See shard/runs/hand_over.go.
@@ -88,10 +92,11 @@ type Active struct {
 	// Permit is set while the attempt waits for a lock or holds it. It is replaced and never changed in place.
 	Permit *Permit `json:"permit,omitzero" clock:"keep" copy:"shared"`
 
-	// Orphaned says that its job was deleted, and another has taken the name. No setting of that one applies to it.
+	// Orphaned says that the run's job was deleted, and a new job has taken the name. The new job's settings do not
+	// apply to the run.
 	Orphaned bool `json:"orphaned,omitzero"`
 
-	// Backfill is the ID of the run's backfill. Own contains the settings that
+	// Backfill is the ID of the run's backfill. Override contains the settings that
 	// replace those of its job.
 	Backfill string    `json:"backfill,omitempty" bound:"maxWho"`
 	Override *Override `json:"own,omitempty" clock:"keep" copy:"shared"`
@@ -111,7 +116,7 @@ type Deferred struct {
 	Late  time.Duration `json:"late_ms,omitzero"`
 }
 
-// Unseen reports whether the ledger has no event about a, because it has only waited for its jitter.
+// Unseen reports whether no event about a has been written yet. That is so while it has only waited for its jitter.
 func (a *Active) Unseen() bool { return a.Fence == 0 && a.Reason == "" && a.Phase != phase.Displaced }
 
 // HasStarted reports whether the attempt of a has started, with its present worker or an earlier one.
@@ -129,7 +134,8 @@ func (a *Active) IsRetry() bool { return a.Attempt > 1 || a.Takeovers > 0 }
 // Recalled reports whether the shard has asked for a to come back, or to end.
 func (a *Active) Recalled() bool { return a.Recall != "" || a.Cancel != "" }
 
-// AsActive returns the run of a due time that waits for the runs before it.
+// AsActive returns d as a run that waits because of overlap, so that code for active runs can handle it too. It does
+// not add the run to a state.
 func (d *Deferred) AsActive() *Active {
 	return &Active{
 		ID: d.ID, Due: d.Due, NotBefore: d.Due, Trigger: d.Trigger, Attempt: 1,
@@ -137,7 +143,7 @@ func (d *Deferred) AsActive() *Active {
 	}
 }
 
-// Running reports whether the start of a is known.
+// Running reports whether a is running and its start time is known.
 func (a *Active) Running() bool { return a.Phase == phase.Running && !a.Started.IsZero() }
 
 // PlannedStart returns the planned start of a. For a due time that was requested again,
@@ -162,7 +168,8 @@ func (a *Active) adoptedBy(ev *run.Event) bool {
 	return a.WithWorker() && a.Holder == ev.By && a.Incarnation < ev.Incarnation
 }
 
-// ReadyAt returns the Ready of a run without needs that is made now.
+// ReadyAt returns the value of Active.Ready for a run without needs that is created now. It is zero for a scheduled
+// run, which is ready at its due time.
 func ReadyAt(trigger run.Trigger, now time.Time) time.Time {
 	if trigger == run.TriggerSchedule {
 		return time.Time{}
@@ -170,8 +177,8 @@ func ReadyAt(trigger run.Trigger, now time.Time) time.Time {
 	return now.UTC()
 }
 
-// Took returns the duration of an attempt in whole milliseconds, as in records.
-// It is at least one if the attempt ran.
+// Took returns the duration of an attempt, in whole milliseconds because records store it so. It is at least 1 ms if
+// the attempt ran. It is zero if the attempt did not start, or if its times show that a clock has jumped.
 func Took(o *run.Outcome, recordedAt time.Time) time.Duration {
 	if o == nil || o.StartedAt.IsZero() || o.EndedAt.Before(o.StartedAt) {
 		return 0

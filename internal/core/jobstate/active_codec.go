@@ -8,7 +8,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// In place of the phase, an ActiveRecord has State and Yields, which all releases read.
+// Records do not store a run's phase. An ActiveRecord has the fields State and Yields instead, which every release
+// can read, and this file converts between the two.
 
 // State returns the word that records and events have for the phase of a.
 func (a *Active) State() run.State {

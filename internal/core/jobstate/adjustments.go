@@ -19,10 +19,11 @@ type Adjustments struct {
 	MutedUntil time.Time `json:"muted_until,omitzero" doc:"Until when the job's notices are not sent."`
 }
 
-// Pause describes a requested pause, which may outlast the audit log.
+// Pause says who paused a job on request, when and why. The state keeps that, because a pause may last longer than the
+// audit log keeps its records.
 type Pause struct {
 	run.PauseNote
-	// Since is from when due times are skipped. A further pause replaces the note, but not that.
+	// Since is from when due times are skipped. Pausing the job again replaces the note, but keeps Since.
 	Since time.Time `json:"since"`
 }
 
@@ -32,7 +33,8 @@ func (a Adjustments) IsZero() bool { return a == Adjustments{} }
 // Muted reports whether the job's notices are muted.
 func (a Adjustments) Muted() bool { return !a.MutedUntil.IsZero() }
 
-// SetPaused begins or ends a pause without an end. It replaces any earlier pause.
+// SetPaused pauses the job until further notice, or resumes it. Either way it forgets the note and the end of an
+// earlier pause, and keeps a skip and a mute.
 func (st *JobState) SetPaused(paused bool) {
 	st.Paused, st.Pause = paused, nil
 	st.Adjustments = Adjustments{Skip: st.Adjustments.Skip, MutedUntil: st.Adjustments.MutedUntil}
@@ -46,14 +48,15 @@ func (st *JobState) PausedSince() time.Time {
 	return st.Adjustments.PausedAt
 }
 
-// PausedThrough reports whether st is paused, and that has not ended by itself at an instant.
+// PausedThrough reports whether the job is paused, and will still be at the given time unless somebody resumes it.
 func (st *JobState) PausedThrough(at time.Time) bool {
 	until := st.Adjustments.PausedUntil
 	ended := !until.IsZero() && !at.Before(until)
 	return st.Paused && !ended
 }
 
-// Adjust stores a request to pause, resume, hold, release, skip or mute, which are all safe to repeat. It ignores other requests.
+// Adjust applies a request to pause, resume, hold, release, skip or mute the job. Applying one twice does no harm. It
+// ignores other requests.
 func (st *JobState) Adjust(r *run.Request) {
 	switch r.Type {
 	case run.RequestPause:

@@ -12,13 +12,15 @@ import (
 type Backfill struct {
 	Progress run.Progress `json:"progress" copy:"shared"`
 	Ranges   []run.Range  `json:"ranges" bound:"run.MaxRanges" copy:"shared"`
-	// Known and NotDue are those of the request. Adopted contains the due times that had a run when it came.
-	Known   []run.Known `json:"known,omitempty" bound:"known" copy:"shared"`
-	NotDue  []run.Range `json:"not_due,omitempty" bound:"run.MaxRanges" copy:"shared"`
+	// Known and NotDue are copied from the request.
+	Known  []run.Known `json:"known,omitempty" bound:"known" copy:"shared"`
+	NotDue []run.Range `json:"not_due,omitempty" bound:"run.MaxRanges" copy:"shared"`
+	// Adopted contains the due times that already had a run when the backfill was requested. The backfill creates no
+	// new run for them.
 	Adopted []run.Range `json:"adopted,omitempty" bound:"jobstate.MaxAdopted" copy:"shared"`
 }
 
-// MaxAdopted bounds Backfill.Adopted. It is more than runs can wait.
+// MaxAdopted limits Backfill.Adopted. It is higher than the number of runs that can wait.
 const MaxAdopted = 400
 
 // FindBackfill returns the unfinished backfill with the ID, or nil.
@@ -44,8 +46,7 @@ func (st *JobState) DropBackfill(id string) {
 	}
 }
 
-// dispatched records that a backfill has dispatched a due time, according to an
-// event.
+// dispatched counts the run of ev as begun in its backfill, if it has one. It is used when events are replayed.
 func (st *JobState) dispatched(ev *run.Event) {
 	if b := st.FindBackfill(ev.Backfill); b != nil {
 		b.Progress.Begun++
@@ -53,14 +54,15 @@ func (st *JobState) dispatched(ev *run.Event) {
 	}
 }
 
-// ranOne counts an ended run of a backfill.
+// ranOne counts a run that has ended in its backfill, if it has one.
 func (st *JobState) ranOne(backfill string, state run.State) {
 	if b := st.FindBackfill(backfill); b != nil && backfill != "" {
 		b.Progress.Ended(state)
 	}
 }
 
-// Others returns the number of unfinished runs that belong to no backfill, without children.
+// Others returns the number of active runs that belong to no backfill. A run with `each` counts once, however many
+// children it has.
 func (st *JobState) Others() int {
 	n := len(st.Active)
 	for i := 0; st.Roster != nil && i < len(st.Active); i++ {
@@ -82,7 +84,8 @@ func (b *Backfill) Repairs() bool {
 	return b != nil && b.Progress.Repairs()
 }
 
-// ChainWith returns the chain in which b, which may be nil, needs an upstream job, or "".
+// ChainWith returns the ID of b's chain if that chain also runs the given upstream job for b, and otherwise "". b may
+// be nil.
 func (b *Backfill) ChainWith(upstream string) string {
 	if b == nil || b.Progress.Chain == nil || !slices.Contains(b.Progress.Chain.Needs, upstream) {
 		return ""
@@ -98,7 +101,7 @@ func (b *Backfill) Remaining() (all []run.Range) {
 	return all
 }
 
-// HasAdopted reports whether a due time had its run before b came.
+// HasAdopted reports whether a due time already had a run when b was requested.
 func (b *Backfill) HasAdopted(due time.Time) bool {
 	return slices.ContainsFunc(b.Adopted, func(r run.Range) bool { return r.Contains(due) })
 }

@@ -10,13 +10,16 @@ import (
 // Unstarted is a run of a job's backlog.
 type Unstarted struct {
 	ID run.ID
-	// Pausable says that a pause would stop it, and ByTimer that a timer has made it.
+	// Pausable says that pausing the job would skip the run. ByTimer says that a timer has created it.
 	Pausable, ByTimer bool
 }
 
-// Backlog returns the runs of the state that wait for an attempt, without those that are only staged
-// ahead, and without those of backfills, which would replace them. If they are cancelled in this order,
-// none is dispatched in place of another. requests.ReadBacklog adds what waits among the timers.
+// Backlog returns the runs that should have started and still wait for an attempt. It leaves out runs that are only
+// staged ahead of their time, and runs of backfills, because a backfill would replace a cancelled run with its next
+// one.
+//
+// The runs that are furthest from a start come first, so that cancelling them in this order lets none of the others
+// start. Runs that wait among the timers are not included.
 func (st *JobState) Backlog(now time.Time) []Unstarted {
 	var all []Unstarted
 	add := func(a *Active) {
@@ -54,7 +57,8 @@ func (st *JobState) JitteredDue(now time.Time) (due time.Time) {
 	return due
 }
 
-// waitsForJitter reports whether a, or each of its parts, is planned for later, and waits for nothing else.
+// waitsForJitter reports whether a is planned for later and waits for nothing else. For a parent, that must be true of
+// all its children.
 func (st *JobState) waitsForJitter(a *Active, now time.Time) bool {
 	if a.FanOut == nil {
 		onlyJitter := a.Reason == "" || a.Reason.Is(run.ReasonJitter)
@@ -83,7 +87,8 @@ func (st *JobState) UnstartedTimers() int {
 	return n
 }
 
-// Origin returns the origin of a run with this trigger, these settings and this backfill.
+// Origin returns the origin of a run with this trigger, override and backfill. The origin decides which rules of
+// package admission apply to the run.
 func (st *JobState) Origin(trigger run.Trigger, own *Override, backfill string) admission.Origin {
 	var progress *run.Progress
 	if b := st.FindBackfill(backfill); b != nil {
@@ -107,7 +112,7 @@ func (st *JobState) Unfinished() int {
 	return n
 }
 
-// HasWaiting reports whether a run waits in the shard.
+// HasWaiting reports whether any run of the job is still in the shard, and so neither on a queue nor with a worker.
 func (st *JobState) HasWaiting() bool {
 	waits := st.Unfinished() > len(st.Active)
 	for i := 0; !waits && i < len(st.Active); i++ {
@@ -116,7 +121,8 @@ func (st *JobState) HasWaiting() bool {
 	return waits
 }
 
-// QueuedRequests counts the runs outside Active that can start while the job is paused.
+// QueuedRequests counts the runs that are deferred or wait for their needs, and that may start although the job is
+// paused, such as manual runs.
 func (st *JobState) QueuedRequests() (n int) {
 	for _, d := range st.Deferred {
 		if st.Origin(d.Trigger, d.Override, "").Rights().Pause == admission.Start {

@@ -8,21 +8,28 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
-// Clock says which decided due times may be decided again if the clock turns out to have been ahead. Package
-// wallclock has the rule. Its slices are never changed in place, and a change needs the whole state to be written.
+// Clock lets a job recover from a clock that was ahead. To the job, such a clock looks like an outage, and it skips the
+// due times in between. Clock records the periods in which nothing started, so that their due times can be decided
+// again once the clock is corrected. Package wallclock has the rules.
+//
+// Its slices are never changed in place. Events do not show a change, so the whole state must be written after one.
 type Clock struct {
-	// CaughtUp is when the job last had missed due times. Jump is set if a scheduler has seen its clock cause that.
+	// CaughtUp is when the job last handled due times that it had missed.
 	CaughtUp time.Time `json:"caught_up,omitzero" reset:"keep" clock:"limit"`
-	Jump     Jump      `json:"jump,omitzero" reset:"keep" clock:"clear"`
-	// Unstarted has the periods that were passed over then, by an edit, or before the job was created. Lost
-	// records may have reopened them.
+	// Jump is set if a scheduler saw its clock jump ahead, and the due times were missed because of that.
+	Jump Jump `json:"jump,omitzero" reset:"keep" clock:"clear"`
+	// Unstarted has the periods in which no run started: their due times were missed, an edit passed over them, or the
+	// job did not exist yet. A reset clears the list, because the lost records may have run those due times.
 	Unstarted []Period `json:"unstarted,omitempty" bound:"jobstate.MaxUnstartedPeriods" reset:"clear" clock:"keep"`
-	// Dropped covers the periods for which there was no room, in order. They cannot be reopened, and the user is told if that matters.
+	// Dropped covers the periods for which Unstarted had no room, in order. Their due times cannot be decided again,
+	// and the user is told if a corrected clock would have needed that.
 	Dropped []run.Range `json:"dropped,omitempty" bound:"jobstate.MaxDroppedRanges" reset:"clear" clock:"keep"`
 
-	// Reached is where Through was before it was moved back. Up to there, only the due times in Reopened are undecided.
-	Reached  time.Time `json:"reached,omitzero" reset:"keep" clock:"keep"`
-	Reopened []Period  `json:"reopened,omitempty" bound:"jobstate.MaxReopenedPeriods" reset:"keep" clock:"keep"`
+	// Reached is the furthest that JobState.Through had come before a corrected clock moved it back, or zero. The due
+	// times up to Reached have been decided once, and must not be decided again unless they are in Reopened.
+	Reached time.Time `json:"reached,omitzero" reset:"keep" clock:"keep"`
+	// Reopened has the periods before Reached whose due times are to be decided again.
+	Reopened []Period `json:"reopened,omitempty" bound:"jobstate.MaxReopenedPeriods" reset:"keep" clock:"keep"`
 }
 
 // Jump says that a clock was set from one time to another.
@@ -31,13 +38,14 @@ type Jump struct {
 	To   time.Time `json:"to"`
 }
 
-// Period is a time, with both ends, in which no due time of a job has started.
+// Period is a span of time, including both ends, in which no due time of a job has started.
 type Period struct {
 	From time.Time `json:"from,omitzero"`
 	To   time.Time `json:"to"`
-	// At is when it was decided.
+	// At is when the shard decided that nothing starts in the period.
 	At time.Time `json:"at"`
-	// Skipped says that the ledger has skips for it. Otherwise the job had no due times in it, or did not exist.
+	// Skipped says that events have reported its due times as skipped. Otherwise the job had no due times in it, or did
+	// not exist.
 	Skipped bool  `json:"skipped,omitzero"`
 	Cause   Cause `json:"cause,omitempty" bound:"word"`
 }
@@ -60,14 +68,16 @@ const (
 const (
 	MaxUnstartedPeriods = 16
 	MaxReopenedPeriods  = 200
-	// MaxDroppedRanges only affects how exactly the user is told.
+	// MaxDroppedRanges only affects how exactly the user is told which due times were lost.
 	MaxDroppedRanges = 16
 )
 
 const (
-	// ClockTolerance is the smallest jump of a clock that counts. It exceeds the longest lead.
+	// ClockTolerance is the smallest difference that counts as a jump of a clock. It is longer than any run is staged
+	// ahead of its time.
 	ClockTolerance = time.Minute
-	// ClockSettles is how long after a jump or an outage its due times may still be skipped. A dependant asks about each first.
+	// ClockSettles is for how long after a jump or an outage the job may still be skipping the missed due times. That
+	// takes a while for a job with needs, which first asks its upstream jobs about each of them.
 	ClockSettles = time.Hour
 	// ClockTrusted is how long a clock must have run to count as right.
 	ClockTrusted = 24 * time.Hour
@@ -89,11 +99,12 @@ func (c Clock) IsZero() bool {
 	return c.CaughtUp.IsZero() && c.Jump.To.IsZero() && c.Reached.IsZero() && len(c.Unstarted)+len(c.Dropped)+len(c.Reopened) == 0
 }
 
-// Rewound reports whether due times after Through may be decided already.
+// Rewound reports whether a corrected clock has moved Through back, and the job has not caught up with Clock.Reached
+// yet. Some due times after Through are then decided already.
 func (st *JobState) Rewound() bool { return st.Through.Before(st.Clock.Reached) }
 
-// DecidedUntil returns up to when everything from a due time after Through on is decided already. It returns false if
-// that due time is not.
+// DecidedUntil reports whether a due time after Through was decided before the clock was corrected. If so, until is the
+// end of the stretch of decided time that contains it, so that the caller can pass over all of it.
 func (c Clock) DecidedUntil(due time.Time) (until time.Time, decided bool) {
 	if due.After(c.Reached) {
 		return time.Time{}, false
@@ -110,8 +121,8 @@ func (c Clock) DecidedUntil(due time.Time) (until time.Time, decided bool) {
 	return instant.Latest(until, due), true
 }
 
-// UndecidedUntil returns up to when, but not beyond a limit, everything from an instant after Through on is undecided.
-// The result is before from if that is decided itself.
+// UndecidedUntil returns the end of the stretch of undecided time that begins at from, or limit if that is earlier.
+// from must be after Through. If from itself is decided, the result is before from.
 func (c Clock) UndecidedUntil(from, limit time.Time) time.Time {
 	if from.After(c.Reached) {
 		return limit
@@ -124,8 +135,8 @@ func (c Clock) UndecidedUntil(from, limit time.Time) time.Time {
 	return from.Add(-Tick)
 }
 
-// UndecidedUpTo returns the periods after Through and up to an instant whose due times are not decided, in order.
-// Each begins at its earliest possible due time. There is one, unless the job is Rewound.
+// UndecidedUpTo returns the periods between Through and until whose due times are not decided, in order. Each begins at
+// a whole second, as due times do. There is exactly one period unless the job is Rewound.
 func (st *JobState) UndecidedUpTo(until time.Time) (all []run.Range) {
 	add := func(after, to time.Time) {
 		from := instant.Latest(after, st.Through).Truncate(time.Second).Add(time.Second)
@@ -149,7 +160,9 @@ func (st *JobState) ForgetUnstarted(unwanted func(Period) bool) {
 	}
 }
 
-// TidyClock forgets what can no longer matter. A clock that has been ahead for longer than it has jumped does not come back to its skips.
+// TidyClock removes the entries of Clock that are too old to matter. A period is forgotten after ClockTrusted, or after
+// its own length if that is longer. A clock that is corrected later than that no longer comes back to a time within the
+// period.
 func (st *JobState) TidyClock() {
 	c := &st.Clock
 	justNoted := slices.ContainsFunc(c.Unstarted, func(p Period) bool { return st.Through.Sub(p.At) < ClockSettles })

@@ -8,8 +8,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Create is called when a job is created, with the time at which it was applied. All that the state has by then belongs to
-// a deleted job of the same name, perhaps one of another team. Create marks the runs that must stay, and removes the rest.
+// Create prepares the state for a job that was just created, and applied at the given time. Whatever the state already
+// has belongs to a deleted job of the same name, perhaps one of another team. Create marks that job's runs and results
+// as orphaned, and removes what the new job must not inherit.
 func (st *JobState) Create(def *job.Job, at time.Time) {
 	st.Created = run.Creation{Fence: st.Fence, At: at.UTC()}
 	for i := range st.Active {

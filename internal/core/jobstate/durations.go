@@ -43,5 +43,6 @@ func (st *JobState) LongAfter() (time.Duration, bool) {
 	return WithMargin(st.LongestSuccess()), len(st.durations()) >= minDurations
 }
 
-// WithMargin returns from when something that has taken up to longest takes unusually long.
+// WithMargin returns the duration from which something counts as unusually long, given the longest that it has taken so
+// far.
 func WithMargin(longest time.Duration) time.Duration { return longest + max(longest/2, longSlack) }

@@ -10,29 +10,30 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
-// FanOut is what a parent knows of its children. It is replaced and never changed in place.
+// FanOut collects the results of the children of a run with `each`, one for each host. It is replaced and never changed
+// in place.
 type FanOut struct {
 	// Left is the number of unfinished children, and Results counts the others.
 	Left    int             `json:"left" bound:"small"`
 	Results run.HostResults `json:"results"`
 	// Reason is that of the first child that was stopped, or else of the first that did not start.
 	Reason string `json:"reason,omitempty" bound:"maxText"`
-	// Cause says why the first host failed, and FailedAt when. Notified says that the notice of the
-	// failure has not waited for the last host.
+	// Cause says why the first host failed, and FailedAt when.
 	Cause    string    `json:"cause,omitempty" bound:"maxText"`
 	FailedAt time.Time `json:"failed_at,omitzero"`
-	Notified bool      `json:"notified,omitzero"`
+	// Notified says that the notice about the failure was sent before the last child had ended.
+	Notified bool `json:"notified,omitzero"`
 	// NewFailure says that a host has failed on which the job was not failing. Cause is then that of the first such host.
 	NewFailure bool `json:"new_failure,omitzero"`
-	// EndedAt is when the last child ended that has run.
+	// EndedAt is the latest end of a child that has succeeded or failed.
 	EndedAt time.Time `json:"ended_at,omitzero"`
-	// Held is for how long no child ran because of holds, up to HeldUntil.
+	// Held is for how long no child ran because the job was held. HeldUntil is when the last such period ended.
 	Held      time.Duration `json:"held_ms,omitzero" bound:"count"`
 	HeldUntil time.Time     `json:"held_until,omitzero"`
 }
 
-// stopDurations is called when an obstacle ends that has lasted since an instant. The time in which a parent
-// had no running child because of it does not count as its duration.
+// stopDurations is called when a hold ends that began at since. For each parent without a running child, it adds the
+// idle time to FanOut.Held, so that the hold does not count as part of the run's duration.
 func (st *JobState) stopDurations(since, now time.Time) {
 	for i := range st.Active {
 		parent := &st.Active[i]
@@ -49,14 +50,16 @@ func (st *JobState) stopDurations(since, now time.Time) {
 	}
 }
 
-// HeldBeforeEnd returns the part of Held that lies before EndedAt. If no host has run after a hold, that hold is no part of the run.
+// HeldBeforeEnd returns the part of Held that lies before EndedAt, which is to be subtracted from the run's duration. A
+// hold after which no child has run is not part of that duration in the first place.
 func (f *FanOut) HeldBeforeEnd() time.Duration {
 	afterEnd := max(f.HeldUntil.Sub(f.EndedAt), 0)
 	return max(f.Held-afterEnd, 0).Truncate(time.Millisecond)
 }
 
-// WatchedPart returns the run whose delay counts as that of a. For a parent, that is the child that has
-// fitted for longest. It returns nil for a child, so that a due time has one notice.
+// WatchedPart returns the run that stands for a in a check such as whether it is late, or nil if none satisfies fits.
+// An ordinary run stands for itself. For a parent, it is the child that has been waiting or running for longest among
+// those that satisfy fits. For a child it is nil, so that a due time causes only one notice.
 func (st *JobState) WatchedPart(a *Active, fits func(*Active) bool) (part *Active) {
 	if a.FanOut == nil {
 		if a.IsChild() || !fits(a) {
@@ -72,7 +75,7 @@ func (st *JobState) WatchedPart(a *Active, fits func(*Active) bool) (part *Activ
 	return part
 }
 
-// IsChild reports whether a is the part of a run on one host.
+// IsChild reports whether a belongs to a run with `each`, and runs on one of its hosts.
 func (a *Active) IsChild() bool { return a.Parent != "" }
 
 // Root returns the run that has the settings and the backfill of a: its parent, or a itself.
@@ -83,7 +86,7 @@ func (st *JobState) Root(a *Active) *Active {
 	return a
 }
 
-// RequestedHosts returns the hosts to which the request of a has limited it.
+// RequestedHosts returns the hosts that the request for a has named, or nil if it is to run on all hosts.
 func (a *Active) RequestedHosts() []string {
 	if a.Override == nil {
 		return nil
@@ -91,8 +94,8 @@ func (a *Active) RequestedHosts() []string {
 	return a.Override.Hosts
 }
 
-// countChild adds the result of a child to its parent. One that was waiting for its host counts as
-// missed, whatever has ended it.
+// countChild adds the result of a child that has ended to its parent. A child that was still waiting for its host
+// counts as missed, whatever has ended it.
 func (st *JobState) countChild(a *Active, sum Summary, reason string) {
 	parent := st.Root(a)
 	if parent.FanOut == nil {
@@ -125,7 +128,8 @@ func (st *JobState) countChild(a *Active, sum Summary, reason string) {
 	}
 }
 
-// awaitsHost reports whether the first attempt of a child lacks its host. During a blackout, its reason does not say so.
+// awaitsHost reports whether a child's first attempt waits because its host cannot take it. During a blackout, the
+// child's reason names the blackout instead, so the roster is asked whether the host is down.
 func (st *JobState) awaitsHost(a *Active) bool {
 	h := st.Roster.Find(a.Host)
 	downInBlackout := a.Reason.Is(run.ReasonBlackout) && h != nil && !h.Down.IsZero()
@@ -138,7 +142,8 @@ func (f *FanOut) Status() string {
 	return fmt.Sprintf("%d/%d hosts", f.Results.Succeeded, f.Results.Total()+f.Left)
 }
 
-// Excluded reports whether a due time that is skipped for this reason does not count as one.
+// Excluded reports whether a skip with this reason means that the job was never meant to run at that time, as on a
+// holiday of its calendar.
 func Excluded(reason string) bool {
 	return run.Reason(reason).Is(run.ReasonCalendar, run.ReasonBlackout, run.ReasonUpstreamNotDue)
 }

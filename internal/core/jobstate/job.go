@@ -30,15 +30,15 @@ type JobState struct {
 	// well.
 	Through time.Time `json:"through,omitzero" reset:"now" clock:"keep" delete:"keep"`
 
-	// Floor is where the last change of the job left Through. No later change moves Through before it,
-	// even if the clock is set back, because it does not know the due times of the schedule before.
+	// Floor is the value that Through had after the job's last edit. A later edit never moves Through back beyond it,
+	// because the due times of the schedule before that edit are no longer known.
 	Floor time.Time `json:"floor,omitzero" reset:"keep" clock:"keep" delete:"keep"`
 
-	// Clock lets the job continue after a clock that was ahead has come back.
+	// Clock lets the job continue after a clock that was ahead has been corrected.
 	Clock Clock `json:"clock,omitzero" reset:"fields" clock:"fields" delete:"keep" copy:"shared"`
 
-	// Rescheduled is when the job last lost a schedule under which it had runs, by an edit or its
-	// deletion. Which due times it had before that is not known.
+	// Rescheduled is when an edit or a deletion last replaced a schedule under which the job had runs. The due times
+	// from before then are no longer known.
 	Rescheduled time.Time `json:"rescheduled,omitzero" reset:"keep" clock:"keep" delete:"keep"`
 
 	// Paused means that a request or pause_after_failures has paused the job.
@@ -62,21 +62,21 @@ type JobState struct {
 	// LostCommands contains the commands that may have outlived their lost runs, oldest first.
 	LostCommands []LostCommand `json:"lost_commands,omitempty" bound:"jobstate.MaxLostCommands" reset:"clear" clock:"keep" delete:"keep" pack:"busy"`
 
-	// Recent contains the results of the last runs, newest last: maxRecent, and up
-	// to maxReopened more. The decisive ones stay, however old they are.
+	// Recent contains the results of the last runs, newest last: MaxRecent, and up to maxReopened more. The results
+	// that show whether the job is failing stay, however old they are.
 	Recent []Summary `json:"recent,omitempty" bound:"maxRecent" reset:"keep" clock:"fields" delete:"keep"`
 
-	// Usual is nil until a success has taken or waited a second. Continued is when the job's work last
-	// continued after an outage, a drain, a hold or a blackout. Waiting for that is not usual.
-	Usual     *Usual    `json:"usual,omitzero" reset:"keep" clock:"fields" delete:"keep"`
+	// Usual says how long the job's runs usually wait and take. It is nil until a success has taken or waited a second.
+	Usual *Usual `json:"usual,omitzero" reset:"keep" clock:"fields" delete:"keep"`
+	// Continued is when the job could last continue after an outage, a drain, a hold or a blackout. The wait until then
+	// does not count for Usual.
 	Continued time.Time `json:"continued,omitzero" reset:"keep" clock:"limit" delete:"keep"`
 	// Owed is nil unless due times have been lost or held back since the job's last result. Stall is nil
 	// unless the job is stalled. Neither is changed in place.
 	Owed  *Owed  `json:"owed,omitzero" reset:"clear" clock:"clear" delete:"clear" copy:"shared"`
 	Stall *Stall `json:"stall,omitzero" reset:"clear" clock:"clear" delete:"clear" copy:"shared"`
 
-	// Watch contains the data for deciding about deadlines and notices. It is nil if the job
-	// has none.
+	// Watch contains the data for deciding about deadlines and notices. It is nil if the job has neither.
 	Watch *Watch `json:"watch,omitempty" reset:"keep" clock:"fields,correctSuccessDue" delete:"clear"`
 
 	// Backfills contains the unfinished backfills, oldest first, at most
@@ -88,7 +88,7 @@ type JobState struct {
 
 	// Starved says that a run has ended while it waited for its lock, and that none has run since.
 	Starved bool `json:"starved,omitzero" reset:"keep" delete:"clear" pack:"busy"`
-	// Roster is nil unless the job has each. Lock is nil unless the job has tickets, or this is the state of
+	// Roster is nil unless the job has `each`. Lock is nil unless the job has tickets, or this is the state of
 	// a lock that has some.
 	Roster *Roster    `json:"roster,omitzero" reset:"keep" clock:"correctHosts" delete:"clear" copy:"shared" pack:"busy"`
 	Lock   *LockState `json:"lock,omitzero" reset:"clear" clock:"keep" delete:"keep" copy:"shared" pack:"busy"`
@@ -149,11 +149,11 @@ type Summary struct {
 // MaxRecent is how many results of a job are kept.
 const MaxRecent = 10
 
-// maxReopened is how many further results are kept while their due times may be
-// decided again (reopen). Readers take 100 in all.
+// maxReopened is how many results beyond MaxRecent are kept while their due times may be decided again, so that those
+// do not run twice. Decoders accept 100 results in all.
 const maxReopened = 90
 
-// HasHostsOrLocks reports whether the job has hosts or tickets, or runs that have.
+// HasHostsOrLocks reports whether the job or one of its unfinished runs uses `each` or a lock.
 func (st *JobState) HasHostsOrLocks() bool {
 	has := st.Roster != nil || st.Lock != nil
 	for i := 0; !has && i < len(st.Active); i++ {
@@ -218,7 +218,8 @@ func (st *JobState) Insert(a Active) *Active {
 	return &st.Active[i]
 }
 
-// FindDispatch returns the run with this key if it is the latest dispatch.
+// FindDispatch returns the run that key names, or nil if that has ended or has been dispatched again since. st may be
+// nil.
 func (st *JobState) FindDispatch(key run.Key) *Active {
 	if st == nil {
 		return nil
@@ -246,7 +247,8 @@ func (st *JobState) Remembers(id run.ID) bool {
 	return st.Find(id) != nil || slices.ContainsFunc(st.Recent, func(r Summary) bool { return r.ID == id })
 }
 
-// HasRunIn reports whether a due time in a period has a run, apart from one. That happens if it was staged before an edit.
+// HasRunIn reports whether the state knows the run of a due time in the period, other than the run except. That happens
+// if the run was staged before an edit.
 func (st *JobState) HasRunIn(period run.Range, except run.ID) bool {
 	for id, due := range st.KnownRuns {
 		if period.Contains(due) && id != except && id == run.NewID(st.Job, due, "") {
@@ -273,9 +275,11 @@ func (st *JobState) KnownRuns(yield func(run.ID, time.Time) bool) {
 	}
 }
 
-// Remember adds the result of a run to Recent, before the run is removed from
-// Active. It leaves out due times that an edit has removed. A later edit may
-// bring them back, and then they must run.
+// Remember records the result of a run, and must be called before the run is removed from Active. It updates the job's
+// health, its usual durations and its backfill, and adds the result to Recent. The result of a child only goes to its
+// parent.
+//
+// A due time that an edit has removed is not added to Recent. A later edit may bring it back, and it must run then.
 func (st *JobState) Remember(sum Summary, reason string) {
 	a := st.Find(sum.ID)
 	sum.Orphaned = a != nil && a.Orphaned

@@ -11,7 +11,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
-// Passed is a series of due times that a follower skips without asking about each.
+// Passed says up to which due time the job that a follower follows has skipped its own, and why. The follower skips
+// those due times too, without asking about each.
 type Passed struct {
 	Through time.Time `json:"through"`
 	Reason  string    `json:"reason" bound:"maxReason"`
@@ -19,9 +20,10 @@ type Passed struct {
 
 // Links is the state of a job that has needs, outputs or dependants.
 type Links struct {
-	// Needs are those to which the job has subscribed. If Follows is set, it has the due times of
-	// the first, and Timing is that job's schedule once it is known.
-	Needs   []job.Need     `json:"needs,omitempty" bound:"job.MaxNeeds+1" reset:"keep" copy:"shared"`
+	// Needs are the needs whose upstream jobs this job has subscribed to.
+	Needs []job.Need `json:"needs,omitempty" bound:"job.MaxNeeds+1" reset:"keep" copy:"shared"`
+	// Follows says that the job takes its due times from the first of Needs. Timing is that job's schedule, or nil
+	// until it is known.
 	Follows bool           `json:"follows,omitzero" reset:"keep"`
 	Timing  *run.Inherited `json:"timing,omitzero" reset:"keep" clock:"keep" copy:"shared"`
 	// Waiting contains the runs that wait for their needs or for their turn, by due time.
@@ -30,11 +32,12 @@ type Links struct {
 	RetryAt time.Time `json:"retry_at,omitzero" reset:"resend" clock:"resend"`
 
 	Postponed Postponed `json:"postponed,omitzero" reset:"clear" clock:"clear" copy:"shared"`
-	// Carried has the postponed due times of an earlier schedule, in order, at most MaxCarried. It is immutable.
+	// Carried has the due times that were postponed when an edit replaced the schedule, in order, at most MaxCarried.
+	// They are listed one by one, because the new schedule cannot compute them. It is immutable.
 	Carried []time.Time `json:"carried,omitempty" bound:"jobstate.MaxCarried" reset:"clear" clock:"keep" copy:"shared"`
 	// Passed says how far the job that this one follows is known to have skipped its due times.
 	Passed Passed `json:"passed,omitzero" reset:"keep" clock:"clear"`
-	// Lost is sorted by due time. It is replaced and never changed in place.
+	// Lost has the due times that were skipped because of a need, sorted. It is replaced and never changed in place.
 	Lost []Lost `json:"lost,omitempty" reset:"keep" clock:"keep" copy:"shared" bound:"maxWaiting()"`
 
 	needs.Upstream `reset:"Upstream.Reset" clock:"keep"`
@@ -43,7 +46,8 @@ type Links struct {
 // Postponed contains the due times that stay undecided because too many runs of the job wait. Unlike
 // those of an outage, they are not missed: they run if there is room within needs_timeout.
 type Postponed struct {
-	// Ranges is immutable. Until is how far the shard has looked.
+	// Ranges has the periods with such due times. It is immutable. Until is the time up to which the shard has looked
+	// for them.
 	Ranges []run.Range `json:"ranges,omitempty" bound:"run.MaxRanges"`
 	Until  time.Time   `json:"until"`
 }
@@ -51,23 +55,26 @@ type Postponed struct {
 // MaxCarried bounds Links.Carried.
 const MaxCarried = 2000
 
-// MaxVia bounds how many jobs pass a timing, a failure or an estimate on.
+// MaxVia limits through how many jobs a schedule, a failure or an estimate is passed on to dependants.
 const MaxVia = job.MaxFollowers
 
-// MaxTold bounds run.Failure.Told. Further targets also get the notices of dependants.
+// MaxTold limits run.Failure.Told, the targets that are known to have been told of a failure. Any further targets also
+// get the notices of the jobs that the failure blocks.
 const MaxTold = 10
 
-// Parked counts the blocked runs that backfills have made. They take none of a backfill's parallel runs.
+// Parked counts the runs that backfills have created and that are blocked. They do not count towards a backfill's limit
+// of parallel runs.
 func (l *Links) Parked() int {
 	return l.CountWaiting(func(w *Waiting) bool { return w.MadeByBackfill() && w.Blocked() })
 }
 
-// Asked reports whether a dependant has an open query.
+// Asked reports whether a job that depends on this one is still waiting for an answer.
 func (l *Links) Asked() bool {
 	return slices.ContainsFunc(l.Dependants, func(d needs.Dependant) bool { return len(d.Queries) > 0 })
 }
 
-// NotePassed takes the answer for which a follower skips a due time, and the reason for that.
+// NotePassed records how far the followed job has skipped its due times, according to its answer a. reason is why the
+// follower skips its own. If the followed job has missed them, they count as missed for the follower too.
 func (l *Links) NotePassed(a *run.Answer, reason string) {
 	if cmp.Or(a.Status.Cause, a.Status.Reason) == run.ReasonMissed {
 		reason = run.ReasonMissed
@@ -92,12 +99,13 @@ func (l *Links) Unconfirmed(w *Waiting) bool {
 	return !w.Trigger.Manual() && w.Backfill == "" && l.AwaitsFollowed(w)
 }
 
-// GivesWay reports whether a further due time may take the room of w. A follower first learns whether w counts.
-// Otherwise it would record a holiday of the job that it follows as lost, and its own dependants would lose runs to that.
+// GivesWay reports whether w may be skipped to make room for a newer due time, when too many runs wait. Only a blocked
+// run may. A follower must also have learned that the due time of w counts. Otherwise it could record a holiday of the
+// followed job as lost, and its own dependants would lose runs because of that.
 func (l *Links) GivesWay(w *Waiting) bool { return w.Blocked() && !l.Unconfirmed(w) }
 
-// SortWaiting sorts the waiting runs, which release 0.3 did not. It keeps the first of those with the same
-// ID, which only a damaged record has.
+// SortWaiting sorts the waiting runs by due time, because release 0.3 stored them unsorted. If a damaged record has the
+// same ID twice, it keeps the first. l may be nil.
 func (l *Links) SortWaiting() {
 	if l == nil {
 		return
@@ -118,8 +126,9 @@ func (l *Links) Resend() {
 	}
 }
 
-// Delayed yields the waiting due times that can be late, each also as a run. One that is blocked counts
-// from its due time, and one that waits for its turn from when its needs were met.
+// Delayed yields the runs in Links.Waiting that can be reported as late, each also in the form of an Active. A blocked
+// run is late from its due time, and one that waits for its turn from when its needs were met. Requested runs are left
+// out.
 func (st *JobState) Delayed(yield func(*Waiting, *Active) bool) {
 	l := st.Links
 	for i := 0; l != nil && i < len(l.Waiting); i++ {

@@ -8,11 +8,13 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// LockState is the state of a lock, or what a job has told its locks. It is immutable.
+// LockState is used in two ways. In the state of a lock, it has the lock's queue. In the state of a job, it has the
+// tickets that the job has sent to its locks. A ticket is one run's request for a lock. It is immutable.
 type LockState struct {
 	// Queue has the tickets of a lock.
 	Queue lock.Queue `json:"queue,omitempty" bound:"lock.MaxTickets"`
-	// Wanted has the last list of a job for each lock. After an edit there may be several.
+	// Wanted has the tickets that a job last sent, by the name of the lock. After an edit, a job may have tickets for
+	// several locks.
 	Wanted map[string]lock.Queue `json:"wanted,omitempty" bound:"ticketsByLock"`
 	// RepeatAt is when the lists are sent again.
 	RepeatAt time.Time `json:"repeat_at"`
@@ -27,7 +29,7 @@ type Permit struct {
 	Fence   int64     `json:"fence,omitzero" bound:"count"`
 }
 
-// maxWanted is how many waiting tickets a job lists for a lock. The others follow as these are granted.
+// maxWanted is how many waiting tickets a job sends to a lock. It sends the others as these are granted.
 const maxWanted = 10
 
 // Wanted returns the tickets of the unfinished runs, by lock.

@@ -7,12 +7,13 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Lost is a due time that was lost by a need (run.LostToNeeds), and has neither succeeded nor been
-// dismissed since. With Earlier, it also stands for that many due times from From on.
+// Lost is a due time that was skipped because of a need (run.LostToNeeds), and has neither succeeded nor been dismissed
+// since. To save room, one entry can also cover earlier due times: Earlier counts them, and From is the first.
 type Lost struct {
 	Run run.ID    `json:"run"`
 	Due time.Time `json:"due"`
-	// Routine says that the job follows one that left this due time to its next. A later success ends it.
+	// Routine says that the followed job skipped this due time in favour of a later one. Nobody needs to repair it, so
+	// any later success removes the entry.
 	Routine bool      `json:"routine,omitzero"`
 	Earlier int       `json:"earlier,omitzero" bound:"small"`
 	From    time.Time `json:"from,omitzero"`
@@ -29,7 +30,7 @@ type Blocked struct {
 	LastLostDue time.Time `json:"last_lost_due,omitzero"`
 }
 
-// MaxLostCount is the count from which Blocked.Lost may be too low.
+// MaxLostCount is the value from which Blocked.Lost is only a lower bound.
 const MaxLostCount = 100_000
 
 // Blocked returns what is blocked or lost, or nil if nothing is. l may be nil.
@@ -51,13 +52,14 @@ func (l *Links) Blocked() *Blocked {
 	return b
 }
 
-// First returns the first due time that l stands for.
+// First returns the first due time that l covers.
 func (l Lost) First() time.Time { return cmp.Or(l.From, l.Due) }
 
-// Covers reports whether l stands for a due time.
+// Covers reports whether a due time lies between the first and the last one of l.
 func (l Lost) Covers(due time.Time) bool { return !due.Before(l.First()) && !due.After(l.Due) }
 
-// Regain notes the first success of a due time.
+// Regain takes a due time out of Lost when it succeeds for the first time. It also removes the routine entries before
+// it.
 func (l *Links) Regain(due time.Time) {
 	var kept []Lost
 	for _, lost := range l.Lost {

@@ -24,11 +24,13 @@ type LostCommand struct {
 	Incarnation int64     `json:"incarnation" bound:"count"`
 	Claim       int64     `json:"claim,omitzero" bound:"count"`
 	LostAt      time.Time `json:"lost_at"`
-	// Running says that the worker is back, and lists the command. It then counts for overlap and max_parallel.
+	// Running says that the worker is back, and that its heartbeats list the command. The command then counts for
+	// overlap and max_parallel.
 	Running bool `json:"running,omitzero"`
 	// Cancelled says that the worker was told to end it.
 	Cancelled bool `json:"cancelled,omitzero"`
-	// NonCompeting says that it is the run of a timer, a requeue or a backfill, for which due times wait and are not skipped.
+	// NonCompeting says that the command belongs to a timer, a requeue or a backfill. Due times wait for such a command
+	// instead of being skipped.
 	NonCompeting bool `json:"non_competing,omitzero"`
 	// Orphaned is as in Active.
 	Orphaned bool `json:"orphaned,omitzero"`

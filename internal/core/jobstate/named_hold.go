@@ -8,7 +8,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// NamedHold keeps all commands of a job from starting. Unlike a pause, it does not skip their work.
+// NamedHold keeps all commands of a job from starting. Unlike during a pause, runs wait instead of being skipped.
 type NamedHold struct {
 	Name   string    `json:"name" bound:"run.MaxHoldName"`
 	By     string    `json:"by,omitempty" bound:"maxWho"`
@@ -37,7 +37,7 @@ func (st *JobState) Obstacle() run.Obstacle {
 // Why returns the reason of a run that waits for h.
 func (h *NamedHold) Why() run.Reason { return run.Reason(run.Detailed(run.ReasonHeld, h.Name)) }
 
-// Outlasts reports whether h ends later than a hold with that end, which may be zero.
+// Outlasts reports whether h ends later than until. A zero time means no end, both in h and in until.
 func (h *NamedHold) Outlasts(until time.Time) bool {
 	endsLater := h.Until.IsZero() || h.Until.After(until)
 	return endsLater && !until.IsZero()
@@ -66,7 +66,8 @@ func (st *JobState) HasRoomForHold(name string) bool {
 	return len(st.Held) < run.MaxHolds || st.FindHold(name) != nil
 }
 
-// addHold begins a hold. A deployment that is repeated only changes the end and the reason of the hold that it has left.
+// addHold begins the hold that r asks for, if there is room. If the job has a hold of that name already, as when a
+// deployment is repeated, only its end and its reason change.
 func (st *JobState) addHold(r *run.Request) {
 	if h := st.FindHold(r.Hold); h != nil {
 		h.Reason = cmp.Or(r.Note.Reason, h.Reason)

@@ -16,9 +16,8 @@ type Override struct {
 	Params map[string]string `json:"params,omitempty" bound:"params"`
 	// OtherParams says that the run repeats a backfill whose parameters were not the defaults.
 	OtherParams bool `json:"other_params,omitzero"`
-	// Definition is the definition of a replay, or that from before an edit that added a need, without the fields that only
-	// determine when the job runs. Version is the version of the complete
-	// definition.
+	// Definition replaces the job's definition for a replay, and for a run that was created before an edit added a
+	// need. It lacks the fields that only say when the job runs. Version is the version of the complete definition.
 	Definition *job.Job `json:"definition,omitempty"`
 	Version    string   `json:"version,omitempty" bound:"word"`
 	// NeedsMet says that the run does not wait for the needs of its job any more. Inputs are the
@@ -27,9 +26,9 @@ type Override struct {
 	Inputs   map[string]string `json:"inputs,omitempty" bound:"inputs"`
 	// Met has the needs that the run had met when an edit added another one.
 	Met []job.Need `json:"met,omitempty" bound:"job.MaxNeeds+1"`
-	// IgnoresNeeds says that its request has asked for that, so it also starts without their outputs.
+	// IgnoresNeeds says that the request asked to ignore the job's needs, so the run also starts without their outputs.
 	IgnoresNeeds bool `json:"ignores_needs,omitzero"`
-	// TimerKey is the key of the timer that has made the run, or its original.
+	// TimerKey is the key of the timer that has created this run, or the run that this one repeats.
 	TimerKey string `json:"timer_key,omitempty" bound:"run.MaxTimerKey"`
 	// Hosts are those of the request, sorted.
 	Hosts []string `json:"hosts,omitempty" bound:"job.MaxHosts,maxWho"`
@@ -58,6 +57,7 @@ func (o *Override) Size() int {
 	return n
 }
 
+// sizeOf returns the total length of the names and values in env.
 func sizeOf(env map[string]string) int {
 	n := 0
 	for name, value := range env {
@@ -73,8 +73,8 @@ func (st *JobState) HasOverride() bool {
 		slices.ContainsFunc(st.Deferred, func(d Deferred) bool { return d.Override != nil })
 }
 
-// RecordVersion returns the version of jobs and runs that a release must read to carry out what
-// the runs and backfills of st have of their own.
+// RecordVersion returns the record version that a scheduler must understand to take over st. Some fields, such as holds
+// and the overrides of runs, must not be ignored by an older release.
 func (st *JobState) RecordVersion() int {
 	version := job.Version1
 	if st.Links != nil {
@@ -109,6 +109,7 @@ func (st *JobState) RecordVersion() int {
 	return version
 }
 
+// recordVersion returns the record version that a release must understand to apply o, which may be nil.
 func (o *Override) recordVersion() int {
 	version := job.Version1
 	if o != nil && o.Definition != nil {
@@ -131,7 +132,8 @@ func (st *JobState) OverrideFits(o *Override) bool {
 	return st.OwnBytes()+o.Size() <= run.MaxOverrideBytes
 }
 
-// OwnBytes returns what the own settings of all runs and backfills take.
+// OwnBytes returns the approximate size of the overrides of all runs and the parameters of all backfills, which
+// run.MaxOverrideBytes limits.
 func (st *JobState) OwnBytes() (n int) {
 	for i := range st.Active {
 		n += st.Active[i].Override.Size()
@@ -148,7 +150,7 @@ func (st *JobState) OwnBytes() (n int) {
 	return n
 }
 
-// RequestedParams returns the values of the request for a or for its backfill.
+// RequestedParams returns the values of parameters that were given in the request for a, or in that for its backfill.
 func (st *JobState) RequestedParams(a *Active) map[string]string {
 	if b := st.FindBackfill(a.Backfill); b != nil {
 		return b.Progress.Params

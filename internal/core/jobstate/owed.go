@@ -10,7 +10,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
-// Owed is the evidence of a stall that the unfinished runs do not show.
+// Owed records the due times that a job should have run and has not, since its last result. Package health needs it to
+// find a stall, because skipped due times leave no unfinished run behind.
 type Owed struct {
 	// Dropped has due times that have ended without a result, although nobody chose that. It keeps the
 	// oldest and the newest ones, in order.
@@ -21,17 +22,19 @@ type Owed struct {
 
 	// Excused is since when a drain, a hold, a blackout or a paused dependency holds the job's runs back, or zero.
 	Excused time.Time `json:"excused,omitzero"`
-	// Resumed is when that, or an outage, last ended.
+	// Resumed is when the job could last continue after such a wait, or after an outage.
 	Resumed time.Time `json:"resumed,omitzero"`
 }
 
-// Dropped is a due time, and when it was skipped. At is zero if it has had its run, and that was replaced.
+// Dropped is a due time that has ended without a result. At is when it was skipped, or zero if it had a run and a newer
+// one replaced that.
 type Dropped struct {
 	Due time.Time `json:"due"`
 	At  time.Time `json:"at,omitzero"`
 }
 
-// MaxDropped bounds Owed.Dropped. Two due times make a stall. The newest two keep a backfill of the oldest from hiding it.
+// MaxDropped limits Owed.Dropped to the two oldest and the two newest due times. Two make a stall. The newest are kept
+// so that a backfill of the oldest does not hide the stall.
 const MaxDropped = 4
 
 // Stall says since when a job is stalled, and what is in its way.
@@ -56,7 +59,7 @@ func (s *Stall) Lock() (name string, waits bool) {
 	return reason.Detail(), reason.Is(run.ReasonLock)
 }
 
-// Copy returns a value to change. o may be nil.
+// Copy returns a copy of o that may be changed. o may be nil.
 func (o *Owed) Copy() Owed {
 	if o == nil {
 		return Owed{}
@@ -66,6 +69,7 @@ func (o *Owed) Copy() Owed {
 	return c
 }
 
+// newest returns the latest dropped due time, or zero. o may be nil.
 func (o *Owed) newest() time.Time {
 	if o == nil || len(o.Dropped) == 0 {
 		return time.Time{}
@@ -88,7 +92,9 @@ func FirstCause(ev *run.Event) run.Reason {
 	return run.Reason(ev.Reason)
 }
 
-// Drops reports whether ev ends due times that the job still owes, and no drain or hold explains that.
+// Drops reports whether ev skips or cancels due times that should have run, and that therefore count towards a stall.
+// Skips that somebody chose, as with a pause, a drain or a hold, do not count. Nor do those of a job that only runs
+// after a failure and had none to handle.
 func (st *JobState) Drops(ev *run.Event) bool {
 	if !EndsWithoutResult(ev) {
 		return false
@@ -100,7 +106,8 @@ func (st *JobState) Drops(ev *run.Event) bool {
 	return !chosen && !nothingToHandle
 }
 
-// NoteOwed handles an event of the shard.
+// NoteOwed updates Owed for an event that the shard has written. If the event drops due times, it records the first and
+// the last of them, with the reason.
 func (st *JobState) NoteOwed(ev *run.Event) {
 	if EndsWithoutResult(ev) && FirstCause(ev).Is(run.ReasonUpstreamSucceeded) {
 		st.Owed = nil // the job only runs after a failure, so this is its usual result
@@ -133,6 +140,7 @@ func (st *JobState) NoteOwed(ev *run.Event) {
 	st.forgetSettled()
 }
 
+// add inserts a dropped due time in order. If the list is then too long, it removes the one in the middle.
 func (o *Owed) add(due, at time.Time) {
 	i, listed := slices.BinarySearchFunc(o.Dropped, due, func(d Dropped, due time.Time) int { return d.Due.Compare(due) })
 	if !listed {
@@ -143,7 +151,8 @@ func (o *Owed) add(due, at time.Time) {
 	}
 }
 
-// forgetSettled removes the due times that a result has followed.
+// forgetSettled removes the dropped due times after which the job has had a result, and sets Owed to nil if nothing is
+// left.
 func (st *JobState) forgetSettled() {
 	if st.Owed == nil {
 		return

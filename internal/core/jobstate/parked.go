@@ -20,15 +20,16 @@ type ParkedRetry struct {
 	// Epoch and Doubt are those that the job's TimerState had when the run was parked.
 	Epoch int64     `json:"epoch,omitzero"`
 	Doubt time.Time `json:"doubt,omitzero"`
-	// Active has the run and, with each, its unfinished children. Without any, the record is deleted.
+	// Active has the run and, with `each`, its unfinished children. Without any, the record is deleted.
 	Active []Active `json:"active"`
 }
 
-// ParkedRetries has those of one job. The zero value is empty, and a nil one may be read.
+// ParkedRetries has the parked retries of one job. The zero value is empty, and a nil one may be read.
 type ParkedRetries struct {
 	// byID finds a record by its run and by each of its children.
 	byID map[run.ID]*ParkedRetry
-	// queue is in the order in which they leave: outdated ones first, and then by time.
+	// queue has the records in the order in which they are taken out: those from before a deletion or a restore first,
+	// and then by the time of their next attempt.
 	queue []*ParkedRetry
 }
 
@@ -66,7 +67,7 @@ func (p *ParkedRetries) remove(r *ParkedRetry) {
 // Len returns the number of records.
 func (p *ParkedRetries) Len() int { return len(p.All()) }
 
-// All returns the records in the order in which they leave. The next Put changes the slice.
+// All returns the records in the order in which they are to be taken out. The next Put changes the slice.
 func (p *ParkedRetries) All() []*ParkedRetry {
 	if p == nil {
 		return nil
@@ -74,7 +75,7 @@ func (p *ParkedRetries) All() []*ParkedRetry {
 	return p.queue
 }
 
-// Find returns the record with a run or a child, or nil.
+// Find returns the record that contains the run or the child with this ID, or nil.
 func (p *ParkedRetries) Find(id run.ID) *ParkedRetry {
 	if p == nil {
 		return nil

@@ -5,7 +5,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
-// Replay changes st in the same way as the shard that wrote ev.
+// Replay changes st in the same way as the shard did when it wrote ev. A new owner calls it for each event that is
+// newer than the stored state.
 func (st *JobState) Replay(ev *run.Event) {
 	st.NoteOwed(ev)
 	switch ev.Type {
@@ -63,8 +64,8 @@ func (st *JobState) Replay(ev *run.Event) {
 	}
 }
 
-// advanceThrough moves Through to the newest due time that ev has decided. ev must be
-// about scheduled due times.
+// advanceThrough moves Through to the newest due time that ev has decided. It ignores events about requested runs,
+// which decide no due time.
 func (st *JobState) advanceThrough(ev *run.Event) {
 	switch ev.Trigger {
 	case run.TriggerManual, run.TriggerRequeue, run.TriggerReplay, run.TriggerBackfill:
@@ -92,9 +93,9 @@ func (st *JobState) activate(ev *run.Event) *Active {
 	return st.Insert(a)
 }
 
-// ReplaysWait reports whether all releases learn from a deferred event that a waits for the reason.
-// They take other reasons for a new due time, and older ones do so if the reason has a detail.
-// If not, the shard must write the whole state.
+// ReplaysWait reports whether replaying a deferred event is enough to restore that a waits for this reason, in every
+// release. If not, the shard must write the whole state. Replay takes most reasons to mean a new deferred due time, and
+// older releases also do so for any reason with a detail.
 func (a *Active) ReplaysWait(reason run.Reason) bool {
 	if reason.Is(run.ReasonDrained, run.ReasonHeld) { // these are newer than release 0.6
 		return false

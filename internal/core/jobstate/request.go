@@ -25,8 +25,9 @@ const maxRequests = 1000
 
 const requestsFor = 24 * time.Hour
 
-// Exceeds returns the limit that the last of some further requests would exceed, in words, or "".
-// So the sender of a request can refuse what the shard would.
+// Exceeds checks whether the job has room for the last of requests, once the ones before it are carried out. It returns
+// the limit that would be exceeded, in words, or "". The sender of a request can thus refuse at once what the shard
+// would refuse later.
 func (st *JobState) Exceeds(requests []run.Request, now time.Time) string {
 	limits, l := needs.DefaultLimits(), cmp.Or(st.Links, &Links{})
 	backfills, chains, size := len(st.Backfills), l.NeededChains(now), st.OwnBytes()
@@ -52,7 +53,8 @@ func (st *JobState) Exceeds(requests []run.Request, now time.Time) string {
 	return exceeded
 }
 
-// Stalls reports whether so many runs are blocked that b begins no further ones. l may be nil.
+// Stalls reports whether the backfill b must not begin further runs, because too many runs of backfills are blocked,
+// including as many of its own as it may run in parallel. l may be nil.
 func (l *Links) Stalls(b *Backfill) bool {
 	blocked := l.CountWaiting(func(w *Waiting) bool { return w.Backfill == b.Progress.ID && w.Blocked() })
 	return l.Parked() > needs.DefaultLimits().Waiting && blocked >= b.Progress.Parallel
@@ -81,7 +83,7 @@ func hashed(request string) string {
 	return base64.RawURLEncoding.EncodeToString(sum[:8])
 }
 
-// ForgetsRequests reports whether MarkSeen would forget a recent request to make room.
+// ForgetsRequests reports whether Seen is full of recent requests, so that MarkSeen would forget one before its time.
 func (st *JobState) ForgetsRequests(now time.Time) bool {
 	return len(st.Seen) >= maxRequests && st.Seen[0].At >= now.Add(-requestsFor).Unix()/60
 }

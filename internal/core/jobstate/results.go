@@ -9,12 +9,14 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
-// Succeeded reports whether r is a success that does the work of its due time.
+// Succeeded reports whether r is a success that counts for its due time. A run with other parameters does not, and nor
+// does one of a deleted job of the same name.
 func (r *Summary) Succeeded() bool {
 	return r.State == run.StateSucceeded && !r.OtherParams && !r.Orphaned
 }
 
-// Failed reports whether r is a failure. A reader also sees runs whose attempt has just failed.
+// Failed reports whether r is a failure of this job. The shard only stores dead runs as failures, but readers also
+// build summaries of runs whose attempt has just failed.
 func (r *Summary) Failed() bool {
 	failed := r.State == run.StateDead || r.State == run.StateFailed || r.State == run.StateTimedOut || r.State == run.StateLost
 	return failed && !r.Orphaned
@@ -23,7 +25,8 @@ func (r *Summary) Failed() bool {
 // Early reports whether r has ended long before its due time, because a clock was ahead.
 func (r *Summary) Early() bool { return r.Due.Sub(r.EndedAt) > ClockTolerance && !r.EndedAt.IsZero() }
 
-// order returns the time that orders r among the results. That of an early run would put it after those to come.
+// order returns the time by which r is compared with other results, which is usually its due time. For a run that a
+// wrong clock started early it is the end, or the run would seem newer than the results that follow it.
 func (r *Summary) order() time.Time {
 	if r.Early() {
 		return r.EndedAt
@@ -41,16 +44,18 @@ func NewestSuccess(results []Summary) (due time.Time) {
 	return due
 }
 
-// ShowsPresentState reports whether r says how the job is doing now. A successful backfill of last week does not.
+// ShowsPresentState reports whether r says how the job is doing now. Every failure does, but the success of a repeated
+// due time, such as a backfill of last week, does not.
 func (r *Summary) ShowsPresentState() bool {
 	ownSuccess := r.Succeeded() && !r.Repeat
 	return ownSuccess || r.Failed()
 }
 
-// FailuresInRow returns the failed runs that make a job failing. The results are in the order of their ends.
+// FailuresInRow returns the failed runs that make a job count as failing. results must be in the order in which the
+// runs ended.
 //
-// A success ends the failures up to its own due time, so a failed backfill of old days does not count.
-// If it is the last result and no repetition, it ends all of them.
+// A success cancels the failures up to its own due time, so a failed backfill of old days does not count. If the last
+// result is a success that repeats no earlier due time, it cancels all failures.
 func FailuresInRow(results []Summary) (failures []Summary) {
 	var newestSuccess time.Time
 	lastSucceeded := false
@@ -75,7 +80,8 @@ func FailuresInRow(results []Summary) (failures []Summary) {
 	return failures
 }
 
-// HasProblemAfter reports whether a later due time makes the job failing, stalled or overdue.
+// HasProblemAfter reports whether the job is failing, stalled or overdue because of a due time after the given one. A
+// successful repetition of the given due time must then not end the job's incidents.
 func (st *JobState) HasProblemAfter(due time.Time) bool {
 	failures := FailuresInRow(st.Recent)
 	failed := slices.ContainsFunc(failures, func(r Summary) bool { return r.order().After(due) })
@@ -86,7 +92,8 @@ func (st *JobState) HasProblemAfter(due time.Time) bool {
 	return failed || stalled || overdue
 }
 
-// SettledThrough returns the time up to which the job's due times have been followed by a result.
+// SettledThrough returns the time up to which skipped due times no longer count towards a stall, because a run has
+// succeeded or failed after them.
 func (st *JobState) SettledThrough() time.Time {
 	through := NewestSuccess(st.Recent)
 	for i := range st.Recent {
@@ -97,7 +104,8 @@ func (st *JobState) SettledThrough() time.Time {
 	return through
 }
 
-// settlesEarlier reports whether the due times before the end of r are no longer owed.
+// settlesEarlier reports whether r shows that the job runs again, so that the due times skipped before its end no
+// longer count towards a stall.
 func (r *Summary) settlesEarlier() bool { return r.ShowsPresentState() && !r.Repeat && !r.Early() }
 
 // HasResultSince reports whether a run that is no repetition has succeeded or failed since an instant.
@@ -105,8 +113,8 @@ func (st *JobState) HasResultSince(at time.Time) bool {
 	return slices.ContainsFunc(st.Recent, func(r Summary) bool { return r.settlesEarlier() && !r.EndedAt.Before(at) })
 }
 
-// decisive returns the runs of Recent that FailuresInRow needs: the result with the newest due time,
-// and the last one that shows the job's present state.
+// decisive returns the two results that must stay in Recent for FailuresInRow to be right: the one with the newest due
+// time, and the last one that shows the job's present state.
 func (st *JobState) decisive() (newest, last run.ID) {
 	var due time.Time
 	for i := range st.Recent {

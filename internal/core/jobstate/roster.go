@@ -9,12 +9,12 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Roster has the hosts of a job with each. Heartbeats alone would not tell a new owner of a host that
-// is down. It is immutable.
+// Roster lists the hosts of a job with `each`. It is stored because a host that is down sends no heartbeats, so a new
+// owner of the shard would not know of it. It is immutable.
 type Roster struct {
 	// Hosts is sorted by name.
 	Hosts []Host `json:"hosts,omitempty" bound:"jobstate.MaxRoster"`
-	// Cluster and RunsOn are those that the hosts have matched.
+	// Cluster and RunsOn are the job's settings that selected these hosts.
 	Cluster string            `json:"cluster" bound:"job.MaxCluster"`
 	RunsOn  map[string]string `json:"runs_on,omitempty" bound:"variables"`
 }
@@ -22,21 +22,24 @@ type Roster struct {
 // Host is a worker that matches a job, or did when it was last live.
 type Host struct {
 	Name string `json:"name" bound:"maxWho"`
-	// Down is since when it is not live, or zero.
+	// Down is since when the host has not been live, or zero.
 	Down time.Time `json:"down,omitzero" clock:"limit"`
-	// Removed is when it was removed, or zero. It is not expected until it is live again.
+	// Removed is when the host was removed, or zero. The job does not expect it until it is live again.
 	Removed time.Time `json:"removed,omitzero" clock:"keep"`
-	// Temporary says that it is not expected while it is gone.
+	// Temporary says that the job does not wait for the host while it is gone.
 	Temporary bool `json:"temporary,omitzero"`
-	// LastSuccess is set while its last run has not succeeded, if the job has notices. It is when one last did.
+	// LastSuccess is when the job last succeeded on this host. It is only set while the last run there has not
+	// succeeded, and only if the job has a Watch.
 	LastSuccess time.Time `json:"last_success,omitzero" clock:"limit"`
 	// Failed says that the job has failed there, and has not succeeded there since.
 	Failed bool `json:"failed,omitzero"`
-	// Starved is the first due time that has ended there before its turn came, if none has run there since.
+	// Starved is the first due time that ended on this host while it still waited for max_parallel or a lock. It is
+	// cleared when the job runs there.
 	Starved time.Time `json:"starved,omitzero" clock:"limit"`
 }
 
-// MaxRoster bounds Roster.Hosts. It leaves room for removed hosts, and shows that a job has too many.
+// MaxRoster limits Roster.Hosts. It is above job.MaxHosts to leave room for removed hosts, and so that a job with too
+// many hosts can be recognised.
 const MaxRoster = 2 * job.MaxHosts
 
 // Expected returns the names of the hosts on which a due time runs. r may be nil.
@@ -78,7 +81,8 @@ func (st *JobState) ChangeHost(name string, change func(*Host)) {
 	}
 }
 
-// noteHealth keeps what the end of a says about its host or its lock, which the job's one result may hide.
+// noteHealth records, when a run ends, whether it never got its turn because of a lock or max_parallel. For a child it
+// also records the result on its host, because the parent's single result may hide a problem of one host.
 func (st *JobState) noteHealth(a *Active, sum Summary, reason string) {
 	state := sum.State
 	ran := sum.Succeeded() || state == run.StateDead
@@ -102,7 +106,7 @@ func (st *JobState) noteHealth(a *Active, sum Summary, reason string) {
 	})
 }
 
-// Any reports whether an expected host fits. r may be nil.
+// Any reports whether fits is true for a host that has not been removed. r may be nil.
 func (r *Roster) Any(fits func(Host) bool) bool {
 	return r != nil && slices.ContainsFunc(r.Hosts, func(h Host) bool { return h.Removed.IsZero() && fits(h) })
 }

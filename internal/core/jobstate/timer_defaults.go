@@ -8,7 +8,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 )
 
-// A timer stores only the values that it was given. Its job remembers which defaults it had when.
+// A timer stores only the parameters that it was given. The others get the defaults from the time at which it was
+// set, so the job's state remembers its earlier defaults.
 
 const (
 	// maxDefaultBytes bounds the earlier defaults of a job, each of which takes defaultOverhead besides its name and value.
@@ -17,7 +18,8 @@ const (
 	MaxTimerDefaults = maxDefaultBytes/defaultOverhead + job.MaxParams
 )
 
-// TimerDefault is the default of a parameter for the timers that were set before Until, which is zero while it holds.
+// TimerDefault is the default of a parameter for the timers that were set before Until. Until is zero for a current
+// default.
 type TimerDefault struct {
 	Name  string    `json:"name" bound:"job.MaxParamBytes"`
 	Value string    `json:"value" bound:"job.MaxRecord"`
@@ -27,7 +29,8 @@ type TimerDefault struct {
 // TimerDefaults has the earlier defaults of a job, oldest first, and then its current ones. It is immutable.
 type TimerDefaults []TimerDefault
 
-// Current reports whether ds has the declared defaults as its current ones.
+// Current reports whether the current defaults in ds are the same as those in declared, so that no edit needs to be
+// recorded.
 func (ds TimerDefaults) Current(declared job.Params) bool {
 	missing := 0
 	for name := range declared {
@@ -46,7 +49,8 @@ func (ds TimerDefaults) Current(declared job.Params) bool {
 	return missing == 0
 }
 
-// Edited returns the defaults after an edit. It forgets the oldest ones beyond the limit.
+// Edited returns the defaults after an edit that declares these parameters. A default that has changed or gone is kept
+// as an earlier one that ends now. Beyond maxDefaultBytes, the oldest are forgotten.
 func (ds TimerDefaults) Edited(declared job.Params, now time.Time) (edited TimerDefaults) {
 	bytes := 0
 	for _, d := range slices.Backward(ds) {
@@ -69,8 +73,8 @@ func (ds TimerDefaults) Edited(declared job.Params, now time.Time) (edited Timer
 	return edited
 }
 
-// Fill returns the given values of a timer with the defaults of the time at which it was set. It adds
-// none for a parameter that has no default any more, unless that is among declared.
+// Fill returns the values that a timer was given, together with the defaults from the time at which it was set. An
+// earlier default is left out if its parameter is no longer declared and has no newer default.
 func (ds TimerDefaults) Fill(given map[string]string, set time.Time, declared job.Params) map[string]string {
 	if len(ds) == 0 {
 		return given
@@ -86,7 +90,8 @@ func (ds TimerDefaults) Fill(given map[string]string, set time.Time, declared jo
 	return values
 }
 
-// Keep is like Fill, but adds nothing to the values of a timer that has given a parameter which is gone.
+// Keep is like Fill, but adds no defaults if the timer has a value for a parameter that is no longer declared. That
+// parameter may have been renamed, and the default of the new name must not silently replace the value.
 func (ds TimerDefaults) Keep(given map[string]string, set time.Time, declared job.Params) map[string]string {
 	for name := range given {
 		if _, exists := declared[name]; !exists { // any default may be that of its new name

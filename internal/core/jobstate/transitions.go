@@ -10,8 +10,9 @@ import (
 // These are all the ways in which an active run changes its phase. The shard calls them when it
 // decides, and Replay when a new owner reads those decisions.
 
-// Wait keeps a off all queues. Without a reason, it waits for its own start time. An attempt that
-// cannot start gives up its ticket, so that it keeps nobody from its lock.
+// Wait takes a off its queue and its worker, and lets it wait in the shard. An empty reason means that it waits for its
+// start time. Unless it waits for its lock or is being taken over, it gives up its ticket, so that it does not keep
+// other runs from the lock.
 func (a *Active) Wait(reason run.Reason) {
 	if a.Takeovers == 0 && !reason.Is(run.ReasonLock) {
 		a.Permit = nil
@@ -31,7 +32,8 @@ func (a *Active) phaseOfWait(reason run.Reason) phase.Phase {
 	return phase.Waiting
 }
 
-// Displace lets a, which was staged ahead, give its place to another run until it is due.
+// Displace lets a, which was staged ahead of its time, give its place under overlap or max_parallel to another run. It
+// competes for a place again when it is due.
 func (a *Active) Displace() {
 	a.Wait("")
 	a.Phase = phase.Displaced
@@ -49,7 +51,8 @@ func (a *Active) Dispatch(at time.Time) {
 	a.release()
 }
 
-// BecomeParent records that a has a child on each of so many hosts. The children take the lock.
+// BecomeParent records that a has been split into one child for each of so many hosts. It counts as running from now
+// on. It gives up its ticket, because each child takes the lock for itself.
 func (a *Active) BecomeParent(hosts int, at time.Time) {
 	a.FanOut = &FanOut{Left: hosts}
 	a.Dispatch(at)
@@ -81,7 +84,8 @@ func (a *Active) Note(ev *run.Event) bool {
 	return ev.Type == run.EventClaimed && a.claim(ev)
 }
 
-// claim gives a to the first worker that reports a claim, or to the one that adopts its command.
+// claim records that a worker has claimed a, or has adopted its running command. It returns false and changes nothing
+// if a has started, or if another worker's claim came first.
 func (a *Active) claim(ev *run.Event) bool {
 	switch {
 	case ev.Adopts:
@@ -103,8 +107,9 @@ func (a *Active) AssignTo(claimed *run.Event) {
 	a.Heartbeat, a.Claim = claimed.Heartbeat, claimed.Claim
 }
 
-// start counts also if another worker than the holder announces it: the command may be running,
-// and must not be started again. A recall stays, because the worker still obeys it until the command starts.
+// start records that a worker has announced the start of a. That counts even if another worker holds the run, because
+// the command may be running and must not start again. A recall stays in effect, because the worker still obeys it
+// until the command starts.
 func (a *Active) start(ev *run.Event) {
 	if a.Phase == phase.Dispatched {
 		a.Holder, a.Incarnation = ev.By, ev.Incarnation

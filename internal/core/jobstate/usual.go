@@ -10,13 +10,14 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
-// UsualWeeks bounds the lists of Usual. The first week is not over, so they cover at least five.
+// UsualWeeks limits the lists of Usual. The newest week is not over, so they cover at least five whole weeks.
 const UsualWeeks = 6
 
 const week = 7 * 24 * time.Hour
 
-// Usual has the longest success and the longest wait of each of the last weeks in which a job has succeeded, newest
-// first, in seconds. The ten last results of a poller cover minutes, and would never show its nightly batch.
+// Usual has the longest duration and the longest wait of a job's successes, for each of the last weeks in which it
+// succeeded. They are in seconds, newest first. Recent is not enough for that: the last ten results of a job that polls
+// cover minutes, and would never include its long nightly batch.
 type Usual struct {
 	// Week is when the newest week began.
 	Week   time.Time `json:"week" clock:"limit"`
@@ -46,6 +47,7 @@ func (st *JobState) LongestWait() time.Duration {
 	return waited
 }
 
+// longestOf returns the highest of a list of seconds as a duration.
 func longestOf(seconds []int) (longest time.Duration) {
 	for _, s := range seconds {
 		longest = max(longest, time.Duration(s)*time.Second)
@@ -58,8 +60,9 @@ func (r *Summary) waited() time.Duration {
 	return min(r.EndedAt.Sub(r.Due)-r.Took-r.Outage, job.MaxDuration)
 }
 
-// learnFrom takes outages and suspensions out of the success of a, and adds it to Usual. Otherwise one
-// run that was caught up after a weekend would hide all hangs for five weeks.
+// learnFrom adds the duration and the wait of a successful run to Usual. It first takes outages, suspensions and jumps
+// of the clock out of them, and corrects sum accordingly. Otherwise one run that was caught up after a weekend would
+// hide all hangs for five weeks.
 func (st *JobState) learnFrom(a *Active, sum *Summary) {
 	// A worker takes a jump of its own clock out of the duration, and that must not be done twice.
 	if sum.Took-sum.EndedAt.Sub(a.RunningSince()) > a.Suspended/2 {
@@ -92,6 +95,8 @@ func (st *JobState) learnFrom(a *Active, sum *Summary) {
 	st.Usual.add(took, waited, sum.EndedAt)
 }
 
+// add counts a success that ended at the given time. If the newest week is over, it begins another, and forgets the
+// oldest beyond UsualWeeks.
 func (u *Usual) add(took, waited time.Duration, at time.Time) {
 	newWeek := at.Sub(u.Week) >= week
 	if newWeek {
@@ -107,10 +112,12 @@ func (u *Usual) add(took, waited time.Duration, at time.Time) {
 	u.Took, u.Waited = with(u.Took, took), with(u.Waited, waited)
 }
 
-// RunningSince returns the start of a, moved by the time in which its command could not run.
+// RunningSince returns the start of a, moved forward by the time for which it was suspended. The time since then is how
+// long the command has really run.
 func (a *Active) RunningSince() time.Time { return a.Started.Add(a.Suspended) }
 
-// WithoutSuspended returns an instant during a, moved back by the time in which its command could not run until then.
+// WithoutSuspended returns t minus the time for which a was suspended, so that t can be compared with Started. If t is
+// before the end of the last suspension, it is returned unchanged.
 func (a *Active) WithoutSuspended(t time.Time) time.Time {
 	if t.Before(a.SuspendedUntil) {
 		return t
@@ -118,7 +125,8 @@ func (a *Active) WithoutSuspended(t time.Time) time.Time {
 	return t.Add(-a.Suspended)
 }
 
-// NoteSuspended takes a period in which the command of a could not run. A new owner may learn of it again.
+// NoteSuspended adds a period in which the command of a could not run to Suspended. A part that was added before is not
+// counted twice, because a new owner may learn of the same period again.
 func (a *Active) NoteSuspended(from, to time.Time) {
 	if !a.Running() || a.Started.After(from) {
 		return
@@ -129,5 +137,6 @@ func (a *Active) NoteSuspended(from, to time.Time) {
 	}
 }
 
-// maxSuspended exceeds the error of a clock that has started in 1970.
+// maxSuspended limits Active.Suspended. It is high enough for a clock that started in 1970 and then jumped to the
+// present.
 const maxSuspended = 100 * 365 * 24 * time.Hour

@@ -10,8 +10,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Waiting is a run of a job with needs that has not begun. It is on no queue and counts as no overlap.
-// It waits for its needs, and then for its turn.
+// Waiting is a run that waits for its job's needs, and after that for its turn. It is on no queue, and does not count
+// for overlap.
 type Waiting struct {
 	ID       run.ID      `json:"run"`
 	Due      time.Time   `json:"due"`
@@ -23,21 +23,22 @@ type Waiting struct {
 	Since time.Time `json:"since,omitzero"`
 	Until time.Time `json:"until"`
 	Unmet []Unmet   `json:"unmet,omitempty" bound:"job.MaxNeeds+1"`
-	// Failure is a failed run that holds it up. Expected is when its needs will probably be met.
+	// Failure is the failed upstream run that blocks this one, or nil. Expected is when its needs will probably be met.
 	Failure  *run.Failure `json:"failure,omitempty" copy:"shared"`
 	Expected run.Estimate `json:"expected,omitzero"`
-	// Skip is the reason for which it is skipped once its due time is confirmed, and SkipNeed the need
-	// that the reason is about.
+	// Skip is set if the run is to be skipped, but the followed job has yet to confirm that its due time counts. It is
+	// the reason for the skip, and SkipNeed is the need that has caused it.
 	Skip     string          `json:"skip,omitempty" bound:"maxReason"`
 	SkipNeed *run.NeedStatus `json:"skip_need,omitempty" copy:"shared"`
 
 	// Met is when its needs were met. NotBefore is the end of a blackout that holds it back.
 	Met       time.Time `json:"met,omitzero"`
 	NotBefore time.Time `json:"not_before,omitzero"`
-	// Held is the reason of a named hold for which it waits with its needs met. Stranded is as in Active.
+	// Held is set if the run's needs are met, and it waits for a named hold. Stranded is as in Active.
 	Held     run.Reason `json:"held,omitempty" bound:"maxReason"`
 	Stranded time.Time  `json:"stranded,omitzero"`
-	// Confirmed says that it was due before its job began to follow another, so it counts whatever that one says.
+	// Confirmed says that the run was due before its job began to follow another. Its due time then counts even if the
+	// followed job does not have it.
 	Confirmed bool `json:"confirmed,omitzero"`
 	// Late is as in Active.
 	Late time.Duration `json:"late_ms,omitzero"`
@@ -46,7 +47,7 @@ type Waiting struct {
 // Unmet is a need that is not met.
 type Unmet struct {
 	Job string `json:"job" bound:"job.MaxName"`
-	// Status is the digest of the last status that the ledger has.
+	// Status is a digest of the need's status as an event last reported it, or "" before the first answer.
 	Status   string       `json:"status,omitempty" bound:"word"`
 	Blockage run.Blockage `json:"hold,omitzero"`
 	// Run is the unfinished run of Job that the need waits for, if that is known. Excused is as in run.Answer.
@@ -57,11 +58,12 @@ type Unmet struct {
 	Chain string `json:"chain,omitempty" bound:"maxWho"`
 }
 
-// handlerSlack extends the timeout of a run that does not only need successes. Otherwise it would
-// race with an upstream run that is skipped by the same timeout.
+// handlerSlack extends the timeout of a run that waits for something other than a success, such as a failure. Otherwise
+// it would race with an upstream run that is skipped after the same timeout.
 const handlerSlack = time.Minute
 
-// NearestNeed returns the need through which a failure has come.
+// NearestNeed returns the job among a run's own needs through which the failure f has reached it. That is the failed
+// job itself, or the first job on the way to it.
 func NearestNeed(f *run.Failure) string {
 	if len(f.Via) > 0 {
 		return f.Via[0]
@@ -72,7 +74,8 @@ func NearestNeed(f *run.Failure) string {
 // Blocked reports whether w does not start unless somebody acts.
 func (w *Waiting) Blocked() bool { return w.Blockage().Depth > 0 }
 
-// Blockage sums up what keeps the needs of w from being met.
+// Blockage combines the blockages of all unmet needs of w. Depth is that of the nearest obstacle, or zero if w is not
+// blocked. Busy says that w is blocked, but that other upstream runs are still under way.
 func (w *Waiting) Blockage() (all run.Blockage) {
 	for _, u := range w.Unmet {
 		all.Busy = all.Busy || u.Blockage.Busy || u.Blockage.Depth == 0
@@ -142,7 +145,8 @@ func (l *Links) CountWaiting(fits func(*Waiting) bool) (n int) {
 	return n
 }
 
-// Released returns the run of w, whose needs are met.
+// Released returns the run that w becomes once its needs are met. Its override says so, and it does not wait for them
+// again.
 func (w *Waiting) Released() Deferred {
 	own := *cmp.Or(w.Override, &Override{})
 	own.NeedsMet, own.Met = true, nil

@@ -9,12 +9,11 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
-// Watch contains the data for deciding about deadlines and notices, in addition to the last
-// results and the unfinished runs. Jobs without either have none. Like the
-// rest of the state, it can be derived from the events, except for the notices
-// that were sent; it is written together with these.
+// Watch contains what a job needs for its deadlines and notices, besides its last results and its unfinished runs. A
+// job without deadlines and notices has none. Replaying the events restores it, except for the record of which notices
+// were sent, so the state is written together with each notice.
 type Watch struct {
-	// Since is when the job got its notices, or when its last pause ended.
+	// Since is when the job began to be watched, or when its last requested pause ended.
 	Since time.Time `json:"since" clock:"limit"`
 
 	// Success is when the job last succeeded. SuccessDue is the newest due time
@@ -22,8 +21,8 @@ type Watch struct {
 	Success    time.Time `json:"success,omitzero" clock:"limit"`
 	SuccessDue time.Time `json:"success_due,omitzero" clock:"keep"`
 
-	// ExpectFrom and DoneByFrom are since when expect_success_within and done_by are watched. They are set
-	// once Since no longer says that: for a deadline without a rule, and at the first pause.
+	// ExpectFrom and DoneByFrom say since when expect_success_within and done_by are watched. While they are zero,
+	// Since applies. They are set for a deadline without a notify rule, and at the first pause.
 	ExpectFrom time.Time `json:"expect_from,omitzero" clock:"limit"`
 	DoneByFrom time.Time `json:"done_by_from,omitzero" clock:"limit"`
 	// Stops are the pauses and skips that have stopped the clock of expect_success_within, oldest first.
@@ -33,7 +32,8 @@ type Watch struct {
 	// Overdue has the latest deadline of each kind that the job has missed since its last success.
 	Overdue []Deadline `json:"overdue,omitempty" bound:"maxNotify" clock:"correctOverdue"`
 
-	// NothingOwed is up to when the job owed no run for done_by when its due times last changed.
+	// NothingOwed is the time up to which done_by expects no run. It is set when an edit changes the job's due times,
+	// so that the new schedule is not applied to the past.
 	NothingOwed time.Time `json:"nothing_owed,omitzero" clock:"limit"`
 
 	// Failures is the number of runs that were given up since the last success.
@@ -49,21 +49,22 @@ type Watch struct {
 	// FailuresBeforeResume is how many of Failures do not count for pause_after_failures any more.
 	FailuresBeforeResume int `json:"failures_before_resume,omitzero" bound:"count"`
 
-	// Open contains the incidents that have had a notice and are not over. Throttles
-	// contains the notices that every has suppressed recently.
-	// NotDone is the latest done_by that was missed, and NoSuccess the latest end of expect_success_within.
-	Open      []Incident `json:"open,omitempty" bound:"maxNotify" clock:"keep"`
+	// Open contains the incidents that have had a notice and are not over.
+	Open []Incident `json:"open,omitempty" bound:"maxNotify" clock:"keep"`
+	// Throttles says when each rule with `every` last sent a notice, and how many it has held back since.
 	Throttles []Throttle `json:"held,omitempty" bound:"maxNotify" clock:"fields"`
-	NotDone   time.Time  `json:"not_done,omitzero" clock:"clearFuture"`
+	// NotDone is the latest done_by that was missed, and NoSuccess the latest expect_success_within that was.
+	NotDone time.Time `json:"not_done,omitzero" clock:"clearFuture"`
 
 	NoSuccess time.Time `json:"no_success,omitzero" clock:"clearFuture"`
 
-	// Corrected is when a clock that was ahead has last come back.
+	// Corrected is when a clock that was ahead was last corrected, or zero.
 	Corrected time.Time `json:"corrected,omitzero" clock:"now"`
-	// Recheck has the indexes of the rules that an edit or a mute may have kept from knowing of a condition.
-	// Unmuted says that it was a mute, and that the job has not failed since its end.
+	// Recheck has the indexes of the notify rules whose targets may have missed a condition, because the rule was
+	// edited or the job was muted. Package notice sends what they have missed, and clears it.
 	Recheck []int `json:"recheck,omitempty" bound:"maxNotify,small" pack:"busy"`
-	Unmuted bool  `json:"unmuted,omitzero"`
+	// Unmuted says that the cause of Recheck is the end of a mute, and that the job has not failed since.
+	Unmuted bool `json:"unmuted,omitzero"`
 
 	// MutedFailure is nil unless the job is muted, and has failed since. It is never changed in place.
 	MutedFailure *MutedFailure `json:"muted_failure,omitzero" clock:"keep" copy:"shared" pack:"busy"`
@@ -72,10 +73,11 @@ type Watch struct {
 	Unknown *UnknownWork `json:"unknown,omitzero" clock:"keep" copy:"shared" pack:"busy"`
 }
 
-// UnknownWork is what a shard has given up because its events have expired. That happens before it has read the
-// job's notify rules.
+// UnknownWork lists the runs and due times whose results are unknown, because Kafka deleted their events before the
+// shard read them. The shard finds that out before it has read the job's notify rules, so it stores the list until it
+// can send the notices.
 type UnknownWork struct {
-	// Runs has the first MaxSent runs that may have started, or that no due time stands for.
+	// Runs has the runs that may have started, and those that were not created by a due time, at most MaxSent.
 	Runs []UnknownRun `json:"runs,omitempty" bound:"maxNotify"`
 	// Waiting counts the due times whose runs had not left the shard, and FirstWaiting is the first of them.
 	Waiting      int       `json:"waiting,omitzero" bound:"count"`
@@ -94,7 +96,8 @@ type UnknownRun struct {
 	TimerKey string      `json:"timer_key,omitempty" bound:"run.MaxTimerKey"`
 }
 
-// NoteUnknown changes the UnknownWork of a job. w may be nil.
+// NoteUnknown calls change with a copy of w.Unknown, or with an empty one, and stores the result. It does nothing if w
+// is nil.
 func (w *Watch) NoteUnknown(change func(*UnknownWork)) {
 	if w == nil {
 		return
@@ -115,7 +118,8 @@ const MaxStops = 20
 type Stop struct {
 	From time.Time `json:"from" clock:"limit"`
 	To   time.Time `json:"to,omitzero" clock:"limit"`
-	// NextDue is set if it has cost the job a due time. It is the first one after it, whose run has until Grace.
+	// NextDue is the job's first due time after the period, and is only set if a due time was skipped in it. The job
+	// cannot succeed before then, so its deadline is extended to Grace, by when that run should have ended.
 	NextDue time.Time `json:"next_due,omitzero" clock:"keep"`
 	Grace   time.Time `json:"grace,omitzero" clock:"keep"`
 }
@@ -140,14 +144,15 @@ func (w *Watch) FindOverdue(kind job.When) *Deadline {
 	return nil
 }
 
-// MutedFailure is the cause for the notice at the end of a mute. It quotes no output, which could not be deleted here.
+// MutedFailure is the last failure of a muted job, kept for the notice at the end of the mute. It contains no output,
+// because a user who deletes a run's output could not remove it from the state.
 type MutedFailure struct {
 	Run     run.ID       `json:"run"`
 	Reason  string       `json:"reason,omitempty" bound:"maxReason"`
 	Outcome *run.Outcome `json:"outcome,omitzero"`
 }
 
-// Incident is the time from the first notice until the job succeeds.
+// Incident is one problem of a job, from its first notice until it is over, which is usually at the next success.
 type Incident struct {
 	ID    string    `json:"id" bound:"id"`
 	When  job.When  `json:"when" bound:"word"`
@@ -169,8 +174,8 @@ type SentNotice struct {
 	To        []string      `json:"to" bound:"maxTargets,word"`
 }
 
-// Throttle is when a rule of the job's notify last sent a notice for an
-// occasion, and how many it has held back since.
+// Throttle implements a notify rule's `every` for one occasion. It says when the rule last sent a notice, and how many it
+// has held back since.
 type Throttle struct {
 	Rule  int       `json:"rule" bound:"small"`
 	When  job.When  `json:"when" bound:"word"`
@@ -188,13 +193,13 @@ func Union(a, b []string) []string {
 	return a
 }
 
-// Watches reports whether a counts for notices. The runs of backfills do not, nor their requeues with other parameters,
-// nor the runs of an earlier job of that name.
+// Watches reports whether the result of a counts for notices and deadlines. The runs of backfills do not, and nor do
+// their requeues with other parameters, or the runs of a deleted job of the same name.
 func (st *JobState) Watches(a *Active) bool {
 	return !a.Orphaned && a.Trigger != run.TriggerBackfill && !st.Root(a).Override.HasOtherParams()
 }
 
-// ended handles the end of a run that belongs to no backfill.
+// ended counts the success or the final failure of a run for which Watches is true.
 func (w *Watch) ended(sum Summary) {
 	switch sum.State {
 	case run.StateSucceeded:
@@ -217,7 +222,7 @@ func (w *Watch) FailuresSinceResume() int {
 	return w.Failures - w.FailuresBeforeResume
 }
 
-// NoteSuccess handles a success that ends the job's failures and incidents.
+// NoteSuccess records a success, and clears the job's failures, skips, missed deadlines and open incidents.
 func (w *Watch) NoteSuccess(due, endedAt time.Time) {
 	w.Success, w.SuccessDue = instant.Latest(w.Success, endedAt), instant.Latest(w.SuccessDue, due)
 	w.Failures, w.Skips, w.SkipsFrom, w.Open = 0, 0, time.Time{}, nil
@@ -225,14 +230,15 @@ func (w *Watch) NoteSuccess(due, endedAt time.Time) {
 	w.Overdue = nil
 }
 
-// NoteBegun handles the beginning of a run.
+// NoteBegun resets the count of skipped due times when a scheduled run begins. w may be nil.
 func (w *Watch) NoteBegun(trigger run.Trigger) {
 	if w != nil && !trigger.Manual() {
 		w.Skips, w.SkipsFrom = 0, time.Time{}
 	}
 }
 
-// NoteSkipped handles an event about skipped due times.
+// NoteSkipped counts the due times that ev skips because earlier runs were still unfinished. It ignores other events. w
+// may be nil.
 func (w *Watch) NoteSkipped(ev *run.Event) {
 	if w == nil || ev.State != run.StateSkipped || ev.Trigger.Manual() || OccasionOfSkip(ev.Reason) != job.WhenSkipped {
 		return

@@ -10,7 +10,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Succeeded is called when run a succeeds with the event ev. before is the Watch from before the state has counted it.
+// Succeeded handles the success of run a, which ev reports. It sends the notice succeeded, and resolves the incidents
+// that the success ends. The state must have counted the success already. That clears the open incidents, so before is
+// a copy of the Watch from before then.
 func (j Job) Succeeded(a *jobstate.Active, ev *run.Event, before *jobstate.Watch, now time.Time) Result {
 	s := j.sender(now)
 	if !j.Watched() || a.IsChild() {
@@ -49,7 +51,8 @@ func (j Job) Succeeded(a *jobstate.Active, ev *run.Event, before *jobstate.Watch
 	return s.Result
 }
 
-// sendMissedHosts follows a success on only some hosts. A drain is on purpose, so its first due time is enough.
+// sendMissedHosts sends the notice missed for a run with `each` that has succeeded, but has not run on all of its hosts.
+// If all the missed hosts are drained, somebody chose that, so only the first such due time is reported.
 func (s *sender) sendMissedHosts(a *jobstate.Active, ev *run.Event) {
 	o, missed := health.AboutEnd(job.WhenMissed, a, ev), &a.FanOut.Results.Missed
 	o.Key = health.KeyOf(a.Due)
@@ -63,8 +66,9 @@ func (s *sender) sendMissedHosts(a *jobstate.Active, ev *run.Event) {
 	s.send(o)
 }
 
-// outlastsMissedHosts reports whether an incident stays open after a success that has missed hosts. Those do
-// that a host causes when it is down.
+// outlastsMissedHosts reports whether an incident of this kind stays open after a run with `each` has succeeded on only
+// some of its hosts. It does if a host that is down can be the cause. The incident failing stays open while the job has
+// a host on which it last failed.
 func (j Job) outlastsMissedHosts(kind job.When) bool {
 	if kind == job.WhenFailing {
 		return j.State.Roster.Any(func(h jobstate.Host) bool { return h.Failed })
@@ -72,7 +76,8 @@ func (j Job) outlastsMissedHosts(kind job.When) bool {
 	return kind != job.WhenSkipped && kind != job.WhenNotDone
 }
 
-// Failed follows a run that was given up, and that the state has counted as a failure of the job.
+// Failed sends the notices for run a, which has failed and will not be retried. The state must have counted the failure
+// already.
 func (j Job) Failed(a *jobstate.Active, ev *run.Event, now time.Time) Result {
 	s := j.sender(now)
 	if !j.Watched() {
@@ -88,7 +93,8 @@ func (j Job) Failed(a *jobstate.Active, ev *run.Event, now time.Time) Result {
 	return s.Result
 }
 
-// sendFailure sends the event failed, and then the condition failing.
+// sendFailure sends the notice failed, which is about one run, and then the notice failing, which is about failures in
+// a row. While the job is muted, it also stores the cause for the notice at the end of the mute.
 func (s *sender) sendFailure(failing health.Condition) {
 	w := s.State.Watch
 	if s.muted() {
@@ -102,7 +108,7 @@ func (s *sender) sendFailure(failing health.Condition) {
 	s.send(failing)
 }
 
-// Began follows an event that starts the condition c.
+// Began sends the notice about a condition that an event has just started, such as a pause after failures.
 func (j Job) Began(c health.Condition, now time.Time) Result {
 	s := j.sender(now)
 	if j.Watched() {
@@ -112,7 +118,7 @@ func (j Job) Began(c health.Condition, now time.Time) Result {
 	return s.Result
 }
 
-// Printed follows the end of an attempt, and sends its output if it has any.
+// Printed sends the notice output for an attempt that has ended, if it has printed anything.
 func (j Job) Printed(a *jobstate.Active, outcome *run.Outcome, now time.Time) Result {
 	s := j.sender(now)
 	if j.Watched() && outcome.OutputBytes > 0 && j.State.Watches(a) {
@@ -124,7 +130,8 @@ func (j Job) Printed(a *jobstate.Active, outcome *run.Outcome, now time.Time) Re
 	return s.Result
 }
 
-// Skipped follows due times that did not run. The state has counted them.
+// Skipped sends the notice missed or skipped for the due times that ev has skipped, unless the skip was intended. The
+// state must have counted them already.
 func (j Job) Skipped(ev *run.Event, now time.Time) Result {
 	s := j.sender(now)
 	if !j.Watched() || ev.Trigger.Manual() {
@@ -148,7 +155,8 @@ func (j Job) Skipped(ev *run.Event, now time.Time) Result {
 	return s.Result
 }
 
-// sendUnknownWork tells the targets once of what was given up because its events have expired.
+// sendUnknownWork tells the targets, once, of the runs and due times whose results are unknown because Kafka has
+// deleted their events.
 func (s *sender) sendUnknownWork() {
 	w := s.State.Watch
 	if w.Unknown == nil {
@@ -160,12 +168,14 @@ func (s *sender) sendUnknownWork() {
 	w.Unknown, s.StateChanged = nil, true
 }
 
-// MaxSkippedAtOnce is how many missed due times one event has at most. Further events follow.
+// MaxSkippedAtOnce is the most missed due times that one event covers. A longer outage takes several events.
 const MaxSkippedAtOnce = run.MaxMissedCount
 
-// sendMissed sends the notice about missed due times. A run that was staged before an outage is found
-// missed only when its worker is found gone, and the job may have caught up by then. Such a notice must
-// not leave an incident open. It is left out if the outage has had one, and else resolved at once.
+// sendMissed sends the notice about missed due times.
+//
+// A run that was staged before an outage only counts as missed once its worker counts as gone, and a later due time may
+// have succeeded by then. The notice must not leave an incident open in that case. It is left out if the outage was
+// already reported, and otherwise resolved at once.
 func (s *sender) sendMissed(o health.Condition) {
 	w := s.State.Watch
 	caughtUp := missedInOutage(&o.Notice) && o.Count == 1 && w.SuccessDue.After(o.Due) && len(w.Open) == 0
@@ -186,6 +196,8 @@ func ReportsOutage(n *run.Notice) bool {
 	return n.When == job.WhenMissed && missedInOutage(n) && len(n.To) > 0
 }
 
+// missedInOutage reports whether the due times of n were missed because nothing could start them in time, as when no
+// scheduler or no worker was running.
 func missedInOutage(n *run.Notice) bool {
 	reason := run.Reason(n.Reason)
 	return reason.Is(run.ReasonMissed, run.ReasonStartDeadline) || reason.IsObstacle()

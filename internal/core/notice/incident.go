@@ -11,7 +11,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// incidentKind returns the kind of incident that an occasion belongs to. All that follows from failures shares one.
+// incidentKind returns the kind of incident that an occasion belongs to. failed, failing and a pause after failures
+// share one. Each other occasion has its own.
 func incidentKind(when job.When) job.When {
 	if when == job.WhenFailed || when == run.WhenPaused {
 		return job.WhenFailing
@@ -19,6 +20,7 @@ func incidentKind(when job.When) job.When {
 	return when
 }
 
+// incidentOf returns the open incident that an occasion belongs to, or nil.
 func (j Job) incidentOf(when job.When) *jobstate.Incident {
 	return j.State.Watch.FindIncident(incidentKind(when))
 }
@@ -39,7 +41,8 @@ func subject(c *health.Condition) string {
 	return ""
 }
 
-// recordTold records that targets know of c, in the open incident of its kind or in a new one. It returns its ID.
+// recordTold records that targets were told of c, and returns the ID of the incident. It opens the incident if there is
+// none of that kind.
 func (s *sender) recordTold(c *health.Condition, targets []string) string {
 	const mostTargets = job.MaxNotify * job.MaxTargets // edits can add more than a record holds
 	w, kind := s.State.Watch, incidentKind(c.When)
@@ -58,8 +61,9 @@ func (s *sender) recordTold(c *health.Condition, targets []string) string {
 	return open.ID
 }
 
-// withRoom drops the oldest notice of a full list. It keeps those about the latest backlog of timers,
-// which the late runs of these timers would soon push out.
+// withRoom makes room for one more entry in an incident's list of sent notices, by dropping the oldest if the list is
+// full. It keeps the notice about the latest backlog of timers, which the late runs of those timers would soon push
+// out.
 func withRoom(sent []jobstate.SentNotice, when job.When) []jobstate.SentNotice {
 	if len(sent) < jobstate.MaxSent {
 		return sent
@@ -74,9 +78,10 @@ func withRoom(sent []jobstate.SentNotice, when job.When) []jobstate.SentNotice {
 	return slices.Delete(sent, drop, drop+1)
 }
 
+// lastOf returns the last n elements of all, or all of them if there are fewer.
 func lastOf[T any](all []T, n int) []T { return all[max(0, len(all)-n):] }
 
-// told returns the targets that have had a notice of the open incident for an occasion.
+// told returns the targets that have had any notice of the open incident that an occasion belongs to.
 func (j Job) told(when job.When) []string {
 	if open := j.incidentOf(when); open != nil {
 		return open.To
@@ -84,8 +89,8 @@ func (j Job) told(when job.When) []string {
 	return nil
 }
 
-// toldOf returns the targets that have had a notice of c, and not of its end. The other targets of its
-// incident may only know of yesterday's deadline, or of another run.
+// toldOf returns the targets that were told of c itself in the open incident. The incident's other targets may only
+// know of yesterday's deadline, or of another run.
 func (j Job) toldOf(c *health.Condition) []string {
 	open := j.incidentOf(c.When)
 	if open == nil || len(open.Sent) == 0 || c.Continues { // releases up to 0.7 record no subjects
@@ -94,6 +99,8 @@ func (j Job) toldOf(c *health.Condition) []string {
 	return sentTo(open, c)
 }
 
+// sentTo returns the targets that an incident lists for the run or the deadline that c is about. A notice for a longer
+// late_after also counts for a shorter one.
 func sentTo(open *jobstate.Incident, c *health.Condition) (targets []string) {
 	about := subject(c)
 	for _, sent := range open.Sent {
@@ -104,8 +111,9 @@ func sentTo(open *jobstate.Incident, c *health.Condition) (targets []string) {
 	return targets
 }
 
-// knowsWhoWasTold reports whether toldOf is complete. An incident remembers only ten runs, and the success of
-// another run erases it. A run that hangs beside successful ones must not be reported after each of them.
+// knowsWhoWasTold reports whether toldOf can be trusted to list all targets that were told of c. An incident remembers
+// only ten runs, and the success of another run closes it. Without this check, a run that hangs beside successful ones
+// would be reported again after each of them.
 func (j Job) knowsWhoWasTold(c *health.Condition) bool {
 	if !c.Partial {
 		return true
@@ -114,12 +122,16 @@ func (j Job) knowsWhoWasTold(c *health.Condition) bool {
 	return c.Run != "" && c.Due.After(j.State.Watch.Success) && !startedEarly && !j.mayHaveForgotten(c.When)
 }
 
+// mayHaveForgotten reports whether the open incident's list of sent notices is full, so that older entries may have
+// been dropped.
 func (j Job) mayHaveForgotten(when job.When) bool {
 	open := j.incidentOf(when)
 	return open != nil && len(open.Sent) >= jobstate.MaxSent
 }
 
-// resolve writes the notice that ends incidents. success describes the run that has ended them.
+// resolve adds the notice recovered, which ends incidents. success describes the run that has ended them. Only targets
+// that were told of an incident get it. Those whose rules do not ask for recovered are listed in Resolve, so that a
+// service such as PagerDuty still closes its incident.
 func (s *sender) resolve(incidents []jobstate.Incident, success health.Condition) {
 	if len(incidents) == 0 {
 		return
@@ -148,7 +160,8 @@ func (s *sender) resolve(incidents []jobstate.Incident, success health.Condition
 	s.write(success)
 }
 
-// closeIncidents resolves the open incidents of a job that will not report a success any more.
+// closeIncidents resolves all open incidents of a job that is deleted or has lost its notify rules. No later success
+// would end them.
 func (s *sender) closeIncidents() {
 	w := s.State.Watch
 	if w == nil || len(w.Open) == 0 || s.Def == nil {
@@ -158,7 +171,8 @@ func (s *sender) closeIncidents() {
 	w.Open = nil
 }
 
-// closeEarlyIncidents resolves the incidents about deadlines that have only passed by a clock that was ahead.
+// closeEarlyIncidents resolves the incidents about deadlines that only seemed to have passed because the clock was
+// ahead. It has an effect once the clock has been corrected.
 func (s *sender) closeEarlyIncidents() {
 	w := s.State.Watch
 	var early, others []jobstate.Incident
@@ -176,8 +190,9 @@ func (s *sender) closeEarlyIncidents() {
 	}
 }
 
-// closeHoldIncident resolves the incident of forgotten holds once they have ended. The job may not run for a month,
-// so it cannot wait for a success. One that is also about a late run stays open.
+// closeHoldIncident resolves the incident late if it is only about holds that have lasted too long, and those have all
+// ended. The job may not run for a month, so the incident cannot wait for a success. One that is also about a late run
+// stays open.
 func (s *sender) closeHoldIncident() {
 	w := s.State.Watch
 	open := w.FindIncident(job.WhenLate)
@@ -193,15 +208,18 @@ func (s *sender) closeHoldIncident() {
 	w.Open = slices.DeleteFunc(slices.Clone(w.Open), func(in jobstate.Incident) bool { return in.When == job.WhenLate })
 }
 
+// isDeadline reports whether an occasion is a missed expect_success_within or done_by.
 func isDeadline(when job.When) bool { return when == job.WhenNoSuccess || when == job.WhenNotDone }
 
-// knowsOfDeadline reports whether c is a missed deadline that was announced already. The job finds it again after a wrong clock.
+// knowsOfDeadline reports whether c is a missed deadline that was already reported. After a clock that was ahead has
+// been corrected, the job finds that deadline a second time.
 func (j Job) knowsOfDeadline(c *health.Condition) bool {
 	open := j.incidentOf(c.When)
 	return j.State.Rewound() && isDeadline(c.When) && open != nil && len(sentTo(open, c)) > 0
 }
 
-// close resolves incidents without a success.
+// close adds a notice that ends incidents although no run has succeeded. It lists the targets in Resolve only, so that
+// services such as PagerDuty close their incidents and nobody reads that the job has recovered.
 func (s *sender) close(incidents []jobstate.Incident) {
 	n := run.Notice{When: job.WhenRecovered}
 	for i := range incidents {

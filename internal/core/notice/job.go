@@ -11,22 +11,25 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
-// Job is a job as its shard knows it.
+// Job is a job with its definition and its state. Its methods return the notices to send, and record them in that
+// state.
 type Job struct {
 	health.Job
-	// ReportedMissed is when the job last reported due times that it has missed in a recent outage, or zero.
+	// ReportedMissed is when the job last sent a notice about due times that it missed in a recent outage, or zero. It
+	// keeps one outage from being reported twice.
 	ReportedMissed time.Time
 }
 
-// Result is what the shard must write.
+// Result is what the shard must write after a method of Job has run.
 type Result struct {
-	// Notices lack only the name of their scheduler.
+	// Notices are the notices to send. The shard adds the name of its scheduler.
 	Notices []run.Notice
-	// StateChanged says that the job's state has changed in a way that the events do not show.
+	// StateChanged says that the job's state must be written, because replaying the events would not repeat the change.
 	StateChanged bool
 }
 
-// Sync updates the health of j, and tells each target of the conditions that it does not know yet.
+// Sync finds out what is wrong with j now, and tells each target of the conditions that it does not know yet. While the
+// job is muted, it skips the conditions that began earlier, and a Sync after the mute sends those that still hold.
 func (j Job) Sync(now time.Time) Result {
 	found := j.Update(now)
 	if !j.Watched() {
@@ -65,7 +68,8 @@ func (j Job) Sync(now time.Time) Result {
 	return s.Result
 }
 
-// SyncAt returns when time alone gives Sync something to do, or zero.
+// SyncAt returns when Sync must next be called if nothing else happens to the job, for example because a deadline
+// passes or a rule's `every` allows a notice that it has held back. It returns zero if there is no such time.
 func (j Job) SyncAt(now time.Time) time.Time {
 	next := j.NextAt(now)
 	for i := 0; j.Watched() && i < len(j.State.Watch.Throttles); i++ {
@@ -77,7 +81,8 @@ func (j Job) SyncAt(now time.Time) time.Time {
 	return next
 }
 
-// Unsettled reports whether a new owner must call Sync, because something may have become due without an owner.
+// Unsettled reports whether a scheduler that has just loaded the job must call Sync, because a notice may have become
+// due while the shard had no owner.
 func (j Job) Unsettled() bool {
 	w := j.State.Watch
 	mayOweNotice := w != nil && len(w.Throttles)+len(w.Recheck)+w.Failures > 0
@@ -85,7 +90,11 @@ func (j Job) Unsettled() bool {
 	return mayOweNotice || hasUnknownWork || j.State.Stall != nil || j.WatchIsOutdated()
 }
 
-// Edited follows a new definition. old is the one from before, or nil, and was the pause.
+// Edited updates the job's notice state after its definition has changed. old is the previous definition, or nil for a
+// new job, and was says how the job was paused before the edit.
+//
+// If the job now has neither notify rules nor pause_after_failures, its open incidents are resolved. A rule that is new
+// or has changed is marked for the next Sync, so that its targets learn of problems that began before the edit.
 func (j Job) Edited(old *job.Job, was health.Pause, now time.Time) Result {
 	s := j.sender(now)
 	if j.Def != nil && len(j.Def.Notify) == 0 && j.Def.PauseAfterFailures == 0 {
@@ -109,7 +118,8 @@ func (j Job) Edited(old *job.Job, was health.Pause, now time.Time) Result {
 	return s.Result
 }
 
-// MuteEnded lets the next Sync send all conditions that still hold.
+// MuteEnded is called when the job's mute has ended. It marks all rules, so that the next Sync tells their targets of
+// the conditions that still hold.
 func (j Job) MuteEnded(now time.Time) Result {
 	s := j.sender(now)
 	for rule := 0; j.Watched() && rule < len(j.Def.Notify); rule++ {
@@ -119,6 +129,8 @@ func (j Job) MuteEnded(now time.Time) Result {
 	return s.Result
 }
 
+// recheck marks a rule, so that the next Sync tells its targets of the conditions that they have missed, even if the
+// rule's `every` would hold the notice back.
 func (s *sender) recheck(rule int) {
 	if w := s.State.Watch; !slices.Contains(w.Recheck, rule) {
 		w.Recheck = append(w.Recheck, rule)

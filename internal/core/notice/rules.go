@@ -12,8 +12,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// wants reports whether a rule asks for c. No rule can name a pause after failures or a silent host, so
-// these go to the targets of failures.
+// wants reports whether a rule asks for a notice about c. A rule cannot name a pause after failures, or a run whose
+// result is unknown, so those go to the rules that ask for failures.
 func (j Job) wants(rule *job.Notify, c *health.Condition) bool {
 	switch {
 	case c.When == run.WhenPaused: // there will be no more failures in a row
@@ -30,13 +30,14 @@ func (j Job) wants(rule *job.Notify, c *health.Condition) bool {
 	return c.Count >= inARow(rule, c.When)
 }
 
-// wantsFailures reports whether a rule asks to know of that many failures in a row.
+// wantsFailures reports whether a rule asks for a notice about a job that has failed so many times in a row.
 func wantsFailures(rule *job.Notify, failures int) bool {
 	failing := slices.Contains(rule.When, job.WhenFailing) && failures >= rule.FailuresInARow()
 	return failing || slices.Contains(rule.When, job.WhenFailed)
 }
 
-// inARow returns the count from which a rule asks for a condition. It is zero if that is not counted.
+// inARow returns how many failures or skips in a row a rule requires before it sends a notice. It returns zero for the
+// other occasions, which are not counted.
 func inARow(rule *job.Notify, when job.When) int {
 	if when == job.WhenFailing {
 		return rule.FailuresInARow()
@@ -47,7 +48,8 @@ func inARow(rule *job.Notify, when job.When) int {
 	return 0
 }
 
-// lateAfter returns the limit that a late run has exceeded. It is zero for other conditions.
+// lateAfter returns the late_after that a late run has exceeded, which tells the notices of rules with different limits
+// apart. It returns zero for other conditions.
 func lateAfter(c *health.Condition) time.Duration {
 	if c.When != job.WhenLate {
 		return 0
@@ -65,8 +67,9 @@ func (j Job) targetsOf(c *health.Condition) (targets []string) {
 	return targets
 }
 
-// TargetsOfNextFailure returns the targets that will be told if a run of j fails. Its dependants send their own
-// notices to all others.
+// TargetsOfNextFailure returns the targets that will be told if a run of j fails now, at most jobstate.MaxTold. The
+// jobs that depend on j leave these targets out of their own notices, so that one failure does not cause a notice for
+// each job that it blocks.
 func (j Job) TargetsOfNextFailure(trigger run.Trigger, now time.Time) []string {
 	if !j.Watched() || trigger == run.TriggerBackfill || now.Before(j.State.Adjustments.MutedUntil) {
 		return nil

@@ -10,7 +10,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// A sender turns the events and conditions of one moment into notices.
+// A sender collects the notices of one call of a method of Job.
 type sender struct {
 	Job
 	Result
@@ -23,8 +23,11 @@ func (j Job) sender(now time.Time) sender { return sender{Job: j, now: now} }
 
 func (s *sender) muted() bool { return s.now.Before(s.State.Adjustments.MutedUntil) }
 
-// send writes a notice about c for the targets that ask for it and do not know of it. The incident of a
-// muted job is opened too, but without targets, so that they hear nothing of its end.
+// send adds one notice about c, for all targets that ask for it and do not know of it yet. If there are none, it adds
+// nothing.
+//
+// While the job is muted, the notice lists its targets as muted and is not delivered. Its incident is then opened
+// without targets, so that they are not told of its end either.
 func (s *sender) send(c health.Condition) {
 	n := c
 	for rule := range s.Def.Notify {
@@ -52,7 +55,8 @@ func (s *sender) send(c health.Condition) {
 	s.write(n)
 }
 
-// addressNew adds the targets of a rule to n, which has just happened or begun.
+// addressNew adds the targets of a rule to n, which has just happened or begun. It leaves out those that already know
+// of n or of its cause, and adds none if the rule's `every` holds the notice back.
 func (s *sender) addressNew(rule int, n *health.Condition) {
 	r := &s.Def.Notify[rule]
 	targets := without(r.To, s.toldOfCause(n))
@@ -77,7 +81,8 @@ func (s *sender) addressNew(rule int, n *health.Condition) {
 	}
 }
 
-// addressLasting adds the targets of a rule to n that have missed the beginning of c.
+// addressLasting handles a condition c that began earlier and still holds. It adds to the notice n those targets of a
+// rule that were not told at the time, because of a mute, the rule's `every`, or because the rule did not exist yet.
 func (s *sender) addressLasting(rule int, c, n *health.Condition) {
 	r, w := &s.Def.Notify[rule], s.State.Watch
 	targets := without(r.To, s.toldOfCause(c))
@@ -119,8 +124,9 @@ func (s *sender) addressLasting(rule int, c, n *health.Condition) {
 	n.To = jobstate.Union(n.To, untold)
 }
 
-// toldOfNewer returns the targets that know of one of the latest conditions like c. If more runs are late than an incident
-// can list, that notice stands for the older ones too. Recording those would push the latest out, which would then be repeated.
+// toldOfNewer returns the targets that were told of a newer condition of the same kind as c. It is needed when more
+// runs are late than an incident can list: the notice about a newer run then covers the older ones too. Recording the
+// older ones would push the newer ones out of the list, and their notices would be repeated.
 func (s *sender) toldOfNewer(c *health.Condition) (targets []string) {
 	looked := 0
 	for _, newer := range s.newer {
@@ -136,7 +142,7 @@ func (s *sender) toldOfNewer(c *health.Condition) (targets []string) {
 	return targets
 }
 
-// justTold returns the targets to which s has sent a notice of that kind.
+// justTold returns the targets of the notices that s has collected so far for the incident of this occasion.
 func (s *sender) justTold(when job.When) (targets []string) {
 	for i := range s.Notices {
 		if n := &s.Notices[i]; incidentKind(n.When) == incidentKind(when) {
@@ -146,8 +152,8 @@ func (s *sender) justTold(when job.When) (targets []string) {
 	return targets
 }
 
-// toldOfCause returns the targets that know of the failure behind c. One notice is enough for them,
-// unless a deadline is at stake.
+// toldOfCause returns the targets that were already told of the failure that has caused c, and so need no second
+// notice. A missed done_by is an exception, and is reported to them too.
 func (j Job) toldOfCause(c *health.Condition) []string {
 	switch {
 	case c.When == job.WhenStalled && health.Failing(j.State):
@@ -158,6 +164,8 @@ func (j Job) toldOfCause(c *health.Condition) []string {
 	return nil
 }
 
+// write adds the notice about c to the result. Its ID follows from the job, the occasion and c.Key, so that receivers
+// can detect a duplicate.
 func (s *sender) write(c health.Condition) {
 	n := c.Notice
 	n.Type, n.Job, n.Cluster, n.At = run.NoticeTold, s.State.Job, s.Def.Cluster, s.now.UTC()
@@ -172,6 +180,7 @@ func (s *sender) write(c health.Condition) {
 	s.StateChanged = true
 }
 
+// without returns a copy of targets that lacks the names in some.
 func without(targets, some []string) []string {
 	return slices.DeleteFunc(slices.Clone(targets), func(target string) bool { return slices.Contains(some, target) })
 }

@@ -9,11 +9,12 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 )
 
-// maxThrottles limits their number. There is one for each occasion of each rule.
+// maxThrottles limits the throttles in a job's state. There is one for each occasion of each rule.
 const maxThrottles = job.MaxNotify * 10
 
-// throttle reports whether the every of a rule allows a notice now, and how many it has held back since the
-// last one. A muted notice does not count, or it would hold back the first one that somebody gets.
+// throttle reports whether a rule's `every` allows a notice for this occasion now, and records the answer in the rule's
+// throttle. If it does, suppressed is how many notices were held back since the last one. A muted notice is not
+// recorded, or it would hold back the first one that somebody gets.
 func (s *sender) throttle(rule int, when job.When) (suppressed int, allowed bool) {
 	w, r := s.State.Watch, &s.Def.Notify[rule]
 	if r.Every == 0 || s.muted() || !slices.Contains(r.When, when) {
@@ -35,6 +36,7 @@ func (s *sender) throttle(rule int, when job.When) (suppressed int, allowed bool
 	return suppressed, true
 }
 
+// findThrottle returns the record of when a rule last sent a notice for an occasion, or nil.
 func (j Job) findThrottle(rule int, when job.When) *jobstate.Throttle {
 	throttles := j.State.Watch.Throttles
 	for i := range throttles {
@@ -53,13 +55,15 @@ func (j Job) throttledUntil(t *jobstate.Throttle) time.Time {
 	return t.At.Add(j.Def.Notify[t.Rule].Every)
 }
 
+// throttled reports whether t holds notices back at the moment. It does not after the clock was set back to before its
+// last notice, because the wait could then be far longer than `every`.
 func (s *sender) throttled(t *jobstate.Throttle) bool {
 	clockWasSetBack := s.now.Before(t.At)
 	return s.now.Before(s.throttledUntil(t)) && !clockWasSetBack
 }
 
-// throttleOf returns the throttle that has kept c from the targets of a rule, or nil. Failures can have two, and
-// then the one that ends first counts.
+// throttleOf returns the throttle that has held back a notice about c from the targets of a rule, or nil. A rule can
+// have one for failed and one for failing, and the older one is returned.
 func (j Job) throttleOf(rule int, c *health.Condition) (found *jobstate.Throttle) {
 	for i := range j.State.Watch.Throttles {
 		t := &j.State.Watch.Throttles[i]
