@@ -19,9 +19,11 @@ func about(n *run.Notice) (lines string) {
 	return lines
 }
 
-// chatAbout is like about for a chat, where a link must not hide its address behind a text.
+// chatAbout is like about, but for a chat. It breaks Markdown links, so that a description cannot hide an address
+// behind a harmless text.
 func chatAbout(n *run.Notice) string { return withoutLinkTexts(about(n)) }
 
+// flattened returns text as one line without control characters.
 func flattened(text string) string { return strings.Join(strings.Fields(terminal.Plain(text)), " ") }
 
 // withoutLinkTexts breaks Markdown's [text](address) with a zero-width space.

@@ -39,18 +39,20 @@ const (
 	writeTimeout = 30 * time.Second
 )
 
-// consumer is a membership in the consumer group.
+// consumer is this server's member of the consumer group. It reads notices, passes them to the outboxes, and commits an
+// offset once all notices before it have a result.
 type consumer struct {
 	*Service
 	cl *kgo.Client
-	// dropped says that the client may have stopped reading a partition since it was resubscribed.
+	// dropped says that the Kafka client may have stopped reading a partition after an error, and must subscribe again.
+	// resubscribed is when it last did.
 	dropped      bool
 	resubscribed time.Time
 
 	mu         sync.Mutex
 	partitions map[int32]*partition
-	// completed contains the deliveries recorded in the log, by notice and
-	// target, and the incidents that are over. When it is full, it becomes completedBefore.
+	// completed contains the deliveries that have a result, by notice and target, and the IDs of the incidents that are
+	// over. When it is full it becomes completedBefore, so the oldest entries are forgotten.
 	completed, completedBefore map[string]bool
 	committed                  time.Time
 	// stored contains the offsets of the last commit, if Kafka has accepted it.
@@ -70,14 +72,16 @@ type partition struct {
 	outstanding map[int64]int
 	// waiting contains the deliveries that are in an outbox, by notice and target.
 	waiting map[string]bool
-	// assignedEnd is the end of the partition when it was assigned or rewound. Until it is
-	// reached, waiting notices stay in held.
+	// assignedEnd is the end offset that the partition had when it was assigned, or when the client went back to its
+	// start. Until that is reached, notices stay in held, because a later record may say that they were delivered
+	// already.
 	assignedEnd int64
 	held        []heldNotice
 	// revoked means that the partition is no longer assigned.
 	revoked atomic.Bool
 }
 
+// heldNotice is a notice that was read, and not yet passed to the outboxes.
 type heldNotice struct {
 	notice run.Notice
 	offset int64
@@ -111,7 +115,8 @@ func (d *consumer) consume(ctx context.Context) error {
 	return nil
 }
 
-// recoverFrom subscribes to the topic again after errors from which the client does not recover.
+// recoverFrom subscribes to the topic again if a poll has returned an error after which the client may have stopped
+// reading a partition. If the topic was deleted and created again, it also resets the offsets.
 func (d *consumer) recoverFrom(ctx context.Context, fetches kgo.Fetches) {
 	if kafka.Recreated(fetches) {
 		d.forgetOffsets(ctx)
@@ -125,8 +130,8 @@ func (d *consumer) recoverFrom(ctx context.Context, fetches kgo.Fetches) {
 	d.cl.AddConsumeTopics(d.o.Names.Notices())
 }
 
-// forgetOffsets has the group read a topic that was created again from its start. The notices that
-// were read from the old one are still delivered.
+// forgetOffsets makes the group read the topic from its start, after the topic was deleted and created again. The
+// notices that were read from the old topic are still delivered.
 func (d *consumer) forgetOffsets(ctx context.Context) {
 	d.mu.Lock()
 	// Kafka has deleted the group's offsets with the topic, but old ones may have been committed since.
@@ -154,7 +159,7 @@ func (d *consumer) lacksTarget() bool {
 	return false
 }
 
-// full reports whether reading must pause.
+// full reports whether reading must pause, because too many deliveries or too many results are waiting.
 func (d *consumer) full() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -165,7 +170,7 @@ func (d *consumer) full() bool {
 	return waiting >= maxWaiting || d.writes.Load() >= maxWrites
 }
 
-// remember adds a key to completed. The caller holds mu.
+// remember records that a delivery has a result, or that an incident is over. The caller must hold mu.
 func (d *consumer) remember(key string) {
 	if len(d.completed) >= maxCompleted {
 		d.completedBefore, d.completed = d.completed, map[string]bool{}
@@ -173,11 +178,13 @@ func (d *consumer) remember(key string) {
 	d.completed[key] = true
 }
 
+// remembers reports whether remember was called with key, and that has not been forgotten. The caller must hold mu.
 func (d *consumer) remembers(key string) bool { return d.completed[key] || d.completedBefore[key] }
 
-// partitionOf returns the state of a record's partition. The client goes back to the start when a
-// broker calls its offset out of range, as a replaced leader does. Notices are then held as after
-// an assignment, until their results have been read.
+// partitionOf returns the state of a record's partition, or a new one for its first record.
+//
+// The client goes back to the start of a partition when a broker says that its offset is out of range, as a former
+// leader may. Notices are then held as after an assignment, until their results have been read.
 func (d *consumer) partitionOf(ctx context.Context, r *kgo.Record) *partition {
 	d.mu.Lock()
 	p := d.partitions[r.Partition]
@@ -191,7 +198,8 @@ func (d *consumer) partitionOf(ctx context.Context, r *kgo.Record) *partition {
 	return p
 }
 
-// handleRecord handles a record.
+// handleRecord handles one record of the topic. It holds a notice until release passes it on. It remembers the result
+// of a delivery, so that the notice is not sent to that target again. An unreadable record is logged and skipped.
 func (d *consumer) handleRecord(ctx context.Context, r *kgo.Record) {
 	p := d.partitionOf(ctx, r)
 	d.mu.Lock()
@@ -236,9 +244,9 @@ func (d *consumer) endOffset(ctx context.Context, p int32) int64 {
 	return math.MaxInt64
 }
 
-// release passes held notices to the outboxes if their partition was read to
-// its end. Before that, it only passes the oldest beyond maxHeld: if they have results,
-// those have most likely been read.
+// release passes the held notices of each partition to the outboxes, once the partition has been read up to
+// assignedEnd. It runs after each poll. Before that end, it only passes on the oldest notices that exceed maxHeld. If
+// those have results, the results have most likely been read by then.
 func (d *consumer) release(ctx context.Context) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -256,7 +264,8 @@ func (d *consumer) release(ctx context.Context) {
 	}
 }
 
-// dispatch passes a notice to the outboxes of its targets. The caller holds mu.
+// dispatch puts a notice into the outbox of each of its targets, unless it has a result for that target or is already
+// waiting there. The delivery to an unknown target fails at once. The caller must hold mu.
 func (d *consumer) dispatch(ctx context.Context, number int32, p *partition, h heldNotice) {
 	targets := slices.Concat(h.notice.To, h.notice.Resolve)
 	for _, name := range targets {
@@ -287,7 +296,8 @@ func (d *consumer) dispatch(ctx context.Context, number int32, p *partition, h h
 	d.completeLocked(p, h.offset)
 }
 
-// onlyCause returns an outcome whose output is only the line with the cause.
+// onlyCause returns a copy of o that keeps only the line of output with the cause, to save memory while many notices
+// wait. o may be nil.
 func onlyCause(o *run.Outcome) *run.Outcome {
 	if o == nil {
 		return nil
@@ -297,6 +307,7 @@ func onlyCause(o *run.Outcome) *run.Outcome {
 	return &short
 }
 
+// complete records that the delivery with this key is over, after the attempt to write its result.
 func (d *consumer) complete(p *partition, offset int64, key string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -305,7 +316,8 @@ func (d *consumer) complete(p *partition, offset int64, key string) {
 	d.completeLocked(p, offset)
 }
 
-// completeLocked marks one target of a notice as completed.
+// completeLocked counts one delivery of the notice at offset as over. After the last one, the offset may be committed.
+// The caller must hold mu.
 func (d *consumer) completeLocked(p *partition, offset int64) {
 	p.outstanding[offset]--
 	if p.outstanding[offset] == 0 {
@@ -313,8 +325,8 @@ func (d *consumer) completeLocked(p *partition, offset int64) {
 	}
 }
 
-// writeResult writes the result of a notice for a target, and a dead letter if it was
-// given up.
+// writeResult writes to the topic whether a notice was delivered to the target name. why is nil if it was. Otherwise
+// the notice also gets a dead letter. A failure of the write is only logged.
 func (d *consumer) writeResult(ctx context.Context, h heldNotice, at topic.Position, name string, attempts int, why error) {
 	n := run.Notice{
 		Type: run.NoticeDelivered, ID: h.notice.ID, Job: h.notice.Job, Cluster: h.notice.Cluster, When: h.notice.When,
@@ -361,7 +373,8 @@ func (d *consumer) deadLetter(h heldNotice, at topic.Position, result *run.Notic
 	return []*kgo.Record{{Topic: d.o.Names.Dead(), Key: []byte(topic.DeadKey(&letter)), Value: value}}
 }
 
-// commit commits the offsets of completed notices from time to time, if they have changed.
+// commit commits the offsets up to which all notices have results, if those have changed. It does so at most once in
+// commitInterval.
 func (d *consumer) commit(ctx context.Context) {
 	d.mu.Lock()
 	if time.Since(d.committed) < commitInterval && ctx.Err() == nil {
@@ -377,8 +390,8 @@ func (d *consumer) commit(ctx context.Context) {
 	}
 }
 
-// offsets returns the positions up to which partitions are completed. The caller
-// holds mu.
+// offsets returns the offset to commit for each of the partitions: that of the first notice that still lacks a result,
+// or else the next one to read. The caller must hold mu.
 func (d *consumer) offsets(of []int32) map[int32]kgo.EpochOffset {
 	offsets := map[int32]kgo.EpochOffset{}
 	for _, number := range of {
@@ -395,6 +408,7 @@ func (d *consumer) offsets(of []int32) map[int32]kgo.EpochOffset {
 	return offsets
 }
 
+// commitAt commits offsets, and remembers them if Kafka accepts all. After a failure, the next commit tries again.
 func (d *consumer) commitAt(ctx context.Context, offsets map[int32]kgo.EpochOffset) {
 	if len(offsets) == 0 {
 		return
@@ -412,6 +426,7 @@ func (d *consumer) commitAt(ctx context.Context, offsets map[int32]kgo.EpochOffs
 		})
 }
 
+// accepted reports whether Kafka has accepted the offset of every partition in a commit.
 func accepted(resp *kmsg.OffsetCommitResponse) bool {
 	for _, t := range resp.Topics {
 		if slices.ContainsFunc(t.Partitions, func(p kmsg.OffsetCommitResponseTopicPartition) bool { return p.ErrorCode != 0 }) {
@@ -421,8 +436,8 @@ func accepted(resp *kmsg.OffsetCommitResponse) bool {
 	return true
 }
 
-// revoked gives up partitions and their notices in outboxes. The next owner
-// continues from the log.
+// revoked is called by the Kafka client when this server loses partitions. It commits their offsets, and has the
+// outboxes drop their waiting notices. The server that gets the partitions delivers those.
 func (d *consumer) revoked(ctx context.Context, _ *kgo.Client, lost map[string][]int32) {
 	numbers := lost[d.o.Names.Notices()]
 	d.mu.Lock()

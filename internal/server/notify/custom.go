@@ -35,13 +35,16 @@ type customRequest struct {
 	// body is nil for the standard one. maxText limits each of its strings that has a placeholder.
 	body    any
 	maxText int
-	// single says that body has a placeholder of which each notice has its own value, and separateOutput that it has {output}.
+	// single says that body uses {job} or {when}, so that each notice needs a message of its own. separateOutput says
+	// that it uses {output}, so that {text} must not repeat the output.
 	single, separateOutput bool
 
-	header  http.Header
+	header http.Header
+	// secrets are the values of headers that must be masked if an error quotes them.
 	secrets []string
 }
 
+// parseCustom reads and checks the body, the headers and the max_text of a target.
 func parseCustom(f *fileTarget, folder string) (c customRequest, err error) {
 	c = customRequest{body: f.Body, maxText: *cmp.Or(f.MaxText, new(defaultMaxText))}
 	switch {
@@ -54,6 +57,7 @@ func parseCustom(f *fileTarget, folder string) (c customRequest, err error) {
 	return c, err
 }
 
+// parseBody checks the body and its placeholders, and sets single and separateOutput.
 func (c *customRequest) parseBody() error {
 	switch c.body.(type) {
 	case nil:
@@ -115,6 +119,8 @@ func headerFile(value any) (path string) {
 	return path
 }
 
+// parseHeaders checks the headers of a target, and reads those whose values are in files. It refuses the headers that
+// Belfry sets itself.
 func (c *customRequest) parseHeaders(headers map[string]any, folder string) error {
 	if len(headers) > maxHeaders {
 		return fmt.Errorf("headers has more than %d entries", maxHeaders)
@@ -140,6 +146,7 @@ func (c *customRequest) parseHeaders(headers map[string]any, folder string) erro
 	return nil
 }
 
+// headerValue returns the value of a header, which the settings give directly or as {file: PATH}.
 func headerValue(setting any, folder string) (value string, err error) {
 	switch setting.(type) {
 	case string, bool, int64, uint64:
@@ -160,10 +167,12 @@ func headerValue(setting any, folder string) (value string, err error) {
 	return value, err
 }
 
-// placeholders contains what replaces them in a body.
+// placeholders has the values that replace {text}, {output}, {job}, {when} and {url} in a body.
 type placeholders struct{ text, output, job, when, url string }
 
-// placeholdersOf returns the values for a message: the end of the output for one notice, and the causes for several.
+// placeholdersOf returns the values of the placeholders for a message. For one notice, the output is the end of its
+// run's output. For several, it has one line from each. The job, the occasion and the URL are those of the most severe
+// notice.
 func placeholdersOf(notices []run.Notice, from origin) *placeholders {
 	first := worst(notices)
 	p := &placeholders{job: first.Job, when: string(first.When)}
@@ -188,8 +197,8 @@ func placeholdersOf(notices []run.Notice, from origin) *placeholders {
 	return p
 }
 
-// chatWords is plainWords for a chat. Applications choose a timer's key, and a start failure may
-// quote them, so neither may become markup.
+// chatWords is like plainWords, but keeps a chat from reading parts of the sentence as markup. Applications choose a
+// timer's key, and the error of a start may quote their input, so neither can be trusted.
 func chatWords(n *run.Notice) string {
 	key := n.TimerKey
 	words := plainWords(n)
@@ -199,8 +208,8 @@ func chatWords(n *run.Notice) string {
 	return withoutLinkTexts(words)
 }
 
-// inert returns a text that mentions nobody and ends no code block. Some chats find mentions even in
-// plain text, so a zero-width space breaks them.
+// inert changes text so that a chat finds no mention in it, such as @channel, and no end of a code block. Some chats
+// find mentions even in plain text, so it breaks them with a zero-width space.
 func inert(text string) string {
 	return strings.NewReplacer("@", "@\u200b", "<!", "<\u200b!", "<at", "<\u200bat", "<users/", "<\u200busers/", "```", "'''").Replace(text)
 }
@@ -214,7 +223,8 @@ func (c *customRequest) fits(notices []run.Notice, from origin) bool {
 	return over == 0
 }
 
-// content returns the body for the notices. If it is too long, it first loses the beginning of the output, and then the end of the text.
+// content returns the custom body for the notices. If a string would exceed max_text, it first cuts the beginning of
+// the output, and then the end of the text.
 func (c *customRequest) content(notices []run.Notice, from origin) any {
 	for p := placeholdersOf(notices, from); ; {
 		body, over := c.fill(p)
@@ -229,8 +239,8 @@ func (c *customRequest) content(notices []run.Notice, from origin) any {
 	}
 }
 
-// fill replaces the placeholders in one pass, so that their values stay text. It also returns by how many
-// bytes the longest string had to be cut.
+// fill returns the body with its placeholders replaced, and by how many bytes its longest string had to be cut to fit
+// max_text. It replaces in one pass, so a placeholder within a job's output is not expanded.
 func (c *customRequest) fill(p *placeholders) (body any, over int) {
 	text := p.text
 	if !c.separateOutput && p.output != "" {

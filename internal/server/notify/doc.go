@@ -3,6 +3,16 @@
 // shard decides when to send which notice about a job. A Monitor adds those about hosts,
 // and reports what keeps notices from arriving.
 //
+// Follow a notice through the files in this order:
+//
+//	service.go   Service joins the consumer group, and has an outbox for each target
+//	consumer.go  reads the notices, passes them to the outboxes, and writes the results
+//	outbox.go    combines the notices of one target into messages, and retries them
+//	message.go   builds a message, with custom.go, email.go and summary.go
+//	sender.go    sends it over HTTP, or smtp.go as a mail
+//
+// settings.go reads the file of targets, and reload.go follows its changes. monitor.go has the Monitor.
+//
 // # Delivery
 //
 // The servers form a consumer group. Each notice goes to the targets that it

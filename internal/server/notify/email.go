@@ -102,8 +102,8 @@ func parseRecipients(to any) ([]*netmail.Address, error) {
 	return all, nil
 }
 
-// emailOf returns the mail for notices. Of a job's text, only its name is in a header. The
-// same notices get the same Message-ID, by which mail programs detect a second delivery.
+// emailOf returns the mail for notices. The job's name is the only text from a job that goes into a header. The same
+// notices always get the same Message-ID, so that mail programs can detect a second delivery.
 func (t *Target) emailOf(notices []run.Notice, outputs mailOutputs, from origin, now time.Time) *mail.Msg {
 	ids := []string{from.prefix, t.Name}
 	for i := range notices {

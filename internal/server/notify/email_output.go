@@ -22,15 +22,16 @@ const maxMailOutput = 256 << 10
 // OutputReader calls each for the output records of an attempt, like output.Read.
 type OutputReader func(ctx context.Context, ref runs.Ref, attempt int, each func(run.Output) error) error
 
-// outputSource reads the output that a notice of job.WhenOutput is too small for, and knows which output
-// is deleted. Its functions may be nil.
+// outputSource gives an outbox access to the output of runs. A notice only has the end of it, so a mail for the
+// occasion output reads the rest. It also knows which output users have deleted. Its functions may be nil.
 type outputSource struct {
 	read      OutputReader
 	deletions func(ctx context.Context, due time.Time) (deletions.Set, error)
 	log       *slog.Logger
 }
 
-// mailOutputs has the part of a mail that shows the output, for each attempt with a notice of job.WhenOutput.
+// mailOutputs has the text in which a mail shows an attempt's output, for each attempt with a notice for the occasion
+// output.
 type mailOutputs map[attemptKey]string
 
 type attemptKey struct {
@@ -50,7 +51,7 @@ func (m mailOutputs) of(n *run.Notice) string {
 	return "" // with when: [failed, output], the same mail has all of it already
 }
 
-// forMail returns the output for a mail with these notices.
+// forMail reads the output that a mail with these notices is to show. A summary shows none.
 func (s outputSource) forMail(ctx context.Context, notices []run.Notice) mailOutputs {
 	if isSummary(notices) {
 		return nil

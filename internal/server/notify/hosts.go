@@ -12,16 +12,19 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// hostDownAfter is how long a host must be without a heartbeat, so that a reboot sends no notice.
+// hostDownAfter is how long a host must be without a heartbeat before a notice says that it is down. It is long enough
+// for a reboot.
 const hostDownAfter = 2 * time.Minute
 
-// hostFacts are what decides the notices about hosts.
+// hostFacts is what a Monitor knows about the hosts at one moment. The notices about hosts follow from it.
 type hostFacts struct {
 	now time.Time
-	// watchedSince is from when hosts could have been heard: they need time to come back after an outage of the centre.
+	// watchedSince is since when this server has been able to see heartbeats. A host's silence only counts from then,
+	// because hosts need time to reconnect after an outage of Kafka or of belfry up.
 	watchedSince time.Time
 	joined       host.Registry
-	// workers has the gone ones too. missed names the hosts that are down and that a job with each expects.
+	// workers has all workers by name, including those that are gone. missed names the hosts that are down although a
+	// job with `each` expects them.
 	workers map[string]member.Listed
 	missed  []string
 	// diskFullSince is zero unless this is belfry up, and the disk of ownHost is full.
@@ -31,7 +34,9 @@ type hostFacts struct {
 	targets func(name, cluster string) []string
 }
 
-// notices returns the notices that open and close incidents of hosts. All servers give them the same IDs.
+// notices returns the notices about hosts that are not in known yet: one for each problem of which a target has not
+// been told, and one for each incident that is over. All servers give them the same IDs, so that a notice that two of
+// them write is delivered once.
 func (f *hostFacts) notices(known *incidents) (all []run.Notice) {
 	open := map[[2]string]*incident{} // by host and occasion
 	for id, in := range known.open {
@@ -63,6 +68,8 @@ func (f *hostFacts) notices(known *incidents) (all []run.Notice) {
 	return all
 }
 
+// problems returns a notice without targets for each problem that a host has now: a full disk, a join file that needs
+// attention, or being down.
 func (f *hostFacts) problems() (all []run.Notice) {
 	if since := f.diskFullSince.UTC(); !since.IsZero() {
 		all = append(all, run.Notice{
@@ -87,12 +94,13 @@ func (f *hostFacts) problems() (all []run.Notice) {
 	return all
 }
 
+// expects reports whether a host should be up, because it has a join file or a job with `each` waits for it.
 func (f *hostFacts) expects(name string) bool {
 	_, joined := f.joined.Hosts[name]
 	return joined || slices.Contains(f.missed, name)
 }
 
-// recovery says why the problem of n is over, or returns "" if it lasts.
+// recovery returns the words that say why the problem of n is over, or "" if it is not over.
 func (f *hostFacts) recovery(n *run.Notice) string {
 	h, joined := f.joined.Hosts[n.Host]
 	switch problem, _ := f.joined.Problem(&h, f.now); {

@@ -11,23 +11,26 @@ import (
 // reasonPartial marks the result of a mail that was given up although some recipients have it.
 const reasonPartial = "partial"
 
-// maxIncidents limits the open incidents that a server looks at.
+// maxIncidents limits how many open incidents of jobs a Monitor keeps in memory.
 const maxIncidents = 50_000
 
-// incidents is what the topic says about the conditions that last, and of which a target is told only once.
+// incidents has the open incidents that a Monitor has found in the topic of notices. A target is told only once of a
+// problem that lasts, so the Monitor needs to know which notices have been written, and which were not delivered.
 type incidents struct {
 	open     map[string]*incident // by its ID
 	byNotice map[string]*incident
-	// read has the next offset of each partition, or is nil.
+	// read has the next offset to read in each partition. It is nil before the first read.
 	read map[int32]int64
-	// kept has the incidents of hosts that the access topic has, by ID. See keptAs.
+	// kept says what is stored in the access topic for each incident of a host, by its ID, in the form that keptAs
+	// returns.
 	kept map[string]string
-	// cut says that there were more than maxIncidents.
+	// cut says that incidents were left out because of maxIncidents.
 	cut bool
 }
 
+// incident is one open incident, with its notices and the targets that they were meant for.
 type incident struct {
-	// latest is its last notice that repeats no other.
+	// latest is its newest notice, apart from those that resend an undelivered one.
 	latest  run.Notice
 	notices []string
 	// lost has an entry for each target: the ID of its last notice if that was given up, or else "".
@@ -38,7 +41,8 @@ func newIncidents() *incidents {
 	return &incidents{open: map[string]*incident{}, byNotice: map[string]*incident{}, kept: map[string]string{}}
 }
 
-// fold adds the next record.
+// fold updates the incidents with the next record of the topic. A notice may open or close incidents, and the result of
+// a delivery says whether a target has got its notice.
 func (all *incidents) fold(n run.Notice) {
 	for _, id := range n.Closes {
 		for _, notice := range cmp.Or(all.open[id], &incident{}).notices {
@@ -58,6 +62,8 @@ func (all *incidents) fold(n run.Notice) {
 	}
 }
 
+// add adds a notice to its incident, and opens that if necessary. A resent notice opens none, because its incident may
+// have ended meanwhile.
 func (all *incidents) add(n run.Notice) {
 	in := all.open[n.Incident]
 	switch {
@@ -80,7 +86,8 @@ func (all *incidents) add(n run.Notice) {
 	}
 }
 
-// repeats returns a notice for each wanted target that has not heard of an open incident. All servers give it the same ID.
+// repeats returns the notices to send again: one for each open incident and each target whose last notice was not
+// delivered, if wanted agrees. All servers give such a notice the same ID.
 func (all *incidents) repeats(wanted func(n *run.Notice, target string) bool) (notices []run.Notice) {
 	for _, in := range all.open {
 		for target, lost := range in.lost {

@@ -18,7 +18,8 @@ import (
 // maxRules limits the jobs with notify that a Monitor knows.
 const maxRules = 20_000
 
-// jobRules knows whom the jobs notify, however they were applied.
+// jobRules knows which targets each job notifies. A Monitor fills it from the jobs topic, so it covers all jobs,
+// however they were applied. It is safe for concurrent use.
 type jobRules struct {
 	mu   sync.Mutex
 	jobs map[string]jobRule
@@ -27,14 +28,16 @@ type jobRules struct {
 	warnFull sync.Once
 }
 
+// jobRule is what a Monitor needs to know about one job with notify rules.
 type jobRule struct {
-	// targets are all that the job needs, and alarmed those that hear if it fails or does not run.
+	// targets are all targets that the job needs. alarmed are those that are told if it fails or does not run.
 	targets, alarmed []string
 	cluster          string
 	// hosts is empty if any host of the cluster may run it.
 	hosts []string
 }
 
+// ruleOf extracts the targets of j, and where it may run.
 func ruleOf(j *job.Job) jobRule {
 	r := jobRule{targets: diagnosis.NeededTargets(j), cluster: j.Cluster, hosts: j.Hosts}
 	if name := j.RunsOn[host.Label]; name != "" {
@@ -49,7 +52,7 @@ func ruleOf(j *job.Job) jobRule {
 	return r
 }
 
-// fold adds a record of the jobs topic.
+// fold updates the rules with the next record of the jobs topic. It only decodes jobs that may have notify rules.
 func (r *jobRules) fold(record *kgo.Record, log *slog.Logger) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -66,6 +69,7 @@ func (r *jobRules) fold(record *kgo.Record, log *slog.Logger) {
 	}
 }
 
+// facts returns each job with its targets, in the form in which package diagnosis checks that the targets exist.
 func (r *jobRules) facts() (all []diagnosis.Job) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -83,8 +87,8 @@ func (r *jobRules) dropped(name, target string) bool {
 	return known && !slices.Contains(rule.targets, target)
 }
 
-// alarms reports whether a target hears of the failures of a job that a host may run. A notice without a cluster
-// is about the whole installation, so every job counts.
+// alarms reports whether target is told of the failures of any job that the named host of this cluster may run. If so,
+// it is also told about that host. An empty cluster stands for the whole installation, so every job counts.
 func (r *jobRules) alarms(target, name, cluster string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

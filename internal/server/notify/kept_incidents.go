@@ -16,7 +16,8 @@ import (
 // Notices expire after 30 days, and a host may be down for longer. A job's state remembers its incidents, but a host
 // has no state. So the open incidents of hosts are also kept in the access topic, which is compacted.
 
-// readKept adds the kept incidents to known, before that reads the topic of notices from its start.
+// readKept adds the incidents of hosts that are stored in the access topic to known. It must run before the topic of
+// notices is read, because that has the newer changes.
 func (m *Monitor) readKept(ctx context.Context, known *incidents) error {
 	latest := map[string][]byte{}
 	err := fetch.ReadAll(ctx, m.Topics.Kafka, m.Topics.Names.Access(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
@@ -34,7 +35,7 @@ func (m *Monitor) readKept(ctx context.Context, known *incidents) error {
 	return err
 }
 
-// keep writes the incidents of hosts that have opened, changed or ended since they were last kept.
+// keep updates the access topic for the incidents of hosts that have opened, changed or ended since the last call.
 func (m *Monitor) keep(ctx context.Context, known *incidents) error {
 	var records []*kgo.Record
 	record := func(id string, value []byte) {
@@ -66,7 +67,8 @@ func (m *Monitor) keep(ctx context.Context, known *incidents) error {
 	return m.produce(ctx, records...)
 }
 
-// keptAs returns a text that changes whenever the record of an incident must. in may be nil.
+// keptAs returns the ID of an incident's latest notice and the names of its targets, as one string. If that changes,
+// the stored record is out of date. in may be nil.
 func keptAs(in *incident) string {
 	if in == nil {
 		return ""

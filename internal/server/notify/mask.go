@@ -11,9 +11,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/text/redact"
 )
 
-// mask returns a target's answer, or an error about it, without the target's secrets and address. Nothing
-// tells which part of an address is its token, so all are masked. The error page of a proxy
-// may also quote the request with the proxy's login.
+// mask hides the target's secrets and address in text, which is the target's answer or an error about it. Any part of
+// an address may be a token, so all parts are masked. So is the proxy's login, because the error page of a proxy may
+// quote the request.
 func (t *Target) mask(text string, proxy egress.Proxy) string {
 	parts := append(strings.Split(t.URL.Path, "/"), t.URL.Path, t.URL.RawQuery)
 	for name, values := range t.URL.Query() {

@@ -74,6 +74,8 @@ func (t *Target) batchSize() int {
 	return maxBatch
 }
 
+// webhook returns the request for a target of KindWebhook, with its custom body or else the standard one. The request
+// is signed if the target has a secret.
 func (t *Target) webhook(notices []run.Notice, from origin, now time.Time) ([]request, error) {
 	content := standardBody
 	if t.custom.body != nil {
@@ -130,8 +132,9 @@ func Sign(secret []byte, at time.Time, body []byte) string {
 // a start failure may contain.
 func plainWords(n *run.Notice) string { return terminal.Plain(run.NoticeWords(n)) }
 
-// outputOf returns the end of the output as plain text. The cause is its last line: the
-// two streams were not read in the order in which they were written, and a chat shows only the end.
+// outputOf returns the end of an attempt's output as plain text, with the line that names the cause moved to the end. A
+// chat shows only the last lines, and the cause may not be among them, because stdout and stderr are not read in the
+// order in which they were written. If that line begins a stack trace, it is copied instead of moved.
 func outputOf(o *run.Outcome) string {
 	if o == nil {
 		return ""
@@ -170,8 +173,9 @@ func excerpt(n *run.Notice) string {
 // maxSlackOutput is the maximum size of the output in a message, in bytes.
 const maxSlackOutput = 1000
 
-// slack returns a message in which links and mentions are escaped. Output is only in code
-// blocks, where chats interpret no markup: its end for a single notice, otherwise the cause.
+// slack returns the request for a target of KindSlack, with links and mentions in the text escaped. Output only appears
+// in code blocks, where chats interpret no markup. A single notice shows the end of its output, and several show one
+// line each.
 func (t *Target) slack(notices []run.Notice, from origin) ([]request, error) {
 	escape := strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "```", "'''")
 	var b strings.Builder
@@ -225,8 +229,8 @@ func tailOf(text string, most int) string {
 // maxSummary is the maximum length of a summary in PagerDuty, in characters.
 const maxSummary = 1024
 
-// pagerDuty opens the incident of a notice, or closes those that are over, each
-// with its own key.
+// pagerDuty returns the requests for a target of KindPagerDuty: one that resolves each incident that a notice closes,
+// and one that triggers the notice's own incident. The ID of the incident is the dedup_key.
 func (t *Target) pagerDuty(notices []run.Notice, from origin) ([]request, error) {
 	var all []request
 	for i := range notices {
@@ -261,6 +265,7 @@ func (t *Target) pagerDuty(notices []run.Notice, from origin) ([]request, error)
 	return all, nil
 }
 
+// details returns the custom_details of a notice for PagerDuty.
 func details(n *run.Notice) map[string]any {
 	d := map[string]any{"notice": n.ID, "job": n.Job}
 	if n.Run != "" {
@@ -278,6 +283,8 @@ func details(n *run.Notice) map[string]any {
 	return d
 }
 
+// severity returns PagerDuty's severity for an occasion. It also decides which notice the subject of a mail names, and
+// the order of the jobs in a summary.
 func severity(when job.When) string {
 	switch when {
 	case job.WhenNoSuccess, job.WhenNotDone:
@@ -291,6 +298,7 @@ func severity(when job.When) string {
 	return "info"
 }
 
+// truncate cuts text to at most so many characters, and marks the cut.
 func truncate(text string, most int) string {
 	if r := []rune(text); len(r) > most {
 		return string(r[:most-1]) + "…"

@@ -29,18 +29,23 @@ import (
 )
 
 const (
-	// reportInterval is how often a Monitor looks at its Service, and hostsInterval how often at the hosts and its rights.
+	// reportInterval is how often a Monitor checks the targets of its Service. hostsInterval is how often it checks the
+	// hosts, and the server's right to write notices.
 	reportInterval = time.Second
 	hostsInterval  = 30 * time.Second
 	// rulesDelay is how late a Monitor may learn of an edit. It only needs the jobs for warnings and for notices about hosts.
 	rulesDelay = 3 * time.Second
 )
 
-// Monitor makes known what keeps notices from arriving: in the log, and in the report that status and doctor read.
-// It also writes the notices that no shard can: those about hosts, and those for a target that works again.
+// Monitor runs in each server beside the delivery of notices. It finds out what keeps notices from arriving, and says
+// so in the log and in the report that belfry status and doctor read.
+//
+// It also writes the notices that no shard can write: those about hosts, and those that are sent again because a target
+// that had failed works again.
 type Monitor struct {
-	// Service is nil if this server delivers nothing, and History if it has none. History returns nil until that is open.
+	// Service is nil if this server delivers no notices.
 	Service *Service
+	// History is nil if this server has no history, and returns nil until that is open.
 	History func() *history.DB
 	Topics  *scan.Topics
 	Log     *slog.Logger
@@ -50,7 +55,7 @@ type Monitor struct {
 	rules jobRules
 }
 
-// Run works until ctx ends.
+// Run starts the monitor's checks, and follows the notify rules in the jobs topic until ctx ends.
 func (m *Monitor) Run(ctx context.Context) error {
 	m.rules.jobs = map[string]jobRule{}
 	var wg sync.WaitGroup
@@ -72,13 +77,15 @@ func (m *Monitor) Run(ctx context.Context) error {
 	return nil
 }
 
+// warn logs that a check has failed, unless err is nil or the server is stopping.
 func (m *Monitor) warn(ctx context.Context, doing string, err error) {
 	if err != nil && ctx.Err() == nil {
 		m.Log.Warn("cannot check the delivery of notices; retrying", "while", doing, "error", err)
 	}
 }
 
-// logProblems logs each problem when it appears.
+// logProblems warns once of each new reason why notices may not arrive, such as a job that names a target that does not
+// exist. It runs until ctx ends.
 func (m *Monitor) logProblems(ctx context.Context) {
 	var logged []topicadmin.Finding
 	var checked *run.DeliveryReport
@@ -112,7 +119,8 @@ func (m *Monitor) checkRights(ctx context.Context) {
 	}
 }
 
-// publishReports writes the report whenever it changes. It first removes those of servers that have ended.
+// publishReports writes the state of this server's targets to the access topic whenever it changes, for belfry status
+// and doctor. Before its first report, it removes the reports of servers that have stopped. It runs until ctx ends.
 func (m *Monitor) publishReports(ctx context.Context) {
 	var published *run.DeliveryReport
 	for clock.Tick(ctx, reportInterval) {
@@ -138,18 +146,21 @@ func (m *Monitor) publishReports(ctx context.Context) {
 	}
 }
 
+// writeReport stores the report of the named server in the access topic. A nil value removes it.
 func (m *Monitor) writeReport(ctx context.Context, server string, value []byte) error {
 	return m.produce(ctx, &kgo.Record{Topic: m.Topics.Names.Access(), Key: []byte(run.DeliveryKeyPrefix + server), Value: value})
 }
 
-// produce uses the writer of the service, which fails the records when that stops.
+// produce writes records and waits for Kafka, for at most writeTimeout. It uses the writer of the Service, so it fails
+// once that has stopped.
 func (m *Monitor) produce(ctx context.Context, records ...*kgo.Record) error {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	return m.Service.writer.ProduceSync(ctx, records...)
 }
 
-// writeNotices keeps writing the notices about hosts, and the repeated ones.
+// writeNotices checks the hosts every hostsInterval, and writes the notices about them. When a target has changed or
+// works again, it also resends the undelivered notices of open incidents. It runs until ctx ends.
 func (m *Monitor) writeNotices(ctx context.Context) {
 	known, hosts, mended := newIncidents(), hostFacts{watchedSince: time.Now(), targets: m.hostTargets}, false
 	for clock.Tick(ctx, reloadInterval) {
@@ -172,7 +183,8 @@ func (m *Monitor) writeNotices(ctx context.Context) {
 	}
 }
 
-// hostTargets returns who is told about a host.
+// hostTargets returns the targets that are told about a host. They are those of notify_hosts in the settings, or else
+// those that are told of the failures of jobs that the host may run.
 func (m *Monitor) hostTargets(name, cluster string) []string {
 	settings := m.Service.current()
 	if settings.Hosts != nil {
@@ -184,6 +196,9 @@ func (m *Monitor) hostTargets(name, cluster string) []string {
 	})
 }
 
+// readHosts brings f up to date. It reads the workers from the history if that is open, and otherwise from Kafka. If a
+// read fails or no member at all is live, the hosts are probably not at fault, so their silence is counted from now
+// again.
 func (m *Monitor) readHosts(ctx context.Context, f *hostFacts) (err error) {
 	if m.LowOnSpace != nil {
 		f.ownHost, _ = os.Hostname() // the notice is of use without the name too
@@ -214,7 +229,9 @@ func (m *Monitor) readHosts(ctx context.Context, f *hostFacts) (err error) {
 	return err
 }
 
-// catchUp reads the topic into known, and writes the notices that it lacks.
+// catchUp reads the new records of the topic into known, and then writes the notices about hosts that are still
+// missing. With repeat, it also resends those that were not delivered. After an error of Kafka, it clears known, so
+// that the next call reads everything again.
 func (m *Monitor) catchUp(ctx context.Context, known *incidents, hosts *hostFacts, repeat bool) error {
 	name := m.Topics.Names.Notices()
 	if known.read == nil {

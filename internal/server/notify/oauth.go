@@ -19,6 +19,7 @@ type tokenSource struct {
 	cache    tokencache.Cache
 }
 
+// oauth returns the target's oauth_… settings in the form that package kafka takes.
 func (f *fileTarget) oauth() kafka.OAuth {
 	return kafka.OAuth{
 		TokenURL: f.TokenURL, ClientID: f.ClientID, ClientSecretFile: f.ClientSecretFile, RefreshTokenFile: f.RefreshTokenFile,
@@ -66,6 +67,8 @@ func (t *tokenSource) token(ctx context.Context, s sender) (string, error) {
 // forget drops the token, because the mail server has refused it.
 func (t *tokenSource) forget() { t.cache.LimitAge("", 0) }
 
+// fetch gets a new access token. If the identity provider also replaces the refresh token, it stores the new one for
+// the next time.
 func (t *tokenSource) fetch(ctx context.Context, s sender) (*oauth2.Token, error) {
 	given, err := t.settings.RefreshToken()
 	if err != nil {

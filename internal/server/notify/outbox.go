@@ -18,7 +18,8 @@ import (
 const (
 	// maxBatch is the maximum number of notices in a message.
 	maxBatch = 20
-	// maxWithOutput is the number of waiting notices of a target that keep their output. Further ones keep the cause.
+	// maxWithOutput is how many waiting notices of a target keep their output. Further ones only keep the line with the
+	// cause, to save memory.
 	maxWithOutput = 500
 	// maxDeferred is the maximum number of a target's mails that wait for some of their recipients.
 	maxDeferred = 100
@@ -31,7 +32,8 @@ type timing struct {
 	// batchWait is how long to wait for further notices to combine them in a
 	// message. minInterval is the minimum time between messages.
 	batchWait, minInterval time.Duration
-	// floodWait is the time between summaries. A flood is summaryFrom notices within floodWindow.
+	// floodWait is the pause between messages while a target is flooded, which it is from summaryFrom notices within
+	// floodWindow.
 	floodWait, floodWindow time.Duration
 	// initialBackoff is the delay after the first failed attempt. It doubles up to maxBackoff.
 	// A notice is given up when it has waited for maxAge, and the target has failed all that time.
@@ -53,8 +55,8 @@ type item struct {
 	notice   run.Notice
 	queuedAt time.Time
 	attempts int
-	// deferred is nil until some recipients have the mail, and then holds those that are tried again.
-	// rejected names those that were refused for good in the meantime.
+	// deferred has the recipients for whom a mail must be sent again, after the server has accepted it for the others.
+	// It is nil until that happens. rejected is the error that names the recipients that were refused permanently.
 	deferred []*mail.Address
 	rejected error
 	// revoked is set when another server becomes responsible for the notice. It is
@@ -65,14 +67,16 @@ type item struct {
 	done func(attempts int, err error)
 }
 
-// outbox contains the waiting notices of a target.
+// outbox contains the waiting notices of one target, and has a goroutine that sends them (run). Each target has its
+// own, so that one that is down does not delay the others.
 type outbox struct {
 	origin  origin
 	timing  timing
 	metrics *metrics
 	output  outputSource
 	started sync.Once
-	// wake announces an item, and retryNow ends a backoff. mended is that of the Service.
+	// wake tells run that there is a new item, and retryNow ends its wait after a failure. mended is the channel of the
+	// Service.
 	wake, retryNow, mended chan struct{}
 
 	mu      sync.Mutex
@@ -80,7 +84,8 @@ type outbox struct {
 	sender  sender
 	removed bool
 	waiting []*item
-	// missingSince is when the target left the settings. Its notices wait, because the file may be half written.
+	// missingSince is when the target disappeared from the settings, or zero. Its notices go on waiting, because the
+	// file may only be half written.
 	missingSince time.Time
 	// failure is the error of the last message. failingSince is when messages began to fail.
 	failure      error
@@ -93,12 +98,12 @@ type outbox struct {
 
 var errTooMany = errors.New("too many notices are waiting for the target")
 
-// newOutbox returns an outbox that still needs setRoute.
+// newOutbox returns an outbox without a target. The caller must give it one before it is used.
 func newOutbox(from origin, p timing, m *metrics, mended chan struct{}) *outbox {
 	return &outbox{origin: from, timing: p, metrics: m, wake: make(chan struct{}, 1), retryNow: make(chan struct{}, 1), mended: mended}
 }
 
-// signal fills a channel without blocking.
+// signal sends on c, unless a value is already waiting there. It never blocks.
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -106,13 +111,15 @@ func signal(c chan struct{}) {
 	}
 }
 
+// route returns the outbox's current target, and the sender with which to reach it.
 func (o *outbox) route() (*Target, sender) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.target, o.sender
 }
 
-// setRoute changes where the messages go, also the one that waits for its retry.
+// setRoute gives the outbox a new or changed target, and forgets the failures of the old one. A message that waits for
+// its retry is sent to the new target at once.
 func (o *outbox) setRoute(t *Target, s sender) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -122,7 +129,8 @@ func (o *outbox) setRoute(t *Target, s sender) {
 	signal(o.mended)
 }
 
-// setMissing makes all attempts fail until the next setRoute.
+// setMissing records that the target is missing from the settings, or is broken. All attempts to send fail until the
+// next setRoute.
 func (o *outbox) setMissing() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -136,7 +144,8 @@ func (o *outbox) missingFor(d time.Duration) bool {
 	return !o.missingSince.IsZero() && time.Since(o.missingSince) >= d
 }
 
-// remove gives up all notices, and ends run.
+// remove fails all waiting notices and makes run return. It is used when a target has been missing from the settings
+// for too long.
 func (o *outbox) remove() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -152,13 +161,16 @@ func (o *outbox) isRemoved() bool {
 	return o.removed
 }
 
+// lastError returns why the last message to the target failed, or nil.
 func (o *outbox) lastError() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.failure
 }
 
-// noteResult records how a message to t has ended.
+// noteResult records whether a message to t has failed, and since when the target has been failing. It ignores the
+// result if the target was replaced meanwhile. If the target works again after failing for maxAge, notices may have
+// been given up, so it asks the Monitor to resend them.
 func (o *outbox) noteResult(t *Target, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -176,7 +188,8 @@ func (o *outbox) noteResult(t *Target, err error) {
 	}
 }
 
-// tracksIncidents reports whether the target needs recoveries that no rule sends to it. o may be nil.
+// tracksIncidents reports whether the target keeps incidents open until it is told of their end, as PagerDuty does. It
+// then gets that notice even if no rule asks for recovered. o may be nil.
 func (o *outbox) tracksIncidents() bool {
 	if o == nil {
 		return false
@@ -185,6 +198,7 @@ func (o *outbox) tracksIncidents() bool {
 	return t.Kind == KindPagerDuty
 }
 
+// backlog returns the number of waiting notices.
 func (o *outbox) backlog() int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -214,7 +228,9 @@ func (o *outbox) putBack(batch []*item) {
 	}
 }
 
-// take returns the notices for the next message, or none. In a flood, fewer make a summary.
+// take removes the notices for the next message from the queue, and returns them. If summaryFrom are waiting and the
+// target takes summaries, it returns up to maxSummarized, for one summary. While the target is flooded, more than
+// maxBatch are enough for that.
 func (o *outbox) take(flood bool) []*item {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -244,7 +260,8 @@ func withoutRevoked(items []*item) []*item {
 	return slices.DeleteFunc(items, func(it *item) bool { return it.revoked != nil && it.revoked.Load() })
 }
 
-// run sends messages until ctx ends.
+// run is the outbox's goroutine, and sends messages until ctx ends or the outbox is removed. After the first notice it
+// waits for batchWait, so that notices that come together share a message.
 func (o *outbox) run(ctx context.Context) {
 	defer o.retries.Wait()
 	var sent floodCounter
@@ -274,8 +291,9 @@ func (o *outbox) run(ctx context.Context) {
 	}
 }
 
-// deliver retries until the batch is completed. It returns false if ctx ended
-// before.
+// deliver sends a batch as one message, and retries with a growing delay until each notice is delivered or given up. It
+// hands the batch on instead if the target has changed, or if a mail server has deferred some recipients. It returns
+// false if ctx ends first.
 func (o *outbox) deliver(ctx context.Context, batch []*item) bool {
 	wait := o.timing.initialBackoff
 	target, _ := o.route()
@@ -330,8 +348,9 @@ func (o *outbox) deliver(ctx context.Context, batch []*item) bool {
 	}
 }
 
-// deferRecipients notes who still lacks a mail. The first time, it takes the batch over and returns
-// true: it goes on in the background, so that one full mailbox does not hold up the next mails.
+// deferRecipients records which recipients still lack a mail, after the server has accepted it for the others. The
+// first time, it continues the delivery on a new goroutine and returns true, so that one full mailbox does not hold up
+// the next mails. If maxDeferred mails are waiting already, it gives this one up instead.
 func (o *outbox) deferRecipients(ctx context.Context, batch []*item, why *sendError) bool {
 	first := batch[0].deferred == nil
 	for _, it := range batch {
@@ -381,7 +400,9 @@ func (o *outbox) deliverEach(ctx context.Context, batch []*item) bool {
 	return true
 }
 
-// dropExpired gives up notices that are too old, and returns the others. The wait behind other notices does not count.
+// dropExpired gives up the notices of a failed batch that have waited for maxAge, and returns the others. The target
+// must also have been failing for that long, so that a notice is not given up only because it has waited behind others.
+// That condition does not apply to a mail with deferred recipients.
 func (o *outbox) dropExpired(batch []*item, err error) []*item {
 	o.mu.Lock()
 	down := !o.failingSince.IsZero() && time.Since(o.failingSince) >= o.timing.maxAge
@@ -398,13 +419,15 @@ func (o *outbox) dropExpired(batch []*item, err error) []*item {
 	return fresh
 }
 
+// finish reports the result of each notice of a batch. err is nil if the message was delivered.
 func finish(batch []*item, err error) {
 	for _, it := range batch {
 		it.done(it.attempts, both(it.rejected, err))
 	}
 }
 
-// send sends the messages for a batch.
+// send makes one attempt to send a batch, and records the result for the target. That takes one mail or request, except
+// for PagerDuty, which needs a request for each incident.
 func (o *outbox) send(ctx context.Context, batch []*item) (err error) {
 	t, sender := o.route()
 	defer func() {

@@ -10,15 +10,16 @@ import (
 	"path/filepath"
 )
 
-// refreshTokens keeps the latest successor of each refresh token that the operator has given.
-// Microsoft Entra issues one at each use, and lets the given token expire after 90 days. The
-// operator's file is often read-only, so successors are in the server's data folder. Without a
-// folder, none is kept.
+// refreshTokens stores the newest OAuth refresh token for each one that the operator has configured. Microsoft Entra
+// issues a new token at each use, and lets the configured one expire after 90 days. The operator's file is often
+// read-only, so the new tokens are kept in the server's data folder. Without a folder, none is kept.
 type refreshTokens struct {
 	dir string
 	log *slog.Logger
 }
 
+// path returns the file for the successors of the configured token given. Its name has a hash of that token, so an
+// operator who configures a new one starts afresh.
 func (r refreshTokens) path(given string) string {
 	return filepath.Join(r.dir, fmt.Sprintf("refresh-token-%.8x", sha256.Sum256([]byte(given))))
 }
@@ -32,7 +33,8 @@ func (r refreshTokens) latest(given string) string {
 	return cmp.Or(string(successor), given)
 }
 
-// store only logs a failure, because the mail can still be sent.
+// store saves the newest successor of the configured token given. It only logs a failure, because the mail can still be
+// sent.
 func (r refreshTokens) store(given, successor string) {
 	if r.dir == "" {
 		return

@@ -30,7 +30,7 @@ const (
 // readWait limits a reading of the file and of those that it names.
 const readWait = 5 * time.Second
 
-// InFile returns the settings for a file, which Read or a Service reads later. Notices wait until then.
+// InFile returns settings that only name their file. Read or a Service reads it later, and notices wait until then.
 func InFile(path string) *Settings { return &Settings{path: absolute(path), given: path, unread: true} }
 
 // Optional is like InFile, for a file that need not exist.
@@ -46,8 +46,8 @@ func (s *Settings) File() string { return s.path }
 // IsOptional reports whether the settings come from Optional.
 func (s *Settings) IsOptional() bool { return s.optional }
 
-// Read reads the file, unless that has succeeded before. Even with an error, it returns settings for a Service,
-// which have the targets that work.
+// Read reads the file of s, unless that has succeeded before. Even if it returns an error, the settings that it returns
+// can be given to a Service. They have the targets that work, if any.
 func (s *Settings) Read(ctx context.Context) (*Settings, error) {
 	if !s.unread {
 		return s, s.firstBroken()
@@ -63,7 +63,7 @@ func (s *Settings) Read(ctx context.Context) (*Settings, error) {
 	return &read, read.firstBroken()
 }
 
-// loadWithin is loadUsable with a deadline.
+// loadWithin is like loadUsable, but gives up after readWait, because the files may be on a share that hangs.
 func loadWithin(ctx context.Context, guard *blocking.Guard, path string) (Settings, error) {
 	s, err := blocking.Call(ctx, guard, path, readWait, func() (Settings, error) { return loadUsable(path) })
 	if errors.Is(err, blocking.ErrTimedOut) {
@@ -77,12 +77,14 @@ func absolute(path string) string {
 	return cmp.Or(abs, path)
 }
 
+// isPipe reports whether path is anything but a regular file, such as a shell's <(…), which cannot be read twice.
 func isPipe(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && !info.Mode().IsRegular()
 }
 
-// digestOf returns the digest of a target, and whether one of its files can be read only once.
+// digestOf returns a hash of everything that a target depends on, including the content of its files, by which a reload
+// sees whether the target has changed. fixed says that one of the files is a pipe, so the settings cannot be reloaded.
 func digestOf(f fileTarget, shared *file, folder string) (digest string, fixed bool) {
 	names := []string{f.URLFile, f.SecretFile, f.CAFile, f.ClientSecretFile, f.RefreshTokenFile, f.OAuthCA}
 	for _, value := range f.Headers {
@@ -102,12 +104,14 @@ func digestOf(f fileTarget, shared *file, folder string) (digest string, fixed b
 	return fmt.Sprintf("%x", sha256.Sum256(all)), fixed
 }
 
+// equal reports whether a reload from s to other would change nothing.
 func (s *Settings) equal(other *Settings) bool {
 	sameNames := s.unread == other.unread && slices.Equal(s.Names(), other.Names())
 	return sameNames && reflect.DeepEqual(s.Hosts, other.Hosts) && maps.EqualFunc(s.Targets, other.Targets, func(a, b Target) bool { return a.digest == b.digest })
 }
 
-// reload applies a change of the file. After an error, the previous targets stay.
+// reload reads the file of targets again, and applies it if it has changed. After an error, the previous targets stay.
+// It also removes the outboxes of targets that have been missing for maxAge.
 func (s *Service) reload(ctx context.Context) {
 	if s.File() == "" || s.current().fixed {
 		return
@@ -141,7 +145,8 @@ func (s *Service) reload(ctx context.Context) {
 	}
 }
 
-// load reads the file. It fails for a broken target, unless that has not worked in this process either.
+// load reads the file for reload. have are the settings in use. It fails if a target is broken now and was not before,
+// so that a bad edit does not replace a target that works. At the first read, broken targets are accepted.
 func (s *Service) load(ctx context.Context, have *Settings) (Settings, error) {
 	next, err := loadWithin(ctx, &s.reads, s.File())
 	for _, name := range slices.Sorted(maps.Keys(next.broken)) {
@@ -192,7 +197,7 @@ func (s *Service) apply(next *Settings) {
 	}
 }
 
-// addOutbox adds an outbox without a route. The caller holds mu.
+// addOutbox adds an outbox that has no target yet. The caller must hold mu.
 func (s *Service) addOutbox(name string) *outbox {
 	b := newOutbox(origin{prefix: s.o.Names.Prefix, url: s.o.URL}, s.timing, s.metrics, s.mended)
 	b.output = outputSource{read: s.o.Output, deletions: s.o.Deletions, log: s.o.Log}

@@ -90,16 +90,19 @@ func (s sender) dial(ctx context.Context, network, address string) (net.Conn, er
 	return conn, err
 }
 
+// check returns an error unless the sender may connect to the IP address and port in resolved, which host has led to.
 func (s sender) check(host, resolved string) error {
 	return explainRefusal(s.rule.Check(host, resolved))
 }
 
+// notPublicError says that an address was blocked, and how to allow it.
 type notPublicError struct{ refused *egress.RefusedError }
 
 func (e notPublicError) Error() string {
 	return fmt.Sprintf(`Belfry blocks %s, because it is not a public address; to permit it, add it to "allow" in the targets file`, e.refused.Address)
 }
 
+// explainRefusal turns the refusal of an address into a notPublicError, and returns any other error as it is.
 func explainRefusal(err error) error {
 	if refused, ok := errors.AsType[*egress.RefusedError](err); ok {
 		return notPublicError{refused}
@@ -107,7 +110,8 @@ func explainRefusal(err error) error {
 	return err
 }
 
-// precheck returns the error that dial will have for t, if that is certain without asking the DNS.
+// precheck returns the error with which connecting to t will be refused, if that is certain without a DNS lookup. The
+// target is then reported as failing before its first notice.
 func (s sender) precheck(t *Target) error {
 	host := t.URL.Hostname()
 	switch {
@@ -181,7 +185,9 @@ func redactURL(err error) string {
 	return err.Error()
 }
 
-// checkResponse interprets a response.
+// checkResponse returns nil if the target has accepted a message, and otherwise a *sendError that quotes text, the body
+// of the response. Only a refusal of the message itself (400, 413 or 422) is permanent. Other errors, such as a wrong
+// token, may end when somebody corrects the settings.
 func checkResponse(response *http.Response, text []byte) error {
 	code := response.StatusCode
 	if code >= 200 && code < 300 {
@@ -218,8 +224,9 @@ func retryAfter(response *http.Response) time.Duration {
 	return egress.RetryAfter(response.Header.Get("Retry-After"), response.Header.Get("Date"), time.Now(), maxRetryAfter)
 }
 
-// countsMilliseconds reports whether an answer is from Discord's API before version 8, which also
-// serves the addresses without a version. Other services have such paths, but not Discord's headers.
+// countsMilliseconds reports whether the Retry-After of a response is in milliseconds. That is so for Discord's API
+// before version 8, which also answers for URLs without a version. Other services have similar paths, so it also looks
+// for Discord's headers.
 func countsMilliseconds(response *http.Response) bool {
 	h := response.Header
 	if h.Get("X-Ratelimit-Reset-After") == "" && h.Get("X-Ratelimit-Global") == "" {

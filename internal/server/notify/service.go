@@ -44,7 +44,8 @@ type Service struct {
 	o       Options
 	timing  timing
 	metrics *metrics
-	// mended gets a value when a target has changed, or takes notices again.
+	// mended gets a value when a target has changed or works again. The Monitor then resends the notices of open
+	// incidents that were not delivered.
 	mended chan struct{}
 	// client is nil until the service joins the group.
 	client    atomic.Pointer[kgo.Client]
@@ -85,13 +86,15 @@ func newService(o Options, p timing) *Service {
 // File returns the path of the file that defines the targets.
 func (s *Service) File() string { return s.o.Settings.path }
 
+// current returns the settings that are in use.
 func (s *Service) current() *Settings {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.settings
 }
 
-// outboxOf returns nil if there is no such target, and was none within maxAge.
+// outboxOf returns the outbox of a target, or nil. A target that was removed from the settings keeps its outbox for
+// maxAge.
 func (s *Service) outboxOf(name string) *outbox {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -119,7 +122,8 @@ func (s *Service) Targets() (all []Info) {
 	return all
 }
 
-// report says how the targets are. It returns nil if s is nil or waits for its file.
+// report returns the state of each target, for belfry status and doctor. It returns nil if s is nil, or is still
+// waiting for its file.
 func (s *Service) report() *run.DeliveryReport {
 	if s == nil || s.client.Load() == nil {
 		return nil
@@ -138,6 +142,7 @@ func (s *Service) report() *run.DeliveryReport {
 	return r
 }
 
+// errorText returns err as one short line for a report, or "" if it is nil.
 func errorText(err error) string {
 	const most = 1000
 	if err == nil {
@@ -242,8 +247,9 @@ func (s *Service) Run(ctx context.Context) error {
 	return d.consume(ctx)
 }
 
-// waitsForFile reports whether the service must stay out of the group, in which it would take the notices
-// that another server can deliver. An optional file with an error lets it join, so that its report names the error.
+// waitsForFile reports whether the service must stay out of the consumer group, because it has not read its file yet.
+// In the group, it would get notices that it cannot deliver and another server could. If the file is optional and has
+// an error, the service joins anyway, so that its report can name the error.
 func (s *Service) waitsForFile() bool {
 	if !s.current().unread {
 		return false

@@ -59,8 +59,9 @@ type Target struct {
 	digest string
 }
 
-// wantsHostNotices reports whether t is told about the hosts of its jobs. A program that gets the standard
-// body may know only the occasions of jobs, so it must ask for that.
+// wantsHostNotices reports whether t is told about the hosts of its jobs. That is the default, except for a webhook
+// with the standard body. The program behind such a webhook may only know the occasions of jobs, so the target must set
+// notify_hosts.
 func (t *Target) wantsHostNotices() bool {
 	if t.NotifyHosts != nil {
 		return *t.NotifyHosts
@@ -87,7 +88,7 @@ type Settings struct {
 	// unread says that the file has not been read yet. given is its path as the user has written it, for errors.
 	unread bool
 	given  string
-	// broken has the targets that the file defines wrongly, or whose own files cannot be read. Their notices wait.
+	// broken has the targets whose definition has an error, or whose own files cannot be read. Their notices wait.
 	broken map[string]brokenTarget
 }
 
@@ -168,7 +169,8 @@ func (s *Settings) firstBroken() error {
 	return s.broken[slices.Min(slices.Collect(maps.Keys(s.broken)))].err
 }
 
-// loadUsable is like Load, but a target with an error only becomes broken. One missing secret must not stop the other targets.
+// loadUsable is like Load, but does not fail for an error in one target. It lists that target in broken instead,
+// because one missing secret must not stop the other targets.
 func loadUsable(path string) (Settings, error) {
 	text, err := readFile(path, maxFile)
 	if err != nil {
@@ -228,6 +230,7 @@ func (s *Settings) Names() []string {
 	return names
 }
 
+// parseTarget checks the definition of one target, and reads the files that it names. Relative paths start at folder.
 func parseTarget(name string, f fileTarget, folder string) (Target, error) {
 	kind, address, addressFile, secretFile := Kind(strings.ToLower(string(f.Kind))), f.URL, f.URLFile, f.SecretFile
 	t := Target{Name: name, Kind: kind}
@@ -319,8 +322,8 @@ func addressOf(address, folder, addressFile string) (string, error) {
 	return string(text), err
 }
 
-// readSecret reads a file that contains one word. field is the setting that names
-// it. Only a text is decoded: the secret of a signature may be any bytes.
+// readSecret reads a small file with a secret, which the setting field names. isText says that the file may be in
+// another encoding, such as UTF-16. It is false for the secret of a signature, which may be any bytes.
 func readSecret(field, folder, name string, isText bool) ([]byte, error) {
 	return readNamed(field, folder, name, maxSecret, isText)
 }
@@ -353,6 +356,7 @@ func pathIn(folder, name string) string {
 	return filepath.Join(folder, name)
 }
 
+// readFile returns the content of a file, or an error if it has more than most bytes.
 func readFile(path string, most int64) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {

@@ -29,13 +29,15 @@ const (
 	smtpTimeouts = 3
 	// maxSMTPReplies limits what is read in a session, in bytes.
 	maxSMTPReplies = 1 << 20
-	// maxReconnects is how often a delivery connects again without a recipient over which the server hung up.
+	// maxReconnects is how often one delivery connects again after the server has hung up on refusing a recipient.
 	maxReconnects = 10
 )
 
-// sendEmail sends a mail in a session of its own. The error is a *sendError. It takes the
-// steps of the session itself, so that an error can name the setting that was refused. If
-// some recipients have the mail already, deferred holds those that are left.
+// sendEmail sends a mail in an SMTP session of its own. The error is a *sendError. If some recipients have the mail
+// already, deferred has the others, and only they get it.
+//
+// The session is driven step by step here and not by the mail library, so that an error can name the setting that the
+// server has refused.
 func (s sender) sendEmail(ctx context.Context, t *Target, m *mail.Msg, deferred []*netmail.Address) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, smtpTimeouts*s.timeout)
 	defer cancel()
@@ -52,7 +54,8 @@ func (s sender) sendEmail(ctx context.Context, t *Target, m *mail.Msg, deferred 
 	}
 }
 
-// errHungUp means that the server has closed the connection over a recipient, before it got the mail.
+// errHungUp means that the server closed the connection after it had refused a recipient, and before it got the mail.
+// The delivery then connects again, and leaves that recipient out.
 var errHungUp = errors.New("the server closed the connection")
 
 // session connects, logs in and submits the mail.
@@ -187,14 +190,16 @@ func (r refusals) describe(format string) *sendError {
 	return smtpError(fmt.Sprintf(format, truncate(strings.Join(all, ", "), maxQuoted)), r.last)
 }
 
-// recipients are those of one delivery, which may take several sessions. only is nil for all of the target's.
+// recipients tracks which recipients the server has refused during one delivery, which may take several sessions. only
+// limits the delivery to some of the target's recipients, and is nil for all.
 type recipients struct {
 	only               []*netmail.Address
 	rejected, deferred refusals
 	reconnects         int
 }
 
-// offer names those of all that were not refused before. It returns errHungUp or nil.
+// offer sends RCPT for each of all that the server has not refused in an earlier session, and records the new refusals.
+// It returns errHungUp if the server closes the connection after one, and otherwise nil.
 func (r *recipients) offer(c *smtp.Client, all []*netmail.Address) error {
 	for _, to := range all {
 		if slices.Contains(r.rejected.to, to) || slices.Contains(r.deferred.to, to) {
@@ -223,8 +228,9 @@ func isTooMany(err error) bool {
 	return ok && reply.Code == 552 && (strings.HasPrefix(reply.Msg, "5.5.3") || strings.Contains(strings.ToLower(reply.Msg), "too many"))
 }
 
-// submit hands the mail over for all recipients that the server accepts now.
-// Only a rejected text is permanent: other refusals end when the settings are corrected.
+// submit sends the mail to all recipients that the server accepts now. If it accepts only some, the error is partial,
+// and says who is to be tried again. The error is only permanent if the server rejects the mail's content. Other
+// refusals may end when the settings are corrected.
 func (t *Target) submit(c *smtp.Client, m *mail.Msg, r *recipients) error {
 	c.SkipSMTPUTF8(true) // headers are encoded, and relays bounce such mail if the next hop lacks the extension
 	if err := c.Mail(envelope(t.email.from)); isRejection(err) {
@@ -282,7 +288,8 @@ func isRejection(err error) bool {
 	return ok && reply.Code >= 500
 }
 
-// smtpError returns the error of a step of a session.
+// smtpError returns the error for a step of a session that has failed. what describes the step, with advice after a
+// semicolon. It gives other advice if err shows that the certificate or the greeting is the cause.
 func smtpError(what string, err error) *sendError {
 	if errors.As(err, new(*tls.CertificateVerificationError)) {
 		what = "the server's certificate is not trusted; check ca_file and the host in url"

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// summaryFrom is the number of waiting notices from which people get a summary, and maxSummarized
-	// the most that one stands for.
+	// summaryFrom is the number of waiting notices from which a target gets one summary instead of many messages.
+	// maxSummarized is the most notices that one summary covers.
 	summaryFrom   = 3 * maxBatch
 	maxSummarized = 10_000
 	// summaryLines is the number of jobs that a summary names.
@@ -28,6 +28,7 @@ type floodCounter struct {
 	notices int
 }
 
+// add counts the notices of a message. The count starts again once it is older than window.
 func (c *floodCounter) add(notices int, window time.Duration) {
 	if time.Since(c.since) > window {
 		*c = floodCounter{since: time.Now()}
@@ -35,17 +36,21 @@ func (c *floodCounter) add(notices int, window time.Duration) {
 	c.notices += notices
 }
 
+// flood reports whether the target is getting so many notices that they should be summarised.
 func (c *floodCounter) flood() bool { return c.notices >= summaryFrom }
 
-// takesSummaries reports whether people read the target. Programs get each notice.
+// takesSummaries reports whether many notices may be replaced by a summary. That is so for targets that people read.
+// Programs get each notice.
 func (t *Target) takesSummaries() bool {
 	return t.Kind == KindSlack || t.Kind == KindEmail || t.custom.body != nil
 }
 
+// isSummary reports whether a batch has too many notices to show each, so that its message is a summary.
 func isSummary[T any](batch []T) bool { return len(batch) > maxBatch }
 
-// summary counts notices by occasion, and gives the latest one of the jobs with the most. Bad news comes first.
-// It contains no output, and may be cut at its end.
+// summary returns the text that stands in for many notices. It counts them by occasion, and then shows the latest
+// notice of up to summaryLines jobs: the most severe first, and among those the jobs with the most notices. It contains
+// no output, and may be cut at its end.
 func summary(notices []run.Notice, from origin) string {
 	byWhen, byJob, latest := map[job.When]int{}, map[string]int{}, map[string]*run.Notice{}
 	for i := range notices {
@@ -82,7 +87,7 @@ func summary(notices []run.Notice, from origin) string {
 	return strings.Join(lines, "\n")
 }
 
-// rank orders notices by their severity.
+// rank returns a number that is higher for a more severe notice.
 func rank(n *run.Notice) int {
 	return slices.Index([]string{"info", "warning", "error", "critical"}, severity(n.When))
 }
