@@ -59,7 +59,7 @@ type UpOptions struct {
 	// Clusters are the clusters that get a worker. If it is empty, these are
 	// the clusters in the job files and those with jobs.
 	Clusters []string
-	// NoWorkers denies every cluster its worker.
+	// NoWorkers says that belfry up starts no worker of its own, so jobs only run on other workers.
 	NoWorkers bool
 
 	Slots, RetrySlots, HeavySlots, CallSlots int

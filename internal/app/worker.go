@@ -27,12 +27,12 @@ type WorkerOptions struct {
 	Process process.Options
 	Cluster string
 
-	// Queues are the queues that the worker reads. Each has its own slots, and runs of
-	// class heavy have HeavySlots, calls CallSlots.
+	// Queues are the queues that the worker reads. Slots are for first attempts and RetrySlots for retries. Runs of
+	// class heavy use HeavySlots instead, and calls use CallSlots.
 	Queues                                   []run.Queue
 	Slots, RetrySlots, HeavySlots, CallSlots int
 
-	// Limits says how strict these numbers are.
+	// Limits says how strictly the numbers of slots apply.
 	Limits claim.Limits
 
 	// Labels are matched by the runs_on of jobs.

@@ -46,8 +46,9 @@ func BrokerOptions(o Options) broker.Options {
 	return b
 }
 
-// Watch makes the state of the broker known. The process is not ready while the broker cannot accept or store records.
-// An optional part is down while the broker refuses the output of jobs, because the disk of dir is nearly full.
+// Watch reports the state of the broker in two ways. /readyz fails while the broker cannot accept or store records. The
+// optional part for disk space is down while the broker refuses the output of jobs, because the disk of dir is nearly
+// full.
 func Watch(ctx context.Context, p *process.Process, b *broker.Broker, dir string) {
 	p.Health.Add("broker").Observe(func(now time.Time) []readiness.Reason {
 		full, failing := b.WriteFailures()

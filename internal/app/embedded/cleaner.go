@@ -43,9 +43,9 @@ type readers struct {
 // positions tells the cleaner which records it must leave as they are, and which it may delete early if the data folder
 // is too large.
 //
-// It pins what the next owner of a shard would read again. The cleaner may delete the events before that once the
-// history has read them, the runs that workers have claimed, and all output: a history that is locked must not let
-// output fill the disk. Other topics, and those with another prefix, lose nothing early.
+// The records that the next owner of a shard would read again must stay. The cleaner may delete earlier events once the
+// history has read them, and the runs that workers have claimed. It may delete any output, even if the history is
+// behind, so that output cannot fill the disk. Other topics, and those with another prefix, lose nothing early.
 func (r *readers) positions(ctx context.Context) (broker.Positions, error) {
 	p := broker.Positions{Pinned: broker.Offsets{}, Deletable: broker.Offsets{}}
 	ends, err := r.admin.ListEndOffsets(ctx)

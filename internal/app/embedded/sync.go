@@ -12,9 +12,9 @@ import (
 // syncRules tells the embedded broker which records a power cut must not take away.
 type syncRules struct{ names topic.Names }
 
-// durable reports whether the broker must sync a write to disk before it acknowledges it. That is so if the write
-// announces the start of a run, which must not be repeated after a power cut, or is something that a user is told has
-// been accepted.
+// durable reports whether the broker must sync a write to disk before it acknowledges it. There are two cases. The
+// write announces the start of a run, which must not be repeated after a power cut. Or it is a user's change, which the
+// user is told has been accepted.
 func (r syncRules) durable(w broker.Write) bool {
 	switch n := r.names; w.Topic {
 	case n.Jobs(), n.Commands(), n.Timers(), n.Audit(), n.Access(), n.Passive():

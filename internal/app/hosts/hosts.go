@@ -37,12 +37,14 @@ type reconciler struct {
 
 	reserved []string             // the clusters that have hosts, or the jobs of earlier ones
 	removed  map[string]bool      // the clusters whose jobs no longer expect the worker of belfry up
-	drained  map[string]time.Time // by cluster, when that worker has surely gone
+	drained  map[string]time.Time // by cluster, when that worker will have stopped at the latest
 }
 
-// Serve lets hosts connect to the broker b if the options name an address, and follows the changes to them until the process
-// stops. In any case it tells own which clusters belong to hosts, so it must be called before the first worker starts.
-// used are the clusters that have jobs.
+// Serve lets hosts connect to the broker b if the options name an address, and follows the changes to hosts until the
+// process stops. used are the clusters that have jobs.
+//
+// Even without an address, it tells own which clusters belong to hosts. So it must be called before the first worker
+// starts.
 func Serve(ctx context.Context, p *process.Process, o Options, b *broker.Broker, own *workers.PerCluster, used []string) error {
 	var r host.Registry
 	after, err := fetch.ReadFrom(ctx, p.Kafka, p.Names.Access(), nil, fetch.ReadCommitted, func(record *kgo.Record) error {
@@ -120,11 +122,12 @@ func (c *reconciler) follow(ctx context.Context, r host.Registry, after map[int3
 	})
 }
 
-// apply brings everything in line with the records of hosts in r: which clusters the own workers leave alone, whom the listener
-// lets in, and which users the broker has. It may be repeated at any time, and then only does what is still missing.
+// apply brings three things in line with the records of hosts in r: the clusters in which belfry up runs no worker, the
+// hosts that the listener lets in, and the broker's users. It may be repeated at any time, and then only does what is
+// still missing.
 func (c *reconciler) apply(ctx context.Context, r *host.Registry) error {
 	taken, err := c.takeListener(ctx, r)
-	if taken { // a host that came before its user exists would be refused for good
+	if taken { // serve only at the end, because a host that connects before its user exists is refused permanently
 		defer func() { go c.listener.Serve(context.WithoutCancel(ctx)) }()
 	}
 	err = errors.Join(err, c.reserve(ctx, r))

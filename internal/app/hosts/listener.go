@@ -68,8 +68,8 @@ func (c *reconciler) storeListener(ctx context.Context, r *host.Registry, record
 	return nil
 }
 
-// listen opens the TLS listener for hosts, and builds its record. The certificate's key follows from the broker's
-// secret, so it is in every backup, and join files stay valid after a restart or a restore.
+// listen opens the TLS listener for hosts, and builds its record. The certificate's key is derived from the broker's
+// secret, which every backup contains. Join files therefore stay valid after a restart or a restore.
 func (c *reconciler) listen(ctx context.Context, o Options, b *broker.Broker) (*openListener, error) {
 	certificate, key, err := host.NewCertificate("belfry up", b.Secret())
 	if err != nil {
@@ -81,7 +81,7 @@ func (c *reconciler) listen(ctx context.Context, o Options, b *broker.Broker) (*
 	}
 	l, err := b.ListenForHosts(ctx, front.HostsOptions{Listen: o.Listen, Certificate: pair, Identify: host.FingerprintOf})
 	if err != nil {
-		// With the cause's type, the advice would be about --listen.
+		// The cause is not wrapped, because the command line would recognise it and give advice about --listen.
 		return nil, fmt.Errorf("listening for hosts: %s; choose another --hosts-listen", err.Error())
 	}
 	addresses, err := o.addresses(l.Addr(), c.p.Options.Host)

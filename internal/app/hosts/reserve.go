@@ -19,8 +19,9 @@ import (
 )
 
 // stillReserved returns the clusters that have lost their last host, but must not get a worker of belfry up again. Such
-// a cluster has a job that runs on each host, which would take that worker for one, and run on this machine. It runs at
-// the start, and logs what becomes of each cluster. used are the clusters that have jobs.
+// a cluster has a job that runs on each host. That job would count the worker as a host, and run on this machine.
+//
+// It runs at the start, and logs what becomes of each cluster. used are the clusters that have jobs.
 func (c *reconciler) stillReserved(ctx context.Context, r *host.Registry, used []string) (reserved []string, err error) {
 	o := c.workers.Options()
 	for _, cluster := range r.Reserved.Clusters {
@@ -70,9 +71,9 @@ func (c *reconciler) reserve(ctx context.Context, r *host.Registry) error {
 	return c.removeOwnWorkers(ctx, c.reserved)
 }
 
-// removeOwnWorkers tells the jobs that run on each host not to expect the worker of belfry up any more, in the clusters
-// that are left to hosts. It does so a second time when the worker has surely gone, because a job that is applied
-// meanwhile still sees the worker.
+// removeOwnWorkers tells the jobs that run on each host to stop expecting the worker of belfry up, in the clusters that
+// are left to hosts. It does so a second time once that worker must have stopped, because a job that is applied in
+// between still sees the worker.
 func (c *reconciler) removeOwnWorkers(ctx context.Context, clusters []string) error {
 	stopTime := c.workers.Options().Worker.Drain + lifecycle.StopMargin
 	for _, cluster := range clusters {

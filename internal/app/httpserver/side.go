@@ -60,8 +60,9 @@ func ProfilesPart(addr, process string, log *slog.Logger) lifecycle.Part {
 	return a.part(process)
 }
 
-// part returns the optional part that keeps the address served. The name of the process belongs to its setting: workers
-// share a state folder, and a second one that was given the port of the first must be refused as a mistake.
+// part returns the optional part that keeps the address served. Its Setting includes the name of the process, because
+// workers share a state folder. Otherwise a second worker that was given the port of the first would find that the
+// setting has worked before, and would not be refused.
 func (a *sideAddress) part(process string) lifecycle.Part {
 	return lifecycle.Part{
 		Name: a.name, Setting: []string{a.addr, process},

@@ -101,10 +101,10 @@ func countKinds(changes []edits.Change) map[edits.ChangeKind]int {
 	return counts
 }
 
-// postpone keeps changes that were wanted but not made from counting as applied, so that a later poll makes them.
-// origins is about to become s.applied, and those jobs get their earlier entries in it back.
+// postpone makes sure that a later poll tries again the changes that were wanted but not made. origins is about to
+// become s.applied, so postpone resets the entries of those jobs to what was last applied.
 func (s *Source) postpone(origins map[string]edits.Origin, wanted, made []edits.Change) {
-	for i := range wanted { // made is a part of it, in the same order
+	for i := range wanted { // made is a subset of wanted, in the same order
 		name := wanted[i].Name
 		if len(made) > 0 && made[0].Name == name {
 			made = made[1:]
@@ -158,9 +158,9 @@ func (s *Source) keepLegacyWindows(set *jobfile.Set, have map[string]topic.Job, 
 	s.legacy = kept
 }
 
-// renew maintains the overrides, which record that a job was edited or deleted outside its file. It ends those whose
-// job has left the files, and writes those of deletions again, because Kafka would drop them and the job would come
-// back. It acts once the files have settled, and then daily.
+// renew maintains the overrides, which record that a job was edited or deleted outside its file. It removes the
+// overrides of jobs that are no longer in the files. It writes those of deleted jobs again, because Kafka would
+// otherwise drop them, and the jobs would come back. It acts once the files have settled, and then daily.
 func (s *Source) renew(ctx context.Context) {
 	if s.samePolls < s.renewAt || s.applied == nil {
 		return
@@ -184,8 +184,8 @@ func (s *Source) mutator() *direct.Writers {
 	return direct.NewWriters(direct.WriterOptions{Topics: s.topics})
 }
 
-// principal returns who the source's changes are made as: an admin with the name of the process, whom the audit log
-// shows as acting through a file.
+// principal returns the identity with which the source makes changes. It is an admin with the name of the process, and
+// the audit log shows that the change came from a file.
 func (s *Source) principal() access.Principal {
 	return access.Principal{Name: s.by, Role: access.Admin, Via: access.File}
 }

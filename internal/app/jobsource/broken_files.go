@@ -11,8 +11,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 )
 
-// maxFallbacks limits how often parseUsable parses the files again. A file that falls back can
-// break another one, which needs its new calendar.
+// maxFallbacks limits how often parseUsable parses the files again. Going back to the last good content of one file can
+// break another, for example one that uses a calendar which only the new content defines.
 const maxFallbacks = 3
 
 // parseUsable parses the files so that a broken one does not block changes to the others. It returns their jobs, the

@@ -14,8 +14,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 )
 
-// scanLimit is after how long the source gives a poll at its files up. It is long, because thousands of
-// files on a slow share must still be applied.
+// scanLimit is how long one poll may take to read the files. It is long, because thousands of files on a slow share
+// must still be applied.
 const scanLimit = 2 * time.Minute
 
 // scan reads the job files for one poll. If that takes longer than lifecycle.FileWait, as on a share that hangs, it

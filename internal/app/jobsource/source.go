@@ -34,8 +34,9 @@ const (
 	// pollsToWarn is after how many consecutive changes the source logs that
 	// nothing takes effect.
 	pollsToWarn = 30
-	// pollsToRecheck is after how many polls the source checks again whether older members are
-	// gone, or whether jobs outside the files allow its needs. That may take hours, and each check reads all jobs.
+	// pollsToRecheck is after how many polls the source tries again if something outside the files blocks a change:
+	// members of an older release, or a dependency on a job that is defined elsewhere. That may last for hours,
+	// and each try reads all jobs.
 	pollsToRecheck = 5
 	// pollsToRenew is after how many polls the source renews the overrides: a day.
 	pollsToRenew = int(24 * time.Hour / pollEvery)

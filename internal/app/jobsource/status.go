@@ -25,8 +25,8 @@ const (
 // and the metrics start before the source. The zero value is ready to use, and safe for concurrent use.
 type Status struct {
 	problem atomic.Pointer[member.JobFiles]
-	// settled is the beginning of the last poll that has left nothing to apply, or has reported why it cannot.
-	// It is nil at first.
+	// settled is when the last poll began that either left nothing to apply, or reported why the files cannot be
+	// applied. It is nil at first.
 	settled atomic.Pointer[time.Time]
 }
 

@@ -71,7 +71,7 @@ func (f *machineFile) claim(checkFree func() (usedOn string, err error)) error {
 	switch {
 	case err == nil && noted != f.own:
 		f.write(f.own)
-	case !known && usedOn != "": // or a service that keeps trying would win at the other's next restart
+	case !known && usedOn != "": // otherwise this worker, if it keeps being restarted, would take the file when the other one restarts
 		f.write(host.Machine{Hostname: usedOn})
 	}
 	return err

@@ -21,8 +21,8 @@ type Check struct {
 	reasons func(now time.Time) []readiness.Reason
 }
 
-// Add adds a check, which says that name is starting until its Observe is called. The process is thus not ready
-// between the launch of a role and the moment at which the role can speak for itself.
+// Add adds a check, which says that name is starting until its Observe is called. The process is thus not ready between
+// the launch of a role and the moment at which the role reports its own state.
 func (h *Health) Add(name string) *Check {
 	starting := readiness.Role{Name: name, StartedAt: time.Now()}
 	c := &Check{reasons: starting.Reasons}

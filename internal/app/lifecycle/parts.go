@@ -66,7 +66,8 @@ func NewParts(ctx context.Context, process, folder string, log *slog.Logger) *Pa
 // Worked returns the settings that have worked in this process or an earlier one.
 func (ps *Parts) Worked() *WorkedSettings { return ps.worked }
 
-// NewGroup returns a group whose goroutines stop with stack. Its Wait also returns a mistake that a part finds late.
+// NewGroup returns a group whose goroutines stop with stack. Its Wait also returns the error of a part that finds a
+// mistake in its settings after Await has returned.
 func (ps *Parts) NewGroup(stack *Stack) *Group { return &Group{stack: stack, failed: ps.failed} }
 
 // CheckFile calls check, which uses the file at path, and gives up after FileWait with blocking.ErrTimedOut.
@@ -75,7 +76,8 @@ func (ps *Parts) CheckFile(ctx context.Context, path string, check func() error)
 	return blocking.Run(ctx, &ps.files, path, FileWait, check)
 }
 
-// Open starts to try a part in the background, and returns its state at once. The part stops at its place in stack.
+// Open starts to try a part in the background, and returns its state at once. It pushes the step that stops the part
+// onto stack.
 func (ps *Parts) Open(ctx context.Context, stack *Stack, p Part) *PartState {
 	s := &PartState{part: p, kind: kindOf(p.Name), openedAt: time.Now(), tried: make(chan struct{})}
 	ps.mu.Lock()

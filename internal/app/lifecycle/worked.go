@@ -35,7 +35,8 @@ type WorkedSettings struct {
 	path  string // empty if the process has no folder
 	log   *slog.Logger
 	guard blocking.Guard
-	// unknown says that the file hangs. All settings then count as working, because the jobs should run.
+	// unknown says that reading the file has timed out. All settings then count as having worked, so that the jobs can
+	// run.
 	unknown bool
 
 	mu      sync.Mutex
@@ -58,8 +59,8 @@ func readWorked(ctx context.Context, folder string, log *slog.Logger) *WorkedSet
 	return w
 }
 
-// read returns the hashes in the file of worked settings. It reads only as much as the file can hold if nothing else
-// has written to it.
+// read returns the hashes in the file of worked settings. It reads at most twice the file's normal maximum size, in
+// case another program has written to it.
 func (w *WorkedSettings) read() ([]string, error) {
 	f, err := os.Open(w.path)
 	if err != nil {

@@ -12,9 +12,11 @@ import (
 // loginInterval is how often a process that waits for Kafka looks for the secret of an embedded broker.
 const loginInterval = 200 * time.Millisecond
 
-// AwaitKafka waits for up to limit until a broker answers, and returns its address. If findLogin is not nil, it keeps
-// looking for the login meanwhile, and stores it in o.SASL. A script may start a command just before belfry up, whose
-// secret cannot be found until its broker listens. A login that appears within the limit gets the whole limit.
+// AwaitKafka waits for up to limit until a broker answers, and returns its address.
+//
+// If findLogin is not nil, it keeps looking for the login meanwhile, and stores it in o.SASL. A script may start a
+// command just before belfry up, whose secret cannot be found until its broker listens. If a new login appears within
+// the limit, the wait starts again with it.
 func AwaitKafka(ctx context.Context, o *kafka.Options, findLogin func() kafka.SASL, limit time.Duration, log *slog.Logger) (seed string, err error) {
 	if findLogin == nil {
 		return kafka.AwaitSeed(ctx, *o, limit, log)

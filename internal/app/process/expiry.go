@@ -13,8 +13,8 @@ import (
 )
 
 // WatchEnds calls find in the background at regular times until ctx ends, to learn when certificates and keys expire.
-// It returns a function that has those that expire soon, and never blocks. find reads files, and neither a heartbeat
-// nor a start may wait for a disk.
+// It returns a function that lists those that expire soon, and never blocks. find runs in the background because it
+// reads files, and neither a heartbeat nor a start may wait for a disk.
 func WatchEnds(ctx context.Context, find func() []expiry.End) func() []expiry.End {
 	var near atomic.Pointer[[]expiry.End]
 	near.Store(new([]expiry.End))
@@ -54,7 +54,8 @@ func textOf(file string) string {
 }
 
 // ReportEnds starts to tell belfry status which of this process's certificates and credentials expire soon. find
-// returns all their ends. The report goes to the topic access, because a server has no heartbeat that could carry it.
+// returns when each of them expires. The report goes to the topic access, because a server has no heartbeat that could
+// carry it.
 func (p *Process) ReportEnds(ctx context.Context, find func() []expiry.End) {
 	p.Group.Start(ctx, "report of expiring settings", func(ctx context.Context) error {
 		key, stored := expiry.ReportKeyPrefix+p.Name, false

@@ -28,12 +28,11 @@ type Options struct {
 	// ReportDeath has the keeper tell schedulers if a worker dies. belfry up ignores it.
 	ReportDeath bool
 
-	// Drivers are the executors that the program has, and Settings is
-	// what the flags say to them.
+	// Drivers are the executors that the program has, and Settings are the values of their flags.
 	Drivers  executor.Drivers
 	Settings executor.Settings
 
-	// Join is the join file from which a worker has its Kafka, or nil.
+	// Join is the join file with which a worker connects to Kafka, or nil.
 	Join *host.File
 
 	Kafka kafka.Options

@@ -50,9 +50,9 @@ func (p *Process) FailWhenPassive(ctx context.Context) error {
 	return ErrPassive
 }
 
-// awaitPassive polls until this Kafka's passive mark is set, or until it is not, as passive says. It calls waiting once
-// if the first answer is the other one. While Kafka does not answer, it goes on polling. Without the right to ask, it
-// takes the Kafka for active.
+// awaitPassive polls until this Kafka is marked passive, or until it is not if passive is false. It calls waiting once
+// if it has to wait. While Kafka does not answer, it goes on polling. If the ACLs forbid the question, it assumes that
+// the Kafka is active.
 func (p *Process) awaitPassive(ctx context.Context, passive bool, waiting func()) error {
 	for first := true; ; {
 		marked, err := p.Admin.Passive(ctx)

@@ -209,9 +209,9 @@ func (s *Server) readOwnWrites(ingester *ingest.Ingester) func(context.Context, 
 // maxPlanned limits how many due times a plan may look at in a server. It is some seconds of work.
 const maxPlanned = 50_000_000
 
-// jobFrom returns the function with which a change looks up its job. It asks the history, which is fast, and then
-// Kafka, because the history may lack the latest changes. For the same reason, a user who may only change some jobs is
-// always checked against Kafka.
+// jobFrom returns the function with which a change looks up its job. That asks the history first, which is fast. It
+// asks Kafka if the history lacks the job or this server's own latest edits. For a user who may only change some jobs
+// it always asks Kafka, so that a permission is never granted by an outdated definition.
 func jobFrom(db, topics admin.Reader, ingester *ingest.Ingester) func(context.Context, string) (topic.Job, error) {
 	return func(ctx context.Context, name string) (topic.Job, error) {
 		if !access.Of(ctx).Scope.Whole() || !ingester.AwaitOwnDefinitions(ctx) {

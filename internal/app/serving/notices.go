@@ -18,7 +18,7 @@ import (
 type noticeTargets struct {
 	settings atomic.Pointer[notify.Settings] // nil if this process delivers none
 	service  atomic.Pointer[notify.Service]  // nil until the delivery has started
-	// cause is what a failure to read the file counts as.
+	// cause is the Cause with which a failure to read the file is reported.
 	cause lifecycle.Cause
 }
 

@@ -70,8 +70,9 @@ func OpenParts(ctx context.Context, parts *lifecycle.Parts, stack *lifecycle.Sta
 	return opened, nil
 }
 
-// hooksPart returns the optional part that checks that the file of webhooks can be read, so that a typo in --hooks is refused.
-// An error within the file does not stop a start. reportHooks reports both.
+// hooksPart returns the optional part that checks that the file of webhooks can be read, so that a typo in --hooks is
+// refused. An error within the file does not stop a start. Once the server runs, reportHooks reports both kinds of
+// errors.
 func hooksPart(parts *lifecycle.Parts, path string) lifecycle.Part {
 	read := func() error {
 		_, err := os.ReadFile(path)

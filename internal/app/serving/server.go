@@ -32,8 +32,8 @@ type Options struct {
 	// Ensure prepares new clusters before a job that names them is written.
 	Ensure func(ctx context.Context, clusters []string) error
 
-	// InUp says that the main work of the process is to run jobs, so it is ready without its web address and its history.
-	// Only belfry up sets it, and the fields below.
+	// InUp says that the server is part of belfry up, whose main work is to run jobs. The process is then ready even if
+	// the web address or the history is down. The fields below are also only for belfry up.
 	InUp bool
 	// Local is the principal of people who open a one-time URL.
 	Local *access.Principal

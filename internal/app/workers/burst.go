@@ -8,10 +8,11 @@ import (
 )
 
 const (
-	// burstGap is the lateness from which a start belongs to a burst, and the pause that ends one.
+	// burstGap is how late a start must be to count as part of a burst. A burst ends when there has been no such start
+	// for as long.
 	burstGap = 30 * time.Millisecond
-	// Once runs are longBurst late, the pauses of starts that come together add up, to at most longBurstGap.
-	// Calls start in groups of over a hundred, and the history would take a third of the processors between them.
+	// Once runs are longBurst late, each start extends the burst by another burstGap, up to longBurstGap from now.
+	// Calls start in groups of over a hundred, and the history would take a third of the processors between two groups.
 	longBurst, longBurstGap = 2 * time.Second, 250 * time.Millisecond
 )
 

@@ -26,7 +26,7 @@ const followRetry = time.Second
 type PerClusterOptions struct {
 	// Clusters are the only clusters that get a worker. If it is empty, every cluster without hosts gets one.
 	Clusters []string
-	// NoWorkers denies every cluster its worker.
+	// NoWorkers says that no cluster gets a worker.
 	NoWorkers bool
 	// Worker has what all the workers have in common, such as their slots and labels.
 	Worker worker.Options
@@ -61,7 +61,7 @@ func NewPerCluster(launcher *Launcher, o PerClusterOptions) *PerCluster {
 // Options returns the options with which the set was created.
 func (w *PerCluster) Options() PerClusterOptions { return w.options }
 
-// excluded reports whether --clusters or --no-workers denies a cluster its worker.
+// excluded reports whether a cluster gets no worker because of --clusters or --no-workers.
 func (w *PerCluster) excluded(cluster string) bool {
 	if len(w.options.Clusters) > 0 {
 		return !slices.Contains(w.options.Clusters, cluster)
@@ -104,8 +104,8 @@ func (w *PerCluster) Ensure(ctx context.Context, clusters []string) error {
 	return nil
 }
 
-// start starts the worker of a cluster. If the cluster is already left to hosts, the worker only sees through the commands
-// that the last process has left running. The caller holds mu.
+// start starts the worker of a cluster. If the cluster is already left to hosts, the worker takes no new runs. It only
+// waits for the commands that the previous process has left running, and reports them. The caller holds mu.
 func (w *PerCluster) start(ctx context.Context, name, cluster string) {
 	finish := make(chan struct{})
 	w.finish[cluster] = finish
@@ -241,7 +241,8 @@ func (w *PerCluster) IsRunning(cluster string) bool {
 	return w.finish[cluster] != nil
 }
 
-// IsLeftToHosts reports whether LeaveToHosts has given a cluster up, so that its new runs only go to hosts.
+// IsLeftToHosts reports whether LeaveToHosts was called for a cluster and had an effect, so that its new runs only go
+// to hosts.
 func (w *PerCluster) IsLeftToHosts(cluster string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
