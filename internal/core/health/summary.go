@@ -38,7 +38,12 @@ func (h Summary) WithUnstarted(u Unstarted, now time.Time) Summary {
 // WithStall adds the stall that the job's state records, which may be nil. Another condition hides it, unless a
 // command is in the way. That command is the cause of what follows from it, such as late runs.
 func (h Summary) WithStall(stall *jobstate.Stall) Summary {
-	h.Stalled = stall != nil && (stall.Running || h.Is("ok"))
+	if stall == nil {
+		h.Stalled = false
+		return h
+	}
+	hidden := !stall.Running && !h.Is("ok")
+	h.Stalled = !hidden
 	return h
 }
 

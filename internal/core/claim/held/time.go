@@ -32,7 +32,8 @@ type Wake struct {
 // After asks for a step in d from now, unless an earlier one is needed already. It ignores instants that have
 // passed, because the last step has acted on them.
 func (w *Wake) After(d time.Duration) {
-	if d > 0 && (!w.Set || d < w.In) {
+	isEarliest := !w.Set || d < w.In
+	if d > 0 && isEarliest {
 		w.In, w.Set = d, true
 	}
 }

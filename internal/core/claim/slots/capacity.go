@@ -62,7 +62,9 @@ func (p *Pools) need(r *run.Run) use {
 
 // has reports whether u is within the capacity, in both CPU and memory. A limit of zero allows any amount.
 func (r *Capacity) has(u use) bool {
-	return (r.CPU == 0 || u.cpu <= r.CPU) && (r.Memory == 0 || u.memory <= r.Memory)
+	cpuFits := r.CPU == 0 || u.cpu <= r.CPU
+	memoryFits := r.Memory == 0 || u.memory <= r.Memory
+	return cpuFits && memoryFits
 }
 
 // Fits reports whether the worker's capacity would be enough for r if no other command ran. A run that does

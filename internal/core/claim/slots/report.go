@@ -101,7 +101,8 @@ func (q *Pool) freeSoon(withheld int, now held.Now) int {
 func (q *Pool) dueWithin(d time.Duration, now held.Now) int {
 	n := q.fair.waiting + q.far.dueWithin(0, d, now)
 	for _, h := range q.near {
-		if (h.Stage == held.Waiting || h.Stage == held.Claiming) && !h.Unconfirmed && h.Due(now) <= d {
+		lacksSlot := h.Stage == held.Waiting || h.Stage == held.Claiming
+		if lacksSlot && !h.Unconfirmed && h.Due(now) <= d {
 			n++
 		}
 	}
