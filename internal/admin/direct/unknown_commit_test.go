@@ -8,10 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/belfry-cron/belfry/internal/admin/direct"
 	"github.com/belfry-cron/belfry/internal/admin/edits"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
 // failNextCommit answers the next commit with an error. Before that, it calls meanwhile with a
@@ -90,4 +93,50 @@ func TestEditSaysThatItsCommitIsUnknown(t *testing.T) {
 
 	require.ErrorContains(t, err, "job backup may or may not have been changed")
 	require.ErrorIs(t, err, kerr.UnknownServerError)
+}
+
+func TestFencedApplyIsAuditedOnce(t *testing.T) {
+	for name, meanwhile := range map[string]func(commit func()){
+		"committed":     func(commit func()) { commit() },
+		"not committed": func(func()) {},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.failNextCommit(kerr.ProducerFenced, meanwhile)
+			_, err := w.mutator().As(access.Principal{Name: "ci", Role: access.Editor}).Apply(t.Context(), numberedJobs(3), false)
+			require.NoError(t, err)
+			stored, err := direct.NewReader(w.Topics).Definitions(t.Context())
+			require.NoError(t, err)
+			require.Len(t, stored, 3)
+			require.Len(t, w.audits(), 3)
+		})
+	}
+}
+
+// An apply that is killed never sends its commit. Here the commit is refused instead.
+func TestUnfinishedApplyLeavesNoAuditRecord(t *testing.T) {
+	w := newWorld(t)
+	w.failNextCommit(kerr.TransactionalIDAuthorizationFailed, func(func()) {})
+	_, err := w.mutator().As(access.Principal{Name: "ci", Role: access.Editor}).Apply(t.Context(), numberedJobs(3), false)
+	require.Error(t, err)
+	require.NoError(t, txn.AbortOpenTransaction(t.Context(), w.Client, w.Names.Prefix+"editor.apply")) // as its timeout would
+	stored, err := direct.NewReader(w.Topics).Definitions(t.Context())
+	require.NoError(t, err)
+	require.Empty(t, stored)
+	require.Empty(t, w.audits())
+}
+
+func TestConcurrentAppliesAllSucceed(t *testing.T) {
+	const applies = 8
+	w := newWorld(t)
+	all := numberedJobs(applies).Jobs
+	var group errgroup.Group
+	for i := range applies {
+		group.Go(func() error {
+			_, err := w.mutator().As(access.Principal{Name: "ci", Role: access.Editor}).Apply(t.Context(), edits.JobSet{Jobs: all[i : i+1]}, false)
+			return err
+		})
+	}
+	require.NoError(t, group.Wait())
+	require.Len(t, w.audits(), applies)
 }

@@ -19,6 +19,8 @@ type Options struct {
 	Targets func() []string
 	// OnProgress reports how many jobs of a change are prepared. None is written before all are.
 	OnProgress func(prepared, all int)
+	// ApplyID is the transactional ID of Write, without the prefix. The default is "editor.apply".
+	ApplyID string
 }
 
 // Turns lets the editors of a process edit each shard one after another. The zero value is ready for concurrent use.

@@ -4,12 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin/change"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
@@ -17,7 +14,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
@@ -39,17 +35,6 @@ func (ed *Editor) CheckPut(ctx context.Context, before *job.Job, j job.Job) erro
 	}
 	return ed.refuseUnreadable(ctx, []Change{c})
 }
-
-const (
-	// editTries is how often an edit is tried again after another editor of the
-	// same shard has fenced it.
-	editTries = 8
-	// editPause is the longest wait before the second try. It doubles with each
-	// try.
-	editPause = 50 * time.Millisecond
-	// abortWait is how long a failed edit tries to abort its transaction.
-	abortWait = 3 * time.Second
-)
 
 // PutJob creates or replaces one job, together with its audit record in one transaction, if its current version is seen. It
 // writes nothing if nothing changes. It then waits briefly until workers have given back runs with the old settings.
@@ -141,20 +126,7 @@ func (ed *Editor) edit(ctx context.Context, name, seen string, change func(have 
 	}
 	defer release()
 	e := &edit{editor: ed, who: ed.author.Who, name: name, seen: seen, shard: shard, at: ed.author.Instant(), change: change}
-	wait := editPause
-	for range editTries {
-		err = e.try(ctx)
-		if kafka.Classify(err) != kafka.ClassFenced {
-			return e.explain(err)
-		}
-		select {
-		case <-ctx.Done():
-			return e.explain(ctx.Err())
-		case <-time.After(rand.N(wait)):
-			wait *= 2
-		}
-	}
-	return e.explain(fmt.Errorf("changing job %s: too many other changes at the same time: %w", name, err))
+	return e.explain(retryIfFenced(ctx, func() error { return e.try(ctx) }))
 }
 
 // edit is one call of PutJob or DeleteJob, with what its attempts have found out.
@@ -227,7 +199,9 @@ func (e *edit) try(ctx context.Context) error {
 	if c.Kind != Removed {
 		e.made = c.Job.Digest()
 	}
-	return e.commit(ctx, producer, records)
+	outcome, err := e.editor.commit(ctx, producer, records)
+	e.unsure = outcome == txn.Unknown
+	return err
 }
 
 // current reads the job's definition from Kafka, or returns nil if there is no such job.
@@ -271,22 +245,4 @@ func (e *edit) check(have *topic.Job) error {
 		return &VersionError{Job: e.name, Seen: e.seen, Current: current, By: by}
 	}
 	return nil
-}
-
-// commit writes the job and its audit record in one transaction, and notes if the outcome is unknown. It ends the
-// transaction even if its caller has gone, because an open one would hold up all readers.
-func (e *edit) commit(ctx context.Context, producer *txn.Producer, records []*kgo.Record) error {
-	lasting := context.WithoutCancel(ctx)
-	outcome, err := producer.Transact(lasting, func() error { return e.editor.author.ProduceWith(ctx, producer.Client(), records) })
-	switch outcome {
-	case txn.Committed:
-		e.editor.author.NoteWritten(ctx, records)
-	case txn.Aborted:
-		ending, cancel := context.WithTimeout(lasting, abortWait)
-		defer cancel()
-		producer.Abort(ending)
-	case txn.Unknown:
-		e.unsure = true
-	}
-	return err
 }

@@ -3,13 +3,11 @@ package edits
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin/change"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -54,33 +52,7 @@ func (ed *Editor) Write(ctx context.Context, changes []Change) error {
 		return err
 	}
 	ed.reportProgress(len(changes), len(changes))
-	return ed.writeInParts(ctx, records)
-}
-
-// jobsPerWrite limits the jobs whose audit records are written before the jobs themselves.
-// If the process is killed in between, the audit log is wrong about no more than these.
-const jobsPerWrite = 1000
-
-// writeInParts writes records of jobs, each followed by its audit record, a thousand jobs at a time. If the process is
-// killed, the audit log is then wrong about at most one part. An error says how many were written.
-func (ed *Editor) writeInParts(ctx context.Context, records []*kgo.Record) error {
-	if len(records) <= 2*jobsPerWrite {
-		return ed.author.Write(ctx, records...)
-	}
-	ctx, done := change.Complete(ctx, change.CompleteWithin)
-	defer done()
-	stored := 0
-	for part := range slices.Chunk(records, 2*jobsPerWrite) {
-		err := ed.author.Write(ctx, part...)
-		if err != nil && stored > 0 {
-			return fmt.Errorf("at least %d of %d changes were made; apply again for the rest: %w", stored, len(records)/2, err)
-		}
-		if err != nil {
-			return err
-		}
-		stored += jobsPerWrite
-	}
-	return nil
+	return ed.commitInParts(ctx, records)
 }
 
 // reportProgress tells Options.OnProgress how many jobs are prepared, so that a command can

@@ -181,7 +181,8 @@ func (s *Source) renew(ctx context.Context) {
 
 // mutator returns the object through which the source checks and writes jobs, as belfry apply does.
 func (s *Source) mutator() *direct.Writers {
-	return direct.NewWriters(direct.WriterOptions{Topics: s.topics})
+	// A scheduler only has the right to transactional IDs that begin with "scheduler.".
+	return direct.NewWriters(direct.WriterOptions{Topics: s.topics, Edits: edits.Options{ApplyID: "scheduler.job-files"}})
 }
 
 // principal returns the identity with which the source makes changes. It is an admin with the name of the process, and

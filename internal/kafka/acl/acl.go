@@ -106,7 +106,7 @@ func ServerRights(n topic.Names) []ACL {
 		{resourceTopic, n.Dead(), false, []string{"write"}, "notices that could not be delivered"},
 		{resourceGroup, n.Prefix, true, []string{"describe"}, "to count queued runs"},
 		{resourceGroup, n.NoticesGroup(), false, []string{"read"}, "which notices it delivers"},
-		{resourceTransactionalID, n.Prefix + "editor.", true, []string{"describe", "write"}, "one edit of a job at a time"},
+		{resourceTransactionalID, n.Prefix + "editor.", true, []string{"describe", "write"}, "edits of jobs, with their audit records"},
 		idempotence(),
 	}
 }
@@ -122,7 +122,7 @@ func OperatorRights(n topic.Names) []ACL {
 		{resourceTopic, n.Audit(), false, []string{"write"}, "who changed what"},
 		{resourceTopic, n.Dead(), false, []string{"write"}, "to close dead letters that have no run"},
 		{resourceGroup, n.Prefix, true, []string{"describe"}, "to count queued runs"},
-		{resourceTransactionalID, n.Prefix + "editor.", true, []string{"describe", "write"}, "delete"},
+		{resourceTransactionalID, n.Prefix + "editor.", true, []string{"describe", "write"}, "apply and delete"},
 		idempotence(),
 	}
 }
