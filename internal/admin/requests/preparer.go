@@ -51,34 +51,36 @@ func (p *Preparer) Complete(ctx context.Context, q *Draft) (j job.Job, sent Rece
 		}
 		return j, sent, nil
 	}
-	warnings, err := p.addKnown(ctx, q, &j)
-	if err != nil {
+	sent.Warnings = slices.Clone(q.warnings)
+	if err := p.addKnown(ctx, q, &j, &sent); err != nil {
 		return j, Receipt{}, err
 	}
-	sent.Warnings = slices.Concat(q.warnings, warnings)
 	return j, sent, nil
 }
 
 // addKnown adds to the request for a run of a job with needs the results that its dependencies
-// already have, because shards only remember recent ones. It returns warnings about needs that will
+// already have, because shards only remember recent ones. It notes in the receipt which needs will
 // not be met, and refuses a run for which there is no room to wait.
-func (p *Preparer) addKnown(ctx context.Context, q *Draft, j *job.Job) ([]string, error) {
+func (p *Preparer) addKnown(ctx context.Context, q *Draft, j *job.Job, sent *Receipt) error {
 	r := &q.Request
 	id, due, _ := r.NewRun()
 	if id == "" || !j.Waits() || r.IgnoreNeeds {
-		return chain.IgnoredOutputs(j, r), nil
+		sent.Warnings = append(sent.Warnings, chain.IgnoredOutputs(j, r)...)
+		return nil
 	}
 	f, err := p.needsOf(ctx, q, due)
 	if errors.Is(err, ErrTooManyRuns) {
-		return []string{"only the recent results that the schedulers keep are used, because " + ErrTooManyRuns.Error()}, nil
+		sent.Warnings = append(sent.Warnings, "only the recent results that the schedulers keep are used, because "+ErrTooManyRuns.Error())
+		return nil
 	} else if err != nil {
-		return nil, err
+		return err
 	}
-	warnings := chain.Single(f, r, due)
+	warnings, lacksResult := chain.Single(f, r, due)
+	sent.Warnings, sent.LacksResult = append(sent.Warnings, warnings...), lacksResult
 	if r.OnlyRequeuesTimer(j) { // without room, it waits as a timer
-		return warnings, nil
+		return nil
 	}
-	return warnings, refusalOf(r, f.CheckLimits(*r))
+	return refusalOf(r, f.CheckLimits(*r))
 }
 
 // refusalOf returns the error for a request that exceeds the limits of its job: a *runs.RerunError if it

@@ -27,6 +27,8 @@ type Receipt struct {
 	Downstream []Receipt `json:"downstream,omitempty" doc:"The runs of the downstream jobs."`
 	Chain      string    `json:"chain,omitempty" doc:"ID of the chain of a run with its downstream jobs."`
 	Warnings   []string  `json:"warnings,omitempty" doc:"Which jobs are left out, and which runs are left waiting."`
+	// LacksResult is not set for a run with its downstream jobs.
+	LacksResult bool `json:"dependency_lacks_result,omitzero" doc:"True if the run waits for a result that its dependency will not get by itself, such as that of a due time from before the dependency existed."`
 	// Stopped is counted before the request is sent, so it can be off by the runs of that moment.
 	Stopped int       `json:"stopped,omitzero" doc:"For a pause or the cancellation of a job's backlog, the number of waiting runs that it stops."`
 	Skip    time.Time `json:"skip,omitzero" doc:"The due time that is skipped, or that runs after all. In the dry run of a run, set if overlap would skip it."`

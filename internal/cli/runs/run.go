@@ -40,7 +40,7 @@ type paramFlag struct {
 func (RunCmd) Help() string {
 	return "The job's overlap policy, retries and cluster apply as for every run. If that policy or a full queue skips the run, the command fails. " +
 		"With --follow, the exit code is 0 if the run succeeds and 5 if it does not. " +
-		"If the job depends on others, it waits for the latest scheduled run of each.\n\n" +
+		"If the job depends on others, it waits for the latest scheduled run of each. If one of those will never come, --follow fails without requesting the run.\n\n" +
 		"With --downstream, the jobs that depend on it run afterwards (docs/jobs/chains.md). --follow then waits for all of them, " +
 		"--param goes to each job that declares it, and --env and --ignore-needs apply to the selected jobs only.\n\n" +
 		"The command prints the ID of each run. With several jobs, it also prints their names. " + cmdutil.BulkHelp + "\n\n" +
@@ -70,7 +70,7 @@ func (c *RunCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	case c.Downstream && len(c.Host) > 0:
 		return cmdutil.UsageError(errors.New("use --host or --downstream, not both: the jobs downstream need the result of all hosts"))
-	case c.Downstream && c.DryRun, followsChain, c.Downstream && len(statuses) > 1 && !c.Follow: // servers of earlier releases can do the rest
+	case c.Downstream && c.DryRun, followsChain, c.Downstream && len(statuses) > 1 && !c.Follow:
 		return c.runChain(ctx, s, k, statuses)
 	case c.Follow && len(statuses) > 1:
 		return cmdutil.UsageError(fmt.Errorf("--follow is for one job, but %d are selected", len(statuses)))
@@ -184,6 +184,9 @@ func (c *RunCmd) trigger(ctx context.Context, s *cmdutil.Session, k *admin.Backe
 
 // follow requests a run and prints its output.
 func (c *RunCmd) follow(ctx context.Context, s *cmdutil.Session, k *admin.Backend, j *job.Job) error {
+	if err := c.refuseEndlessWait(ctx, s, k, j.Name); err != nil {
+		return err
+	}
 	began, err := c.trigger(ctx, s, k, j)
 	if errors.As(err, new(*runs.SkippedError)) {
 		return cmdutil.WithExitCode(cmdutil.ExitRunFailed, err)
@@ -210,4 +213,27 @@ func (c *RunCmd) follow(ctx context.Context, s *cmdutil.Session, k *admin.Backen
 	}
 	s.Note("%s", fate(s, &end))
 	return nil
+}
+
+// refuseEndlessWait is called before a run is requested and followed. It fails if the run would wait for a result that its
+// dependency will not get, as on a job's first day. The command would otherwise hang until needs_timeout.
+func (c *RunCmd) refuseEndlessWait(ctx context.Context, s *cmdutil.Session, k *admin.Backend, name string) error {
+	if c.IgnoreNeeds {
+		return nil
+	}
+	// The real request reports the errors of these two calls.
+	found, err := k.Reader.Job(ctx, name)
+	hasNeeds := err == nil && found.Job.Waits()
+	if !hasNeeds {
+		return nil
+	}
+	trial, _ := k.Writer.Trigger(ctx, name, requests.RunOptions{
+		Env: c.Env, Params: c.Param, Hosts: c.Host, SendOptions: requests.SendOptions{DryRun: true},
+	})
+	if !trial.LacksResult {
+		return nil
+	}
+	s.NoteAll(trial.Warnings)
+	return cmdutil.WithExitCode(cmdutil.ExitRunFailed,
+		fmt.Errorf("%s was not started, because it would wait for a result that its dependency will not get. To run it without its dependencies, add --ignore-needs", name))
 }

@@ -104,7 +104,8 @@ func TestALateRunTakesALaterStandIn(t *testing.T) {
 	p := newPast(t)
 	p.skipped("sync", run.ReasonMissed, 4, 6)
 	p.ended("sync", run.StateSucceeded, 7)
-	require.Empty(t, chain.Single(p.Facts, &run.Request{Type: run.RequestRequeue, Job: "digest"}, hour(4)))
+	ofRequeue, _ := chain.Single(p.Facts, &run.Request{Type: run.RequestRequeue, Job: "digest"}, hour(4))
+	require.Empty(t, ofRequeue)
 	_, warnings := p.planned(t, backfill("digest", 4, 4))
 	require.Contains(t, warnings, "would be blocked by sync (due 2026-11-01 04:00:00 UTC), which was skipped")
 }

@@ -81,7 +81,9 @@ func (p *planner) checkNeeds(r *run.Request, candidates []time.Time) (kept []tim
 	}
 	r.Known = append(r.Known, slices.Concat(known...)...)
 	for i := range shortfalls {
-		p.warnOf(name, &shortfalls[i])
+		s := &shortfalls[i]
+		p.warnOf(name, s)
+		p.lacksResult = p.lacksResult || s.why == noResult || s.why == noDueTimes
 	}
 	return kept
 }
@@ -166,13 +168,14 @@ func (f *Facts) clock(name string, at time.Time) string {
 }
 
 // Single tells a request for one run at a due time what is known of its needs, and returns warnings about those that
-// will not be met. f must have what a backfill of its due time reads.
-func Single(f *Facts, r *run.Request, due time.Time) []string {
+// will not be met. f must have what a backfill of its due time reads. lacksResult says that the run would wait for a result
+// that no run will give, such as that of a due time from before the dependency existed.
+func Single(f *Facts, r *run.Request, due time.Time) (warnings []string, lacksResult bool) {
 	f.examined = 0 // many requests may share f
 	p := newPlanner(f, Spec{Jobs: []string{r.Job}, From: due, To: due})
 	if r.Type == run.RequestRun {
 		p.Kind = Run
 	}
 	p.checkNeeds(r, []time.Time{due.UTC()})
-	return p.Warnings
+	return p.Warnings, p.lacksResult
 }

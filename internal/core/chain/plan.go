@@ -86,6 +86,8 @@ type planner struct {
 	// planned are the due times that will run, by job. covered also has those that OnlyMissed leaves out.
 	planned, covered map[string]dueSet
 	leftOut          map[string]bool
+	// lacksResult says that a planned run would wait for a result that no run will give.
+	lacksResult bool
 	// trials are the plans of the commands that were considered as advice.
 	trials map[string]map[string]dueSet
 	// read is set in such a plan. It says what the facts cover.
