@@ -24,12 +24,20 @@ type Filter struct {
 	Reason   string    // a substring; ignores the case of ASCII letters
 	Since    time.Time // written at this time or later
 	Waiting  bool      // only open letters
+	// WithoutDeletedJobs leaves out the failed runs of jobs that no longer exist. It is not sent to a server.
+	WithoutDeletedJobs bool
 	// WithoutMarks allows a backend to leave out the marks, for which it would read the events.
 	WithoutMarks bool
 	paging.Page
 }
 
-// Match reports whether a letter meets all conditions of the filter. It ignores the page.
+// NeedingAttention returns the filter for the letters that a status counts: the open ones of the last 24 hours.
+// The failures of deleted jobs are left out, because there is no job left to fix.
+func NeedingAttention(now time.Time) Filter {
+	return Filter{Since: now.Add(-24 * time.Hour), Waiting: true, WithoutDeletedJobs: true}
+}
+
+// Match reports whether a letter meets all conditions of the filter. It ignores the page and WithoutDeletedJobs.
 func (f *Filter) Match(l *Letter) bool {
 	ofTheRun := l.Run != nil && l.Run.ID == f.Run
 	switch {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -53,6 +54,12 @@ func Read(ctx context.Context, t *scan.Topics, f Filter) (Page, error) {
 	refs, err := findLetters(ctx, t, &f)
 	if err != nil {
 		return Page{}, fmt.Errorf("reading the dead letters: %w", err)
+	}
+	if f.WithoutDeletedJobs {
+		refs, err = withoutDeletedJobs(ctx, t, refs)
+		if err != nil {
+			return Page{}, err
+		}
 	}
 	if f.Waiting {
 		if err := mark(ctx, t, refs); err != nil {
@@ -107,6 +114,24 @@ func findLetters(ctx context.Context, t *scan.Topics, f *Filter) ([]*letterRef, 
 		l.marks = ledger.MarksOf(nil, found.closed[l.subject])
 	}
 	return refs, nil
+}
+
+// withoutDeletedJobs removes the letters about runs of jobs that no longer exist.
+func withoutDeletedJobs(ctx context.Context, t *scan.Topics, refs []*letterRef) ([]*letterRef, error) {
+	names := map[string]bool{}
+	for _, l := range refs {
+		if l.job != "" {
+			names[l.job] = true
+		}
+	}
+	stored, err := jobs.DefinitionsOf(ctx, t, slices.Collect(maps.Keys(names)))
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(refs, func(l *letterRef) bool {
+		_, exists := stored[l.job]
+		return l.job != "" && !exists
+	}), nil
 }
 
 // letterIndex collects the letters for a filter.

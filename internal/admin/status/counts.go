@@ -24,7 +24,7 @@ type Counts struct {
 	Paused      int `json:"paused"`
 	Aside       int `json:"set_aside"`
 	Running     int `json:"running" doc:"Runs that have started and not ended."`
-	Dead        int `json:"dead" doc:"Open dead letters of the last 24 hours."`
+	Dead        int `json:"dead" doc:"Open dead letters of the last 24 hours, without the runs of deleted jobs."`
 	Hosts       int `json:"hosts_to_renew,omitzero" required:"false" doc:"Hosts whose join files do not work, or expire within 30 days."`
 	Partial     int `json:"partial,omitzero" required:"false" doc:"Jobs whose last run failed on a host, or was skipped while it waited for other hosts or a lock."`
 	Undelivered int `json:"notice_problems,omitzero" required:"false" doc:"Problems that keep notices from arriving."`

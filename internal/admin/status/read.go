@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin/dead"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
@@ -14,7 +13,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/admin/notices"
-	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/admin/standby"
 	"github.com/belfry-cron/belfry/internal/core/expiry"
@@ -39,7 +37,9 @@ func Read(ctx context.Context, t *scan.Topics, from Reader) (Status, error) {
 	}
 	v := Survey{Counts: counter.Counts, Facts: diagnosis.Facts{Now: t.CurrentTime(), Graph: sample.Graph}, Locks: sample.Locks, RunningDeleted: sample.RunningDeleted}
 	v.SetJobs(sample.Jobs)
-	letters, err := dead.Read(ctx, t, dead.Filter{Since: v.Facts.Now.Add(-24 * time.Hour), Waiting: true, Page: paging.Page{Limit: 1}})
+	failures := dead.NeedingAttention(v.Facts.Now)
+	failures.Limit = 1
+	letters, err := dead.Read(ctx, t, failures)
 	if err != nil {
 		return Status{}, err
 	}

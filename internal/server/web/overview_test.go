@@ -38,6 +38,11 @@ func TestRecoveredJobDoesNotRaiseTheHeadline(t *testing.T) {
 	w.run(gone, w.now.Add(-time.Hour), way{state: run.StateDead, exit: 1})
 	w.remove("gone", w.now)
 	w.fold()
+	require.Len(t, get(t, h, "/").all(".health.ok"), 1, "the failures of a deleted job need no attention")
+
+	value, err := topic.EncodeDeadLetter(run.DeadLetter{V: topic.Version, At: w.now, By: "scheduler-1", Reason: "not JSON", Topic: w.names.Commands()})
+	w.add(w.names.Dead(), 0, "unreadable", value, err, w.now)
+	w.fold()
 	require.Equal(t, "1 failure from the last 24 hours needs attention.", words(get(t, h, "/").one(".health.warn")))
 }
 

@@ -114,6 +114,9 @@ func deadConditions(f *dead.Filter) *conditions {
 	if f.Reason != "" {
 		where.and("instr(lower(d.reason), lower(?)) > 0", f.Reason)
 	}
+	if f.WithoutDeletedJobs {
+		where.and("(+d.run IS NULL OR EXISTS (SELECT 1 FROM jobs j WHERE j.name = d.job AND j.digest IS NOT NULL))")
+	}
 	where.and("d.at >= ?", model.Micros(f.Since))
 	if f.Waiting {
 		where.and("NOT " + settled + " AND NOT " + expired)

@@ -28,8 +28,7 @@ type Overview struct {
 	Late      int `json:"late"`
 	Paused    int `json:"paused"`
 	Aside     int `json:"set_aside"`
-	// Dead is the number of dead letters of the last 24 hours that were neither
-	// requeued nor discarded, up to 10,000.
+	// Dead counts the letters of dead.NeedingAttention, up to 10,000.
 	Dead       int   `json:"dead"`
 	Unreadable int64 `json:"unreadable"`
 	// RunningDeleted is the part of Running whose jobs were deleted.
@@ -74,7 +73,7 @@ func (d *Reader) Overview(ctx context.Context, now time.Time) (Overview, error) 
 		}
 		o.RunningDeleted = q.countRunningDeleted()
 		o.Running += o.RunningDeleted
-		o.Dead = q.countDead(&dead.Filter{Since: now.Add(-24 * time.Hour), Waiting: true})
+		o.Dead = q.countDead(new(dead.NeedingAttention(now)))
 		for _, cluster := range slices.Sorted(maps.Keys(slots)) {
 			o.Slots = append(o.Slots, *slots[cluster])
 		}

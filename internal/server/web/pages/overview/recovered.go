@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin/dead"
-	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
@@ -29,7 +28,8 @@ func (s Pages) addDeadLetters(ctx context.Context, rd site.Reader, b *overviewBo
 	if b.Overview.Dead == 0 {
 		return nil
 	}
-	f := dead.Filter{Since: rd.Clock.Now.Add(-24 * time.Hour), Waiting: true, Page: paging.Page{Limit: sortedLetters}}
+	f := dead.NeedingAttention(rd.Clock.Now)
+	f.Limit = sortedLetters
 	page, err := s.Reader.DeadLetters(ctx, f)
 	if err != nil {
 		return fmt.Errorf("reading the dead letters: %w", err)
