@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -26,6 +27,9 @@ type SchedulerOptions struct {
 	// MaxQueuePartitions is the size up to which queues grow with their workers.
 	MaxQueuePartitions int
 
+	// Machine replaces the real host, unless it is nil. Tests in virtual time set it, because
+	// a recent boot or a suspend of the host would make their schedulers wait.
+	Machine *hostclock.Machine
 	// OnEvent is called with every event that the scheduler commits. It must
 	// not block.
 	OnEvent func(run.Event)
@@ -47,7 +51,8 @@ func Scheduler(ctx context.Context, o SchedulerOptions) (err error) {
 	}
 	p.Group.Start(ctx, "watching for the passive mark", p.FailWhenPassive)
 	hasJobFiles := len(o.Jobs) > 0
-	startScheduler(ctx, p, scheduler.Options{Lead: o.Lead, MaxQueuePartitions: o.MaxQueuePartitions, OnEvent: o.OnEvent}, hasJobFiles)
+	machine := cmp.Or(o.Machine, new(hostclock.ThisMachine()))
+	startScheduler(ctx, p, scheduler.Options{Lead: o.Lead, MaxQueuePartitions: o.MaxQueuePartitions, OnEvent: o.OnEvent, Machine: *machine}, hasJobFiles)
 	if hasJobFiles {
 		p.WatchJobFiles(ctx, o.Jobs, o.Depth, p.EnsureTopics)
 	}
@@ -68,7 +73,6 @@ func withPartsInHeartbeats(o process.Options, parts *lifecycle.Parts) process.Op
 // frozen. Otherwise a job that was paused, edited or removed meanwhile would catch up with its old definition.
 func startScheduler(ctx context.Context, p *process.Process, o scheduler.Options, awaitJobFiles bool) {
 	check := p.Health.Add(p.Name)
-	o.Machine = hostclock.ThisMachine()
 	o.Name, o.Host, o.Version, o.Zones = p.Name, p.Options.Host, p.Options.Version, p.Options.Zones
 	o.Kafka, o.Names, o.Shards = p.Kafka, p.Names, p.Topics.Shards
 	o.CreateTopics = p.Options.CreateTopics

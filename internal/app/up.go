@@ -31,6 +31,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/recovery"
 	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/internal/scheduler/hostclock"
 	"github.com/belfry-cron/belfry/internal/server/auth"
 	"github.com/belfry-cron/belfry/internal/server/notify"
 	"github.com/belfry-cron/belfry/internal/worker"
@@ -258,6 +259,7 @@ func (u *up) startActive(ctx context.Context, clusters []string) error {
 	awaitJobFiles := len(o.Jobs) > 0 && len(used) > 0 // without stored jobs, nothing can run with an old definition
 	startScheduler(ctx, p, scheduler.Options{
 		Lead: o.Lead, MaxQueuePartitions: o.MaxQueuePartitions, OnEvent: o.OnSchedule, InProcess: launcher.HasStarted,
+		Machine: hostclock.ThisMachine(),
 	}, awaitJobFiles)
 
 	if err := launcher.OpenExecutors(ctx, true, o.Dir); err != nil {

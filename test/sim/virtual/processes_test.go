@@ -23,6 +23,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/internal/scheduler/hostclock"
 	"github.com/belfry-cron/belfry/internal/server/notify"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/message"
@@ -65,7 +66,9 @@ func (t *trial) runProcess(ctx context.Context, m *member, k kafka.Options) erro
 	}
 	switch role, _, _ := strings.Cut(m.name, "-"); role {
 	case "scheduler":
-		return app.Scheduler(ctx, app.SchedulerOptions{Process: node, Clusters: []string{cluster, spareCluster}, Lead: scheduler.DefaultLead})
+		return app.Scheduler(ctx, app.SchedulerOptions{
+			Process: node, Clusters: []string{cluster, spareCluster}, Lead: scheduler.DefaultLead, Machine: new(hostclock.Machine),
+		})
 	case "worker":
 		node.Drivers = executor.Drivers{
 			job.KindKafka: {Open: message.Open},
