@@ -26,6 +26,7 @@ func TestRootFile(t *testing.T) {
 		}
 	})
 	term := newTerminal(t, repo.Path(t, "."))
+	term.skipUnlessItBuilds()
 	term.env = append(term.env, "TAG="+term.project)
 	for _, name := range []string{"KAFKA", "SERVER", "PROMETHEUS", "ALERTMANAGER"} {
 		term.env = append(term.env, fmt.Sprintf("PORT_%s=%d", name, site.FreePort(t)))

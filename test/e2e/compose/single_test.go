@@ -146,6 +146,7 @@ func TestHostJoinsContainer(t *testing.T) {
 
 func TestCommandInAnotherContainer(t *testing.T) {
 	s := newSingle(t)
+	s.skipUnlessItBuilds()
 	socket := cmp.Or(strings.TrimPrefix(os.Getenv("DOCKER_HOST"), "unix://"), "/var/run/docker.sock")
 	group := strings.TrimSpace(s.run("stat -c %g " + socket))
 	s.write(override, s.block("group_add", "999", group, "/var/run/docker.sock:", socket+":")+`

@@ -42,6 +42,19 @@ func newTerminal(t *testing.T, dir string) *terminal {
 	return term
 }
 
+// skipUnlessItBuilds skips a test that has Compose build an image. Recent versions need buildx for that, and older ones do not.
+func (term *terminal) skipUnlessItBuilds() {
+	const emptyBuild = `printf %s 'services: {probe: {build: {dockerfile_inline: "FROM scratch\nLABEL probe=1"}}}' >probe.yaml
+		docker compose -f probe.yaml build
+		docker image rm "$COMPOSE_PROJECT_NAME-probe"`
+	probe := *term
+	probe.dir = term.t.TempDir()
+	out, err := probe.try(emptyBuild)
+	if err != nil && strings.Contains(out, "buildx") {
+		term.t.Skipf("\nNOTHING WAS TESTED: this version of Compose needs a recent docker buildx\n%s", out)
+	}
+}
+
 func (term *terminal) command(ctx context.Context, script string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "sh", "-ec", script)
 	cmd.Dir, cmd.Env, cmd.WaitDelay = term.dir, term.env, time.Minute
