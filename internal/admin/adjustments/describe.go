@@ -71,10 +71,10 @@ func (w *Writer) describeAdjustment(ctx context.Context, h *Request, j *job.Job,
 // which the new pause overwrites. Otherwise it returns "".
 func (w *Writer) replacedReason(ctx context.Context, h *Request) string {
 	own, _ := w.currentPause(ctx, h.Job) // the pause matters more than its description
-	if own == nil || own.Reason == "" || own.Reason == h.Reason {
+	if own == nil || own.note.Reason == "" || own.note.Reason == h.Reason {
 		return ""
 	}
-	return fmt.Sprintf("this replaces the reason %q of an earlier pause of %s", own.Reason, h.Job)
+	return fmt.Sprintf("this replaces the reason %q of an earlier pause of %s", own.note.Reason, h.Job)
 }
 
 // replacedPause returns the warning for a pause that changes the end of the job's present pause, and says who made that.

@@ -53,22 +53,22 @@ func (w *Writer) keepPause(ctx context.Context, h *Request, q *requests.Draft, j
 		sent.Unchanged = j.Paused
 		return true
 	}
-	note := own.PauseNote
-	if own.unconfirmed && own.Reason == "" {
+	note := own.note
+	if own.unconfirmed && own.note.Reason == "" {
 		sent.Warnings = append(sent.Warnings, "the audit log could not be read, so the pause of "+j.Name+" does not keep its earlier reason")
-	} else if own.Reason != h.Reason {
-		sent.Warnings = append(sent.Warnings, keptReason(j.Name, own.Reason, h.Reason))
+	} else if own.note.Reason != h.Reason {
+		sent.Warnings = append(sent.Warnings, keptReason(j.Name, own.note.Reason, h.Reason))
 	}
 	switch {
 	case own.unconfirmed && own.lastsThrough(until):
 		// The request keeps its own end. The shard keeps the longer pause, unless that has been resumed.
 	case own.lastsThrough(until):
-		sent.Unchanged, sent.Until = true, own.Until
-		q.Request.Until = own.Until
-	case own.Reason == h.Reason: // the sender takes the pause over
+		sent.Unchanged, sent.Until = true, own.note.Until
+		q.Request.Until = own.note.Until
+	case own.note.Reason == h.Reason: // the sender takes the pause over
 		note.PausedBy, note.PausedAt = "", time.Time{}
-	case own.OwnUntil.IsZero():
-		note.ExtendedFor, note.OwnUntil = h.Reason, own.Until
+	case own.note.OwnUntil.IsZero():
+		note.ExtendedFor, note.OwnUntil = h.Reason, own.note.Until
 	}
 	setNote(q, note)
 	return !sent.Unchanged || own.pending
@@ -96,26 +96,26 @@ func (w *Writer) resumeOnly(ctx context.Context, h *Request, q *requests.Draft, 
 		return false, err
 	case own == nil:
 		sent.Unchanged = true
-	case own.Reason != h.Reason && own.ExtendedFor != h.Reason:
-		sent.Unchanged, sent.Until = true, own.Until
+	case own.note.Reason != h.Reason && own.note.ExtendedFor != h.Reason:
+		sent.Unchanged, sent.Until = true, own.note.Until
 	case j.PauseAfterFailures > 0 && own.failures >= j.PauseAfterFailures:
 		// The last run failed while the deployment waited for it. A shard does not pause a job that is paused already.
-		sent.Unchanged, sent.Until = true, own.Until
+		sent.Unchanged, sent.Until = true, own.note.Until
 		sent.Warnings = append(sent.Warnings, fmt.Sprintf(`%s stays paused after %s. Run "belfry resume %[1]s" when it is fixed`, j.Name, run.FailedRuns(own.failures)))
-	case own.Reason == h.Reason:
-	case own.OwnUntil.After(w.author.Now()):
-		restored := jobs.PauseNote{Reason: own.Reason, PausedBy: own.PausedBy, PausedAt: own.PausedAt}
+	case own.note.Reason == h.Reason:
+	case own.note.OwnUntil.After(w.author.Now()):
+		restored := jobs.PauseNote{Reason: own.note.Reason, PausedBy: own.note.PausedBy, PausedAt: own.note.PausedAt}
 		q.Action = audit.JobPause
 		setNote(q, restored)
-		q.Request.Type, q.Request.Until = run.RequestPause, own.OwnUntil
-		sent.Until = own.OwnUntil
+		q.Request.Type, q.Request.Until = run.RequestPause, own.note.OwnUntil
+		sent.Until = own.note.OwnUntil
 	}
 	return !sent.Unchanged, nil
 }
 
 // knownPause is a requested pause, or one after failures.
 type knownPause struct {
-	jobs.PauseNote
+	note jobs.PauseNote
 	// pending means that the job's state does not show the pause yet.
 	pending bool
 	// unconfirmed means that the audit log could not be read, so a resume may be on its way.
@@ -127,10 +127,10 @@ type knownPause struct {
 // lastsThrough reports whether p ends no earlier than a pause that ends at until. A
 // zero end means that a pause lasts until it is resumed.
 func (p *knownPause) lastsThrough(until time.Time) bool {
-	if p.Until.IsZero() || until.IsZero() {
-		return p.Until.IsZero()
+	if p.note.Until.IsZero() || until.IsZero() {
+		return p.note.Until.IsZero()
 	}
-	return !p.Until.Before(until)
+	return !p.note.Until.Before(until)
 }
 
 // currentPause returns the pause that a job will have once its shard has read all requests, or nil. It combines the
@@ -143,22 +143,22 @@ func (w *Writer) currentPause(ctx context.Context, name string) (*knownPause, er
 	case afterFailures, st.Paused && last.Action == "":
 		stored := cmp.Or(st.Pause, &jobstate.Pause{})
 		note := jobs.PauseNote{Reason: stored.Reason, PausedBy: stored.By, PausedAt: stored.At, Until: st.Adjustments.PausedUntil}
-		return &knownPause{PauseNote: note, unconfirmed: err != nil}, err
+		return &knownPause{note: note, unconfirmed: err != nil}, err
 	case last.Action != audit.JobPause:
 		return nil, err
 	}
-	p := &knownPause{PauseNote: jobs.PauseNoteOf(&last), failures: st.Watch.FailuresSinceResume()}
+	p := &knownPause{note: jobs.PauseNoteOf(&last), failures: st.Watch.FailuresSinceResume()}
 	if st.Paused {
-		p.pending = !st.Adjustments.PausedUntil.Equal(p.Until)
-		shardKeptLonger := p.pending && !p.Until.IsZero() && st.PausedThrough(p.Until)
+		p.pending = !st.Adjustments.PausedUntil.Equal(p.note.Until)
+		shardKeptLonger := p.pending && !p.note.Until.IsZero() && st.PausedThrough(p.note.Until)
 		if shardKeptLonger {
-			p.Until = st.Adjustments.PausedUntil
+			p.note.Until = st.Adjustments.PausedUntil
 		}
 		return p, nil
 	}
 	p.pending = true
 	j, err := w.sender.Jobs.Quick(ctx, name)
-	hasEnded := !p.Until.IsZero() && !p.Until.After(w.author.Now())
+	hasEnded := !p.note.Until.IsZero() && !p.note.Until.After(w.author.Now())
 	ofDeletedJob := errState == nil && last.At.Before(j.AppliedAt) // an earlier job of this name
 	if hasEnded || ofDeletedJob {
 		return nil, err

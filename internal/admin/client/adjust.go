@@ -28,7 +28,7 @@ func (c Writer) Adjust(ctx context.Context, h adjustments.Request) (requests.Rec
 	if !known {
 		return requests.Receipt{}, fmt.Errorf("unknown verb %q", h.Verb)
 	}
-	p := post{call: callTo(route, h.Job), key: h.Key, keepLonger: h.Bulk, SendOptions: h.SendOptions}
+	p := post{call: callTo(route, h.Job), key: h.Key, keepLonger: h.Bulk, options: h.SendOptions}
 	switch {
 	case h.Verb == adjustments.Resume && h.Reason != "":
 		p.call.query = given("reason", h.Reason)
@@ -62,7 +62,7 @@ func routeOfVerb(verb adjustments.Verb) (route routes.Route, known bool) {
 // HoldAll begins or ends a hold of many jobs, with one request for each thousand. It returns the receipts up to the
 // first request that fails. The caller sends the rest with Adjust, which says what is wrong.
 func (c Writer) HoldAll(ctx context.Context, h adjustments.Request, jobs []string) (receipts []requests.Receipt) {
-	p := post{call: callTo(routes.HoldJobs), keepLonger: h.Bulk, SendOptions: h.SendOptions}
+	p := post{call: callTo(routes.HoldJobs), keepLonger: h.Bulk, options: h.SendOptions}
 	if h.Verb == adjustments.Release {
 		p.call = callTo(routes.ReleaseJobs)
 	}

@@ -19,20 +19,20 @@ type post struct {
 	call       call
 	key        string
 	keepLonger bool
-	requests.SendOptions
+	options    requests.SendOptions
 }
 
 // header returns the fields that carry the options of the request. A dry run has no idempotency key.
 func (p *post) header() http.Header {
 	header := http.Header{}
-	if !p.DryRun {
+	if !p.options.DryRun {
 		maps.Copy(header, keyed(p.key))
 	}
-	if p.Batch != nil {
-		header.Set(routes.BatchAgeHeader, strconv.FormatInt(p.Batch.Age().Milliseconds(), 10))
+	if p.options.Batch != nil {
+		header.Set(routes.BatchAgeHeader, strconv.FormatInt(p.options.Batch.Age().Milliseconds(), 10))
 	}
 	var prefer []string
-	if p.Recalls != nil {
+	if p.options.Recalls != nil {
 		prefer = append(prefer, routes.PreferAsync)
 	}
 	if p.keepLonger {
@@ -49,7 +49,7 @@ func (p *post) header() http.Header {
 // the result is then change.ErrWouldSend.
 func (c Writer) postOrCheck(ctx context.Context, p post, answer any) error {
 	r := p.call.withHeader(p.header())
-	if !p.DryRun {
+	if !p.options.DryRun {
 		return c.client.do(ctx, r, answer)
 	}
 	r.dryRun, r.query = true, given("dry_run", "true")
@@ -64,7 +64,7 @@ func (c Writer) postOrCheck(ctx context.Context, p post, answer any) error {
 // postRequest sends a request whose answer is a receipt. A dry run that passes returns change.ErrWouldSend with it.
 func (c Writer) postRequest(ctx context.Context, p post) (sent requests.Receipt, err error) {
 	err = c.postOrCheck(ctx, p, &sent)
-	if err == nil && p.DryRun {
+	if err == nil && p.options.DryRun {
 		return sent, change.ErrWouldSend
 	}
 	return sent, err

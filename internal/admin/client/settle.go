@@ -49,7 +49,7 @@ func (c Writer) settleLetters(ctx context.Context, letters []dead.Letter, o dead
 		} `json:"refused"`
 	}
 	p := post{call: callTo(route).withBody(map[string]any{"letters": ids, "to": o.To, "ignore_needs": o.IgnoreNeeds})}
-	p.DryRun = o.DryRun
+	p.options.DryRun = o.DryRun
 	if err := c.postOrCheck(ctx, p, &answer); err != nil {
 		return nil, err
 	}
@@ -100,7 +100,7 @@ func (c Writer) settleRun(ctx context.Context, l *dead.Letter, o dead.SettleOpti
 		Runs        []run.ID `json:"runs"`
 		IgnoreNeeds bool     `json:"ignore_needs,omitzero"`
 	}{[]run.ID{l.Run.ID}, o.IgnoreNeeds}
-	if err := c.postOrCheck(ctx, post{call: callTo(routes.RequeueDead).withBody(body), SendOptions: sending}, &bulk); err != nil {
+	if err := c.postOrCheck(ctx, post{call: callTo(routes.RequeueDead).withBody(body), options: sending}, &bulk); err != nil {
 		return requests.Receipt{}, ifNotRepeated(err, routes.RequeueDead, l.Run.ID)
 	}
 	if len(bulk.Asked) == 0 {

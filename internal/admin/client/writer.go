@@ -106,7 +106,7 @@ func (c Writer) Trigger(ctx context.Context, name string, o requests.RunOptions)
 			requests.NeedsOptions
 		}{o.Env, o.Params, o.Hosts, o.At, o.NeedsOptions}
 	}
-	sent, err := c.postJob(ctx, name, post{call: callTo(routes.RunJob, name).withBody(body), key: o.Key, SendOptions: o.SendOptions})
+	sent, err := c.postJob(ctx, name, post{call: callTo(routes.RunJob, name).withBody(body), key: o.Key, options: o.SendOptions})
 	return sent, ifSkipped(err, name)
 }
 
@@ -135,7 +135,7 @@ func (c Writer) Replay(ctx context.Context, r runs.Ref, _ job.Job, o requests.Re
 
 // rerunPost returns the request for a requeue or a replay.
 func rerunPost(route routes.Route, id run.ID, o requests.RerunOptions) post {
-	p := post{call: callTo(route, string(id)), key: o.Key, SendOptions: o.SendOptions}
+	p := post{call: callTo(route, string(id)), key: o.Key, options: o.SendOptions}
 	if o.IgnoreNeeds {
 		p.call.query = given("ignore_needs", "true")
 	}
@@ -160,7 +160,7 @@ func (c Writer) DeleteOutput(ctx context.Context, r runs.Ref) (output.Deleted, e
 
 // Discard tells the server that a dead run will not be repeated, which closes its dead letter.
 func (c Writer) Discard(ctx context.Context, r runs.Ref, o requests.SendOptions) (requests.Receipt, error) {
-	return c.postRun(ctx, r, post{call: callTo(routes.DiscardRun, string(r.ID)), SendOptions: o})
+	return c.postRun(ctx, r, post{call: callTo(routes.DiscardRun, string(r.ID)), options: o})
 }
 
 // Backfill asks the server to run past due times of a job.

@@ -72,9 +72,9 @@ func aheadOrBehind(ahead time.Duration) string {
 	return ahead.Round(time.Second).String() + " ahead of"
 }
 
-// clockWaits returns a problem for each scheduler on which jobs wait because of its clock: that has jumped, or shows a
+// checkClockWaits returns a problem for each scheduler on which jobs wait because of its clock: that has jumped, or shows a
 // time before due times that are already decided. Only a person can say which time is right.
-func (f *Facts) clockWaits() (all []problem) {
+func checkClockWaits(f *Facts) (all []problem) {
 	for _, m := range f.live(member.RoleScheduler) {
 		if m.ClockDoubt != nil {
 			all = append(all, clockDoubt(&m))

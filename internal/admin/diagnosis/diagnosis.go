@@ -114,31 +114,31 @@ func Check(f *Facts) []topicadmin.Finding {
 	}
 	active := f.Standby == nil
 	members, jobs := !f.MembersUnknown, !f.JobsUnknown
-	withoutOutput := f.deniedOutput()
-	onHosts := slices.Concat(f.hosts(), f.unknown(), f.byProblem(f.failedHosts), f.byProblem((*Job).starvation))
+	withoutOutput := checkDeniedOutput(f)
+	onHosts := slices.Concat(checkHosts(f), checkUnknownRuns(f), f.byProblem(f.failedHosts), f.byProblem((*Job).starvation))
 	for _, c := range []struct {
 		name     string
 		known    bool
 		problems []problem
 	}{
-		{topicadmin.PassiveCheck, f.ExplainsMark(), f.standby()},
-		{"schedulers and workers", members && active, f.living()},
-		{"shards", members && active, f.shards()},
-		{ClockWaitCheck, members && f.clockWaits() != nil, f.clockWaits()},
-		{"job files", members, f.jobFiles()},
-		{"clusters", members, append(f.closed(), f.deniedWorkers()...)},
-		{"timers", members && f.timers() != nil, f.timers()},
-		{partitionsCheck, members, f.partitions()},
-		{ExecutorsCheck, members, f.executors()},
-		{PartsCheck, members && f.parts() != nil, f.parts()},
-		{MemoryCheck, members && f.shortOfMemory() != nil, f.shortOfMemory()},
+		{topicadmin.PassiveCheck, f.ExplainsMark(), checkStandby(f)},
+		{"schedulers and workers", members && active, checkLiveSchedulers(f)},
+		{"shards", members && active, checkShards(f)},
+		{ClockWaitCheck, members && checkClockWaits(f) != nil, checkClockWaits(f)},
+		{"job files", members, checkJobFiles(f)},
+		{"clusters", members, append(checkClosedAccess(f), checkDeniedWorkers(f)...)},
+		{"timers", members && checkTimers(f) != nil, checkTimers(f)},
+		{partitionsCheck, members, checkPartitions(f)},
+		{ExecutorsCheck, members, checkExecutors(f)},
+		{PartsCheck, members && checkParts(f) != nil, checkParts(f)},
+		{MemoryCheck, members && checkMemory(f) != nil, checkMemory(f)},
 		{outputCheck, members && len(withoutOutput) > 0, withoutOutput},
-		{unservedCheck, members && jobs && active, f.unserved()},
+		{unservedCheck, members && jobs && active, checkUnservedClusters(f)},
 		{expectedCheck, jobs && len(onHosts) > 0, onHosts},
-		{slotsCheck, members && jobs && !f.kafkaDelaysRuns(), f.busy()},
-		{SharesCheck, members && f.shares() != nil, f.shares()},
-		{asideCheck, jobs, f.aside()},
-		{needsCheck, jobs && f.Graph != nil, append(f.needs(), f.blocked()...)},
+		{slotsCheck, members && jobs && !f.kafkaDelaysRuns(), checkOverdueRuns(f)},
+		{SharesCheck, members && checkShares(f) != nil, checkShares(f)},
+		{asideCheck, jobs, checkJobsSetAside(f)},
+		{needsCheck, jobs && f.Graph != nil, append(checkNeeds(f), checkBlockedJobs(f)...)},
 	} {
 		if !c.known {
 			continue
@@ -207,9 +207,9 @@ func (f *Facts) workers() map[string][]*member.Heartbeat {
 	return all
 }
 
-// living returns a problem if no scheduler or no worker is alive, or if there is
+// checkLiveSchedulers returns a problem if no scheduler or no worker is alive, or if there is
 // only one scheduler although the caller wants a spare one.
-func (f *Facts) living() []problem {
+func checkLiveSchedulers(f *Facts) []problem {
 	const start = "start one with \"belfry scheduler\"; see docs/runbooks/NoScheduler.md"
 	schedulers := f.live(member.RoleScheduler)
 	switch {
@@ -225,17 +225,17 @@ func (f *Facts) living() []problem {
 	return nil
 }
 
-// shards returns a problem if some shards have no scheduler as their owner, so that their jobs are not scheduled.
-func (f *Facts) shards() []problem {
+// checkShards returns a problem if some shards have no scheduler as their owner, so that their jobs are not scheduled.
+func checkShards(f *Facts) []problem {
 	if len(f.Members.Unowned) == 0 {
 		return nil
 	}
 	return []problem{{fmt.Sprintf("some jobs are not being scheduled: no scheduler owns %d of the shards (groups of jobs)", len(f.Members.Unowned)), "check the schedulers with \"belfry members\"; see docs/runbooks/ShardsWithoutOwner.md"}}
 }
 
-// jobFiles returns a problem for each scheduler that cannot apply the job files which it
+// checkJobFiles returns a problem for each scheduler that cannot apply the job files which it
 // watches. A caller with a scope gets one problem without names of files.
-func (f *Facts) jobFiles() []problem {
+func checkJobFiles(f *Facts) []problem {
 	var all []problem
 	for _, m := range f.live(member.RoleScheduler) {
 		switch {
@@ -292,9 +292,9 @@ func (f *Facts) sees(cluster string) bool {
 	return f.seesAllJobs() || slices.ContainsFunc(f.Jobs, func(j Job) bool { return j.Cluster == cluster })
 }
 
-// closed returns a problem for each cluster to whose queue a scheduler cannot write, as
+// checkClosedAccess returns a problem for each cluster to whose queue a scheduler cannot write, as
 // when it lacks a right in Kafka. The runs of that cluster wait.
-func (f *Facts) closed() []problem {
+func checkClosedAccess(f *Facts) []problem {
 	var all []problem
 	for _, c := range f.Members.Closed {
 		p := problem{fmt.Sprintf("runs of %s wait: %s", c.Cluster, c.Why), "grant the rights that belfry acls scheduler prints"}
@@ -305,17 +305,17 @@ func (f *Facts) closed() []problem {
 	return all
 }
 
-// deniedWorkers returns a problem for each cluster with workers that look
+// checkDeniedWorkers returns a problem for each cluster with workers that look
 // alive, but that Kafka does not allow to claim runs.
-func (f *Facts) deniedWorkers() []problem {
+func checkDeniedWorkers(f *Facts) []problem {
 	return f.ofWorkers(func(w *member.Listed) bool { return w.ClaimsDenied },
 		"Kafka denies access to these workers of cluster %s, so they cannot start runs",
 		`grant the rights that "belfry acls worker" prints. The workers' logs have Kafka's error`)
 }
 
-// deniedOutput returns a problem for each cluster with workers that run jobs,
+// checkDeniedOutput returns a problem for each cluster with workers that run jobs,
 // but that Kafka does not allow to store their output.
-func (f *Facts) deniedOutput() []problem {
+func checkDeniedOutput(f *Facts) []problem {
 	return f.ofWorkers(func(w *member.Listed) bool { return w.OutputDenied },
 		"the logs of runs are incomplete, because Kafka does not let these workers of cluster %s write output",
 		`grant the rights that "belfry acls worker" prints. This clears when the worker next writes output`)
@@ -334,9 +334,9 @@ func (f *Facts) ofWorkers(affected func(*member.Listed) bool, what, remedy strin
 	return withNames(names)
 }
 
-// unserved returns the problems of jobs that no live worker can run, such as for a missing label, grouped
+// checkUnservedClusters returns the problems of jobs that no live worker can run, such as for a missing label, grouped
 // by cause. Paused jobs and those that wait for a drained worker are no problem.
-func (f *Facts) unserved() []problem {
+func checkUnservedClusters(f *Facts) []problem {
 	workers := f.workers()
 	return f.byProblem(func(j *Job) problem {
 		switch {
@@ -360,8 +360,8 @@ func (f *Facts) unserved() []problem {
 	})
 }
 
-// aside returns the problems of jobs that their scheduler has stopped because of an error, grouped by that error.
-func (f *Facts) aside() []problem {
+// checkJobsSetAside returns the problems of jobs that their scheduler has stopped because of an error, grouped by that error.
+func checkJobsSetAside(f *Facts) []problem {
 	return f.byProblem(func(j *Job) problem {
 		if j.Aside == "" {
 			return problem{}

@@ -27,8 +27,8 @@ func (f *Facts) HostsDown() (names []string) {
 	return slices.Compact(names)
 }
 
-// hosts returns the problems of jobs that run on every host, and of whose hosts some are down.
-func (f *Facts) hosts() []problem {
+// checkHosts returns the problems of jobs that run on every host, and of whose hosts some are down.
+func checkHosts(f *Facts) []problem {
 	return f.byProblem(func(j *Job) problem {
 		switch down := f.hostsDown(j); {
 		case j.Paused || len(down) == 0:
@@ -127,9 +127,9 @@ func UnknownRuns(active []jobstate.Active) (all []UnknownRun) {
 	return all
 }
 
-// unknown returns a problem for each silent host with started runs, and a separate one for those that hold a
+// checkUnknownRuns returns a problem for each silent host with started runs, and a separate one for those that hold a
 // lock. Such runs stay unfinished until the host returns or somebody cancels them.
-func (f *Facts) unknown() []problem {
+func checkUnknownRuns(f *Facts) []problem {
 	runs := map[problem][]string{}
 	for i := range f.Jobs {
 		for _, r := range f.Jobs[i].Unknown {

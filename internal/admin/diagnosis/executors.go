@@ -11,9 +11,9 @@ import (
 // ExecutorsCheck is the name of the check for executors whose service is down.
 const ExecutorsCheck = "executors"
 
-// executors returns a problem for each kind of executor, such as containers, whose service is down on live
+// checkExecutors returns a problem for each kind of executor, such as containers, whose service is down on live
 // workers. It quotes the error of the first worker, unless the caller has a scope.
-func (f *Facts) executors() []problem {
+func checkExecutors(f *Facts) []problem {
 	workers, first := map[string][]string{}, map[string]string{}
 	for _, w := range f.live(member.RoleWorker) {
 		for kind, text := range w.Unhealthy {

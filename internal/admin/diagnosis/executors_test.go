@@ -17,12 +17,12 @@ func TestUnhealthyExecutors(t *testing.T) {
 		m.Heartbeat = member.Heartbeat{ID: id, Role: member.RoleWorker, Cluster: "a", Unhealthy: map[string]string{"container": "no /run/d.sock"}}
 		f.Members.Members = append(f.Members.Members, m)
 	}
-	require.Len(t, f.executors(), 1)
-	require.Equal(t, "the executor container is unhealthy and cannot run jobs on w1, w2: no /run/d.sock", f.executors()[0].what)
-	require.Equal(t, "no worker of cluster a has a healthy executor container, which these jobs need: thumbs", f.unserved()[0].what)
+	require.Len(t, checkExecutors(&f), 1)
+	require.Equal(t, "the executor container is unhealthy and cannot run jobs on w1, w2: no /run/d.sock", checkExecutors(&f)[0].what)
+	require.Equal(t, "no worker of cluster a has a healthy executor container, which these jobs need: thumbs", checkUnservedClusters(&f)[0].what)
 
 	f.Limited = true
-	require.NotContains(t, f.executors()[0].what, "d.sock")
+	require.NotContains(t, checkExecutors(&f)[0].what, "d.sock")
 	f.Jobs = nil
-	require.Empty(t, f.executors())
+	require.Empty(t, checkExecutors(&f))
 }

@@ -10,8 +10,8 @@ import (
 // MemoryCheck is the name of the check for workers that delay starts because they are short of memory.
 const MemoryCheck = "memory"
 
-// shortOfMemory returns a problem that names the live workers which delay starts because they are short of memory, or nil.
-func (f *Facts) shortOfMemory() []problem {
+// checkMemory returns a problem that names the live workers which delay starts because they are short of memory, or nil.
+func checkMemory(f *Facts) []problem {
 	var workers []string
 	for _, w := range f.live(member.RoleWorker) {
 		if w.MemoryPressure && f.sees(w.Cluster) {

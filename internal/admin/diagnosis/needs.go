@@ -12,9 +12,9 @@ import (
 // there are about needs.
 const namedInCycle, maxNeedProblems = 20, 20
 
-// needs returns the problems of the dependencies between jobs: cycles, needs of missing jobs, and too many dependants. Each
+// checkNeeds returns the problems of the dependencies between jobs: cycles, needs of missing jobs, and too many dependants. Each
 // write refuses these, but two edits at the same time or other writers can still bring them about.
-func (f *Facts) needs() []problem {
+func checkNeeds(f *Facts) []problem {
 	if f.Graph == nil {
 		return nil
 	}
@@ -46,8 +46,8 @@ func (f *Facts) needs() []problem {
 	return all
 }
 
-// blocked returns one problem that names the jobs with runs which a dependency blocks, or has caused to be skipped.
-func (f *Facts) blocked() []problem {
+// checkBlockedJobs returns one problem that names the jobs with runs which a dependency blocks, or has caused to be skipped.
+func checkBlockedJobs(f *Facts) []problem {
 	return f.byProblem(func(j *Job) problem {
 		if !j.Blocked {
 			return problem{}

@@ -26,9 +26,9 @@ func Blocks(f topicadmin.Finding) bool {
 	return f.Problem != "" && !slices.Contains([]string{partitionsCheck, ExecutorsCheck, PartsCheck, MemoryCheck, SharesCheck, outputCheck, expectedCheck, NoticesCheck}, f.Check)
 }
 
-// partitions returns a problem for each cluster that has more workers than its queues have
+// checkPartitions returns a problem for each cluster that has more workers than its queues have
 // partitions. Each partition goes to one worker, so the others get no runs.
-func (f *Facts) partitions() []problem {
+func checkPartitions(f *Facts) []problem {
 	var all []problem
 	clusters := f.workers()
 	for _, cluster := range slices.Sorted(maps.Keys(clusters)) {

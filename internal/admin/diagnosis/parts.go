@@ -26,9 +26,9 @@ func Parts(r *member.PartsReport, now time.Time) (findings []topicadmin.Finding)
 	return findings
 }
 
-// parts returns a problem for each optional part that is down in schedulers or workers, with the error
+// checkParts returns a problem for each optional part that is down in schedulers or workers, with the error
 // of the first of them. Errors name files, so a caller with a scope gets none.
-func (f *Facts) parts() (all []problem) {
+func checkParts(f *Facts) (all []problem) {
 	if f.Limited {
 		return nil
 	}

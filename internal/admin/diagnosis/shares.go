@@ -13,10 +13,10 @@ import (
 // SharesCheck is the name of the check for jobs whose runs are stuck in their slots, or print more than a worker stores.
 const SharesCheck = "shares of jobs"
 
-// shares returns a problem for each job that takes more than its share of a worker: its runs are stuck in their slots,
+// checkShares returns a problem for each job that takes more than its share of a worker: its runs are stuck in their slots,
 // or print more than the worker stores. Members has only the jobs that the caller may see.
-func (f *Facts) shares() []problem {
-	all, talkers := f.stuckRuns(), map[string][]string{}
+func checkShares(f *Facts) []problem {
+	all, talkers := checkStuckRuns(f), map[string][]string{}
 	for _, w := range f.live(member.RoleWorker) {
 		for _, name := range w.OverBudget {
 			talkers[name] = append(talkers[name], w.ID)
@@ -31,9 +31,9 @@ func (f *Facts) shares() []problem {
 	return all
 }
 
-// stuckRuns returns a problem for each job of which workers report runs that seem stuck.
+// checkStuckRuns returns a problem for each job of which workers report runs that seem stuck.
 // It adds up the runs of all workers, and names the oldest.
-func (f *Facts) stuckRuns() (all []problem) {
+func checkStuckRuns(f *Facts) (all []problem) {
 	jobs, workers := map[string]member.StuckJob{}, map[string][]string{}
 	for _, w := range f.live(member.RoleWorker) {
 		for _, stuck := range slices.Concat(w.Runs.Stuck, w.Retries.Stuck, w.Heavy.Stuck, w.Calls.Stuck) {

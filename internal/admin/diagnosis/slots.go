@@ -40,7 +40,7 @@ func (j *Job) SetAttempts(active []jobstate.Active) {
 
 // pool is one kind of slots of a worker, with the flag that sets their number.
 type pool struct {
-	member.Slots
+	reported   member.Slots
 	name, flag string
 }
 
@@ -59,9 +59,9 @@ func poolOf(w *member.Heartbeat, j *Job, a Attempt) pool {
 	return pool{w.Runs, "slots", "--slots"}
 }
 
-// busy returns the problems of jobs whose dispatched runs are overdue although a matching worker is alive, as
+// checkOverdueRuns returns the problems of jobs whose dispatched runs are overdue although a matching worker is alive, as
 // when all its slots are taken. A job that only waits for its own runs is left out.
-func (f *Facts) busy() []problem {
+func checkOverdueRuns(f *Facts) []problem {
 	workers := f.workers()
 	running := slices.DeleteFunc(slices.Clone(f.Jobs), func(j Job) bool { return len(j.Running) == 0 })
 	return f.byProblem(func(j *Job) problem {
@@ -72,7 +72,7 @@ func (f *Facts) busy() []problem {
 			otherHost := j.Next.Worker != "" && j.Next.Worker != w.ID
 			return otherHost || w.ClaimsDenied || !w.TakesRuns() || !j.Need.MetBy(w)
 		})
-		belowShare := func(w *member.Heartbeat) bool { return !poolOf(w, j, j.Next).Limits(j.Name) }
+		belowShare := func(w *member.Heartbeat) bool { return !poolOf(w, j, j.Next).reported.Limits(j.Name) }
 		if !slices.ContainsFunc(able, belowShare) { // the job only waits for its own runs, which are named if they are stuck
 			return problem{}
 		}
@@ -85,8 +85,8 @@ func (f *Facts) busy() []problem {
 func (f *Facts) whyOverdue(j *Job, workers []*member.Heartbeat, running []Job) problem {
 	var free, unused int
 	for _, w := range workers {
-		free += max(poolOf(w, j, j.Next).FreeFor(j.Name), 0)
-		unused += poolOf(w, j, j.Next).Unused
+		free += max(poolOf(w, j, j.Next).reported.FreeFor(j.Name), 0)
+		unused += poolOf(w, j, j.Next).reported.Unused
 	}
 	subject := "the workers of cluster " + j.Cluster
 	hasMemory := func(w *member.Heartbeat) bool { return !w.MemoryPressure || w.HasCallSlots(j.Need.Kind) }
@@ -155,7 +155,7 @@ func orphanedSlots(j *Job, workers []*member.Heartbeat, running []Job) (orphans,
 		}
 	}
 	for _, w := range workers {
-		unexplained := poolOf(w, j, j.Next).Total - inPool[w.ID]
+		unexplained := poolOf(w, j, j.Next).reported.Total - inPool[w.ID]
 		orphans += max(0, min(unexplained, w.Running()-onWorker[w.ID]))
 		known += inPool[w.ID]
 	}

@@ -56,7 +56,7 @@ func (f *Facts) ExplainsMark() bool {
 // StandbyReady returns the headline for a passive Kafka that could take over now, with the lag of
 // its copy and the command for that. In any other case it returns "".
 func (f *Facts) StandbyReady() string {
-	if !f.ExplainsMark() || f.MembersUnknown || len(f.standby()) > 0 {
+	if !f.ExplainsMark() || f.MembersUnknown || len(checkStandby(f)) > 0 {
 		return ""
 	}
 	return fmt.Sprintf("This standby is ready, and its copy lags by %s. If the first Kafka is lost, %s", f.copyLag(), f.howToRecover())
@@ -72,9 +72,9 @@ func (f *Facts) howToRecover() string {
 	return "stop its schedulers and workers, and run: " + f.Standby.RecoverCommand()
 }
 
-// standby returns what keeps a passive Kafka from taking over: an unfinished move, a missing or lagging
+// checkStandby returns what keeps a passive Kafka from taking over: an unfinished move, a missing or lagging
 // copy, or missing schedulers and workers. It returns nil for an active Kafka.
-func (f *Facts) standby() (all []problem) {
+func checkStandby(f *Facts) (all []problem) {
 	switch s := f.Standby; {
 	case !f.ExplainsMark():
 		return nil
@@ -97,12 +97,12 @@ func (f *Facts) standby() (all []problem) {
 			"if the first Kafka works, check MirrorMaker. If it is lost, " + f.howToRecover(),
 		})
 	}
-	return append(all, f.missingOnStandby()...)
+	return append(all, checkMissingOnStandby(f)...)
 }
 
-// missingOnStandby returns a problem if no scheduler waits on the standby, and one for each cluster that has
+// checkMissingOnStandby returns a problem if no scheduler waits on the standby, and one for each cluster that has
 // workers on the first Kafka and none here. Jobs could not run after a recovery.
-func (f *Facts) missingOnStandby() (all []problem) {
+func checkMissingOnStandby(f *Facts) (all []problem) {
 	s := f.Standby
 	if len(s.Schedulers) == 0 {
 		what := fmt.Sprintf(`no scheduler waits on this standby, whose copy lags by %s; "belfry recover" would need one`, f.copyLag())

@@ -6,8 +6,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 )
 
-// timers returns a problem if a scheduler has jobs with timers, but cannot read the topics for them, so that no timer fires.
-func (f *Facts) timers() []problem {
+// checkTimers returns a problem if a scheduler has jobs with timers, but cannot read the topics for them, so that no timer fires.
+func checkTimers(f *Facts) []problem {
 	if !slices.ContainsFunc(f.live(member.RoleScheduler), func(m member.Listed) bool { return m.TimersWait }) {
 		return nil
 	}

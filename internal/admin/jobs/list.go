@@ -12,7 +12,7 @@ import (
 
 // List reads the jobs of a filter from Kafka, sorted by name, each with its pause and its next due time.
 func List(ctx context.Context, t *scan.Topics, f Filter) ([]JobStatus, error) {
-	all, _, err := listJobs(ctx, t, f, func(j *scannedJob) JobStatus { return j.JobStatus })
+	all, _, err := listJobs(ctx, t, f, func(j *scannedJob) JobStatus { return j.state.JobStatus })
 	return all, err
 }
 
@@ -27,9 +27,9 @@ func ListStates(ctx context.Context, t *scan.Topics, f Filter) (JobStates, error
 	work := map[string]unfinishedWork{}
 	jobs, scan, err := listJobs(ctx, t, f, func(j *scannedJob) JobState {
 		if !j.work.isEmpty() {
-			work[j.Job.Job.Name] = j.work
+			work[j.state.Job.Job.Name] = j.work
 		}
-		return j.JobState
+		return j.state
 	})
 	if err != nil {
 		return JobStates{}, err
@@ -64,8 +64,8 @@ func listJobs[T any](ctx context.Context, t *scan.Topics, f Filter, rowOf func(*
 	names := slices.Sorted(maps.Keys(stored.records))
 	rows, filled := make([]T, len(names)), make([]bool, len(names))
 	scan.visit = func(j *scannedJob) {
-		i, found := slices.BinarySearch(names, j.Job.Job.Name)
-		inCluster := f.Cluster == "" || j.Job.Job.Cluster == f.Cluster
+		i, found := slices.BinarySearch(names, j.state.Job.Job.Name)
+		inCluster := f.Cluster == "" || j.state.Job.Job.Cluster == f.Cluster
 		if found && inCluster {
 			rows[i], filled[i] = rowOf(j), true
 		}

@@ -42,7 +42,7 @@ func ReadSample(ctx context.Context, t *scan.Topics, factsOf func(*JobState) dia
 		return Sample{}, fmt.Errorf("reading the jobs: %w", err)
 	}
 	scan, chosen := newJobScan(ctx, t, nil), sampler{groups: map[jobGroup][]*scannedJob{}}
-	scan.visit = func(j *scannedJob) { chosen.offer(j, factsOf(&j.JobState)) }
+	scan.visit = func(j *scannedJob) { chosen.offer(j, factsOf(&j.state)) }
 	for _, partitions := range passes {
 		stored, err := scan.definitions(ctx, partitions)
 		if err != nil {
@@ -60,8 +60,8 @@ func ReadSample(ctx context.Context, t *scan.Topics, factsOf func(*JobState) dia
 	sample := Sample{Graph: graph, Locks: scan.locks, Unlisted: scan.unlisted, RunningDeleted: scan.runningDeleted}
 	work := map[string]unfinishedWork{}
 	for _, j := range chosen.all() {
-		sample.Jobs = append(sample.Jobs, j.JobState)
-		work[j.Job.Job.Name] = j.work
+		sample.Jobs = append(sample.Jobs, j.state)
+		work[j.state.Job.Job.Name] = j.work
 	}
 	return sample, scan.addWaits(ctx, sample.Jobs, work)
 }
@@ -101,15 +101,15 @@ type jobGroup struct {
 // offer keeps a copy of a job if it has details of its own, such as running attempts, or is
 // among the first by name of the jobs that are in the same condition.
 func (s *sampler) offer(j *scannedJob, facts diagnosis.Job) {
-	if facts.Individual() || len(j.LostCommands) > 0 {
+	if facts.Individual() || len(j.state.LostCommands) > 0 {
 		s.individual = append(s.individual, new(*j))
 		return
 	}
-	group, size := jobGroup{facts: facts.Group(), health: j.Health()}, max(diagnosis.GroupSize, MaxTroubled)
+	group, size := jobGroup{facts: facts.Group(), health: j.state.Health()}, max(diagnosis.GroupSize, MaxTroubled)
 	if group.health.Stalled {
 		size = MaxStalled
 	}
-	if j.Late {
+	if j.state.Late {
 		group.waits = kindsOfWaits(j.work.runs)
 	}
 	first := s.groups[group]
@@ -142,7 +142,7 @@ func (s *sampler) all() []*scannedJob {
 }
 
 // byName compares two scanned jobs by their names, for sorting.
-func byName(a, b *scannedJob) int { return cmp.Compare(a.Job.Job.Name, b.Job.Job.Name) }
+func byName(a, b *scannedJob) int { return cmp.Compare(a.state.Job.Job.Name, b.state.Job.Job.Name) }
 
 // MaxTroubled is how many jobs of each condition a Status lists.
 const MaxTroubled = 8

@@ -17,8 +17,8 @@ import (
 
 // scannedJob is a job without its Wait, which depends on other jobs.
 type scannedJob struct {
-	JobState
-	work unfinishedWork
+	state JobState
+	work  unfinishedWork
 }
 
 // unfinishedWork is what the Wait of a job is about.
@@ -133,10 +133,10 @@ func startedRuns(st *jobstate.JobState) []ledger.Run {
 // All jobs share one variable, so that a scan of many allocates little.
 func (s *jobScan) emit(j *topic.Job, st *jobstate.JobState) {
 	one := &s.current
-	*one = scannedJob{JobState: s.builder.State(*j, st), work: unfinishedWork{health.Unfinished(st), st.Timers.WhyDueWait()}}
-	one.Active = st.ActiveByDue()
-	one.Last = st.LastResult() // a copy, so that the others are freed
-	one.CountUnlisted(st)
+	*one = scannedJob{state: s.builder.State(*j, st), work: unfinishedWork{health.Unfinished(st), st.Timers.WhyDueWait()}}
+	one.state.Active = st.ActiveByDue()
+	one.state.Last = st.LastResult() // a copy, so that the others are freed
+	one.state.CountUnlisted(st)
 	s.visit(one)
 }
 

@@ -37,7 +37,7 @@ const maxChunk = 256 << 10
 // pointer is an io.Reader. The error is an *Error or that of r.
 func Read(r io.Reader, l Limits) (net.Buffers, error) {
 	var chunks net.Buffers
-	s := scanner{Limits: l}
+	s := scanner{limits: l}
 	chunk := make([]byte, 0, 1<<10)
 	for {
 		room := chunk[len(chunk):cap(chunk)]
@@ -57,11 +57,11 @@ func Read(r io.Reader, l Limits) (net.Buffers, error) {
 }
 
 // Check returns an *Error if a text that is already in memory exceeds the limits.
-func Check(text []byte, l Limits) error { return (&scanner{Limits: l}).scan(text) }
+func Check(text []byte, l Limits) error { return (&scanner{limits: l}).scan(text) }
 
 // scanner counts brackets and commas outside of strings.
 type scanner struct {
-	Limits
+	limits          Limits
 	quoted, escaped bool
 	depth           int
 	commas          [MaxDepth + 1]int // of the open array or object at each depth
@@ -106,10 +106,10 @@ func (s *scanner) value(c byte, offset int) error {
 		s.commas[s.depth] = 0
 	}
 	switch s.values++; {
-	case s.commas[s.depth] >= s.Items:
-		return &Error{format: "has an array or object with more than %d entries", limit: s.Items}
-	case s.values > s.Values:
-		return &Error{format: "has more than %d values", limit: s.Values}
+	case s.commas[s.depth] >= s.limits.Items:
+		return &Error{format: "has an array or object with more than %d entries", limit: s.limits.Items}
+	case s.values > s.limits.Values:
+		return &Error{format: "has more than %d values", limit: s.limits.Values}
 	case s.depth > itemDepth:
 		return nil
 	}
@@ -121,10 +121,10 @@ func (s *scanner) value(c byte, offset int) error {
 // size checks the text and its current item up to an offset.
 func (s *scanner) size(offset int) error {
 	switch {
-	case offset > s.Bytes:
-		return &Error{TooLarge: true, format: "is longer than %d bytes", limit: s.Bytes}
-	case offset-s.item > s.ItemBytes:
-		return &Error{TooLarge: true, format: "has an entry that is longer than %d bytes", limit: s.ItemBytes}
+	case offset > s.limits.Bytes:
+		return &Error{TooLarge: true, format: "is longer than %d bytes", limit: s.limits.Bytes}
+	case offset-s.item > s.limits.ItemBytes:
+		return &Error{TooLarge: true, format: "has an entry that is longer than %d bytes", limit: s.limits.ItemBytes}
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func Read(ctx context.Context, t *scan.Topics, from Reader) (Status, error) {
 	if err != nil {
 		return Status{}, err
 	}
-	v := Survey{Counts: counter.Counts, Facts: diagnosis.Facts{Now: t.CurrentTime(), Graph: sample.Graph}, Locks: sample.Locks, RunningDeleted: sample.RunningDeleted}
+	v := Survey{Counts: counter.counts, Facts: diagnosis.Facts{Now: t.CurrentTime(), Graph: sample.Graph}, Locks: sample.Locks, RunningDeleted: sample.RunningDeleted}
 	v.SetJobs(sample.Jobs)
 	failures := dead.NeedingAttention(v.Facts.Now)
 	failures.Limit = 1
@@ -62,7 +62,7 @@ func Read(ctx context.Context, t *scan.Topics, from Reader) (Status, error) {
 
 // jobCounter counts jobs by their conditions.
 type jobCounter struct {
-	Counts
+	counts         Counts
 	held           HoldCounter
 	activeClusters map[string]bool // those with a job that is not paused
 }
@@ -75,15 +75,15 @@ func (c *jobCounter) add(j *jobs.JobState) {
 		}
 	}
 	h := j.Health()
-	c.Jobs++
-	c.Running += j.Running()
-	count(&c.Failing, h.Failing)
-	count(&c.Blocked, h.Blocked)
-	count(&c.Late, h.Late)
-	count(&c.Paused, h.Paused)
-	count(&c.Aside, h.Suspended)
-	count(&c.Unmet, h.NotInTime)
-	count(&c.Stalled, h.Stalled)
+	c.counts.Jobs++
+	c.counts.Running += j.Running()
+	count(&c.counts.Failing, h.Failing)
+	count(&c.counts.Blocked, h.Blocked)
+	count(&c.counts.Late, h.Late)
+	count(&c.counts.Paused, h.Paused)
+	count(&c.counts.Aside, h.Suspended)
+	count(&c.counts.Unmet, h.NotInTime)
+	count(&c.counts.Stalled, h.Stalled)
 	if !j.Paused {
 		c.activeClusters[j.Job.Job.Cluster] = true
 	}

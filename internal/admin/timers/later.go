@@ -90,8 +90,8 @@ func overtakes(last sentRequest, l *Failure) bool {
 	switch {
 	case l.Letter.Run != nil: // a set may only repeat the one that has fired
 		return last.Type == run.TimerCancel && last.Time.After(l.Letter.Run.Due)
-	case last.Topic == l.Letter.Topic && last.Partition == l.Letter.Partition:
-		return last.Offset > l.Letter.Offset
+	case last.position.Topic == l.Letter.Topic && last.position.Partition == l.Letter.Partition:
+		return last.position.Offset > l.Letter.Offset
 	}
 	return last.Type == run.TimerCancel || last.Time.After(l.Letter.At)
 }
@@ -144,9 +144,9 @@ func applyWaiting(ctx context.Context, t *scan.Topics, timers map[timer.Name]tim
 
 // sentRequest describes a record in the timers topic.
 type sentRequest struct {
-	Type run.TimerRequestType
-	Time time.Time
-	topic.Position
+	Type     run.TimerRequestType
+	Time     time.Time
+	position topic.Position
 }
 
 // readLastRequests returns the type, time and position of the last request that Kafka has for each of the named
@@ -159,7 +159,7 @@ func readLastRequests(ctx context.Context, t *scan.Topics, names map[timer.Name]
 	return last, scan.UnlessTopicGone(t.ReadAll(ctx, t.Names.Timers(), nil, func(r *kgo.Record) error {
 		request, _ := topic.DecodeTimerRequest(r.Value) // an unreadable one names no timer
 		n := timer.Name{Job: request.Job, Key: request.Key}
-		if before := last[n]; names[n] && (before.Partition == r.Partition || r.Timestamp.After(before.Time)) {
+		if before := last[n]; names[n] && (before.position.Partition == r.Partition || r.Timestamp.After(before.Time)) {
 			last[n] = sentRequest{request.Type, r.Timestamp, scan.PlaceOf(r)}
 		}
 		return nil
