@@ -622,6 +622,8 @@ linters:
       - {path: internal/worker/tracing/open.go, linters: [forbidigo], text: os.Getenv}
       # These constants are keys under which secrets are found.
       - {path: internal/core/job/http.go, linters: [gosec], text: G101}
+      # These constants are the paths of the routes for tokens.
+      - {path: internal/admin/routes/routes.go, linters: [gosec], text: G101}
       # Exceptions from forbidigo.
       - linters: [forbidigo]
         text: a pure package takes the current time
@@ -736,11 +738,11 @@ linters:
       # The context is only used within the call of Do that has set it.
       - linters: [containedctx]
         path: internal/server/history/schema/statements\.go
-      # The answers of /healthz and /readyz are plain text and JSON, not HTML, and
+      # The answers of /healthz and /readyz and the API's errors are plain text and JSON, not HTML, and
       # html/template has escaped the pages.
       - linters: [gosec]
         text: G705
-        path: internal/app/httpserver/health\.go|internal/server/web/site/frame\.go
+        path: internal/app/httpserver/health\.go|internal/server/api/api\.go|internal/server/web/site/frame\.go
       # Package terminal escapes logs, goldmark the manual, and package chart what it draws. The cookies
       # for flash messages, labels and requested runs contain nothing secret.
       - linters: [gosec]

@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"encoding/json"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -56,9 +57,7 @@ func monitoringOf(t *testing.T, dir, chart, namespace, release string) map[strin
 			Data     map[string]string
 		}
 		require.NoError(t, yaml.Unmarshal([]byte(part), &o), part)
-		for name, text := range o.Data {
-			dashboards[name] = text
-		}
+		maps.Copy(dashboards, o.Data)
 		if o.Kind == "PrometheusRule" {
 			rules, err := json.Marshal(o.Spec)
 			require.NoError(t, err)
@@ -127,7 +126,10 @@ func TestDashboardsOfInstallationsDiffer(t *testing.T) {
 	seen := map[string]bool{}
 	for _, namespace := range []string{"belfry", "prod", "staging"} {
 		for file, text := range monitoringOf(t, t.TempDir(), "belfry", namespace, "belfry") {
-			var dashboard struct{ UID, Title string }
+			var dashboard struct {
+				UID   string `json:"uid"`
+				Title string `json:"title"`
+			}
 			require.NoError(t, json.Unmarshal([]byte(text), &dashboard))
 			require.LessOrEqual(t, len(dashboard.UID), 40, "Grafana's limit")
 			for _, name := range []string{file, dashboard.UID, dashboard.Title} {

@@ -94,7 +94,7 @@ func (w *Writer) StartChain(ctx context.Context, o Options) (Plan, error) {
 	if jobs := jobsOfDrafts(drafts); len(jobs) > 0 {
 		result.Warnings = append(result.Warnings, w.sender.Advisor.WarnIfHeld(ctx, jobs...)...)
 	}
-	if err := w.checkLimits(ctx, f, drafts); err != nil || o.DryRun {
+	if err := w.checkLimits(f, drafts); err != nil || o.DryRun {
 		return result, err
 	}
 	slices.Reverse(drafts) // so that waiting runs are adopted before their needs can release them
@@ -198,7 +198,7 @@ func (w *Writer) draftChain(ctx context.Context, f *chain.Facts, o *Options, pla
 
 // checkLimits returns a *change.InvalidError if a scheduler would refuse one of the requests, as for too many
 // backfills of a job. Finding that out first keeps a chain from starting by half.
-func (w *Writer) checkLimits(ctx context.Context, f *chain.Facts, drafts []requests.Draft) error {
+func (w *Writer) checkLimits(f *chain.Facts, drafts []requests.Draft) error {
 	byJob := map[string][]run.Request{}
 	for i := range drafts {
 		r := &drafts[i].Request

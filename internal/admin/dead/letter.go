@@ -100,7 +100,7 @@ func (l Letter) identity() string {
 }
 
 // Cursor returns the position of the letter in a list that is sorted by time, for paging.
-func (l Letter) Cursor() paging.Cursor { return paging.Cursor{l.At.UnixMicro(), l.ID} }
+func (l Letter) Cursor() paging.Cursor { return paging.Cursor{Micros: l.At.UnixMicro(), ID: l.ID} }
 
 // Open reports whether the letter waits for somebody to requeue or discard it.
 func (l Letter) Open() bool { return !l.Settled() && !l.Expired }

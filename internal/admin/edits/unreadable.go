@@ -28,7 +28,7 @@ func (ed *Editor) refuseUnreadable(ctx context.Context, changes []Change) error 
 	if more := len(why) - len(invalid.Problems); more > 0 {
 		invalid.Problems = append(invalid.Problems, job.Problem{Message: fmt.Sprintf("and so do %d more jobs", more)})
 	}
-	return members.OldMembersError{invalid}
+	return members.OldMembersError{InvalidError: invalid}
 }
 
 // unreadable returns, by job name, which schedulers and workers are too old to read the changed job, and must be

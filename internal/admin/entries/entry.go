@@ -48,7 +48,7 @@ func New(at topic.Position, written time.Time, value []byte) (Entry, error) {
 }
 
 // Cursor returns the position of the entry in a list that is sorted by time, for paging.
-func (e Entry) Cursor() paging.Cursor { return paging.Cursor{e.At.UnixMicro(), e.ID} }
+func (e Entry) Cursor() paging.Cursor { return paging.Cursor{Micros: e.At.UnixMicro(), ID: e.ID} }
 
 // Filter selects entries. Zero fields match everything.
 type Filter struct {

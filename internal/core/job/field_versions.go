@@ -1,15 +1,12 @@
 package job
 
-import (
-	"reflect"
-	"sync"
-)
+import "reflect"
 
 // The versions that the fields of a job and of a run's action declare. They are collected once,
 // because a version is computed for each run, and Fields builds all declarations at each call.
 var (
-	jobVersions = sync.OnceValue(func() fieldVersions { return collectVersions(new(Job), Version1, true) })
-	runVersions = sync.OnceValue(func() fieldVersions { return collectVersions(new(Action), Version1, false) })
+	jobVersions = collectVersions(new(Job), Version1, true)
+	runVersions = collectVersions(new(Action), Version1, false)
 )
 
 // fieldVersions has the fields of a group that can raise the version of a record.

@@ -40,7 +40,7 @@ func (j *Job) RecordVersion() int {
 	countsFailures := func(n Notify) bool { return n.FailuresInARow() > 1 }
 	// Besides the fields themselves, these values of older fields need a later version.
 	return max(
-		jobVersions().of(reflect.ValueOf(j).Elem()),
+		jobVersions.of(reflect.ValueOf(j).Elem()),
 		j.versionOfValues(),
 		versionIf(Version5, slices.ContainsFunc(j.Needs, onAnyFailure)),
 		versionIf(Version6, j.NotifiesOn(WhenSucceeded)),
@@ -62,7 +62,7 @@ func (j *Job) RunFeatures() RunFeatures {
 // RunVersion returns the lowest version of a record that can hold a run of a. Its worker must read it.
 func (a *Action) RunVersion(r RunFeatures) int {
 	return max(
-		runVersions().of(reflect.ValueOf(a).Elem()),
+		runVersions.of(reflect.ValueOf(a).Elem()),
 		a.versionOfValues(),
 		versionIf(Version4, r.Inputs),
 		versionIf(Version5, r.Host || r.Lock),

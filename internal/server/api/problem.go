@@ -77,7 +77,7 @@ func (s *server) problem(err error) error {
 }
 
 // cannotRepeat returns the problem document of a refused requeue or replay. Its status is 403 if a higher role could do it.
-func cannotRepeat(e *runs.RerunError) *problemDocument {
+func cannotRepeat(e *runs.RerunError) *problemError {
 	status := http.StatusConflict
 	if e.Denied {
 		status = http.StatusForbidden
@@ -88,7 +88,7 @@ func cannotRepeat(e *runs.RerunError) *problemDocument {
 }
 
 // notFound returns the problem document if an error says that something does not exist, and otherwise nil.
-func notFound(err error) *problemDocument {
+func notFound(err error) *problemError {
 	p := newProblem(http.StatusNotFound, "", err.Error())
 	var noJob *jobs.NotFoundError
 	var several *runs.AmbiguousError

@@ -6,8 +6,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 )
 
-// problemDocument is the body of an error (RFC 9457). It has the fields of huma.ErrorModel, and those that programs read.
-type problemDocument struct {
+// problemError is the body of an error (RFC 9457). It has the fields of huma.ErrorModel, and those that programs read.
+type problemError struct {
 	Title  string              `json:"title,omitempty"`
 	Status int                 `json:"status"`
 	Code   routes.Code         `json:"code"`
@@ -18,32 +18,32 @@ type problemDocument struct {
 }
 
 // newProblem returns the document of an error that has a code of its own.
-func newProblem(status int, code routes.Code, detail string, details ...error) *problemDocument {
-	p := documentOf(huma.NewError(status, detail, details...))
+func newProblem(status int, code routes.Code, detail string) *problemError {
+	p := documentOf(huma.NewError(status, detail))
 	p.Code = code
 	return p
 }
 
 // documentOf returns the document of an error. One that was made with huma gets the code of its status.
-func documentOf(e huma.StatusError) *problemDocument {
-	if p, ok := e.(*problemDocument); ok { //nolint:errorlint // huma has unwrapped it
+func documentOf(e huma.StatusError) *problemError {
+	if p, ok := e.(*problemError); ok {
 		return p
 	}
-	p := &problemDocument{Status: e.GetStatus(), Code: routes.CodeOfStatus(e.GetStatus()), Detail: e.Error()}
-	if model, ok := e.(*huma.ErrorModel); ok { //nolint:errorlint // as above
+	p := &problemError{Status: e.GetStatus(), Code: routes.CodeOfStatus(e.GetStatus()), Detail: e.Error()}
+	if model, ok := e.(*huma.ErrorModel); ok {
 		p.Title, p.Errors = model.Title, model.Errors
 	}
 	return p
 }
 
 // Error implements error.
-func (p *problemDocument) Error() string { return p.Detail }
+func (p *problemError) Error() string { return p.Detail }
 
 // GetStatus implements huma.StatusError.
-func (p *problemDocument) GetStatus() int { return p.Status }
+func (p *problemError) GetStatus() int { return p.Status }
 
 // ContentType implements huma.ContentTypeFilter.
-func (p *problemDocument) ContentType(string) string { return "application/problem+json" }
+func (p *problemError) ContentType(string) string { return "application/problem+json" }
 
 // addCode is a huma.Transformer that gives every error a code, also those of huma's own validation.
 func addCode(_ huma.Context, _ string, body any) (any, error) {
@@ -53,7 +53,7 @@ func addCode(_ huma.Context, _ string, body any) (any, error) {
 	return body, nil
 }
 
-// describeProblem adds the fields of problemDocument to the schema that huma has made of its own type.
+// describeProblem adds the fields of problemError to the schema that huma has made of its own type.
 func describeProblem(schema *huma.Schema) {
 	for name, about := range map[string]string{
 		"code":   "The kind of error, for programs, such as no_job or invalid. Later releases may add codes.",
