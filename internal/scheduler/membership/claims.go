@@ -32,7 +32,7 @@ type claimAborter struct {
 }
 
 // abortOfSilent aborts, in the background, the open claims and message transactions of the workers that have fallen silent or died. The watcher calls
-// it in each tick. Kafka aborts them itself only after 15 to 25 s. Until then they hide what other workers report, and the shards
+// it for each snapshot. Kafka aborts them itself only after 15 to 25 s. Until then they hide what other workers report, and the shards
 // concerned do not place the runs of the dead worker again.
 func (c *claimAborter) abortOfSilent(ctx context.Context, members []member.Member, assignment []string) {
 	silent := map[string]member.Heartbeat{}

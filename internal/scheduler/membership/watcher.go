@@ -46,6 +46,7 @@ type watcher struct {
 	control *controlWriter
 	claims  *claimAborter
 	search  *search
+	early   *earlySnapshots
 }
 
 // newWatcher returns a watcher with an empty view. Run calls it once, and sets its clocks when the recent heartbeats are read.
@@ -56,6 +57,7 @@ func newWatcher(p *process.Process, owners *owner.Group, sent *sentHeartbeats, l
 		control: &controlWriter{p: p, writer: p.Kafka.Writer(p.Client), notified: map[string]int64{}},
 		claims:  &claimAborter{p: p, ended: map[string]int64{}},
 		search:  &search{p: p},
+		early:   newEarlySnapshots(),
 	}
 }
 
@@ -89,6 +91,13 @@ func (w *watcher) watch(ctx context.Context, next map[int32]int64) error {
 	go poll(watching, cl, name, lanes, fetched)
 	tick := time.NewTicker(snapshotEvery)
 	defer tick.Stop()
+	request := func(next snapshot) {
+		next.heartbeats.Search = w.search.latest(watching, w.shards.unheard())
+		select {
+		case requests <- next:
+		default: // the last membership snapshot is not complete yet
+		}
+	}
 	for {
 		select {
 		case <-ctx.Done():
@@ -98,12 +107,9 @@ func (w *watcher) watch(ctx context.Context, next map[int32]int64) error {
 				return err
 			}
 		case <-tick.C:
-			next := w.tick(ctx)
-			next.heartbeats.Search = w.search.latest(watching, w.shards.unheard())
-			select {
-			case requests <- next:
-			default: // the last membership snapshot is not complete yet
-			}
+			request(w.tick(ctx))
+		case <-w.early.timer.C:
+			request(w.earlySnapshot(ctx))
 		case complete := <-answers:
 			w.p.Queues.HideOffline(complete.heartbeats.Workers)
 			w.shards.deliver(complete)
@@ -171,6 +177,9 @@ func (w *watcher) observe(lane int32, b *member.Heartbeat) {
 	}
 	w.view.ObserveAt(lane, *b, w.p.Clock.Elapsed())
 	w.clocks.observe(b)
+	if b.Died {
+		w.early.noteDeath()
+	}
 	w.control.notifyReplaced(&w.view, b, w.shards.assignment)
 	if w.isOutside(b.ID) { // at once, because another scheduler takes the shards over after a pause of member.IdleEvery
 		w.p.Status.Alone.Store(false)
@@ -201,6 +210,7 @@ func (w *watcher) decode(r *kgo.Record) (_ member.Heartbeat, ok bool) {
 // workers, and grows the queues. It returns the next membership snapshot, which still lacks the ends of the events.
 func (w *watcher) tick(ctx context.Context) snapshot {
 	w.clocks.tick(time.Now())
+	w.early.noteTick()
 	clear(w.control.notified)
 	w.p.Metrics.Members.Set(float64(w.view.Names()))
 	w.p.Metrics.MembersDropped.Add(float64(w.view.Dropped() - w.dropped))
@@ -217,7 +227,22 @@ func (w *watcher) tick(ctx context.Context) snapshot {
 		w.p.Queues.Grow(ctx, members, w.p.Options.MaxQueuePartitions)
 	}
 	w.p.Queues.RecheckOffline()
+	return w.snapshotOf(members)
+}
 
+// earlySnapshot returns a membership snapshot between two ticks, just after a worker has died. It is marked as deaf, because shards count
+// the other snapshots as seconds while they wait for a worker that they cannot see.
+func (w *watcher) earlySnapshot(ctx context.Context) snapshot {
+	w.early.noteSnapshot()
+	members := w.confirmed(w.view.Members())
+	w.claims.abortOfSilent(ctx, members, w.shards.assignment)
+	early := w.snapshotOf(members)
+	early.heartbeats.Deaf = true
+	return early
+}
+
+// snapshotOf returns the membership snapshot with these members, which still lacks the ends of the events.
+func (w *watcher) snapshotOf(members []member.Member) snapshot {
 	// While a lane is stalled, Kafka may be down. Shards learn of such an outage by getting no snapshots, so the ends are looked up even if they are idle.
 	stalled := len(w.stalled) > 0
 	return snapshot{heartbeats: shard.Heartbeats{Workers: members, Deaf: stalled, LanesRead: w.reader().ReadUpTo()}, idle: w.p.Status.Idle() && !stalled}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"slices"
 	"testing"
 	"time"
 
@@ -71,6 +72,32 @@ func TestRunsOfAKilledWorkerStartElsewhereSoon(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Taking a run from a worker needs two membership snapshots. Ticks would bring them within two seconds.
+func TestSchedulersDoNotWaitForATickAfterADeath(t *testing.T) {
+	const jobs = 10
+	inCluster(t, 16, 16, func(t *testing.T, w *world) {
+		w.pass(10 * time.Second)
+		for i := range jobs {
+			w.apply(job.Job{Name: fmt.Sprint("quick-", i), Schedule: "* * * * * *", Seconds: true, OnLost: job.LostRetry})
+		}
+		w.pass(10 * time.Second)
+		due := time.Now().Truncate(time.Second).Add(2 * time.Second)
+		w.pass(time.Until(due.Add(-10 * time.Millisecond)))
+		w.killWithKeeper("worker-1")
+		w.pass(5 * time.Second)
+		var lateness []time.Duration
+		for i := range jobs {
+			for _, s := range w.startsOf(fmt.Sprint("quick-", i)) {
+				if s.due.Equal(due) {
+					lateness = append(lateness, s.at.Sub(due))
+				}
+			}
+		}
+		require.Len(t, lateness, jobs)
+		require.Less(t, slices.Max(lateness), 700*time.Millisecond)
+	})
 }
 
 // While events stand still, only heartbeats say that a command has started. Compaction replaces them with
