@@ -12,7 +12,7 @@ kubernetes-down: ## Remove it.
 	KUBERNETES="$(KUBERNETES)" test/e2e/kubernetes/node/node down
 
 .PHONY: test-kubernetes
-test-kubernetes: build ## Test the charts on that node, or on that of KUBECONFIG: each main feature, and pods deleted, evicted, killed and upgraded; KUBERNETES_RATE=15 lowers the load of 100 runs a second.
+test-kubernetes: build ## Test the charts on that node, or on that of KUBECONFIG: each main feature, and pods deleted, evicted, killed and upgraded; KUBERNETES_RATE=15 sets the runs a second, which otherwise follow from the speed of the machine.
 	KUBECONFIG="$${KUBECONFIG:-$(KUBERNETES)/run/kubeconfig}" PATH="$(KUBERNETES)/bin:$$PATH" $(WITH_BINARY) BELFRY_TEST_KUBERNETES=1 \
 	  $(GO) test -count=1 -p 1 -timeout 1h -v -skip '^TestUp$$' ./test/e2e/acceptance/ ./test/e2e/kubernetes/
 

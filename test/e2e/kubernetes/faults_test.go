@@ -17,8 +17,24 @@ import (
 	"github.com/belfry-cron/belfry/test/sim/check"
 )
 
-// rateVariable says how many jobs are due each second (100).
+// rateVariable says how many jobs are due each second. Without it, the test measures the machine.
 const rateVariable = "KUBERNETES_RATE"
+
+// chooseRate returns how many jobs are due each second. The node, three brokers and all members share
+// the machine with them. If they fill it, a replaced pod takes minutes to become ready.
+func chooseRate(t *testing.T) int {
+	const lowest, highest, shellsPerJob = 5, 100, 120
+	if text := os.Getenv(rateVariable); text != "" {
+		rate, err := strconv.Atoi(text)
+		require.NoError(t, err)
+		return rate
+	}
+	shells, err := site.ShellsPerSecond(t.Context())
+	require.NoError(t, err)
+	rate := min(highest, max(lowest, int(shells/shellsPerJob)))
+	t.Logf("the machine runs %.0f shells a second, so %d jobs are due each second", shells, rate)
+	return rate
+}
 
 const (
 	// undisturbed is how long the load goes on before the first fault.
@@ -30,12 +46,7 @@ const (
 // TestFaultsLoseNothing does to pods what Kubernetes does to them, under load. The
 // judge of test/faults/soak finds each due time run once.
 func TestFaultsLoseNothing(t *testing.T) {
-	rate := 100
-	if text := os.Getenv(rateVariable); text != "" {
-		var err error
-		rate, err = strconv.Atoi(text)
-		require.NoError(t, err)
-	}
+	rate := chooseRate(t)
 	jobs := site.NewJobFile("/journal/lines")
 	for i := range rate {
 		jobs.Add(fmt.Sprintf("tick-%d", i), "* * * * * *", "", 0, "jitter: 1s, on_lost: retry, catch_up: {policy: all, window: 1h}")

@@ -16,6 +16,22 @@ const (
 	firstFactor, lastFactor = 2, 512
 )
 
+const (
+	// shellsPerTick is how many shells a second the machine must manage for each job that is due each second. Three
+	// brokers, six members and Prometheus share it. With fewer, the load before the attack already fills it.
+	shellsPerTick = 50
+	// rateStep is the lowest rate. Rates are multiples of it, so that an interrupted command usually chooses the same again.
+	rateStep = 5
+)
+
+// rateForMachine measures the machine, and returns the usual load of an experiment that overloads it. That is at most limit.
+func rateForMachine(ctx context.Context, limit int) (int, error) {
+	shells, err := site.ShellsPerSecond(ctx)
+	rate := min(limit, max(rateStep, int(shells/shellsPerTick/rateStep)*rateStep))
+	site.Logf("the machine runs %.0f shells a second, so %d jobs are due each second", shells, rate)
+	return rate, err
+}
+
 // exceed offers so many times the runs that the machine can finish. It took effect if runs are behind.
 func exceed(v *victim, settings []string) action {
 	a := v.lab.arm

@@ -28,6 +28,7 @@ const usualPairs = 2
 // options are the settings of the command line.
 type options struct {
 	pairs, rate, shards int
+	overloadFrom        int // the rate of experiments that exceed the machine's capacity
 	alone               bool
 	short, busy         bool
 	version, out        string
@@ -100,6 +101,12 @@ func command(ctx context.Context, args []string) error {
 	}
 	if *record {
 		return o.record(os.Stdout, experiments)
+	}
+	if slices.ContainsFunc(experiments, func(e *experiment) bool { return e.uses("exceed") }) {
+		o.overloadFrom, err = rateForMachine(ctx, o.rate) // before the lab takes its part of the machine
+		if err != nil {
+			return err
+		}
 	}
 	return o.runAll(ctx, experiments)
 }
@@ -221,6 +228,9 @@ func (o options) runPair(ctx context.Context, l *lab, e *experiment, n int) (pai
 	}
 	if e.tagged(overload) {
 		o.rate, o.mend = overloadRate, 2*o.pause+o.mend
+	}
+	if e.uses("exceed") {
+		o.rate = o.overloadFrom
 	}
 	if e.uses("messages") {
 		o.rate, o.shards = min(o.rate, messagesRate), 1
