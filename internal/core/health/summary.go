@@ -85,7 +85,8 @@ func Label(word string) string {
 
 // Is reports whether a word of a filter applies. "aside" is the same as "suspended".
 func (h Summary) Is(word string) bool {
-	return slices.Contains(h.Words(), strings.ReplaceAll(word, "_", " ")) || word == "aside" && h.Suspended
+	meansSuspended := word == "aside" && h.Suspended
+	return meansSuspended || slices.Contains(h.Words(), strings.ReplaceAll(word, "_", " "))
 }
 
 // Overdue reports whether a job has missed expect_success_within or done_by, and not succeeded since.

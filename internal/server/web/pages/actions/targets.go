@@ -116,9 +116,10 @@ func (s Pages) jobTargets(ctx context.Context, rd site.Reader, v url.Values) ([]
 		for i := range page.Jobs {
 			targets = append(targets, target{job: page.Jobs[i].Job.Job.Name})
 		}
-		if filter.After = page.Next; filter.After == "" || len(targets) > forms.MaxTargets {
+		if page.Next == "" || len(targets) > forms.MaxTargets {
 			return targets, nil
 		}
+		filter.After = page.Next
 	}
 }
 
