@@ -14,7 +14,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/edits"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/access"
-	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
 // failNextCommit answers the next commit with an error. Before that, it calls meanwhile with a
@@ -119,7 +118,6 @@ func TestUnfinishedApplyLeavesNoAuditRecord(t *testing.T) {
 	w.failNextCommit(kerr.TransactionalIDAuthorizationFailed, func(func()) {})
 	_, err := w.mutator().As(access.Principal{Name: "ci", Role: access.Editor}).Apply(t.Context(), numberedJobs(3), false)
 	require.Error(t, err)
-	require.NoError(t, txn.AbortOpenTransaction(t.Context(), w.Client, w.Names.Prefix+"editor.apply")) // as its timeout would
 	stored, err := direct.NewReader(w.Topics).Definitions(t.Context())
 	require.NoError(t, err)
 	require.Empty(t, stored)
@@ -127,7 +125,7 @@ func TestUnfinishedApplyLeavesNoAuditRecord(t *testing.T) {
 }
 
 func TestConcurrentAppliesAllSucceed(t *testing.T) {
-	const applies = 8
+	const applies = 30
 	w := newWorld(t)
 	all := numberedJobs(applies).Jobs
 	var group errgroup.Group

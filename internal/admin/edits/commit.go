@@ -5,7 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"slices"
+	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -23,61 +23,71 @@ const (
 	editPause = 50 * time.Millisecond
 	// abortWait is how long a failed transaction tries to abort.
 	abortWait = 3 * time.Second
-	// jobsPerTransaction keeps the transactions of a large apply short, because an open one holds up the readers of its topics.
-	jobsPerTransaction = 1000
-	// allShards is the turn of an apply, which does not fence the edits of single jobs.
-	allShards = -1
+
+	// A transaction of an apply has at most this many jobs, and ends with the job that reaches this size. While it is
+	// open, schedulers cannot read later edits, and so they hold back requests.
+	jobsPerTransaction, bytesPerTransaction = 1000, 1 << 20
+	// firstTimeout is when Kafka aborts the transaction of an apply that was killed. It doubles with each
+	// try, up to txn.ShardTimeout, so that a slow link or a stalled broker only costs tries.
+	firstTimeout = 3 * time.Second
+	// applyIDs is the number of transactional IDs from which each apply draws one. With a single ID, applies that
+	// run at the same time would fence each other. With a new one for each, brokers would have to remember them all.
+	applyIDs = 1024
 )
 
-// commitInParts writes records of jobs, each followed by its audit record, in transactions of a thousand jobs. So a
+// commitInParts writes records of jobs, each followed by its audit record, in small transactions. So a
 // process that is killed leaves no audit record of a job that was not stored. An error says how many were written.
 func (ed *Editor) commitInParts(ctx context.Context, records []*kgo.Record) error {
 	if len(records) == 0 {
 		return ed.author.Write(ctx) // it still warns of a passive Kafka
 	}
-	release, err := ed.turns.take(ctx, allShards)
-	if err != nil {
-		return err
-	}
-	defer release()
 	ctx, done := change.Complete(ctx, change.CompleteWithin)
 	defer done()
-	w := partWriter{editor: ed}
+	w := partWriter{editor: ed, timeout: firstTimeout}
 	defer w.close()
-	stored := 0
-	for part := range slices.Chunk(records, 2*jobsPerTransaction) {
+	for stored := 0; stored < len(records); {
+		part := firstPart(records[stored:])
 		err := retryIfFenced(ctx, func() error { return w.try(ctx, part) })
 		if err != nil && stored > 0 {
-			return fmt.Errorf("at least %d of %d changes were made; apply again for the rest: %w", stored, len(records)/2, err)
+			return fmt.Errorf("at least %d of %d changes were made; apply again for the rest: %w", stored/2, len(records)/2, err)
 		}
 		if err != nil {
 			return err
 		}
-		stored += jobsPerTransaction
+		stored += len(part)
 	}
 	return nil
 }
 
-// partWriter commits the parts of one apply. It keeps its producer until another apply fences it.
+// firstPart returns the pairs of records that go into the next transaction.
+func firstPart(records []*kgo.Record) []*kgo.Record {
+	end, size := 0, 0
+	for end < min(len(records), 2*jobsPerTransaction) && size < bytesPerTransaction {
+		size += len(records[end].Value) + len(records[end+1].Value)
+		end += 2
+	}
+	return records[:end]
+}
+
+// partWriter commits the parts of one apply. It keeps its producer until that is fenced, by its timeout or by another apply.
 type partWriter struct {
 	editor   *Editor
 	producer *txn.Producer
+	// timeout is that of the next producer.
+	timeout time.Duration
 	// unsure is an audit record of the last attempt, if that did not learn whether its commit worked.
 	unsure *kgo.Record
 }
 
 // try makes one attempt to commit a part. It sends copies, because Kafka's client changes the records that it is given.
-func (w *partWriter) try(ctx context.Context, part []*kgo.Record) (err error) {
-	topics := w.editor.author.Topics
+func (w *partWriter) try(ctx context.Context, part []*kgo.Record) error {
 	if w.producer == nil || w.producer.Spent() != nil {
-		w.close()
-		w.producer, err = txn.Open(ctx, topics.Kafka, topics.Names.Prefix+cmp.Or(w.editor.options.ApplyID, "editor.apply"))
-		if err != nil {
-			return fmt.Errorf("preparing to write the jobs: %w", err)
+		if err := w.open(ctx); err != nil {
+			return err
 		}
 	}
 	if w.unsure != nil {
-		committed, err := isCommitted(ctx, topics.Kafka, w.unsure)
+		committed, err := isCommitted(ctx, w.editor.author.Topics.Kafka, w.unsure)
 		w.unsure = nil
 		if committed || err != nil {
 			return err
@@ -103,6 +113,19 @@ func isCommitted(ctx context.Context, o kafka.Options, written *kgo.Record) (fou
 		return nil
 	})
 	return found, err
+}
+
+// open replaces the producer by one with a random transactional ID.
+func (w *partWriter) open(ctx context.Context) (err error) {
+	w.close()
+	topics := w.editor.author.Topics
+	id := topics.Names.Prefix + cmp.Or(w.editor.options.ApplyID, "editor.apply") + "." + strconv.Itoa(rand.N(applyIDs))
+	w.producer, err = txn.Open(ctx, topics.Kafka, id, kgo.TransactionTimeout(w.timeout))
+	if err != nil {
+		return fmt.Errorf("preparing to write the jobs: %w", err)
+	}
+	w.timeout = min(2*w.timeout, txn.ShardTimeout)
+	return nil
 }
 
 func (w *partWriter) close() {
@@ -142,5 +165,5 @@ func retryIfFenced(ctx context.Context, try func() error) (err error) {
 			wait *= 2
 		}
 	}
-	return fmt.Errorf("too many other changes at the same time: %w", err)
+	return fmt.Errorf("too many other changes at the same time. Try again: %w", err)
 }

@@ -19,7 +19,7 @@ type Options struct {
 	Targets func() []string
 	// OnProgress reports how many jobs of a change are prepared. None is written before all are.
 	OnProgress func(prepared, all int)
-	// ApplyID is the transactional ID of Write, without the prefix. The default is "editor.apply".
+	// ApplyID begins the transactional IDs of Write, after the prefix. The default is "editor.apply".
 	ApplyID string
 }
 
