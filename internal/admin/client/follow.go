@@ -24,8 +24,8 @@ const (
 	// chunk of output in base64. maxLineValues is the number of its values.
 	maxLine       = 1 << 20
 	maxLineValues = 50_000
-	// unknownTries is how often in a row a run may be unknown after an interruption. The server
-	// may have lost its history, and waits 10 s for the run each time.
+	// unknownTries is how often in a row a run may be unknown although it is expected. Its scheduler may not have
+	// read the request yet, or the server may have lost its history. The server waits 10 s for the run each time.
 	unknownTries = 60
 	// maxSilence is how long a stream may send nothing. A server sends a heartbeat every 15 s, but a proxy or
 	// a NAT gateway can stop forwarding without closing the connection.
@@ -83,12 +83,14 @@ func (c Reader) Follow(ctx context.Context, ref runs.Ref, attempt int, each func
 		err := f.once(ctx)
 		p, refused := errors.AsType[*ProblemError](err)
 		unknown := refused && p.Status == http.StatusNotFound
+		// A ref with its job comes from a receipt or a record, so the run exists or will.
+		expected := interrupted || ref.Job != ""
 		switch {
 		case f.end != nil:
 			return *f.end, nil
 		case err == nil: // a proxy has ended the response, or the server has stopped
 			err = &UnreachableError{io.ErrUnexpectedEOF}
-		case unknown && interrupted && f.unknown < unknownTries:
+		case unknown && expected && f.unknown < unknownTries:
 			f.unknown++
 		case !isOutage(err), !c.client.reached.Load():
 			return ledger.Run{}, err

@@ -172,6 +172,17 @@ func TestFollowingOutlastsOutages(t *testing.T) {
 	})
 }
 
+func TestFollowingWaitsForARequestedRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s script
+		s.add(3, problem(404, "there is no run")) // its scheduler has not read the request yet
+		s.add(1, answer(200, "event: end\ndata: {\"state\": \"succeeded\"}\n\n"))
+		end, err := s.client(t).Reader().Follow(t.Context(), runs.Ref{ID: "r", Job: "backup"}, 0, nil)
+		require.NoError(t, err)
+		require.Equal(t, run.StateSucceeded, end.State)
+	})
+}
+
 // silentOnce opens its first stream, and then neither sends on it nor closes it.
 type silentOnce struct {
 	script
