@@ -20,11 +20,11 @@ func (d *Reader) DeadLetters(ctx context.Context, f dead.Filter) (page dead.Page
 		return page, err
 	}
 	where := deadConditions(&f)
-	where.and("(d.at, d.id) < (?, ?)", start.Micros, start.ID)
+	where.and("d.at <= ? AND (d.at, length(d.id), d.id) < (?, ?, ?)", start.Micros, start.Micros, len(start.ID), start.ID)
 	var letters []dead.Letter
 	err = d.view(ctx, func(q *snapshot) {
 		page.Total = q.countDead(&f)
-		q.eachLetter(where, f.TimerKey, f.Rows()+1, func(l dead.Letter) {
+		q.eachLetter(where, &f, f.Rows()+1, func(l dead.Letter) {
 			q.mark(&l)
 			letters = append(letters, l)
 		})
@@ -35,14 +35,16 @@ func (d *Reader) DeadLetters(ctx context.Context, f dead.Filter) (page dead.Page
 	return page, err
 }
 
-// eachLetter calls f for the newest visible letters d that match the conditions, and timerKey unless it is empty.
-func (q *snapshot) eachLetter(where *conditions, timerKey string, most int, f func(dead.Letter)) {
+// eachLetter calls f for the newest visible letters d that match the conditions, and the parts of the filter that SQL cannot check.
+func (q *snapshot) eachLetter(where *conditions, filter *dead.Filter, most int, f func(dead.Letter)) {
+	timerKey := filter.TimerKey
 	q.everVisible(where, "d.job")
 	limit := q.sqlLimit(most)
 	if timerKey != "" {
 		limit = -1
 	}
-	query := "SELECT d.id, d.cluster, d.job, d.run IS NOT NULL, d.body, " + expired + " FROM dead d WHERE " + where.String() + " ORDER BY d.at DESC, d.id DESC LIMIT ?"
+	query := "SELECT d.id, d.cluster, d.job, d.run IS NOT NULL, d.body, " + expired + " FROM dead d WHERE " + where.String() +
+		" ORDER BY d.at DESC, length(d.id) DESC, d.id DESC LIMIT ?"
 	var columns dead.Letter
 	var isRun bool
 	var body []byte
@@ -56,7 +58,9 @@ func (q *snapshot) eachLetter(where *conditions, timerKey string, most int, f fu
 		q.Check(err)
 		l.Identify()
 		otherTimer := timerKey != "" && l.TimerKey() != timerKey
-		if otherTimer || !q.letterVisible(&l) {
+		// A job that has left the reader's scope must look like a deleted one.
+		looksDeleted := filter.WithoutDeletedJobs && isRun && !q.visibility.Job(l.Job)
+		if otherTimer || looksDeleted || !q.letterVisible(&l) {
 			continue
 		}
 		f(l)
@@ -71,7 +75,7 @@ func (q *snapshot) eachLetter(where *conditions, timerKey string, most int, f fu
 func (q *snapshot) countDead(f *dead.Filter) (n int) {
 	where := deadConditions(f)
 	if q.visibility != nil || f.TimerKey != "" {
-		q.eachLetter(where, f.TimerKey, dead.MaxTotal, func(dead.Letter) { n++ })
+		q.eachLetter(where, f, dead.MaxTotal, func(dead.Letter) { n++ })
 		return n
 	}
 	q.Query("SELECT count(*) FROM (SELECT 1 FROM dead d WHERE "+where.String()+" LIMIT ?)", append(where.args, dead.MaxTotal)...).First(&n)
