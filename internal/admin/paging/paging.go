@@ -54,8 +54,9 @@ func (c Cursor) Encode() string {
 }
 
 // Compare orders positions by their times and then their IDs. It is positive if c is newer than other.
+// An ID ends with an offset, so the shorter comes first: 9 before 10.
 func (c Cursor) Compare(other Cursor) int {
-	return cmp.Or(cmp.Compare(c.Micros, other.Micros), cmp.Compare(c.ID, other.ID))
+	return cmp.Or(cmp.Compare(c.Micros, other.Micros), cmp.Compare(len(c.ID), len(other.ID)), cmp.Compare(c.ID, other.ID))
 }
 
 // Cut returns the rows that belong on a page, newest first, and the cursor of the next page, or "" on the last. It

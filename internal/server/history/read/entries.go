@@ -24,7 +24,8 @@ func (d *Reader) entries(ctx context.Context, kind model.Kind, f *entries.Filter
 	if err != nil {
 		return page, err
 	}
-	where := condition("kind = ? AND at >= ? AND (at, id) < (?, ?)", string(kind), model.Micros(f.Since), start.Micros, start.ID)
+	where := condition("kind = ? AND at BETWEEN ? AND ?", string(kind), model.Micros(f.Since), start.Micros)
+	where.and("(at, length(id), id) < (?, ?, ?)", start.Micros, len(start.ID), start.ID)
 	where.equal("job", f.Job)
 	where.equal("by", f.By)
 	where.hasWords("lower(job)", f.JobPart)
@@ -34,7 +35,9 @@ func (d *Reader) entries(ctx context.Context, kind model.Kind, f *entries.Filter
 	}
 	all, err := view(ctx, d, func(q *snapshot) (rows []entries.Entry) {
 		q.everVisible(where, "job")
-		query := "SELECT id, at, job, by, body FROM entries WHERE " + where.String() + " ORDER BY at DESC, id DESC"
+		// The order is that of paging.Cursor. Only the keys are sorted, because all jobs of an apply have the same time.
+		keys := "SELECT kind, at, id FROM entries WHERE " + where.String() + " ORDER BY at DESC, length(id) DESC, id DESC LIMIT -1"
+		query := "SELECT id, at, job, by, body FROM (" + keys + ") CROSS JOIN entries USING (kind, at, id)"
 		var e entries.Entry
 		var at int64
 		for range q.Query(query, where.args...).Rows(&e.ID, &at, &e.Job, &e.By, (*[]byte)(&e.Record)) {
