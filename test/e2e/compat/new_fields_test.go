@@ -40,7 +40,7 @@ func TestReleaseRefusesNewFields(t *testing.T) {
 	c.terminate()
 	c.belfry("apply", "-f", file)
 	c.startWorker(old, "old-worker")
-	for _, v := range []version{current(), old} {
+	for _, v := range []version{old, current(), old} {
 		scheduler := c.startScheduler(v, "scheduler")
 		c.awaitRunning("tick")
 		c.awaitRunning("tick")
