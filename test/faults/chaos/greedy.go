@@ -74,8 +74,9 @@ func compute(v *victim, settings []string) action {
 	released := filepath.Join(a.Dir, "released")
 	workers := slices.DeleteFunc(a.members(), func(name string) bool { return strings.HasPrefix(name, "scheduler") })
 	// The commands leave the processors to Kafka and Belfry, as neighbours with more weight would make them.
-	work := fmt.Sprintf(`mark=%q/$BELFRY_WORKER@$BELFRY_JOB; : >"$mark"; timeout 15 nice -n 19 sh -c 'until [ -e %q ]; do :; done'; rm "$mark"`,
-		a.computingDir(), released)
+	// Exit code 124 of timeout is their usual end, and would otherwise fail the run as an unhandled step.
+	loop := fmt.Sprintf(`timeout 15 nice -n 19 sh -c 'until [ -e %q ]; do :; done' || [ $? = 124 ]`, released)
+	work := fmt.Sprintf(`mark=%q/$BELFRY_WORKER@$BELFRY_JOB; : >"$mark"; %s; rm "$mark"`, a.computingDir(), loop)
 	apply := func(ctx context.Context, schedule string) error {
 		f := site.NewJobFile(a.Journal)
 		for i := range int(number(settings[0])) * len(workers) {
