@@ -258,6 +258,32 @@ func (st *JobState) HasRunIn(period run.Range, except run.ID) bool {
 	return false
 }
 
+// WithoutRuns splits the periods, which are in order, around the due times whose runs the state knows.
+func (st *JobState) WithoutRuns(periods []run.Range) (parts []run.Range) {
+	var dues []time.Time
+	for id, due := range st.KnownRuns {
+		if id == run.NewID(st.Job, due, "") {
+			dues = append(dues, due)
+		}
+	}
+	slices.SortFunc(dues, time.Time.Compare)
+	for _, rest := range periods {
+		for _, due := range dues {
+			if !rest.Contains(due) {
+				continue
+			}
+			if due.After(rest.From) {
+				parts = append(parts, run.Range{From: rest.From, To: due.Add(-Tick)})
+			}
+			rest.From = due.Truncate(time.Second).Add(time.Second)
+		}
+		if !rest.To.Before(rest.From) {
+			parts = append(parts, rest)
+		}
+	}
+	return parts
+}
+
 // KnownRuns yields the ID and the due time of each run for which Knows is true.
 func (st *JobState) KnownRuns(yield func(run.ID, time.Time) bool) {
 	more := true

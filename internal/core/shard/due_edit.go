@@ -118,7 +118,7 @@ func (dt *dueTimes) skipRest(j *store.Job, until time.Time, reason string, now t
 		}
 	}
 	if j.Schedule == nil || ok && !due.After(until) {
-		for _, r := range j.State.UndecidedUpTo(until) {
+		for _, r := range j.State.WithoutRuns(j.State.UndecidedUpTo(until)) {
 			dt.store.ApplyResult(run.Event{Type: run.EventSkipped, Job: j.State.Job, Due: r.From, Through: r.To, Reason: reason, State: run.StateSkipped}, now)
 		}
 	} else {
