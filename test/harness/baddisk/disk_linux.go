@@ -38,19 +38,26 @@ type Disk struct {
 
 	mu     sync.Mutex
 	calls  int
-	failed string                 // the path of the call that has failed
-	synced map[string]fs.FileInfo // the files as they were at their last sync
-	lost   [2]int64               // the bytes of that path that the failed sync should have stored
+	failed string       // the path of the call that has failed
+	lost   [2]int64     // the bytes of that path that the failed sync should have stored
+	synced []syncedFile // each file once, whatever its name is now
+}
+
+// syncedFile is a file as it was at its last sync.
+type syncedFile struct {
+	info fs.FileInfo
+	// open keeps the inode in use. Otherwise a new file could get it, and pass for this one.
+	open *os.File
 }
 
 // Start starts cmd on the disk, or skips the test if the kernel does not allow that.
 func (d *Disk) Start(t testing.TB, cmd *exec.Cmd) {
 	t.Helper()
-	d.synced = map[string]fs.FileInfo{}
-	_ = filepath.Walk(d.Dir, func(path string, info fs.FileInfo, _ error) error {
-		d.synced[path] = info
+	_ = filepath.WalkDir(d.Dir, func(path string, _ fs.DirEntry, _ error) error {
+		d.noteSynced(path)
 		return nil
 	})
+	t.Cleanup(d.closeFiles)
 	self, err := os.Executable()
 	require.NoError(t, err)
 	sockets, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
@@ -90,26 +97,59 @@ func (d *Disk) resultOf(path string) syscall.Errno {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.calls++
-	now, err := os.Stat(path)
 	if d.calls != d.FailAt {
-		d.synced[path] = now
+		d.noteSynced(path)
 		return 0
 	}
 	d.failed = path
+	now, err := os.Stat(path)
 	if d.Call == Sync && err == nil {
 		d.lost = [2]int64{d.syncedSize(now), now.Size()}
 	}
 	return d.Errno
 }
 
-// syncedSize returns how much of a file is on the disk. It may have been synced under another name.
-func (d *Disk) syncedSize(file fs.FileInfo) (size int64) {
-	for _, was := range d.synced {
-		if os.SameFile(was, file) {
-			size = max(size, was.Size())
+// noteSynced records the size of a file, as long as a failed sync is still to come.
+func (d *Disk) noteSynced(path string) {
+	info, err := os.Stat(path)
+	needed := d.Call == Sync && d.calls < d.FailAt
+	if !needed || err != nil || !info.Mode().IsRegular() {
+		return
+	}
+	if was := d.find(info); was != nil {
+		was.info = info
+		return
+	}
+	open, err := os.Open(path)
+	if err == nil {
+		d.synced = append(d.synced, syncedFile{info: info, open: open})
+	}
+}
+
+// syncedSize returns how much of a file is on the disk.
+func (d *Disk) syncedSize(file fs.FileInfo) int64 {
+	if was := d.find(file); was != nil {
+		return was.info.Size()
+	}
+	return 0
+}
+
+// find returns nil if the file was never synced.
+func (d *Disk) find(file fs.FileInfo) *syncedFile {
+	for i := range d.synced {
+		if os.SameFile(d.synced[i].info, file) {
+			return &d.synced[i]
 		}
 	}
-	return size
+	return nil
+}
+
+func (d *Disk) closeFiles() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, file := range d.synced {
+		_ = file.open.Close()
+	}
 }
 
 // Result returns the number of calls so far, and the path of the one that has failed, or "".
