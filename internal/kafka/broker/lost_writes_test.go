@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
@@ -26,6 +27,37 @@ func TestHoleIsDamageOnlyIfItWasSynced(t *testing.T) {
 	produce(t, cl, "y", "d=durable")
 	_, err := Start(t.Context(), Options{Dir: withHole()})
 	require.ErrorIs(t, err, disk.ErrDamaged)
+}
+
+// The lost part of a sector may end within the header of a batch, where its CRC does not notice.
+func TestShortHoleAfterTheLastSync(t *testing.T) {
+	t.Parallel()
+	const segment = "kafka/partitions/y-0/0.dat"
+	const smallBatch = 70 // with the record "b=1"
+	for _, hole := range []int{8, 12, 16, 20, smallBatch + 2} {
+		t.Run(strconv.Itoa(hole), func(t *testing.T) {
+			t.Parallel()
+			b, cl, _ := startOnDisk(t)
+			size := func() int { return len(filesOf(t, b.o.Dir)[segment]) }
+			syncedBatch := func(keyLength int) {
+				record := &kgo.Record{Topic: "y", Key: []byte(noise(keyLength)), Value: []byte("durable")}
+				require.NoError(t, cl.ProduceSync(limited(t), record).FirstErr())
+			}
+			syncedBatch(100)
+			overhead := size() - 100
+			synced := repair.Sector - hole
+			syncedBatch(synced - size() - overhead)
+			require.Equal(t, synced, size())
+			want := contents(t, b, "y")
+			produce(t, cl, "y", "b=1")
+			require.Equal(t, synced+smallBatch, size())
+			produce(t, cl, "y", "c=1")
+
+			f := filesOf(t, b.o.Dir)
+			f[segment] = f[segment][:synced] + strings.Repeat("\x00", hole) + f[segment][repair.Sector:]
+			require.Equal(t, want, contents(t, start(t, Options{Dir: f.folder(t)}), "y"))
+		})
+	}
 }
 
 // Up to release 0.8, kfake appended behind the part of an entry that had fitted on a full disk.

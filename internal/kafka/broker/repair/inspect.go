@@ -246,8 +246,9 @@ func (in *Inspection) checkStateLog(name string, required bool) {
 			continue
 		}
 		interrupted := in.crashed && !disk.IntactEntry(s.bytes)
-		lost := s.torn(raw, disk.DeclaredEntry(s.bytes)) || s.hasHole() && in.unsyncedEntry(name, s.at, previous)
-		if interrupted && lost {
+		torn := interrupted && s.torn(raw, disk.DeclaredEntry(s.bytes))
+		lost := s.hasHole(raw) && in.unsyncedEntry(name, s.at, previous)
+		if torn || lost {
 			break // Run cuts it here
 		}
 		if interrupted && s.cutByFullDisk() && in.mayLackEntries(name) {

@@ -128,9 +128,15 @@ func (c *partitionCheck) checkBatches(base int64, raw, idx []byte, problem strin
 	// Entries belong to batches by their position, which is unknown after damage.
 	i, aligned, onDisk := 0, true, written(idx)
 	for s := range spans(raw, disk.SoundBatch) {
+		// The CRC does not cover the start of a batch, so a short hole may only change its offset.
+		wrong := !s.sound || disk.Batch(s.bytes).FirstOffset() < c.next
+		if wrong && c.unsynced() && s.hasHole(raw) {
+			c.cutAt(base, s.at)
+			return
+		}
 		if !s.sound && !disk.Batch(s.bytes).Intact() {
 			torn := s.torn(raw, disk.DeclaredBatch(s.bytes))
-			if lost := torn || s.hasHole(); lost && c.unsynced() {
+			if torn && c.unsynced() {
 				c.cutAt(base, s.at)
 				return
 			}

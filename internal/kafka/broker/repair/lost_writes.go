@@ -85,11 +85,15 @@ func (in *Inspection) unsyncedEntry(name string, at int, previous []byte) bool {
 	return previous != nil && json.Unmarshal(previous[disk.EntryHeader:], &e) == nil && e.Number >= syncedEntry(in.data)
 }
 
-// hasHole reports whether s, which is not sound, has zeros up to the end of a sector.
-func (s span) hasHole() bool {
+// hasHole reports whether zeros reach from within s to the end of a sector of the file raw. That end may be
+// a little behind s: a batch begins with zeros, so it is still sound if the hole covers only those.
+func (s span) hasHole(raw []byte) bool {
 	const zeros = 32 // more than a sound header has in a row
-	for end := Sector - s.at%Sector; end <= len(s.bytes); end += Sector {
-		if len(bytes.Trim(s.bytes[max(0, end-zeros):end], "\x00")) == 0 {
+	after := s.at + len(s.bytes)
+	for sector := s.at - s.at%Sector; sector < after && sector+Sector <= len(raw); sector += Sector {
+		end := sector + Sector
+		from := max(s.at, min(end, after)-zeros)
+		if len(bytes.Trim(raw[from:end], "\x00")) == 0 {
 			return true
 		}
 	}
