@@ -12,7 +12,7 @@ import (
 func TestCodeMirrorIsUnchanged(t *testing.T) {
 	data, err := embedded.ReadFile("codemirror.min.js")
 	require.NoError(t, err)
-	require.Equal(t, "74ef679b9e3bebc00e5b5e23832f41243316c1dcce2ff2f563a77ba1a26a9424", fmt.Sprintf("%x", sha256.Sum256(data)))
+	require.Equal(t, "04ed058d877432f796b7802bd54b84b8f5c06a6d7532d5725230d84790e5aa55", fmt.Sprintf("%x", sha256.Sum256(data)))
 }
 
 // TestWhatOthersWroteIsUnchanged: what is served as htmx is what npm has.
