@@ -486,7 +486,7 @@ linters:
             - {pkg: github.com/stretchr/testify/assert, desc: "use require, which stops a test at its first failure"}
             - {pkg: github.com/stretchr/testify/suite, desc: "use plain test functions, also for fixtures"}
             - {pkg: github.com/stretchr/testify/mock, desc: "use kfake instead of mocks"}
-            - {pkg: encoding/json$, desc: "use github.com/go-json-experiment/json, which preserves unknown fields of records"}
+            - {pkg: encoding/json$, desc: "use encoding/json/v2, which preserves unknown fields of records"}
             - {pkg: math/rand$, desc: "use math/rand/v2"}
             - {pkg: log$, desc: "use log/slog with an injected logger"}
             - {pkg: github.com/pkg/errors, desc: "use errors and fmt.Errorf with %w"}
@@ -552,6 +552,8 @@ linters:
     misspell:
       locale: UK
       mode: restricted # comments only
+    modernize:
+      disable: [embedlit] # naming an embedded field can be clearer
     nolintlint:
       require-explanation: true
       require-specific: true
@@ -624,6 +626,8 @@ linters:
       - {path: internal/core/job/http.go, linters: [gosec], text: G101}
       # These constants are the paths of the routes for tokens.
       - {path: internal/admin/routes/routes.go, linters: [gosec], text: G101}
+      # It takes every string and every option for a possible failure. errcheck still demands the _.
+      - {linters: [errchkjson], text: encoding/json/v2}
       # Exceptions from forbidigo.
       - linters: [forbidigo]
         text: a pure package takes the current time
@@ -647,7 +651,7 @@ linters:
         text: only cli reads the environment
         path: internal/worker/keeper/client_linux\.go # passes SSL_CERT_FILE and SSL_CERT_DIR to the keeper
       - linters: [depguard]
-        text: encoding/json
+        text: import 'encoding/json'
         path: (^|/)test/|_test\.go$|tools/(contract|dashboards|promises)/|internal/(kafka/broker|worker/image|worker/executor/microvm)/ # these do not read records of Belfry
 
       # The client needs only the standard library, and its examples are programs of their own.

@@ -1,6 +1,6 @@
 ##@ Check
 
-GOLANGCI   := v2.15.0
+GOLANGCI   := v2.16.0
 ACTIONLINT := v1.7.12
 
 # The linter cannot read code for a later Go than the one that has built it.
@@ -33,8 +33,8 @@ PYTHON_TOOLS := $(TOOLS)/python-$(firstword $(shell cksum $(TYPED_PYTHON)/requir
 
 .PHONY: lint-python
 lint-python: $(PYTHON_TOOLS)/installed
-	$(PYTHON_TOOLS)/bin/ruff check --no-cache $(TYPED_PYTHON)
-	$(PYTHON_TOOLS)/bin/mypy --strict --cache-dir $(PYTHON_TOOLS)/mypy $(TYPED_PYTHON)
+	$(PYTHON_TOOLS)/bin/ruff check --no-cache --target-version py315 $(TYPED_PYTHON)
+	$(PYTHON_TOOLS)/bin/mypy --strict --python-version 3.15 --cache-dir $(PYTHON_TOOLS)/mypy $(TYPED_PYTHON)
 
 $(PYTHON_TOOLS)/installed:
 	python3 -m venv --clear $(@D)

@@ -52,7 +52,7 @@ jobs:
               */kubernetes) runner=$KUBERNETES_RUNNER ;;
               */firecracker) runner=$FIRECRACKER_RUNNER ;;
               # The virtual machines get their kernel and their root folder from Debian's packages.
-              machines/*) hosted+=", {$row, \"image\": \"golang:1.26-bookworm\"}"; continue ;;
+              machines/*) hosted+=", {$row, \"image\": \"golang:1.27-bookworm\"}"; continue ;;
               *) hosted+=", {$row}"; continue ;;
             esac
             if [ -z "$runner" ]; then
@@ -84,7 +84,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: {fetch-depth: 0, persist-credentials: false} # test/e2e/compat builds the releases from the history
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
-        with: {go-version: "1.26", check-latest: true, cache: false}
+        with: {go-version: "1.27", check-latest: true, cache: false}
       - uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with: {path: /tmp/cache, key: "build-${{ github.sha }}", restore-keys: build-}
       # setup-go forbids other toolchains, but a tool may ask for a later one.
@@ -138,7 +138,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: {persist-credentials: false}
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
-        with: {go-version: "1.26", check-latest: true, cache: false}
+        with: {go-version: "1.27", check-latest: true, cache: false}
       - run: GOTOOLCHAIN=auto go install golang.org/x/vuln/cmd/govulncheck@v1.10.0
       - run: govulncheck ./...
       - run: govulncheck -C client ./...

@@ -19,10 +19,11 @@
 #
 # Files of the clone are copied with --chmod, because a clone that was made with umask 027 or 077
 # hides them from the images' users. That mode also applies to the folders that COPY creates.
-ARG GO_IMAGE=golang:1.26-bookworm
-ARG MAVEN_IMAGE=maven:3.9-eclipse-temurin-17
+ARG GO_IMAGE=golang:1.27-bookworm
+ARG MAVEN_IMAGE=maven:3.10-eclipse-temurin-25
 ARG BASE_IMAGE=debian:bookworm-slim
-ARG JAVA_IMAGE=eclipse-temurin:17-jre-jammy
+ARG JAVA_IMAGE=eclipse-temurin:25-jre-noble
+# The packages that this image installs also run on Debian's Python in worker-spark, so the versions must match.
 ARG PYTHON_IMAGE=python:3.11-slim-bookworm
 ARG SPARK_BASE=worker-java
 ARG POSTGRES_BASE=postgres:17-bookworm

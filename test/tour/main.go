@@ -15,7 +15,7 @@ import (
 )
 
 func main() {
-	realKafka := flag.Bool("kafka", false, "use three real brokers, and kill one (needs Java 17 and Maven)")
+	realKafka := flag.Bool("kafka", false, "use three real brokers, and kill one (needs Java and Maven)")
 	pause := flag.Duration("pause", 8*time.Second, "time to read each step")
 	flag.Parse()
 

@@ -1,13 +1,13 @@
 package main
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 
-	"github.com/go-json-experiment/json"
 	"github.com/goccy/go-yaml"
 )
 

@@ -3,11 +3,10 @@
 package main
 
 import (
+	"encoding/json/jsontext"
 	"fmt"
 	"os"
 	"path/filepath"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 const folder = "deploy/grafana/dashboards"

@@ -8,6 +8,7 @@ package main
 
 import (
 	"context"
+	"encoding/json/jsontext"
 	"flag"
 	"fmt"
 	"io"
@@ -15,8 +16,6 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )

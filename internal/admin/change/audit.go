@@ -2,10 +2,10 @@ package change
 
 import (
 	"context"
+	"encoding/json/jsontext"
 	"fmt"
 	"time"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
 

@@ -1,11 +1,10 @@
 package client
 
 import (
+	"encoding/json/jsontext"
 	"net"
 	"net/http"
 	"slices"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 )

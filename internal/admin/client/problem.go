@@ -2,14 +2,13 @@ package client
 
 import (
 	"crypto/tls"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 )

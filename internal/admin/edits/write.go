@@ -2,10 +2,10 @@ package edits
 
 import (
 	"context"
+	"encoding/json/jsontext"
 	"fmt"
 	"time"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/core/access"

@@ -1,11 +1,10 @@
 package entries
 
 import (
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/admin/phrase"

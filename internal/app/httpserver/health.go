@@ -1,10 +1,9 @@
 package httpserver
 
 import (
+	"encoding/json/v2"
 	"net/http"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/belfry-cron/belfry/internal/app/lifecycle"
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"

@@ -3,14 +3,13 @@ package join
 import (
 	"cmp"
 	"context"
+	"encoding/json/v2"
 	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/belfry-cron/belfry/internal/app/lifecycle"
 	"github.com/belfry-cron/belfry/internal/app/process"

@@ -1,13 +1,13 @@
 package cmdutil
 
 import (
+	"encoding/json/jsontext"
 	"fmt"
 	"io"
 	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/cli/render"

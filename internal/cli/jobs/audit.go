@@ -3,13 +3,12 @@ package jobs
 import (
 	"cmp"
 	"context"
+	"encoding/json/jsontext"
 	"errors"
 	"maps"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/belfry-cron/belfry/internal/admin/entries"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"

@@ -40,13 +40,13 @@ func (f *ruleFlags) rules() (r app.Rules, err error) {
 // readTrusted reads a public key. Its name may be followed by @ and the last day on
 // which it is trusted, in UTC.
 func readTrusted(name string) (k signature.Key, err error) {
-	file := name
-	if at := strings.LastIndexByte(name, '@'); at >= 0 {
-		day, err := time.Parse(time.DateOnly, name[at+1:])
+	file, date, expires := strings.CutLast(name, "@")
+	if expires {
+		day, err := time.Parse(time.DateOnly, date)
 		if err != nil {
 			return k, fmt.Errorf("%s: after the @, expected the date until which the key is trusted, such as 2027-06-30", name)
 		}
-		file, k.Until = name[:at], day.AddDate(0, 0, 1)
+		k.Until = day.AddDate(0, 0, 1)
 	}
 	text, err := textfile.Load(os.Open, file)
 	if err != nil {

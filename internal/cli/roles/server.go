@@ -160,7 +160,7 @@ func (c *webFlags) oidc(http *httpserver.Options) (*auth.OIDC, error) {
 // grant parses GROUP=ROLE with its optional limits.
 func grant(text string) (auth.Grant, error) {
 	parts := splitGrant(text)
-	group, role, ok := cutLast(parts[0], "=")
+	group, role, ok := strings.CutLast(parts[0], "=")
 	if !ok || group == "" {
 		return auth.Grant{}, fmt.Errorf("--oidc-grant %s: must have the form GROUP=ROLE, such as ops=admin", text)
 	}
@@ -206,16 +206,7 @@ func splitGrant(text string) []string {
 }
 
 func endsWithRole(text string) bool {
-	_, role, ok := cutLast(text, "=")
+	_, role, ok := strings.CutLast(text, "=")
 	_, err := access.ParseRole(role)
 	return ok && err == nil
-}
-
-// cutLast splits s at the last separator.
-func cutLast(s, sep string) (before, after string, ok bool) {
-	at := strings.LastIndex(s, sep)
-	if at < 0 {
-		return s, "", false
-	}
-	return s[:at], s[at+len(sep):], true
 }

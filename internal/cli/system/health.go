@@ -2,14 +2,13 @@ package system
 
 import (
 	"context"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"

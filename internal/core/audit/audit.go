@@ -1,9 +1,8 @@
 package audit
 
 import (
+	"encoding/json/jsontext"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/run"

@@ -1,13 +1,13 @@
 package claim_test
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"math/rand/v2"
 	"runtime"
 	"testing"
 	"time"
 
-	"github.com/go-json-experiment/json"
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/claim"

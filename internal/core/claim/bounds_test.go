@@ -1,11 +1,11 @@
 package claim_test
 
 import (
+	"encoding/json/v2"
 	"strconv"
 	"testing"
 	"time"
 
-	"github.com/go-json-experiment/json"
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/claim"

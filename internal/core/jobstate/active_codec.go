@@ -1,8 +1,8 @@
 package jobstate
 
 import (
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"

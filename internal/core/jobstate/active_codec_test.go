@@ -1,12 +1,12 @@
 package jobstate
 
 import (
+	"encoding/json/v2"
 	"reflect"
 	"slices"
 	"testing"
 	"time"
 
-	"github.com/go-json-experiment/json"
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/phase"

@@ -1,13 +1,12 @@
 package plan
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"maps"
 	"reflect"
 	"slices"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"

@@ -3,11 +3,10 @@ package timer
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"encoding/json/v2"
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
 )

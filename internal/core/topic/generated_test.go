@@ -3,6 +3,8 @@ package topic_test
 import (
 	"bytes"
 	"cmp"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"flag"
 	"fmt"
 	"os"
@@ -15,8 +17,6 @@ import (
 	"time"
 
 	_ "github.com/cockroachdb/datadriven" // defines -rewrite, as in other packages
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"

@@ -2,12 +2,12 @@ package topic_test
 
 import (
 	"crypto/ed25519"
+	"encoding/json/jsontext"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"

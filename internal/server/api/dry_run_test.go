@@ -1,11 +1,11 @@
 package api_test
 
 import (
+	"encoding/json/v2"
 	"net/http"
 	"testing"
 	"time"
 
-	"github.com/go-json-experiment/json"
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin/requests"

@@ -3,12 +3,11 @@ package api
 import (
 	"bytes"
 	"encoding"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"reflect"
 	"strings"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // wrongType explains a decoding error about a value of the wrong JSON type, without naming Go's types.

@@ -2,9 +2,9 @@ package api
 
 import (
 	"bytes"
+	"encoding/json/v2"
 
 	"github.com/danielgtaylor/huma/v2"
-	"github.com/go-json-experiment/json"
 )
 
 // paramValues are the values of a job's parameters in a request, by name.

@@ -3,6 +3,7 @@ package auth
 import (
 	"cmp"
 	_ "embed"
+	"encoding/json/v2"
 	"errors"
 	"html/template"
 	"math"
@@ -11,8 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 )

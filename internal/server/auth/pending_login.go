@@ -1,11 +1,10 @@
 package auth
 
 import (
+	"encoding/json/v2"
 	"net/http"
 	"slices"
 	"time"
-
-	"github.com/go-json-experiment/json"
 )
 
 const (

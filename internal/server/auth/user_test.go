@@ -2,6 +2,7 @@ package auth
 
 import (
 	"cmp"
+	"encoding/json/v2"
 	"io"
 	"log/slog"
 	"maps"
@@ -10,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/go-json-experiment/json"
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/access"

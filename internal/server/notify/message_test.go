@@ -1,12 +1,12 @@
 package notify
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/go-json-experiment/json"
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"

@@ -91,7 +91,7 @@ func TestFailingJobsAreOnTheFirstScreen(t *testing.T) {
 		require.True(t, value[bool](p, top("[aria-labelledby=h-fail] li")+" < innerHeight - 100"), l)
 		require.True(t, value[bool](p, top("#problems")+" < "+top("#h-fires")), l)
 
-		p.do(chromedp.Evaluate(`document.querySelectorAll("#problems details").forEach((d) => { d.open = true; })`, nil))
+		p.do(chromedp.Evaluate[chromedp.Void](`document.querySelectorAll("#problems details").forEach((d) => { d.open = true; })`))
 		require.Empty(t, p.axe(), l)
 		require.LessOrEqual(t, value[int](p, "document.documentElement.scrollWidth"), int(l.width))
 	}
@@ -105,7 +105,7 @@ func TestAnOpenedProblemStaysOpenAndCurrent(t *testing.T) {
 	p := b.open(t, live.url, looks()[0])
 	p.to("/")
 	p.until(`document.querySelector("#live").dataset.liveState === "on" && document.querySelector("#problems")?.textContent.includes("payroll")`)
-	p.do(chromedp.Evaluate(`window.line = () => [...document.querySelectorAll(".problem")].find((d) => d.textContent.includes("payroll")); line().open = true`, nil))
+	p.do(chromedp.Evaluate[chromedp.Void](`window.line = () => [...document.querySelectorAll(".problem")].find((d) => d.textContent.includes("payroll")); line().open = true`))
 	live.job(job.Job{Name: "pensions", Cluster: "finance", Action: job.Action{Command: shell("true")}}, live.now, "ci")
 	live.produce(t)
 	p.until(`line().textContent.includes("pensions") && line().open`)
@@ -121,7 +121,7 @@ func TestFocusStaysAfterAnAction(t *testing.T) {
 	press := func(selector string) {
 		p.until(`typeof htmx === "object" && document.readyState === "complete"`)
 		p.waitFor(selector)
-		p.do(chromedp.Focus(selector, chromedp.ByQuery))
+		p.do(chromedp.Focus(chromedp.CSS(selector)))
 		p.key("Enter")
 	}
 	p.until(`document.querySelector(".figures")`)

@@ -218,7 +218,7 @@ func TestUnderPathInABrowser(t *testing.T) {
 	p.click("#option-1")
 	at("/jobs")
 	p.click("#open-palette")
-	p.do(chromedp.SendKeys("#palette-text", "crm/sy", chromedp.ByQuery))
+	p.do(chromedp.SendKeys(chromedp.CSS("#palette-text"), "crm/sy"))
 	p.click(`#palette-list [data-href$="crm/sync"]`)
 	at("/jobs/crm/sync")
 }

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/input"
 	cdplog "github.com/chromedp/cdproto/log"
-	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
@@ -53,13 +53,13 @@ func newBrowser(t testing.TB) *browser {
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.Flag("disable-quic", true),
-		chromedp.Flag("disable-component-update", true), chromedp.WSURLReadTimeout(time.Minute))
+		chromedp.Flag("disable-component-update", true))
 	allocator, end := chromedp.NewExecAllocator(context.Background(), options...)
 	t.Cleanup(end)
 	quiet := func(string, ...any) {} // it reports each event that is newer than itself
-	ctx, closeTab := chromedp.NewContext(allocator, chromedp.WithErrorf(quiet), chromedp.WithBrowserOption(chromedp.WithDialTimeout(time.Minute)))
+	ctx, closeTab := chromedp.NewContext(allocator, chromedp.WithErrorf(quiet))
 	t.Cleanup(closeTab)
-	require.NoError(t, chromedp.Run(ctx))
+	require.NoError(t, chromedp.Do(ctx))
 	return &browser{t: t, ctx: ctx}
 }
 
@@ -89,7 +89,7 @@ func (b *browser) open(t testing.TB, base string, l look) *tab {
 	ctx, closeTab := chromedp.NewContext(b.ctx)
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Minute)
 	p := &tab{t: t, ctx: ctx, base: base}
-	chromedp.ListenTarget(ctx, p.hear)
+	require.NoError(t, chromedp.Listen(ctx, p.hear))
 	t.Cleanup(func() {
 		cancel()
 		closeTab()
@@ -100,9 +100,13 @@ func (b *browser) open(t testing.TB, base string, l look) *tab {
 	if l.height == 0 {
 		l.height = 900
 	}
-	p.do(cdplog.Enable(), runtime.Enable(), network.Enable(),
-		emulation.SetDeviceMetricsOverride(l.width, l.height, 1, l.width < 600),
-		emulation.SetEmulatedMedia().WithFeatures([]*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: l.theme}, {Name: "prefers-reduced-motion", Value: "reduce"}}))
+	p.call(cdplog.Enable, cdp.Empty{})
+	p.call(emulation.SetDeviceMetricsOverride, emulation.SetDeviceMetricsOverrideParams{
+		Width: l.width, Height: l.height, DeviceScaleFactor: 1, Mobile: l.width < 600,
+	})
+	p.call(emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
+		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: l.theme}, {Name: "prefers-reduced-motion", Value: "reduce"}},
+	})
 	return p
 }
 
@@ -112,13 +116,13 @@ func (p *tab) hear(e any) {
 	var wrong string
 	switch e := e.(type) {
 	case *cdplog.EventEntryAdded:
-		if e.Entry.Level == cdplog.LevelError || e.Entry.Level == cdplog.LevelWarning {
+		if e.Entry.Level == cdplog.EntryLevelError || e.Entry.Level == cdplog.EntryLevelWarning {
 			wrong = fmt.Sprintf("%s: %s (%s)", e.Entry.Source, e.Entry.Text, e.Entry.URL)
 		}
 	case *runtime.EventExceptionThrown:
-		wrong = "exception: " + e.ExceptionDetails.Error()
+		wrong = "exception: " + (&chromedp.ExceptionError{ExceptionDetails: e.ExceptionDetails}).Error()
 	case *runtime.EventConsoleAPICalled:
-		if e.Type == runtime.APITypeError || e.Type == runtime.APITypeWarning {
+		if e.Type == runtime.ConsoleAPICalledTypeError || e.Type == runtime.ConsoleAPICalledTypeWarning {
 			var args []string
 			for _, a := range e.Args {
 				args = append(args, string(a.Value)+a.Description)
@@ -147,9 +151,16 @@ func (p *tab) forgive(text string) {
 	p.wrongs = kept
 }
 
-func (p *tab) do(actions ...chromedp.Action) {
+func (p *tab) do(actions ...chromedp.Action[chromedp.Void]) {
 	p.t.Helper()
-	require.NoError(p.t, chromedp.Run(p.ctx, actions...))
+	require.NoError(p.t, chromedp.Do(p.ctx, actions...))
+}
+
+// call sends a command of the DevTools protocol.
+func (p *tab) call[P, R any](command cdp.Command[P, R], params P) {
+	p.t.Helper()
+	_, err := chromedp.Call(p.ctx, command, params)
+	require.NoError(p.t, err)
 }
 
 // to opens a page and waits until its script has run.
@@ -162,8 +173,8 @@ func (p *tab) to(path string) {
 // value evaluates an expression.
 func value[T any](p *tab, expression string) T {
 	p.t.Helper()
-	var v T
-	p.do(chromedp.Evaluate(expression, &v, func(e *runtime.EvaluateParams) *runtime.EvaluateParams { return e.WithAwaitPromise(true) }))
+	v, err := chromedp.Run(p.ctx, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
+	require.NoError(p.t, err, expression)
 	return v
 }
 
@@ -175,16 +186,15 @@ func (p *tab) until(expression string) {
 	look := time.NewTicker(20 * time.Millisecond)
 	defer look.Stop()
 	for {
-		var is bool
 		// Between two pages there is nothing to evaluate in.
-		if err := chromedp.Run(p.ctx, chromedp.Evaluate("Boolean("+expression+")", &is)); err == nil && is {
+		is, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool]("Boolean("+expression+")"))
+		if err == nil && is {
 			return
 		}
 		select {
 		case <-look.C:
 		case <-patience.C:
-			var text string
-			_ = chromedp.Run(p.ctx, chromedp.Evaluate("location.href + ' ' + document.body.innerText", &text))
+			text, _ := chromedp.Run(p.ctx, chromedp.Evaluate[string]("location.href + ' ' + document.body.innerText"))
 			require.FailNow(p.t, "it did not become true", "%s\n%.3000s", expression, text)
 		}
 	}
@@ -192,30 +202,27 @@ func (p *tab) until(expression string) {
 
 // key presses a key as somebody would who has no field in focus: what the page
 // does about it, it does before a character comes of it.
-func (p *tab) key(name string, held ...input.Modifier) {
+func (p *tab) key(name string, held ...chromedp.Modifier) {
 	p.t.Helper()
 	text := map[string]string{"Enter": "\r"}[name]
 	if len(name) == 1 && len(held) == 0 {
 		text = name
 	}
-	var modifiers input.Modifier
+	var modifiers chromedp.Modifier
 	for _, m := range held {
 		modifiers |= m
 	}
-	down := input.DispatchKeyEvent(input.KeyDown).WithKey(name).WithText(text).WithModifiers(modifiers)
-	if name == "Enter" {
-		down = down.WithWindowsVirtualKeyCode(13)
-	}
-	if name == "Escape" {
-		down = down.WithWindowsVirtualKeyCode(27)
-	}
-	p.do(down, input.DispatchKeyEvent(input.KeyUp).WithKey(name).WithModifiers(modifiers))
+	p.call(input.DispatchKeyEvent, input.DispatchKeyEventParams{
+		Type: input.DispatchKeyEventTypeKeyDown, Key: name, Text: text, Modifiers: int64(modifiers),
+		WindowsVirtualKeyCode: map[string]int64{"Enter": 13, "Escape": 27}[name],
+	})
+	p.call(input.DispatchKeyEvent, input.DispatchKeyEventParams{Type: input.DispatchKeyEventTypeKeyUp, Key: name, Modifiers: int64(modifiers)})
 }
 
 // click clicks on what a selector names first.
 func (p *tab) click(selector string) {
 	p.t.Helper()
-	p.do(chromedp.Click(selector, chromedp.ByQuery))
+	p.do(chromedp.Click(chromedp.CSS(selector)))
 }
 
 // axe returns what axe-core finds on the page, in words.
@@ -224,7 +231,7 @@ func (p *tab) axe() []string {
 	source, err := os.ReadFile("testdata/axe/axe.min.js")
 	require.NoError(p.t, err)
 	if !value[bool](p, `typeof axe === "object"`) {
-		p.do(chromedp.Evaluate(string(source), nil))
+		p.do(chromedp.Evaluate[chromedp.Void](string(source)))
 	}
 	return value[[]string](p, `axe.run(document, {resultTypes: ["violations"]}).then((r) => r.violations.map((v) => v.id + ": " + v.help + " " + v.nodes.slice(0, 4).map((n) => n.html.slice(0, 200) + " " + n.failureSummary.replaceAll("\n", " ")).join(" | ")))`)
 }
@@ -275,7 +282,7 @@ func TestKeys(t *testing.T) {
 
 	p.key("/")
 	p.until(`document.activeElement.id === "jobs-text"`)
-	p.do(chromedp.SendKeys("#jobs-text", "partners", chromedp.ByQuery))
+	p.do(chromedp.SendKeys(chromedp.CSS("#jobs-text"), "partners"))
 	p.until(`document.querySelectorAll("tbody tr").length === 1 && location.search.includes("text=partners")`)
 	require.Equal(t, "jobs-text", value[string](p, "document.activeElement.id"), "the field stays in focus")
 	require.Equal(t, "partners", value[string](p, `document.querySelector("#jobs-text").value`))
@@ -293,10 +300,10 @@ func TestKeys(t *testing.T) {
 	p.until(`location.pathname === "/jobs/backup/postgres"`)
 
 	p.until(`document.readyState === "complete" && typeof htmx === "object"`)
-	p.key("k", input.ModifierCtrl)
+	p.key("k", chromedp.ModifierCtrl)
 	p.until(`document.querySelector("#palette").open`)
 	require.Empty(t, p.axe())
-	p.do(chromedp.SendKeys("#palette-text", "etl/par", chromedp.ByQuery))
+	p.do(chromedp.SendKeys(chromedp.CSS("#palette-text"), "etl/par"))
 	p.until(`document.querySelector("#palette-list li[aria-selected=true]")?.dataset.href === "/jobs/etl/partners"`)
 	p.key("Enter")
 	p.until(`location.pathname === "/jobs/etl/partners" && document.readyState === "complete" && typeof htmx === "object"`)
@@ -397,7 +404,7 @@ func TestALogIsLive(t *testing.T) {
 	p.until(`document.querySelector("#log").innerText.includes("<b>not bold</b>")`)
 	require.Equal(t, "green", value[string](p, `document.querySelector("#log .f2").textContent`))
 
-	p.do(chromedp.SendKeys("#log-text", "bold", chromedp.ByQuery))
+	p.do(chromedp.SendKeys(chromedp.CSS("#log-text"), "bold"))
 	p.until(`document.querySelectorAll("#log mark").length === 1`)
 	live.writes(t, strings.Repeat("another bold line\n", 60))
 	p.until(`document.querySelector("#log-found").textContent === "61 lines"`)
@@ -463,7 +470,7 @@ func picture(p *tab, path, file string) {
 	p.t.Helper()
 	p.to(path)
 	p.until(`!document.querySelector("main").dataset.live || document.querySelector("#live").dataset.liveState === "on"`)
-	var png []byte
-	p.do(chromedp.CaptureScreenshot(&png))
+	png, err := chromedp.Run(p.ctx, chromedp.CaptureScreenshot())
+	require.NoError(p.t, err)
 	require.NoError(p.t, os.WriteFile(file, png, 0o644))
 }

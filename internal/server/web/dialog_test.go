@@ -46,7 +46,7 @@ func TestMistakeKeepsTheDialogInABrowser(t *testing.T) {
 	p.to("/jobs/crm/sync")
 	p.click("button[value=pause]")
 	p.waitFor("#dialog[open]")
-	p.do(chromedp.SendKeys("#dialog [name=reason]", "a new disk", chromedp.ByQuery), chromedp.SendKeys("#dialog [name=until]", "in 2", chromedp.ByQuery))
+	p.do(chromedp.SendKeys(chromedp.CSS("#dialog [name=reason]"), "a new disk"), chromedp.SendKeys(chromedp.CSS("#dialog [name=until]"), "in 2"))
 	p.click(dialogSubmit)
 	p.waitFor("#dialog[open] #mistake-until")
 	p.forgive("status of 422")

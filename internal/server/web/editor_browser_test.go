@@ -21,9 +21,9 @@ const inEditor = `document.querySelector("#editor").shadowRoot`
 // write replaces the editor's text, as pasting does.
 func (p *tab) write(text string) {
 	p.t.Helper()
-	p.do(chromedp.Evaluate(inEditor+`.querySelector(".cm-content").focus()`, nil))
-	p.key("a", input.ModifierCtrl)
-	p.do(input.InsertText(text))
+	p.do(chromedp.Evaluate[chromedp.Void](inEditor + `.querySelector(".cm-content").focus()`))
+	p.key("a", chromedp.ModifierCtrl)
+	p.call(input.InsertText, input.InsertTextParams{Text: text})
 	p.until(`document.querySelector("#text").value === ` + strconv.Quote(text))
 }
 
@@ -32,7 +32,7 @@ func (p *tab) accept(keys, first string) {
 	p.t.Helper()
 	p.do(chromedp.KeyEvent(keys))
 	p.until(inEditor + `.querySelector(".cm-tooltip-autocomplete:not(.cm-tooltip-autocomplete-disabled) [aria-selected]")?.textContent === "` + first + `"`)
-	p.do(chromedp.Evaluate(`window.offered = performance.now()`, nil))
+	p.do(chromedp.Evaluate[chromedp.Void](`window.offered = performance.now()`))
 	p.until(`performance.now() - offered > 100`) // CodeMirror ignores keys for 75 ms after the list opens
 	p.do(chromedp.KeyEvent(kb.Tab))
 }
@@ -94,11 +94,16 @@ func TestEditorInABrowserKeepsUnsavedText(t *testing.T) {
 	live := newLive(t)
 	p := b.open(t, live.url, looks()[0])
 	warned := make(chan cdppage.DialogType, 1)
-	chromedp.ListenTarget(p.ctx, func(e any) {
-		if d, ok := e.(*cdppage.EventJavascriptDialogOpening); ok {
-			go func() { _ = chromedp.Run(p.ctx, cdppage.HandleJavaScriptDialog(false)); warned <- d.Type }()
+	dialogs := chromedp.Events(p.ctx, cdppage.JavascriptDialogOpening)
+	go func() {
+		for dialog, err := range dialogs {
+			if err != nil {
+				return
+			}
+			_, _ = chromedp.Call(p.ctx, cdppage.HandleJavaScriptDialog, cdppage.HandleJavaScriptDialogParams{Accept: false})
+			warned <- dialog.Type
 		}
-	})
+	}()
 	const wrong = "jobs: [{name: crm/sync, kept: 1}]"
 	stay := func() {
 		t.Helper()
@@ -117,11 +122,11 @@ func TestEditorInABrowserKeepsUnsavedText(t *testing.T) {
 
 	p.to("/edit/crm/sync")
 	p.write(wrong)
-	p.do(chromedp.Evaluate(`document.addEventListener("htmx:before:swap", (e) => { window.refreshed ||= e.detail.ctx.select === "#main"; }); htmx.trigger("#main", "belfry:refresh")`, nil))
+	p.do(chromedp.Evaluate[chromedp.Void](`document.addEventListener("htmx:before:swap", (e) => { window.refreshed ||= e.detail.ctx.select === "#main"; }); htmx.trigger("#main", "belfry:refresh")`))
 	p.until(`window.refreshed`)
 	stay()
 	p.write(wrong)
-	p.key("s", input.ModifierCtrl)
+	p.key("s", chromedp.ModifierCtrl)
 	p.until(`document.querySelector("[data-unsaved]")?.hidden`)
 	p.forgive("422")
 	stay()

@@ -94,7 +94,7 @@ func TestLabelInABrowser(t *testing.T) {
 	p.to("/timeline")
 	require.Equal(t, "?label=team%3Ddata", value[string](p, "location.search"))
 	p.click("#label summary")
-	p.do(chromedp.Evaluate(`document.querySelector('#label button[value=""]').click()`, nil))
+	p.do(chromedp.Evaluate[chromedp.Void](`document.querySelector('#label button[value=""]').click()`))
 	p.waitFor("#label:not(.chosen)")
 	p.to("/runs")
 	require.Empty(t, value[string](p, "location.search"))

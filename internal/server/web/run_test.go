@@ -212,7 +212,7 @@ func TestLongLogInABrowser(t *testing.T) {
 	p.click("#log [data-before]")
 	p.until(`document.querySelectorAll("#log [data-n]").length === 4000`)
 
-	p.do(chromedp.SendKeys("#log-text", "12345", chromedp.ByQuery))
+	p.do(chromedp.SendKeys(chromedp.CSS("#log-text"), "12345"))
 	p.until(`document.querySelector("#log-found").textContent === "1 line" && document.querySelector("#log mark")`)
 	require.Empty(t, p.axe())
 	p.click("#log [data-pos]")
@@ -223,7 +223,7 @@ func TestLongLogInABrowser(t *testing.T) {
 	p.until(`document.querySelector("#log-found").textContent === "2 lines" && document.querySelectorAll("#log > .e").length === 2`)
 
 	p.to(l.cutLog(t))
-	p.do(chromedp.SendKeys("#log-text", "middle", chromedp.ByQuery))
+	p.do(chromedp.SendKeys(chromedp.CSS("#log-text"), "middle"))
 	p.until(`document.querySelector("#log-found").textContent.startsWith("0 lines. The log is cut: 3")`)
 }
 

@@ -85,10 +85,10 @@ func (s *separateServer) logIn(name string, l look) (*tab, string) {
 	id, ok := access.IDOf(secret)
 	require.True(s.t, ok)
 	p := newBrowser(s.t).open(s.t, "http://"+s.address, l)
-	p.do(emulation.SetTimezoneOverride("Asia/Tokyo"))
+	p.call(emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Asia/Tokyo"})
 	site.Await(s.t, patience, "the login", func() bool {
 		p.to("/login")
-		p.do(chromedp.SendKeys("[name=token]", secret+"\r", chromedp.ByQuery))
+		p.do(chromedp.SendKeys(chromedp.CSS("[name=token]"), secret+"\r"))
 		p.until(`document.querySelector("#who, [role=alert]")`)
 		return value[bool](p, `Boolean(document.querySelector("#who"))`)
 	})

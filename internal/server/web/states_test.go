@@ -1,12 +1,12 @@
 package web
 
 import (
+	"encoding/json/jsontext"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/audit"

@@ -61,7 +61,7 @@ func TestEverydayTasksInABrowser(t *testing.T) {
 			require.LessOrEqual(t, len(clicks), 3)
 			l.heartbeat(t)
 			p := b.open(t, l.url, looks()[0])
-			p.do(emulation.SetTimezoneOverride("UTC"))
+			p.call(emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "UTC"})
 			p.to("/?label=") // the tabs share the label that an earlier task has chosen
 			for _, selector := range clicks {
 				p.waitFor(selector)

@@ -51,7 +51,7 @@ jobs:
 	p.to("/jobs/talk")
 	p.click("button[value=pause]")
 	p.until(`document.querySelector("#dialog").open`)
-	p.do(chromedp.SendKeys("#dialog [name=reason]", "a new disk", chromedp.ByQuery))
+	p.do(chromedp.SendKeys(chromedp.CSS("#dialog [name=reason]"), "a new disk"))
 	p.click(dialogSubmit)
 	p.until(`document.querySelector("#paused")?.innerText.includes("a new disk")`)
 	p.click("button[value=resume]")

@@ -1,14 +1,13 @@
 package web
 
 import (
+	"encoding/json/jsontext"
 	"fmt"
 	"math/rand/v2"
 	"net/url"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/audit"

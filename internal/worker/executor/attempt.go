@@ -1,11 +1,10 @@
 package executor
 
 import (
+	"encoding/json/v2"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"

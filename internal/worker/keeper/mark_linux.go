@@ -27,12 +27,12 @@ func (t treeMark) entry() string {
 // markOf returns the mark with which a process was started, or false if it has none.
 func markOf(pid int) (treeMark, bool) {
 	value, session, _ := strings.Cut(environment(pid, treeVariable), "/")
-	dot := strings.LastIndexByte(value, '.')
-	if dot < 0 {
+	keeper, digits, found := strings.CutLast(value, ".")
+	if !found {
 		return treeMark{}, false
 	}
-	command, ok := number(value[dot+1:])
-	t := treeMark{keeper: value[:dot], command: uint64(command)}
+	command, ok := number(digits)
+	t := treeMark{keeper: keeper, command: uint64(command)}
 	t.session, _ = number(session)
 	return t, ok
 }

@@ -2,12 +2,12 @@ package outputlog
 
 import (
 	"bytes"
+	"encoding/json/v2"
 	"io"
 	"log/slog"
 	"strings"
 	"testing"
 
-	"github.com/go-json-experiment/json"
 	"github.com/stretchr/testify/require"
 )
 

@@ -24,7 +24,6 @@ const watch = `(() => {
 			if (wrote > since && !window.ages.has(wrote)) window.ages.set(wrote, Date.now() - wrote);
 		}
 	}).observe(document.querySelector("#log"), { childList: true });
-	return true;
 })()`
 
 // leastLines is the number of lines that are necessary for a result.
@@ -54,11 +53,17 @@ func measureLines(ctx context.Context, b *belfry) error {
 	if err != nil {
 		return err
 	}
-	var began bool
-	var ages []float64
-	err = chromedp.Run(tab, network.Enable(), network.SetExtraHTTPHeaders(network.Headers{"Authorization": "Bearer " + b.token}),
-		chromedp.Navigate(b.url+"/runs/"+run), chromedp.WaitVisible("#log"), chromedp.Evaluate(watch, &began),
-		chromedp.WaitReady("#log[data-ended]"), chromedp.Evaluate(`[...window.ages.values()]`, &ages))
+	headers := network.Headers{"Authorization": "Bearer " + b.token}
+	_, err = chromedp.Call(tab, network.SetExtraHTTPHeaders, network.SetExtraHTTPHeadersParams{Headers: headers})
+	if err != nil {
+		return fmt.Errorf("starting the browser: %w", err)
+	}
+	err = chromedp.Do(tab, chromedp.Navigate(b.url+"/runs/"+run), chromedp.WaitVisible(chromedp.CSS("#log")),
+		chromedp.Evaluate[chromedp.Void](watch), chromedp.WaitReady(chromedp.CSS("#log[data-ended]")))
+	if err != nil {
+		return fmt.Errorf("following the log: %w", err)
+	}
+	ages, err := chromedp.Run(tab, chromedp.Evaluate[[]float64](`[...window.ages.values()]`))
 	if err != nil {
 		return fmt.Errorf("looking at the log: %w", err)
 	}

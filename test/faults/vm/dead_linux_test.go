@@ -1,12 +1,12 @@
 package vm
 
 import (
+	"encoding/json/v2"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/go-json-experiment/json"
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/claim"

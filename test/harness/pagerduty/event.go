@@ -1,12 +1,11 @@
 package pagerduty
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"net/url"
 	"slices"
 	"time"
-
-	"github.com/go-json-experiment/json"
 )
 
 // Event is an event as described in PagerDuty's documentation of the Events API

@@ -1,6 +1,7 @@
 package pagerduty
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"io"
 	"maps"
@@ -9,8 +10,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/go-json-experiment/json"
 )
 
 // Status is the status of an incident.

@@ -1,11 +1,10 @@
 package store
 
 import (
+	"encoding/json/v2"
 	"maps"
 	"reflect"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"

@@ -1,12 +1,11 @@
 package placeholder
 
 import (
+	"encoding/json/jsontext"
 	"errors"
 	"html"
 	"net/url"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Encoding writes a value so that it stays text in its place.

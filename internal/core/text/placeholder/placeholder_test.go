@@ -1,12 +1,12 @@
 package placeholder
 
 import (
+	"encoding/json/v2"
 	"encoding/xml"
 	"net/url"
 	"strings"
 	"testing"
 
-	"github.com/go-json-experiment/json"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )

@@ -1,11 +1,10 @@
 package yamlfile
 
 import (
+	"encoding/json/jsontext"
 	"iter"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Documents returns the documents of a decoded file, without those that have

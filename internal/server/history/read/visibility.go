@@ -2,12 +2,11 @@ package read
 
 import (
 	"context"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"math"
 	"slices"
 	"time"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/audit"

@@ -2,10 +2,10 @@ package container
 
 import (
 	"context"
+	"encoding/json/v2"
 	"sync"
 	"time"
 
-	"github.com/go-json-experiment/json"
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/client"
 )

@@ -1,11 +1,11 @@
 package kubernetes
 
 import (
+	"encoding/json/v2"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/go-json-experiment/json"
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"

@@ -2,11 +2,10 @@ package jobs
 
 import (
 	"context"
+	"encoding/json/v2"
 	"fmt"
 	"net/url"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/belfry-cron/belfry/internal/admin/entries"
 	"github.com/belfry-cron/belfry/internal/admin/paging"

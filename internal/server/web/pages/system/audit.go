@@ -2,12 +2,11 @@ package system
 
 import (
 	"context"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"fmt"
 	"net/http"
 	"strings"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/belfry-cron/belfry/internal/admin/entries"
 	"github.com/belfry-cron/belfry/internal/admin/paging"
