@@ -61,7 +61,12 @@ func TestUpOnTerminal(t *testing.T) {
 	shown, interrupt := up("?code=", "--jobs", repo.Path(t, "examples/jobs.yaml"))
 	require.Regexp(t, `(?s)Belfry is running.*Broker  `+broker+`.*\nhttp://127\.0\.0\.1:\d+/\S+\r\n$`, shown)
 	site.Await(t, time.Minute, "the jobs", prints("thumbnails", "jobs"))
-	for _, name := range []string{"long", "thumbnails", "rebuild-index"} {
+	// In the first seconds of a minute, its schedule has started long, and a second run is refused.
+	said, err := belfry("run", "long").CombinedOutput()
+	if err != nil {
+		require.Contains(t, string(said), "an earlier run of the job had not finished")
+	}
+	for _, name := range []string{"thumbnails", "rebuild-index"} {
 		require.NoError(t, belfry("run", name).Run())
 	}
 	site.Await(t, time.Minute, "a run to start", prints("rebuild-index", "runs", "--state", "started,succeeded", "--job", "rebuild-index"))
