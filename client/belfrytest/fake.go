@@ -104,7 +104,7 @@ func (f *Fake) route(pattern string, handle func(*http.Request) (any, *client.Er
 			w.WriteHeader(refusal.Status)
 			answer = refusal
 		}
-		_ = json.NewEncoder(w).Encode(answer) // a recorder cannot fail
+		_ = json.NewEncoder(w).Encode(answer) //nolint:errchkjson // the answers are plain values, and a recorder cannot fail
 	})
 }
 
