@@ -112,6 +112,9 @@ func (j *judge) judgeAdmission(b *jobRecord, h *history, l *Line, handed *run.Ev
 		}
 	}
 	ready := later(h.due, cmp.Or(h.parent, h).released())
+	if h.parent != nil { // the deadline of a host that has waited for a hold begins again
+		ready = later(ready, j.lastEndOfHold(h.job, handed.At))
+	}
 	inTime := func(d *job.Job) bool {
 		deadline := ready.Add(d.Jitter + d.StartDeadline)
 		if handed.Trigger == run.TriggerCatchUp {
@@ -122,6 +125,17 @@ func (j *judge) judgeAdmission(b *jobRecord, h *history, l *Line, handed *run.Ev
 	if o == bySchedule && len(j.possible(b, handed.At)) > 0 && !j.anyDefinition(b, handed.At, inTime) {
 		j.addViolation(RuleDeadline, h, l.At, "started %s after it was ready", l.At.Sub(ready))
 	}
+}
+
+// lastEndOfHold returns when a hold of the job has last ended up to an instant, or zero.
+func (j *judge) lastEndOfHold(name string, until time.Time) (last time.Time) {
+	for _, r := range j.e.Requests {
+		end := map[run.RequestType]time.Time{run.RequestHold: r.Until, run.RequestRelease: r.Acted}[r.Type]
+		if r.Job == name && !end.After(until) {
+			last = later(last, end)
+		}
+	}
+	return last
 }
 
 // released returns when a run last stopped waiting for its needs, or zero.
