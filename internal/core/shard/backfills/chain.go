@@ -95,6 +95,10 @@ func (bs *Backfills) adoptAll(j *store.Job, b *jobstate.Backfill, now time.Time)
 
 // adopts reports whether w does what a run of b for its due time would.
 func adopts(j *store.Job, b *jobstate.Backfill, w *jobstate.Waiting) bool {
+	former := j.State.FindBackfill(w.Backfill)
+	if former != nil && former.Progress.IgnoreNeeds { // only a hold keeps such a run among those that wait
+		return false
+	}
 	return w.Trigger != run.TriggerManual && w.Trigger != run.TriggerReplay && w.Skip == "" && w.Backfill != b.Progress.ID &&
 		j.Counts(b) && !j.HasOtherParams(w.Backfill, w.Override)
 }
