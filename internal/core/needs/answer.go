@@ -111,14 +111,6 @@ func (u *Upstream) evaluate(j *Job, need job.Need, q *OpenQuery) (entry Entry, v
 			return *again, run.VerdictWait, true
 		}
 	}
-	// A request only says that a forgotten due time has ended. It may have been skipped, and is now being run.
-	onlyFromRequest := q.Known && entry.Due.IsZero() && verdict == run.VerdictMet
-	if onlyFromRequest && on == job.OnAlways {
-		needed := j.Times.Previous(q.Due.Add(1))
-		if again := j.Repetition(run.Range{From: needed, To: needed}); again != nil {
-			return *again, run.VerdictWait, true
-		}
-	}
 	lostEarlier := skipped && entry.Failure != nil && (q.Chain == "" || entry.Chain != q.Chain)
 	if lostEarlier && on == job.OnSuccess {
 		verdict = run.VerdictWait // the request that repeats it may arrive later

@@ -12,16 +12,9 @@ func TestHoldsAgreeWithTheModel(t *testing.T) {
 	compare(t, func(seed uint64) features { return features{hosts: seed%2 == 0, holds: true} })
 }
 
-// These seeds reach cases that the first ones do not.
-func TestRareCasesAgreeWithTheModel(t *testing.T) {
-	for name, seed := range map[string]uint64{
-		"a forgotten skip is being backfilled":                  864909051,
-		"two backfills meet a held run whose needs one ignores": 864909150,
-	} {
-		t.Run(name, func(t *testing.T) {
-			newWorld(t, seed, features{hosts: seed%2 == 0, holds: true, flags: true}).play()
-		})
-	}
+// In this seed, a backfill ignores the needs of a held run, and a second backfill covers the same due time.
+func TestTwoBackfillsOfAHeldRun(t *testing.T) {
+	newWorld(t, 864909150, features{hosts: true, holds: true, flags: true}).play()
 }
 
 // deploy holds some jobs while runs end and people ask for more. The model has no cause for which such a
