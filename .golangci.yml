@@ -761,7 +761,7 @@ linters:
         path: internal/core/run/run\.go
       # The browser library represents a tab as a context.
       - linters: [containedctx]
-        path: internal/server/web/browser_test\.go
+        path: (internal/server/web|test/e2e/login)/browser_test\.go
       # Prepared statements are closed with the writer or the query.
       - linters: [sqlclosecheck]
         path: internal/server/history/schema/statements\.go

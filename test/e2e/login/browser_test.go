@@ -15,7 +15,7 @@ import (
 // browser is a headless Chromium with cookies of its own.
 type browser struct {
 	t   *testing.T
-	ctx context.Context //nolint:containedctx // chromedp represents a tab as a context
+	ctx context.Context
 }
 
 // login starts a browser, in which a user opens a page and logs in at Keycloak.
