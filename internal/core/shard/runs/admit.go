@@ -106,6 +106,7 @@ func (rs *Runs) apply(j *store.Job, d *admission.Decision, now time.Time) bool {
 		rs.noteEndOfOutage(j, a, d, now)
 	}
 	if a == nil {
+		rs.noteEndOfBlackout(j, d, now)
 		done, changed := rs.applyInactive(j, d, now)
 		if done {
 			return changed

@@ -47,6 +47,17 @@ func (rs *Runs) noteEndOfOutage(j *store.Job, a *jobstate.Active, d *admission.D
 	}
 }
 
+// noteEndOfBlackout is noteEndOfOutage for a run with needs, which spends a blackout in Links.Waiting.
+// Without it, the blackout would count as the job's usual wait, and a later stall would be noticed late.
+func (rs *Runs) noteEndOfBlackout(j *store.Job, d *admission.Decision, now time.Time) {
+	overdue := now.Sub(d.Run.Planned) > admission.Grace
+	ended := d.Run.Reason.Is(run.ReasonBlackout) && !d.Reason.Is(run.ReasonBlackout)
+	if overdue && ended {
+		rs.store.Write(j)
+		j.State.Continued = now.UTC()
+	}
+}
+
 // displace lets a, which is not due yet, give its place to another run.
 func (rs *Runs) displace(j *store.Job, a *jobstate.Active, now time.Time) {
 	if a.Phase == phase.Displaced {
