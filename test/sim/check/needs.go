@@ -68,13 +68,14 @@ func (j *judge) gotNeed(w *wait, ev *run.Event) bool {
 	if w.first.Reason != run.ReasonNeeds {
 		return true
 	}
-	// If one step reads the last answer and the edit, no event ends the first wait.
-	mayHaveEnded := w.end != nil || w.justMet
-	if ev.Need != nil || !mayHaveEnded {
+	if ev.Need != nil {
 		return false
 	}
 	during := j.definitionsDuring(&wait{h: w.h, first: w.first, end: ev})
-	return slices.ContainsFunc(during, func(d *job.Job) bool { return !slices.Equal(d.Needs, during[0].Needs) })
+	// No event ends the first wait if the step that reads the edit also reads the last answer, or an edit that removes the needs.
+	lostNeeds := slices.ContainsFunc(during, func(d *job.Job) bool { return !d.Waits() })
+	mayHaveEnded := w.end != nil || w.justMet || lostNeeds
+	return mayHaveEnded && slices.ContainsFunc(during, func(d *job.Job) bool { return !slices.Equal(d.Needs, during[0].Needs) })
 }
 
 // awaiting handles an event that says that a run waits for its needs. It is repeated with each news.
