@@ -67,10 +67,10 @@ func (p *planner) checkNeeds(r *run.Request, candidates []time.Time) (kept []tim
 			case o.why != "":
 				shortfalls = addShortfall(shortfalls, shortfall{need: all[i].Job, why: o.why, leftOut: leftOut}, due, o.unmet)
 			case leftOut || !o.known:
-			case last >= 0 && known[i][last].To.Equal(kept[len(kept)-1]) && maps.Equal(known[i][last].Outputs, o.outputs):
+			case last >= 0 && known[i][last].To.Equal(kept[len(kept)-1]) && o.agreesWith(&known[i][last]):
 				known[i][last].To = due
 			default:
-				known[i] = append(known[i], run.Known{Job: all[i].Job, Range: run.Range{From: due, To: due}, Outputs: o.outputs})
+				known[i] = append(known[i], run.Known{Job: all[i].Job, Range: run.Range{From: due, To: due}, Result: o.result, Outputs: o.outputs})
 			}
 		}
 		if leftOut {

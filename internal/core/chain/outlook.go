@@ -171,11 +171,17 @@ type outlook struct {
 	partial bool
 	// skipped says that the latest due time of the window has not run, and not because of a failure.
 	skipped bool
-	// known says that the need is met by earlier results. outputs are those of the latest.
+	// known says that the need is met by earlier results. outputs are those of the latest, and result is as in run.Known.
 	known   bool
+	result  run.Result
 	outputs map[string]string
 	// lastRun is the run that meets a need without due times.
 	lastRun *ledger.Run
+}
+
+// agreesWith reports whether k says the same of a need as o does.
+func (o *outlook) agreesWith(k *run.Known) bool {
+	return k.Result == o.result && maps.Equal(k.Outputs, o.outputs)
 }
 
 // Values of outlook.why that a repair does not help.
@@ -227,8 +233,10 @@ func (p *planner) judge(q *query, window needs.Results) (o outlook) {
 			state := p.resultOf(name, e.Due).state
 			words := map[State]string{Succeeded: noOutput, Failed: "which failed", Blocked: "which is blocked"}
 			o.unmet, o.why = append(o.unmet, e.Due), cmp.Or(o.why, words[state], "which was "+state.Words())
-		case e.Succeeded(), q.need.On == job.OnAlways && e.Result != run.ResultPending && e.Blockage.Depth == 0:
-			o.known = true
+		case e.Succeeded():
+			o.known, o.result = true, ""
+		case q.need.On == job.OnAlways && e.Result != run.ResultPending && e.Blockage.Depth == 0:
+			o.known, o.result = true, e.Result
 		case !p.planned[name][e.Due]:
 			settled = false
 		case !p.isDue(name, e.Due):

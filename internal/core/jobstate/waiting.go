@@ -53,9 +53,10 @@ type Unmet struct {
 	// Run is the unfinished run of Job that the need waits for, if that is known. Excused is as in run.Answer.
 	Run     run.ID `json:"run,omitempty"`
 	Excused int    `json:"excused,omitzero" bound:"small"`
-	// Known is as in run.Query. Chain is that of a backfill from which another has adopted the run.
-	Known bool   `json:"known,omitzero"`
-	Chain string `json:"chain,omitempty" bound:"maxWho"`
+	// Known and KnownResult are as in run.Query. Chain is that of a backfill from which another has adopted the run.
+	Known       bool       `json:"known,omitzero"`
+	KnownResult run.Result `json:"known_result,omitempty" bound:"word"`
+	Chain       string     `json:"chain,omitempty" bound:"maxWho"`
 }
 
 // handlerSlack extends the timeout of a run that waits for something other than a success, such as a failure. Otherwise

@@ -121,7 +121,8 @@ func (u *Upstream) evaluate(j *Job, need job.Need, q *OpenQuery) (entry Entry, v
 // neededOf returns the due time that q needs, up to its stand-in if e is that of one.
 func (j *Job) neededOf(e *Entry, q *run.Query) run.Range {
 	needed := e.last()
-	if needed.After(q.Due) {
+	onlyFromRequest := needed.IsZero()
+	if onlyFromRequest || needed.After(q.Due) {
 		needed = j.Times.Previous(q.Due.Add(1))
 	}
 	return run.Range{From: needed, To: instant.Latest(needed, e.Due)}

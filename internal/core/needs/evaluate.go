@@ -64,9 +64,13 @@ func (r Results) counted(window Results, need job.Need, q *run.Query, times DueT
 // seenBy returns e as it counts for a query.
 func (e *Entry) seenBy(on job.On, q *run.Query) Entry {
 	seen, heldUp := *e, e.Failure != nil && e.Blockage.Depth > 0
+	forgotten := e.Result == run.ResultUnknown || e.Result == run.ResultNone
+	knownSuccess := q.Known && q.KnownResult == ""
 	switch {
-	case q.Known && (e.Result == run.ResultUnknown || e.Result == run.ResultNone || e.Result == run.ResultExpired),
-		q.Known && e.Result == run.ResultFailed && e.Chain == "": // a repetition of a forgotten success
+	case q.Known && forgotten:
+		seen = Entry{Result: cmp.Or(q.KnownResult, run.ResultSucceeded)}
+	case knownSuccess && e.Result == run.ResultExpired,
+		knownSuccess && e.Result == run.ResultFailed && e.Chain == "": // a repetition of a forgotten success
 		seen = Entry{Result: run.ResultSucceeded}
 	case on == job.OnAlways && heldUp && !e.Blockage.Busy,
 		on == job.OnAnyFailure && (heldUp || e.Failure != nil && e.Result == run.ResultSkipped):

@@ -66,11 +66,13 @@ func LostToNeeds(reason string, need *NeedStatus) bool {
 	return false
 }
 
-// Known says that, according to the ledger, a need has succeeded for the due times of a request
-// from From to To, and with which outputs. It counts where the upstream job no longer remembers.
+// Known says that, according to the ledger, a need is met for the due times of a request from
+// From to To, and with which outputs. It counts where the upstream job no longer remembers.
 type Known struct {
 	Job string `json:"job" bound:"job.MaxName"`
 	Range
+	// Result is empty after a success. A failure or a skip also meets a need with on: always.
+	Result  Result            `json:"result,omitempty" bound:"word"`
 	Outputs map[string]string `json:"outputs,omitempty" bound:"outputs"`
 	// Hosts is set instead if Job is that of a backfill, has each, and has succeeded on all hosts but these.
 	Hosts []string `json:"hosts,omitempty" bound:"job.MaxHosts,maxWho"`
@@ -83,7 +85,7 @@ const MaxKnownBytes = 128 << 10
 func KnownBytes(all []Known) (n int) {
 	const perEntry, perOutput = 80, 6
 	for i := range all {
-		n += perEntry + len(all[i].Job)
+		n += perEntry + len(all[i].Job) + len(all[i].Result)
 		for _, host := range all[i].Hosts {
 			n += perOutput + len(host)
 		}
@@ -183,8 +185,9 @@ type Query struct {
 	// StandIn is the latest due time that may stand in for one that the upstream job has missed.
 	StandIn time.Time `json:"stand_in,omitzero"`
 	// Known says that the due times which the upstream job does not remember have succeeded, and that
-	// the sender has the outputs.
-	Known bool `json:"known,omitzero"`
+	// the sender has the outputs. If they have failed or were skipped instead, KnownResult says so.
+	Known       bool   `json:"known,omitzero"`
+	KnownResult Result `json:"known_result,omitempty" bound:"word"`
 
 	// Chain asks for the results of that chain: those of its backfill, which begins at From and was
 	// requested at At, or without From that of its run. Ahead says that the sender's backfill has yet to

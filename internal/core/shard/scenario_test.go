@@ -46,7 +46,7 @@ import (
 //	pause|resume JOB hold=NAME           [until=]
 //	skip JOB due=TIME                    without due=, it is undone
 //	drain WORKER [undo]                  [cluster=]
-//	backfill JOB id=ID from= to=         [parallel= only-missed ranges=FROM..TO,… not-due=FROM..TO]
+//	backfill JOB id=ID from= to=         [parallel= only-missed ranges=FROM..TO,… not-due=FROM..TO known=NEED:RESULT]
 //	backfill_pause JOB id=ID of=ID       also _resume and _cancel
 //	claim|start|finish|return|drop RUN   reports [by= fence= beat= number= state= reason= took=];
 //	                                     claimed first, unless `unclaimed`
@@ -465,6 +465,9 @@ func (p *player) replay(req *run.Request) {
 func (p *player) backfill(req *run.Request) {
 	req.From, req.To, req.By = p.clock(p.arg("from", "00:00")), p.clock(p.arg("to", "00:00")), "ops"
 	req.Parallel, req.OnlyMissed = p.number("parallel"), p.d.HasArg("only-missed")
+	if need, result, ok := strings.Cut(p.arg("known", ""), ":"); ok {
+		req.Known = []run.Known{{Job: need, Range: run.Range{From: req.From, To: req.To}, Result: run.Result(result)}}
+	}
 	if from, to, ok := strings.Cut(p.arg("not-due", ""), ".."); ok {
 		req.NotDue = []run.Range{{From: p.clock(from), To: p.clock(to)}}
 	}

@@ -702,6 +702,7 @@ func (b *bounds) checkRunKnown(v *run.Known) {
 		b.checkRunRange(&v.Range)
 		b.inside("")
 	}
+	b.word("result", string(v.Result))
 	b.outputs("outputs", v.Outputs)
 	b.length("hosts", len(v.Hosts), job.MaxHosts)
 	for i := range v.Hosts {
@@ -1710,6 +1711,7 @@ func (b *bounds) checkRunQuery(v *run.Query) {
 	b.instant("until", v.Until)
 	b.instant("after", v.After)
 	b.instant("stand_in", v.StandIn)
+	b.word("known_result", string(v.KnownResult))
 	b.text("chain", string(v.Chain), maxWho)
 	b.instant("from", v.From)
 	b.instant("at", v.At)
@@ -1768,6 +1770,7 @@ func (b *bounds) checkUnmet(v *jobstate.Unmet) {
 	}
 	b.id("run", string(v.Run))
 	b.small("excused", v.Excused)
+	b.word("known_result", string(v.KnownResult))
 	b.text("chain", string(v.Chain), maxWho)
 }
 

@@ -115,7 +115,8 @@ func (rs *Runs) Query(j *store.Job, w *jobstate.Waiting, now time.Time) {
 			continue
 		}
 		sig := about(j, need, run.SignalQuery, w)
-		q := &run.Query{Run: w.ID, Due: w.Due, Until: w.Until, Previous: need.Job == j.Name, Known: w.Unmet[i].Known}
+		q := &run.Query{Run: w.ID, Due: w.Due, Until: w.Until, Previous: need.Job == j.Name}
+		q.Known, q.KnownResult = w.Unmet[i].Known, w.Unmet[i].KnownResult
 		q.Exact = sig.Follows && !w.Confirmed && w.Trigger != run.TriggerManual && j.Schedules(w.Due)
 		if need.Match == job.MatchAll {
 			q.After = coversAfter(j, w.Due)

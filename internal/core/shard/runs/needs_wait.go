@@ -88,7 +88,8 @@ func ReviseNeeds(j *store.Job, w *jobstate.Waiting, before []job.Need) {
 		case !slices.Contains(before, need):
 			unmet, w.Met = append(unmet, jobstate.Unmet{Job: need.Job}), time.Time{}
 		case i >= 0:
-			unmet = append(unmet, jobstate.Unmet{Job: need.Job, Known: w.Unmet[i].Known, Chain: w.Unmet[i].Chain})
+			old := &w.Unmet[i]
+			unmet = append(unmet, jobstate.Unmet{Job: need.Job, Known: old.Known, KnownResult: old.KnownResult, Chain: old.Chain})
 		}
 	}
 	w.Unmet, w.Failure = unmet, nil
@@ -167,6 +168,7 @@ func TakeKnown(j *store.Job, w *jobstate.Waiting, known []run.Known) {
 	for _, k := range known {
 		if i := w.IndexOfUnmet(k.Job); i >= 0 && k.Contains(w.Due) && len(k.Hosts) == 0 {
 			w.Unmet[i].Known = TakeOutputs(j, w, k.Job, k.Outputs)
+			w.Unmet[i].KnownResult = k.Result
 		}
 	}
 }
