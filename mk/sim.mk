@@ -28,7 +28,7 @@ test-seeds:
 seeds-properties: build
 	@$(WITH_BINARY) BELFRY_SEED=$(SEED) RAPID_SEED=$(SEED) RAPID_NOFAILFILE=true $(GOTEST) -run '^($(SEEDED_TESTS))$$' $(WITH_RAPID)
 seeds-sim:
-	for world in '' $(WORLDS); do $(GO) run ./test/sim/run -first $(SEED) -seeds 100 $$world; done
+	for world in '' $(WORLDS); do $(GO) run ./test/sim/run -first $(SEED) -seeds 100 $$world || failed=1; done; exit $${failed:-0}
 seeds-model:
 	$(GOTEST) ./test/sim/model ./test/sim/health -skip MutantsAreFound -first $(SEED)
 
