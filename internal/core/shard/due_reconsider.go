@@ -75,7 +75,9 @@ func (dt *dueTimes) decideWithNeeds(j *store.Job, a *jobstate.Active, now time.T
 // whyGivenUp returns the reason with which a recalled run ends if reconsider does not let it wait.
 func whyGivenUp(j *store.Job, a *jobstate.Active, recall string) string {
 	madeWay := recall == run.ReasonOverlap
-	reopened := recall == run.ReasonEdited && a.Due.After(j.State.Through)
+	// A correction of the clock also recalls runs as edited. The clock may be ahead again when the worker answers.
+	clockWasSetBack := !a.Due.After(j.State.Clock.Reached)
+	reopened := recall == run.ReasonEdited && (a.Due.After(j.State.Through) || clockWasSetBack)
 	wouldBeDecidedAgain := j.Schedules(a.Due) && (madeWay || reopened)
 	switch {
 	case !wouldBeDecidedAgain:

@@ -86,7 +86,10 @@ func (j Job) NoteSkip(ev *run.Event, now time.Time) (noted bool) {
 	p := jobstate.Period{From: ev.Due.UTC(), To: instant.Latest(ev.Due, ev.Through).UTC(), At: now.UTC(), Skipped: true}
 	// A dependant may only get its answers after a restart with the right time, which is before CaughtUp.
 	inCatchUp := !p.From.After(st.Clock.CaughtUp) && now.Sub(st.Clock.CaughtUp) < jobstate.ClockSettles
-	stagedInVain := run.Reason(ev.Reason).Is(run.ReasonMissed, run.ReasonStartDeadline, run.ReasonPaused) && now.Sub(p.To) > jobstate.ClockTolerance
+	// A run that was made during an earlier jump may be due only seconds before the end of this one.
+	jumpedOver := j.Seen.Ahead.From.Before(p.From) && !j.Seen.Ahead.To.Before(p.To)
+	longPast := now.Sub(p.To) > jobstate.ClockTolerance
+	stagedInVain := run.Reason(ev.Reason).Is(run.ReasonMissed, run.ReasonStartDeadline, run.ReasonPaused) && (longPast || jumpedOver)
 	// A clock that was ahead has made the run, and the job may be created again before its due time.
 	deletedEarly := ev.Reason == run.ReasonDeleted && ev.Run != "" && p.To.After(Horizon(now))
 	passedOver := inCatchUp || stagedInVain || deletedEarly
