@@ -65,7 +65,13 @@ func (rp *reports) makeWayForLost(j *store.Job, now time.Time) {
 // noteEndOfLost handles a report that does not count any more. It may say that a lost command has ended.
 func (rp *reports) noteEndOfLost(j *store.Job, ev *run.Event) {
 	c := j.State.FindLostCommand(ev.Run)
-	if c != nil && c.Fence == ev.Fence && ev.Type == run.EventFinished {
+	if c == nil || c.Fence != ev.Fence {
+		return
+	}
+	// A worker that was frozen after it had announced the start gives the run back, and its first heartbeat may still list it.
+	givenBack := ev.Type == run.EventReturned || ev.Type == run.EventDropped
+	neverStarted := givenBack && ev.By == c.Holder && ev.Incarnation == c.Incarnation
+	if ev.Type == run.EventFinished || neverStarted {
 		rp.store.Write(j)
 		j.State.ForgetLostCommand(ev.Run)
 	}
