@@ -63,6 +63,8 @@ type host struct {
 	newest time.Time
 	// taken counts the places. Of these, staged are taken ahead of their due times.
 	taken, staged int
+	// promised counts the places that are kept for due times whose needs have yet to answer.
+	promised int
 	// competing and others count the runs with a place for max_unfinished.
 	competing, others int
 	// waiting means that a run has a place and cannot start.

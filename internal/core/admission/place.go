@@ -37,6 +37,8 @@ func (p *pass) assignPlaces(turns []*Run) {
 	}
 	for _, r := range turns {
 		switch {
+		case p.asksUrgently(r):
+			r.host.promised++
 		case r.decided, !r.Phase.InShard():
 		case r.Phase == phase.Offered:
 			r.decide(p.offer(r, asking))
@@ -51,6 +53,13 @@ func (p *pass) assignPlaces(turns []*Run) {
 func (p *pass) expectsAnswer(r *Run) bool {
 	overdue := !r.NeedsAsked.IsZero() && !p.now.Before(r.answerOverdue())
 	return r.Phase == phase.Asking && !overdue
+}
+
+// asksUrgently reports whether r will go before the waiting runs if its needs are met. Without a place kept for it,
+// a due time that is caught up after an outage would lose its turn to them, and with overlap: skip cost the next one.
+func (p *pass) asksUrgently(r *Run) bool {
+	waitIsLimited := !r.NeedsAsked.IsZero()
+	return waitIsLimited && p.expectsAnswer(r) && p.rank(r) == rankUrgent
 }
 
 // answerOverdue returns from when no place is kept for a due time whose needs have not answered. That is
@@ -84,6 +93,8 @@ func (p *pass) turn(r *Run) Decision {
 		return wait(run.ReasonOverlap)
 	case queues && !p.hasPlace(r, 0) && !neverLate:
 		return p.awaitPlace(r)
+	case queues && !r.rights.Competes && !p.hasPlace(r, r.host.promised) && !neverLate:
+		return wait(run.ReasonOverlap)
 	}
 	if !r.Active {
 		p.Active++

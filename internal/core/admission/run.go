@@ -23,7 +23,7 @@ type Run struct {
 	// NeedsMet means that the run has waited for needs, or ignores them.
 	NeedsMet bool
 	// NeedsAsked is when a due time began to wait for them. NextDue is the due time after it, if there is one.
-	// Both are zero unless a backfill or a timer may want its place.
+	// Both are zero unless another run, a backfill or a timer may want its place.
 	NeedsAsked, NextDue time.Time
 	// Doubtful means that it has started, and its worker is not known to be alive.
 	Doubtful bool

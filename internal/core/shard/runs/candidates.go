@@ -225,7 +225,7 @@ func (rs *Runs) withNeeds(j *store.Job, w *jobstate.Waiting, facts jobFacts, now
 	if p.LacksNeeds() {
 		origin := j.State.Origin(w.Trigger, w.Override, w.Backfill)
 		r := admission.Run{ID: w.ID, Origin: origin, Phase: p, Backfill: facts.rooms[w.Backfill], Due: w.Due, Stop: run.Reason(w.Skip)}
-		placeWanted := len(j.State.Backfills) > 0 || j.Def.Timers != nil
+		placeWanted := len(j.State.Backfills) > 0 || j.Def.Timers != nil || len(j.State.Links.Waiting) > 1
 		if placeWanted && p == phase.Asking && !w.Trigger.Manual() {
 			r.NeedsAsked, r.NextDue = w.Since, j.DueTimes().Next(w.Due)
 		}
