@@ -84,6 +84,9 @@ func valueOr(value, fallback string) string {
 	return value
 }
 
+// noHome is the home that Debian gives to accounts without one.
+const noHome = "/nonexistent"
+
 // directory returns the absolute path of the directory to run in; empty for the
 // worker's own. It says in the output if a home is missing, except for an account that is meant to have none.
 func directory(c *executor.Attempt, a account, out executor.Output) (string, error) {
@@ -91,13 +94,15 @@ func directory(c *executor.Attempt, a account, out executor.Output) (string, err
 	switch {
 	case c.WorkingDir == "" && c.User == "":
 		return "", nil
+	case inHome && below != "" && a.home == noHome: // on a worker that is root, a job without user runs as nobody
+		return "", fmt.Errorf("working directory %q does not exist, because the user %s has no home. Set user, or use an absolute path", c.WorkingDir, a.name)
 	case inHome && below != "":
 		return lookup.Directory(filepath.Join("/", a.home, below))
 	case c.WorkingDir != "" && !inHome:
 		return lookup.Directory(c.WorkingDir)
 	}
 	dir := lookup.Home(a.home)
-	hasNoHome := a.name == nobody || a.home == "/nonexistent"
+	hasNoHome := a.name == nobody || a.home == noHome
 	if dir != a.home && !hasNoHome {
 		out(executor.Stderr, fmt.Appendf(nil, "belfry: the command runs in /, because its home %s is not a folder\n", a.home))
 	}

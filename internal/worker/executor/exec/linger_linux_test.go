@@ -85,6 +85,14 @@ func TestWorkingDirectoryBelowHome(t *testing.T) {
 	require.Equal(t, shop+"\n", r.stdout.String())
 }
 
+func TestWorkingDirectoryBelowNoHome(t *testing.T) {
+	t.Setenv("HOME", "/nonexistent")
+	r := begin(t, newExecutor(t, exec.Options{}), executor.Attempt{Action: job.Action{Command: shell("pwd"), WorkingDir: "~/shop"}})
+	outcome := r.end(t)
+	require.Equal(t, run.StateFailed, outcome.State)
+	require.Contains(t, outcome.StartFailure, "has no home")
+}
+
 // A process that lingers may write more than a pipe holds after its run has ended.
 func TestLingeringProcessMayWrite(t *testing.T) {
 	e, dir := newExecutor(t, exec.Options{WaitDelay: 50 * time.Millisecond}), t.TempDir()
