@@ -86,10 +86,7 @@ func (j Job) NoteSkip(ev *run.Event, now time.Time) (noted bool) {
 	p := jobstate.Period{From: ev.Due.UTC(), To: instant.Latest(ev.Due, ev.Through).UTC(), At: now.UTC(), Skipped: true}
 	// A dependant may only get its answers after a restart with the right time, which is before CaughtUp.
 	inCatchUp := !p.From.After(st.Clock.CaughtUp) && now.Sub(st.Clock.CaughtUp) < jobstate.ClockSettles
-	// A run that was made during an earlier jump may be due only seconds before the end of this one.
-	jumpedOver := j.Seen.Ahead.From.Before(p.From) && !j.Seen.Ahead.To.Before(p.To)
-	longPast := now.Sub(p.To) > jobstate.ClockTolerance
-	stagedInVain := run.Reason(ev.Reason).Is(run.ReasonMissed, run.ReasonStartDeadline, run.ReasonPaused) && (longPast || jumpedOver)
+	stagedInVain := run.Reason(ev.Reason).Is(run.ReasonMissed, run.ReasonStartDeadline, run.ReasonPaused) && j.wasPassed(p, now)
 	// A clock that was ahead has made the run, and the job may be created again before its due time.
 	deletedEarly := ev.Reason == run.ReasonDeleted && ev.Run != "" && p.To.After(Horizon(now))
 	passedOver := inCatchUp || stagedInVain || deletedEarly
@@ -106,6 +103,15 @@ func (j Job) NoteSkip(ev *run.Event, now time.Time) (noted bool) {
 	}
 	j.note(p)
 	return true
+}
+
+// wasPassed reports whether the time has passed p by more than a delay explains. A run that was made during
+// one jump may be due only seconds before the end of the next, so a jump that was seen counts too.
+func (j Job) wasPassed(p jobstate.Period, now time.Time) bool {
+	if now.Sub(p.To) > jobstate.ClockTolerance {
+		return true
+	}
+	return j.Seen.Ahead.From.Before(p.From) && !j.Seen.Ahead.To.Before(p.To)
 }
 
 // OpenForNewJob is called when a job is created. If a clock was ahead, a deleted job of the same name has passed over future periods
