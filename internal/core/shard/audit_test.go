@@ -367,6 +367,13 @@ func (a *auditor) forgotten(name string) {
 	delete(a.recent, name)
 }
 
+// noteCleared records that a deleted job has lost its results, which happens a day before its state is forgotten.
+func (a *auditor) noteCleared(st *jobstate.JobState) {
+	if st.Version == "" && len(st.Recent) == 0 {
+		delete(a.recent, st.Job)
+	}
+}
+
 // start requires that an attempt starts once.
 func (a *auditor) start(r run.Run) {
 	k := startKey{a.life[r.Job], r.ID, r.Attempt}

@@ -330,6 +330,9 @@ func (w *world) commit(changes []shard.JobChanged, effects shard.Effects) {
 		require.Equal(w.t, w.env[q.Run.ID], q.Run.Env["REQUEST"], "the environment of %s", q.Run.ID)
 		w.handed = append(w.handed, &dispatched{run: q.Run, stage: run.StateQueued})
 	}
+	for i := range effects.States {
+		w.ledger.noteCleared(&effects.States[i])
+	}
 	for _, name := range effects.Forget {
 		w.ledger.forgotten(name)
 		clear(w.told) // a job made again can have the same causes again
