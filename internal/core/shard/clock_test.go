@@ -98,3 +98,26 @@ func (p *player) printCancels() {
 	id := p.runID(p.subject())
 	p.print(shard.Effects{Control: p.core.Cancels(&run.Request{Type: run.RequestCancel, Job: name, Run: id}, p.now)})
 }
+
+// The second step back comes from an earlier time than the first, so only the time of the loading step shows it.
+func TestClockStepsBackRightAfterALoad(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		w := newWorld(t)
+		j := job.Default()
+		j.Name, j.Cluster, j.Command, j.Schedule = "b", "cluster-a", []string{"true"}, "* * * * *"
+		j.CatchUp.Policy = job.CatchUpNone
+		w.jobs = append(w.jobs, shard.JobChanged{Name: j.Name, Job: new(j.WithDefaults()), AppliedAt: w.now})
+		w.step()
+		w.ledger.setBack = true
+		for _, by := range []time.Duration{1845 * time.Second, -1845 * time.Second, 645 * time.Second} {
+			w.setClock(by)
+			w.settle()
+		}
+		w.from = int64(len(w.log)) // as after a stop, there are no events to replay, which would have the time too
+		w.rebuild()
+		w.setClock(-645 * time.Second)
+		w.settle()
+		st, _ := w.core.State(j.Name)
+		require.False(t, st.Through.After(minute(1)), "the job stays decided through %s", st.Through)
+	})
+}

@@ -117,7 +117,9 @@ func (s *Shard) checkClock(inputs []Input, now time.Time) {
 		s.store.ClockAcceptedAt = now
 	}
 	if !s.store.Loaded {
-		s.steppedAt = instant.Latest(s.steppedAt, s.store.Outage.AliveAt)
+		// The clock may step back between the last step of the load and the next one.
+		shown := instant.Latest(s.steppedAt, s.store.Outage.AliveAt)
+		s.steppedAt = instant.Latest(shown, now.Round(0))
 		return
 	}
 	last := s.steppedAt
