@@ -164,7 +164,8 @@ func (r Results) all(on job.On) (Entry, run.Verdict) {
 	waits := func(e Entry) bool {
 		return e.Result == run.ResultPending || e.Result == run.ResultUnknown || on == job.OnSuccess && e.Result == run.ResultSkipped
 	}
-	failed := func(e Entry) bool { return waits(e) && e.Failure != nil }
+	// Only a need for success is held up by a failure further up. For the others, it would hide an unknown result.
+	failed := func(e Entry) bool { return on == job.OnSuccess && waits(e) && e.Failure != nil }
 	blocked := func(e Entry) bool { return waits(e) && (e.Result != run.ResultPending || e.Blockage.Depth > 0) }
 	for _, fits := range []func(Entry) bool{failed, blocked, waits} {
 		if i := slices.IndexFunc(r, fits); i >= 0 {

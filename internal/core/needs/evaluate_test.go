@@ -32,3 +32,18 @@ func TestEvaluateAtTheEdges(t *testing.T) {
 		require.Equal(t, c.want, verdict, name)
 	}
 }
+
+func TestMatchAllNamesWhatHoldsItUp(t *testing.T) {
+	first := time.Date(2026, 11, 1, 2, 0, 0, 0, time.UTC)
+	second := first.Add(time.Hour)
+	results := needs.Results{
+		{Due: first, Through: first, Result: run.ResultUnknown},
+		{Due: second, Result: run.ResultPending, Failure: &run.Failure{Job: "above"}},
+	}
+	for on, want := range map[job.On]time.Time{job.OnSuccess: second, job.OnFailure: first, job.OnAlways: first} {
+		query := run.Query{Due: second, After: first.Add(-time.Hour)}
+		entry, verdict := results.Evaluate(job.Need{On: on, Match: job.MatchAll}, &query, needs.DueTimes{})
+		require.Equal(t, run.VerdictWait, verdict, on)
+		require.Equal(t, want, entry.Due, on)
+	}
+}
