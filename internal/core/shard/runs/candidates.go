@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/placement"
@@ -225,7 +226,8 @@ func (rs *Runs) withNeeds(j *store.Job, w *jobstate.Waiting, facts jobFacts, now
 	if p.LacksNeeds() {
 		origin := j.State.Origin(w.Trigger, w.Override, w.Backfill)
 		r := admission.Run{ID: w.ID, Origin: origin, Phase: p, Backfill: facts.rooms[w.Backfill], Due: w.Due, Stop: run.Reason(w.Skip)}
-		placeWanted := len(j.State.Backfills) > 0 || j.Def.Timers != nil || len(j.State.Links.Waiting) > 1
+		goesBeforeOthers := j.Def.Overlap == job.OverlapSkip && len(j.State.Links.Waiting) > 1
+		placeWanted := len(j.State.Backfills) > 0 || j.Def.Timers != nil || goesBeforeOthers
 		if placeWanted && p == phase.Asking && !w.Trigger.Manual() {
 			r.NeedsAsked, r.NextDue = w.Since, j.DueTimes().Next(w.Due)
 		}
