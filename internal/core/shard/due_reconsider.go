@@ -77,7 +77,8 @@ func whyGivenUp(j *store.Job, a *jobstate.Active, recall string) string {
 	madeWay := recall == run.ReasonOverlap
 	// A correction of the clock also recalls runs as edited. The clock may be ahead again when the worker answers.
 	clockWasSetBack := !a.Due.After(j.State.Clock.Reached)
-	reopened := recall == run.ReasonEdited && (a.Due.After(j.State.Through) || clockWasSetBack)
+	comesAgain := a.Due.After(j.State.Through) || clockWasSetBack
+	reopened := recall == run.ReasonEdited && comesAgain
 	wouldBeDecidedAgain := j.Schedules(a.Due) && (madeWay || reopened)
 	switch {
 	case !wouldBeDecidedAgain:
