@@ -21,6 +21,7 @@ type Entry struct {
 	// At is when the entry was recorded. The oldest are forgotten first.
 	At time.Time `json:"at"`
 	// Rescheduled marks a skip under an earlier schedule. It is not joined, because Put could not part it again.
+	// A pending entry has it too, in case its run is skipped.
 	Rescheduled bool `json:"rescheduled,omitzero"`
 
 	// Reason, Cause, Missed and Failure are as in run.NeedStatus. Hold is that of a pending run.
@@ -133,6 +134,9 @@ func (r Results) resume(i int, rest Entry, times DueTimes, decided time.Time) Re
 // most entries. Then the repair of one is not taken for that of its neighbours.
 func (r Results) Reschedule(old DueTimes, most int) Results {
 	for i := len(r) - 1; i >= 0; i-- {
+		if r[i].Result == run.ResultPending {
+			r[i].Rescheduled = true
+		}
 		if r[i].Result != run.ResultSkipped || r[i].Rescheduled {
 			continue
 		}

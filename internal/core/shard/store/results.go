@@ -177,6 +177,7 @@ func (s *Store) UpdateResults(ev *run.Event, now time.Time) {
 		l.Results = slices.DeleteFunc(l.Results, func(e needs.Entry) bool { return e.Run == ev.Run })
 	case pending != nil:
 		entry.Chain = pending.Chain
+		entry.Rescheduled = pending.Rescheduled && entry.Result == run.ResultSkipped
 		*pending = entry
 	case ev.Type == run.EventSkipped && ev.Run == "" && ev.Count == 0: // the schedule of the period is not known
 		j.putResult(needs.Entry{Due: entry.Due, Result: run.ResultUnknown, At: entry.At})
