@@ -235,5 +235,6 @@ func (c *RunCmd) refuseEndlessWait(ctx context.Context, s *cmdutil.Session, k *a
 	}
 	s.NoteAll(trial.Warnings)
 	return cmdutil.WithExitCode(cmdutil.ExitRunFailed,
-		fmt.Errorf("%s was not started, because it would wait for a result that its dependency will not get. To run it without its dependencies, add --ignore-needs", name))
+		fmt.Errorf("%[1]s was not started, because it would wait for a result that its dependency will not get. "+
+			"A manual run of the dependency does not count as a result. To run %[1]s without its dependencies, add --ignore-needs", name))
 }
