@@ -119,6 +119,7 @@ func (ex *Explainer) Explain(ctx context.Context, name string, s Span) (Explaine
 		x.Next, _ = def.Times.Next(s.To)
 	}
 	e := explanation{def: def, now: ex.Runs.Topics.CurrentTime(), through: stored.Jobs[name].Through, ledger: l, keptSkips: keptSkips, aside: x.Aside, hidden: s.Hidden}
+	e.rescheduled = stored.Jobs[name].Rescheduled
 	e.gaps = stored.Gaps[topic.Partition(name, ex.Runs.Topics.Shards)]
 	x.Verdicts = e.verdicts(s.From, s.To, s.Limit)
 	for i := range x.Verdicts {

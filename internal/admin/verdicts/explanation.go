@@ -16,6 +16,8 @@ type explanation struct {
 	through time.Time // all due times up to this one were decided
 	ledger  *ledger.Ledger
 	gaps    run.Gaps
+	// rescheduled is when the job's schedule last changed. A job that follows another gets a new one without being applied.
+	rescheduled time.Time
 	// keptSkips are those that only the history has.
 	keptSkips []ledger.Skip
 	// aside is the reason why the job is set aside, or empty.
@@ -116,7 +118,7 @@ func (e *explanation) unrecorded(due time.Time) Fate {
 	switch {
 	case due.After(e.now):
 		return Pending
-	case e.def.Job != nil && due.Before(e.def.Job.AppliedAt):
+	case e.predatesSchedule(due):
 		return Superseded
 	case !due.After(e.through):
 		return Forgotten
@@ -124,4 +126,13 @@ func (e *explanation) unrecorded(due time.Time) Fate {
 		return SetAside
 	}
 	return Undecided
+}
+
+// predatesSchedule reports whether a due time of the current schedule is from before the job had that schedule.
+func (e *explanation) predatesSchedule(due time.Time) bool {
+	if e.def.Job == nil {
+		return false
+	}
+	follows := e.def.Job.Job.Follows() != ""
+	return due.Before(e.def.Job.AppliedAt) || follows && due.Before(e.rescheduled)
 }

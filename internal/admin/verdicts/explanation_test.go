@@ -58,6 +58,14 @@ func TestVerdicts(t *testing.T) {
 	require.Equal(t, want[6:], verdicts(2))
 }
 
+func TestAFollowerWasNotDueBeforeTheScheduleThatItFollows(t *testing.T) {
+	applied := time.Date(2026, 6, 6, 10, 0, 0, 0, time.UTC)
+	def := definition{Name: "j", Job: &topic.Job{AppliedAt: applied, Job: job.Job{Name: "j", Needs: []job.Need{{Job: "up"}}}}}
+	e := &explanation{def: def, now: applied.Add(5 * time.Hour), through: applied.Add(4 * time.Hour), rescheduled: applied.Add(2 * time.Hour)}
+	require.Equal(t, Superseded, e.unrecorded(applied.Add(time.Hour)))
+	require.Equal(t, Forgotten, e.unrecorded(applied.Add(3*time.Hour)))
+}
+
 // TestARunIsNoneOfItsNeighbours checks that runs are never combined, whatever
 // their state.
 func TestARunIsNoneOfItsNeighbours(t *testing.T) {

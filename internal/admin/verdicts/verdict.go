@@ -61,8 +61,8 @@ const (
 	Undecided Fate = "undecided"
 	// SetAside: no scheduler will decide it while the job is set aside.
 	SetAside Fate = "set_aside"
-	// Superseded: it was due before the current definition was applied, and
-	// there are no events about it.
+	// Superseded: it was due before the current definition was applied, or before the schedule
+	// that the job follows was changed, and there are no events about it.
 	Superseded Fate = "superseded"
 	// Forgotten: it was decided, but the events have been deleted.
 	Forgotten Fate = "forgotten"

@@ -321,7 +321,7 @@ func words(v *verdicts.Verdict, x *verdicts.Explained, zone *time.Location) (bec
 	case verdicts.Pending:
 		return became, "not due yet"
 	case verdicts.Superseded:
-		return "unrecorded", "before " + render.WhenIn(x.Definition.AppliedAt, zone) + ", when the current definition was applied"
+		return "unrecorded", whySuperseded(v, x, zone)
 	case verdicts.Forgotten:
 		return "unrecorded", whyForgotten(v.Gap)
 	case verdicts.Undecided:
@@ -334,6 +334,14 @@ func words(v *verdicts.Verdict, x *verdicts.Explained, zone *time.Location) (bec
 	case verdicts.Skipped:
 	}
 	return became, ""
+}
+
+func whySuperseded(v *verdicts.Verdict, x *verdicts.Explained, zone *time.Location) string {
+	last := cmp.Or(v.Through, v.Due)
+	if last.Before(x.Definition.AppliedAt) {
+		return "before " + render.WhenIn(x.Definition.AppliedAt, zone) + ", when the current definition was applied"
+	}
+	return "before the last change of the schedule that this job follows"
 }
 
 func whyForgotten(gap *run.Gap) string {
