@@ -26,10 +26,10 @@ func (r *Summary) Failed() bool {
 func (r *Summary) Early() bool { return r.Due.Sub(r.EndedAt) > ClockTolerance && !r.EndedAt.IsZero() }
 
 // order returns the time by which r is compared with other results, which is usually its due time. For a run that a
-// wrong clock started early it is the end, or the run would seem newer than the results that follow it.
+// wrong clock started early it is the start, or the run would seem newer than those that have started after it.
 func (r *Summary) order() time.Time {
 	if r.Early() {
-		return r.EndedAt
+		return r.EndedAt.Add(-r.Took)
 	}
 	return r.Due
 }
