@@ -47,12 +47,20 @@ func (p *planner) backfillDue(r *run.Request) ([]time.Time, error) {
 		}
 	}
 	return p.withoutUnknown(name, slices.DeleteFunc(covered.sorted(), func(due time.Time) bool {
-		state := p.resultOf(name, due).state
-		if state == Succeeded && p.lacksHosts(name, due) {
+		found := p.resultOf(name, due)
+		switch {
+		case found.state == Succeeded && p.lacksHosts(name, due):
 			return false
+		case ranAlike[due]:
+			return true
+		case found.state.in(Waiting, Blocked):
+			// Ignoring needs does not help a run that waits for something else, such as the end of a blackout.
+			startsWithoutNeeds := r.IgnoreNeeds && found.run.AwaitsNeeds()
+			return !startsWithoutNeeds && !p.releases(name, due)
+		case found.state == NotNeeded:
+			return !p.first(name) && !p.needsPlanned(name, due)
 		}
-		return ranAlike[due] || state.in(Succeeded, Running) ||
-			state.in(Waiting, Blocked) && !r.IgnoreNeeds && !p.releases(name, due) || state == NotNeeded && !p.first(name) && !p.needsPlanned(name, due)
+		return found.state.in(Succeeded, Running)
 	})), nil
 }
 

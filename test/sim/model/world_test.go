@@ -87,6 +87,7 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 		"a chain takes back a success in the same instant":   547837351,
 		"a need is edited while a pause holds a timer's run": 88942745,
 		"a backfill hears of a skip before the holiday":      773110800,
+		"a backfill ignores needs of a run in a blackout":    170613069,
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed, withAdmission(seed)).play() })
 	}
