@@ -172,7 +172,8 @@ func (s *sender) write(c health.Condition) {
 	key := c.Key
 	if clock := &s.State.Clock; !clock.Reached.IsZero() { // a clock that was ahead may have sent the same notice in error
 		key += " " + health.KeyOf(clock.Reached) + " " + health.KeyOf(clock.CaughtUp)
-	} else if w := s.State.Watch; w != nil && !w.Corrected.IsZero() { // also if the job had no due time meanwhile
+	}
+	if w := s.State.Watch; w != nil && !w.Corrected.IsZero() { // Reached stays as it is if the job had no due time meanwhile
 		key += " " + health.KeyOf(w.Corrected)
 	}
 	n.ID = run.NoticeID(n.Job, string(n.When), key)
