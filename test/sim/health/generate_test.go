@@ -47,6 +47,19 @@ func TestTheJudgeAgrees(t *testing.T) {
 	}
 }
 
+func TestTheJudgeAgreesWithRareHistories(t *testing.T) {
+	for name, seed := range map[string]uint64{
+		"an early run fails after newer ones have succeeded": 170612953,
+		"a requested run waits when the events expire":       400000085,
+		"jitter delays the end of a start deadline":          400000184,
+		"a success takes more than a year":                   400000347,
+		"an early run is slow on one host":                   400000433,
+		"a second clock jump passes a deadline":              400001205,
+	} {
+		t.Run(name, func(t *testing.T) { newWorld(t, seed).play() })
+	}
+}
+
 func pick[T any](w *world, of ...T) T { return of[w.IntN(len(of))] }
 
 func (w *world) sometimes(oneIn int) bool { return w.IntN(oneIn) == 0 }

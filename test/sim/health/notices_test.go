@@ -87,7 +87,8 @@ func (w *world) mayBeTrue(f *facts, n *run.Notice) bool {
 	case job.WhenFailed, job.WhenFailing, run.WhenPaused:
 		// A failed attempt is the last one if its retry is given up, because the events are lost.
 		retryGivenUp := w.lostEvents.Equal(w.now) && ran(func(c *command) bool { return c.state == run.StateFailed })
-		return ran((*command).failed) || retryGivenUp || n.Run == "" && f.any((*command).failed) || w.mayFailUnstarted(f)
+		requestGivenUp := w.lostEvents.Equal(w.now) && n.Trigger == run.TriggerManual && !ran((*command).hasResult)
+		return ran((*command).failed) || retryGivenUp || requestGivenUp || n.Run == "" && f.any((*command).failed) || w.mayFailUnstarted(f)
 	case job.WhenSucceeded:
 		return ran((*command).succeeded)
 	case job.WhenOutput:

@@ -37,10 +37,11 @@ func (w *world) longestSuccess(f *facts) (least, most time.Duration) {
 		}
 		took := w.ran(c, time.Time{})
 		if last.Sub(c.ended) < 5*week && c.started.After(f.corrected) {
-			least = max(least, took-time.Second)
+			beyondRecord := max(0, c.ended.Sub(c.started)-job.MaxDuration)
+			least = max(least, took-beyondRecord-time.Second)
 		}
 		if f.def.Each != "" { // the run lasts from its first host to its last
-			took = c.ended.Sub(c.Due)
+			took = c.ended.Sub(c.doesWorkUntil())
 		}
 		if last.Sub(c.ended) < 8*week || newer < 12 {
 			most = max(most, took+time.Second)
@@ -99,7 +100,11 @@ func (w *world) blocksDueTime(f *facts, took time.Duration) bool {
 func (w *world) startsNothing(f *facts, took time.Duration) bool {
 	ended := f.lastEnd((*command).hasResult)
 	dues := f.duesAfter(latest(f.lastStart(), ended, f.asked, f.corrected, f.pauses.lastEnd(w.now), w.outages.lastEnd(w.now), w.drains.lastEnd(w.now)))
-	return len(f.def.Needs) == 0 && len(dues) > 1 && w.now.Sub(dues[1]) > f.def.StartDeadline+f.patience(took)
+	givenUpAfter := f.def.StartDeadline
+	if givenUpAfter > 0 { // the deadline counts from the end of the jitter
+		givenUpAfter += f.def.Jitter
+	}
+	return len(f.def.Needs) == 0 && len(dues) > 1 && w.now.Sub(dues[1]) > givenUpAfter+f.patience(took)
 }
 
 // patience returns the job's usual time from a due time to its result.
