@@ -125,6 +125,9 @@ func (bs *Backfills) adopt(j *store.Job, b *jobstate.Backfill, w *jobstate.Waiti
 	if b.Progress.IgnoreNeeds {
 		w.Unmet = nil
 	}
+	if len(w.Unmet) == 0 { // no answer will cause an event, and only an event tells readers of the adoption
+		bs.runs.ExplainAgain(w)
+	}
 	bs.runs.Query(j, w, now)
 }
 
