@@ -55,6 +55,7 @@ func TestTheJudgeAgreesWithRareHistories(t *testing.T) {
 		"a success takes more than a year":                   400000347,
 		"an early run is slow on one host":                   400000433,
 		"a second clock jump passes a deadline":              400001205,
+		"an early run has failed for good":                   500000517,
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed).play() })
 	}

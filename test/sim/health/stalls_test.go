@@ -86,7 +86,7 @@ func (w *world) blocksDueTime(f *facts, took time.Duration) bool {
 	}
 	return f.any(func(c *command) bool {
 		retries := c.state == run.StateFailed && f.def.Overlap != job.OverlapReplace && f.asked.Before(c.started)
-		if c.Trigger.Manual() || c.Attempt > 1 || !c.Due.After(result) || !c.ended.IsZero() && !retries {
+		if c.Trigger.Manual() || c.Attempt > 1 || !c.doesWorkUntil().After(result) || !c.ended.IsZero() && !retries {
 			return false
 		}
 		stopped := latest(f.corrected, w.drains.lastEnd(w.now), w.outages.lastEnd(w.now))

@@ -17,6 +17,15 @@ func TestTwoBackfillsOfAHeldRun(t *testing.T) {
 	newWorld(t, 864909150, features{hosts: true, holds: true, flags: true}).play()
 }
 
+func TestRareHoldsAgreeWithTheModel(t *testing.T) {
+	for name, seed := range map[string]uint64{
+		"a backfill adopts a requeue that waits for its turn": 400001273,
+		"a chain leaves out a skip that is forgotten":         400000010,
+	} {
+		t.Run(name, func(t *testing.T) { newWorld(t, seed, features{hosts: seed%2 == 0, holds: true, flags: true}).play() })
+	}
+}
+
 // deploy holds some jobs while runs end and people ask for more. The model has no cause for which such a
 // hold may skip a run, and afterwards expects all that it would have expected without it.
 func (w *world) deploy() {
