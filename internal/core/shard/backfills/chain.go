@@ -125,7 +125,8 @@ func (bs *Backfills) adopt(j *store.Job, b *jobstate.Backfill, w *jobstate.Waiti
 	if b.Progress.IgnoreNeeds {
 		w.Unmet = nil
 	}
-	if len(w.Unmet) == 0 { // no answer will cause an event, and only an event tells readers of the adoption
+	// A repetition may now decide its due time. Readers learn that from its next event, and no answer is left to cause one.
+	if w.Trigger.Manual() && len(w.Unmet) == 0 {
 		bs.runs.ExplainAgain(w)
 	}
 	bs.runs.Query(j, w, now)
