@@ -54,9 +54,11 @@ func (l *Lock) Sign() error {
 	return nil
 }
 
-// Release closes the file and thereby releases the lock. It does not remove the
-// file, because another process may be locking it.
-func (l *Lock) Release() error { return l.file.Close() }
+// Release releases the lock. It does not remove the file, because another process may be locking it.
+func (l *Lock) Release() error {
+	_ = unix.Flock(int(l.file.Fd()), unix.LOCK_UN) // a child that is just starting may share the file
+	return l.file.Close()
+}
 
 // Acquire locks the data folder and finishes a rewrite or a salvage that was
 // interrupted while it renamed files.
