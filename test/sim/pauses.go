@@ -68,13 +68,24 @@ func (k *worker) pause(long time.Duration) {
 	k.pauses = append(k.pauses, run.Range{From: k.w.real(k.w.now), To: k.w.real(k.w.now + long)})
 }
 
-// driftSince returns how far the monotonic clock of k has strayed since a time. A wall clock that still lags
-// after an earlier pause counts too.
+// A correction ends the lag of a wall clock.
+type correction struct {
+	at time.Time
+	by time.Duration
+}
+
+// driftSince returns how far the monotonic clock of k has strayed since a time. A wall clock that has lagged
+// since then because of an earlier pause counts too.
 func (k *worker) driftSince(since time.Time) time.Duration {
 	var drift time.Duration
 	for _, p := range k.pauses {
 		if p.To.After(since) {
 			drift += p.To.Sub(p.From)
+		}
+	}
+	for _, c := range k.corrections {
+		if c.at.After(since) {
+			drift += c.by
 		}
 	}
 	if k.rate != 0 {
@@ -102,7 +113,10 @@ func (w *world) pauseMachine(k *worker) {
 	if w.coin() {
 		w.trace("fault", "", "", "the wall clock of %s stops", k.name)
 		k.wallLag += long
-		w.after(long+w.upTo(30*time.Second), func() { k.wallLag -= long })
+		w.after(long+w.upTo(30*time.Second), func() {
+			k.wallLag -= long
+			k.corrections = append(k.corrections, correction{at: w.real(w.now), by: long})
+		})
 	}
 	if w.coin() {
 		deaf := long + w.upTo(30*time.Second)

@@ -33,6 +33,7 @@ type worker struct {
 	rate           float64       // of that clock; zero means 1
 	pauses         []run.Range   // when its monotonic clock stood still
 	wallLag        time.Duration // how long its wall clock has stood still
+	corrections    []correction
 	eventsLost     time.Duration // until then, its events are lost
 	acksLost       time.Duration // until then, its events are written but not acknowledged
 	inTouch        time.Duration // when it started, or its last silence ended

@@ -56,6 +56,8 @@ func TestTheJudgeAgreesWithRareHistories(t *testing.T) {
 		"an early run is slow on one host":                   400000433,
 		"a second clock jump passes a deadline":              400001205,
 		"an early run has failed for good":                   500000517,
+		"a first run has only ended on one host":             319438187,
+		"a timer waits when the events expire":               319438213,
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed).play() })
 	}

@@ -63,8 +63,10 @@ func (w *world) failing(f *facts) verdict {
 }
 
 // mayFailUnstarted: a retry or a timer also fails if it waits for a worker or a lock for too long.
+// So does a waiting timer when the events expire.
 func (w *world) mayFailUnstarted(f *facts) bool {
-	return !f.healthy && f.def.Retries > 0 && len(w.drains) > 0 && w.period >= 24*time.Hour
+	timerGivenUp := len(f.timers) > 0 && !w.lostEvents.IsZero()
+	return timerGivenUp || !f.healthy && f.def.Retries > 0 && len(w.drains) > 0 && w.period >= 24*time.Hour
 }
 
 // undisturbed reports whether the job always succeeds, and no outage or drain has been in its way.

@@ -36,7 +36,8 @@ func (w *world) longestSuccess(f *facts) (least, most time.Duration) {
 			continue
 		}
 		took := w.ran(c, time.Time{})
-		if last.Sub(c.ended) < 5*week && c.started.After(f.corrected) {
+		recorded := c.started.After(f.corrected) && f.endedOnAllHosts(c)
+		if recorded && last.Sub(c.ended) < 5*week {
 			beyondRecord := max(0, c.ended.Sub(c.started)-job.MaxDuration)
 			least = max(least, took-beyondRecord-time.Second)
 		}

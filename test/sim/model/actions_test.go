@@ -361,8 +361,9 @@ func (w *world) repeat(j *modelJob, day int, req *run.Request) (r *modelRun) {
 			r.inChain[upstream] = r.chain
 			sameDay := upstream == j.def.Follows() && j.def.Needs[0].Match != job.MatchAll
 			up := w.jobs[upstream]
-			staysSkipped := up.results[day] != nil && up.results[day].state == run.ResultSkipped && up.owed[day] == nil
-			r.mayForget[upstream] = !sameDay || staysSkipped // it may need days that the chain does not repeat
+			leftOut := up.results[day] != nil && up.owed[day] == nil
+			lacksSuccess := leftOut && (up.results[day].state == run.ResultSkipped || up.results[day].state == run.ResultFailed)
+			r.mayForget[upstream] = !sameDay || lacksSuccess // it may need days that the chain does not repeat
 		}
 	}
 	return r

@@ -100,6 +100,7 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed, features{hosts: true}).play() })
 	}
 	t.Run("a paused follower asks when no query has room", func(t *testing.T) { newWorld(t, 2020, features{}).play() })
+	t.Run("a chain leaves out a failure that is forgotten", func(t *testing.T) { newWorld(t, 319438232, features{flags: true}).play() })
 }
 
 func withAdmission(seed uint64) features {
