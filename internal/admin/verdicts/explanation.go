@@ -134,5 +134,6 @@ func (e *explanation) predatesSchedule(due time.Time) bool {
 		return false
 	}
 	follows := e.def.Job.Job.Follows() != ""
-	return due.Before(e.def.Job.AppliedAt) || follows && due.Before(e.rescheduled)
+	predatesFollowedSchedule := follows && due.Before(e.rescheduled)
+	return due.Before(e.def.Job.AppliedAt) || predatesFollowedSchedule
 }

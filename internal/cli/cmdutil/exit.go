@@ -197,7 +197,7 @@ func Complain(stderr io.Writer, err error) int {
 	if errors.As(err, new(*kgo.ErrFirstReadEOF)) {
 		message += "\n  The broker probably requires SASL. If Belfry runs as the system service belfry-up, repeat the command with sudo. If you started \"belfry up\" yourself, add these flags: " +
 			"--sasl-mechanism SCRAM-SHA-256 --sasl-user belfry --sasl-password-file belfry-data/secret\n" +
-			"  If you gave it --dir, the file \"secret\" is in that folder."
+			"  If \"belfry up\" was started with --dir, the file \"secret\" is in that folder."
 	}
 	if _, list := AsProblems(err); !list {
 		message = indented(message)

@@ -66,7 +66,8 @@ func (w *world) failing(f *facts) verdict {
 // So does a waiting timer when the events expire.
 func (w *world) mayFailUnstarted(f *facts) bool {
 	timerGivenUp := len(f.timers) > 0 && !w.lostEvents.IsZero()
-	return timerGivenUp || !f.healthy && f.def.Retries > 0 && len(w.drains) > 0 && w.period >= 24*time.Hour
+	retryGivenUp := !f.healthy && f.def.Retries > 0 && len(w.drains) > 0 && w.period >= 24*time.Hour
+	return timerGivenUp || retryGivenUp
 }
 
 // undisturbed reports whether the job always succeeds, and no outage or drain has been in its way.

@@ -87,7 +87,6 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 		"a chain takes back a success in the same instant":   547837351,
 		"a need is edited while a pause holds a timer's run": 88942745,
 		"a backfill hears of a skip before the holiday":      773110800,
-		"a backfill ignores needs of a run in a blackout":    170613069,
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed, withAdmission(seed)).play() })
 	}
@@ -101,6 +100,12 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 	}
 	t.Run("a paused follower asks when no query has room", func(t *testing.T) { newWorld(t, 2020, features{}).play() })
 	t.Run("a chain leaves out a failure that is forgotten", func(t *testing.T) { newWorld(t, 319438232, features{flags: true}).play() })
+	t.Run("a backfill ignores the needs of a run in a blackout", func(t *testing.T) {
+		const seed = 170613069
+		f := withAdmission(seed)
+		f.flags = true
+		newWorld(t, seed, f).play()
+	})
 }
 
 func withAdmission(seed uint64) features {
