@@ -41,6 +41,7 @@ func TestRareOverloads(t *testing.T) {
 		"a backfill's run waits after the backlog has ended":          135470762,
 		"a run is dispatched just before another worker has a slot":   947554658,
 		"a run is recalled after it has got a slot":                   308838747,
+		"a recalled run comes back together with a snapshot":          719754491,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

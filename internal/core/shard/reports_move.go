@@ -67,8 +67,8 @@ func compareKeys(a, b run.Key) int {
 }
 
 // rebalance recalls the overdue runs that would start sooner on another worker.
-func (rp *reports) rebalance(now time.Time) {
-	for _, r := range rp.placer.Rebalance(rp.overdueRuns(now), now) {
+func (rp *reports) rebalance(touched []*store.Job, now time.Time) {
+	for _, r := range rp.placer.Rebalance(rp.overdueRuns(touched, now), now) {
 		j := rp.store.Job(r.Job)
 		rp.store.Touch(j)
 		rp.runs.Recall(j, j.State.Find(r.ID), run.ReasonUnclaimed, now)
@@ -76,7 +76,7 @@ func (rp *reports) rebalance(now time.Time) {
 }
 
 // overdueRuns returns the dispatched runs that are due and could move, by job and time.
-func (rp *reports) overdueRuns(now time.Time) (runs []placement.Run) {
+func (rp *reports) overdueRuns(touched []*store.Job, now time.Time) (runs []placement.Run) {
 	if len(rp.store.Workers) < 2 {
 		return nil
 	}
@@ -89,9 +89,24 @@ func (rp *reports) overdueRuns(now time.Time) (runs []placement.Run) {
 			runs = append(runs, r)
 		}
 	}
+	runs = append(runs, rp.betweenWorkers(touched)...)
 	slices.SortFunc(runs, func(a, b placement.Run) int {
 		return cmp.Or(cmp.Compare(a.Job, b.Job), a.NotBefore.Compare(b.NotBefore), cmp.Compare(a.ID, b.ID))
 	})
+	return runs
+}
+
+// betweenWorkers returns the runs that were recalled for another worker and have come back in this Step. They are
+// placed after the snapshot, so Rebalance must not forget their worker. With slow commits, most Steps have a snapshot.
+func (rp *reports) betweenWorkers(touched []*store.Job) (runs []placement.Run) {
+	for _, j := range touched {
+		for i := range j.State.Active {
+			a := &j.State.Active[i]
+			if a.Phase == phase.Undecided && rp.placer.IsMoving(a.ID) {
+				runs = append(runs, rp.placed(j, a))
+			}
+		}
+	}
 	return runs
 }
 

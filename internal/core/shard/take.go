@@ -127,6 +127,6 @@ func (s *Shard) observe(in Heartbeats, now time.Time) {
 	// These only move runs that still have their worker. One that must not start is not worth a free slot.
 	s.reports.recallForPauseOrBlackout(visit, last, now)
 	if visit.Sweep {
-		s.reports.rebalance(now)
+		s.reports.rebalance(s.store.Touched(), now)
 	}
 }
