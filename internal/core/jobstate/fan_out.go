@@ -128,12 +128,13 @@ func (st *JobState) countChild(a *Active, sum Summary, reason string) {
 	}
 }
 
-// awaitsHost reports whether a child's first attempt waits because its host cannot take it. During a blackout, the
-// child's reason names the blackout instead, so the roster is asked whether the host is down.
+// awaitsHost reports whether a child's first attempt waits because its host cannot take it. During a blackout or
+// a hold, the child's reason names that instead, so the roster is asked whether the host is down.
 func (st *JobState) awaitsHost(a *Active) bool {
 	h := st.Roster.Find(a.Host)
-	downInBlackout := a.Reason.Is(run.ReasonBlackout) && h != nil && !h.Down.IsZero()
-	lacksHost := a.Reason.IsObstacle() || downInBlackout
+	down := h != nil && !h.Down.IsZero()
+	jobWaits := a.Reason.Is(run.ReasonBlackout) || a.Reason.Obstacle().OfJob()
+	lacksHost := a.Reason.LacksWorker() || jobWaits && down
 	return a.Attempt == 1 && lacksHost
 }
 

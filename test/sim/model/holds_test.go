@@ -21,6 +21,7 @@ func TestRareHoldsAgreeWithTheModel(t *testing.T) {
 	for name, seed := range map[string]uint64{
 		"a backfill adopts a requeue that waits for its turn": 400001273,
 		"a chain leaves out a skip that is forgotten":         400000010,
+		"a run is replaced while its hosts wait for a hold":   400000696,
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed, features{hosts: seed%2 == 0, holds: true, flags: true}).play() })
 	}
