@@ -79,19 +79,26 @@ func (j Job) NoteDecidedEarly(due time.Time) {
 	}
 }
 
-// ExcusePassedOver follows the loading of the definitions, which also say whether a job is paused. Such a job owes
-// no run for the due times whose events are lost, and would otherwise be overdue after its resume.
+// ExcusePassedOver follows the loading of the definitions, which also say whether a job is paused. Of the due times
+// whose events are lost, a job does not owe those that it would have skipped on request. It would otherwise be overdue
+// once the pause or the skip has ended.
 func (j Job) ExcusePassedOver() (stateChanged bool) {
 	w := j.State.Watch
-	if w == nil || w.Unknown == nil || w.Unknown.PassedTo.IsZero() || j.Pause() != PausedOnRequest {
+	if w == nil || w.Unknown == nil || w.Unknown.PassedTo.IsZero() {
 		return false
 	}
 	dues := run.Range{From: w.Unknown.PassedFrom, To: w.Unknown.PassedTo}
+	if skip := j.State.Adjustments.Skip; dues.Contains(skip) {
+		stateChanged = j.excuse(run.Range{From: skip, To: skip})
+	}
+	if j.Pause() != PausedOnRequest {
+		return stateChanged
+	}
 	if end := j.State.Adjustments.PausedUntil; !j.Def.Paused {
 		dues.To = instant.Sooner(dues.To, end)
 	}
 	if dues.To.Before(dues.From) {
-		return false
+		return stateChanged
 	}
 	return j.excuse(dues)
 }

@@ -108,7 +108,9 @@ func (j Job) AboutUnknownWork(u *jobstate.UnknownWork, most int) (all []Conditio
 		}
 	}
 	for due := j.nextDue(instant.Latest(from, u.PassedFrom).Add(-1)); !due.IsZero() && due.Before(u.PassedTo) && count < most; due = j.nextDue(due) {
-		first, count = instant.Sooner(first, due), count+1
+		if !due.Equal(j.State.Adjustments.Skip) {
+			first, count = instant.Sooner(first, due), count+1
+		}
 	}
 	if count > 0 {
 		n := run.Notice{When: job.WhenMissed, Due: first, State: run.StateSkipped, Reason: run.ReasonEventsLost, Count: count}

@@ -58,6 +58,7 @@ func TestTheJudgeAgreesWithRareHistories(t *testing.T) {
 		"an early run has failed for good":                   500000517,
 		"a first run has only ended on one host":             319438187,
 		"a timer waits when the events expire":               319438213,
+		"the events of a due time to skip expire":            500000628,
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed).play() })
 	}
