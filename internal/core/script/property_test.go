@@ -2,6 +2,7 @@ package script_test
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -78,6 +79,22 @@ func (g *generator) script(shell string) string {
 	return text + g.list(2)
 }
 
+var notFoundAt = regexp.MustCompile(`line (\d+): missing-program`)
+
+// namesTrueLines reports whether each of bash's messages about missing-program names a line of text that calls it.
+func namesTrueLines(stderr, text string) bool {
+	calls := map[string]bool{}
+	for i, line := range strings.Split(text, "\n") {
+		calls[fmt.Sprint(i+1)] = strings.Contains(line, "missing-program")
+	}
+	for _, message := range notFoundAt.FindAllStringSubmatch(stderr, -1) {
+		if !calls[message[1]] {
+			return false
+		}
+	}
+	return true
+}
+
 // TestMarksChangeNothing compares the output, the files and the exit code of generated scripts.
 func TestMarksChangeNothing(t *testing.T) {
 	for _, shell := range shells(t) {
@@ -87,6 +104,11 @@ func TestMarksChangeNothing(t *testing.T) {
 				text := (&generator{t: t}).script(shell)
 				plain := b.run(t, []string{shell, "-c", text})
 				marked, _ := b.runMarked(t, shell, text)
+				// Bash 5.2 can lose count after a $( ) of several lines. Marks may then correct the number.
+				if !namesTrueLines(plain.Stderr, text) && namesTrueLines(marked.Stderr, text) {
+					plain.Stderr = notFoundAt.ReplaceAllString(plain.Stderr, "missing-program")
+					marked.Stderr = notFoundAt.ReplaceAllString(marked.Stderr, "missing-program")
+				}
 				require.Equal(t, plain, marked, text)
 			})
 		})
