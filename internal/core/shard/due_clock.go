@@ -62,7 +62,7 @@ func (dt *dueTimes) followClock(j *store.Job, now time.Time) {
 	for _, id := range store.Unfinished(j.State, func(a *jobstate.Active) bool { return dt.queuedAhead(a, now) }) {
 		dt.runs.Recall(j, j.State.Find(id), run.ReasonUnclaimed, now)
 	}
-	undone := clock.Undo()
+	undone := clock.Undo(now)
 	if undone {
 		dt.store.Write(j)
 		first, _ := j.Schedule.Next(j.State.Through)

@@ -155,22 +155,39 @@ func (j Job) Reopen(p jobstate.Period) {
 
 // Undo takes a correction back if the clock has returned to where it was before, and reports whether it has.
 // The job must not catch up on the time before it existed.
-func (j Job) Undo() (undone bool) {
+func (j Job) Undo(now time.Time) (undone bool) {
 	st := j.State
 	if !j.Seen.Undone || j.Schedule == nil || !st.Rewound() || st.Through.After(Horizon(j.Seen.Ahead.From)) {
 		return false
 	}
 	// A period that still lies ahead was reopened after another jump.
 	passed := func(p jobstate.Period) bool { return !p.Skipped && !p.From.After(Horizon(j.Seen.Ahead.To)) }
-	for _, p := range undecided(st) {
+	open := undecided(st)
+	st.Clock.Reopened = without(st.Clock.Reopened, passed)
+	for _, p := range open {
 		if passed(p) {
-			j.note(p)
-			st.Clock.Jump = j.Seen.Ahead // the evidence on which it was reopened
+			j.closeAgain(p, now)
 		}
 	}
-	st.Clock.Reopened = without(st.Clock.Reopened, passed)
 	if !j.Seen.Repeats { // a clock that is ahead again and again must not postpone the deadlines each time
 		restoreDeadlines(st.Watch, j.Seen)
 	}
 	return true
+}
+
+// closeAgain notes a reopened period as passed over. If the clock has only returned a part of the way, the rest of the
+// period stays open. Correct would otherwise reopen it in each Step, and Undo would close it again.
+func (j Job) closeAgain(p jobstate.Period, now time.Time) {
+	st, returnedTo := j.State, j.Seen.Ahead.To
+	st.Clock.Jump = j.Seen.Ahead // the evidence on which it was reopened
+	if !j.reopens(p, now) {
+		j.note(p)
+		return
+	}
+	if !p.From.After(returnedTo) && !returnedTo.After(now) {
+		passed := p
+		passed.To, p.From = returnedTo, tickAfter(returnedTo)
+		j.note(passed)
+	}
+	st.Clock.Reopened = j.joined(st.Clock.Reopened, p)
 }

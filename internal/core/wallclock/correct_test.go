@@ -112,8 +112,28 @@ func TestUndoKeepsWhatAnEarlierCorrectionHasReopenedInTheFuture(t *testing.T) {
 	st := &jobstate.JobState{Through: noon, Clock: jobstate.Clock{Reached: reached, Reopened: future}}
 	j := wallclock.Job{State: st, Schedule: times, Seen: &wallclock.Evidence{Undone: true, Ahead: jobstate.Jump{From: noon, To: now}}}
 
-	require.True(t, j.Undo())
+	require.True(t, j.Undo(now))
 
 	require.Equal(t, future, st.Clock.Reopened)
 	require.Zero(t, j.WaitsUntil(now))
+}
+
+// The clock has stepped back by an hour twice, and then jumps ahead by one.
+func TestUndoLeavesNothingToCorrectIfTheClockIsStillBehind(t *testing.T) {
+	noon := time.Date(2026, 6, 10, 12, 0, 0, 0, time.UTC)
+	lowest, now := noon.Add(-2*time.Hour), noon.Add(-time.Hour)
+	times, _, err := job.NewCompiler().DueTimes(&job.Job{Name: "a", Schedule: "0 3 * * *"})
+	require.NoError(t, err)
+	open := jobstate.Period{From: lowest.Add(jobstate.Tick), To: noon, At: noon, Cause: jobstate.CauseMissed}
+	st := &jobstate.JobState{Through: lowest, Clock: jobstate.Clock{Reached: noon, Reopened: []jobstate.Period{open}}}
+	seen := &wallclock.Evidence{Undone: true, BackFrom: noon, Ahead: jobstate.Jump{From: lowest, To: now}}
+	j := wallclock.Job{State: st, Schedule: times, Seen: seen}
+
+	require.True(t, j.Undo(now))
+
+	require.False(t, j.NeedsCorrection(now))
+	_, decided := st.Clock.DecidedUntil(now.Add(-time.Minute))
+	require.True(t, decided, "the job would catch up on the time that the clock has jumped over")
+	_, decided = st.Clock.DecidedUntil(now.Add(time.Minute))
+	require.False(t, decided)
 }
