@@ -67,8 +67,7 @@ func (r *Run) outwaits(obstacle run.Obstacle) bool {
 
 // expiry returns when r is skipped if it goes on waiting for this reason, or zero.
 func (p *pass) expiry(r *Run, reason run.Reason) time.Time {
-	// A machine that starts in 1970 must not give up its waiting runs when its clock is corrected.
-	resumed := instant.Latest(p.Released, p.Jumped)
+	resumed := p.earliestWait(r)
 	obstacle := reason.Obstacle()
 	switch deadline := p.Deadline(r); {
 	case !r.Phase.Ready() || !r.Phase.InShard():
@@ -88,6 +87,16 @@ func (p *pass) expiry(r *Run, reason run.Reason) time.Time {
 		return instant.Latest(instant.Latest(r.Planned, r.LockAsked), resumed).Add(longestWait)
 	}
 	return time.Time{}
+}
+
+// earliestWait returns the earliest instant from which r counts as waiting. A machine that starts in 1970 must not give
+// up its waiting runs when its clock is corrected. Only the owner of that time knows of the jump, so the arrival of r counts too.
+func (p *pass) earliestWait(r *Run) time.Time {
+	resumed := instant.Latest(p.Released, p.Jumped)
+	if r.Origin.Rights().Expires || r.Ready.After(p.now) {
+		return resumed
+	}
+	return instant.Latest(resumed, r.Ready)
 }
 
 // workerWait returns how long r waits for a worker.

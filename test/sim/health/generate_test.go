@@ -59,6 +59,7 @@ func TestTheJudgeAgreesWithRareHistories(t *testing.T) {
 		"a first run has only ended on one host":             319438187,
 		"a timer waits when the events expire":               319438213,
 		"the events of a due time to skip expire":            500000628,
+		"a timer asks for its lock while a clock is behind":  620001383,
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed).play() })
 	}
