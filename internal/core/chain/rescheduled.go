@@ -13,12 +13,25 @@ import (
 
 // wasDue reports whether a schedule has made r due, and it counts.
 func (f *Facts) wasDue(r *ledger.Run) bool {
-	reason := run.BareReason(r.Reason)
-	return r.ID == run.NewID(r.Job, r.Due, "") && f.dueTimes(r.Job).Except.Reason(r.Due) == "" &&
-		!(r.Ended() && (reason == run.ReasonEdited || reason == run.ReasonUpstreamNotDue))
+	withdrawn := r.Ended() && saysNotDue(r.Reason)
+	return r.ID == run.NewID(r.Job, r.Due, "") && f.dueTimes(r.Job).Except.Reason(r.Due) == "" && !withdrawn
 }
 
-// recorded returns the due times of a job in a period that the ledger has runs for, in order.
+func saysNotDue(reason string) bool {
+	return run.Reason(reason).Is(run.ReasonEdited, run.ReasonUpstreamNotDue)
+}
+
+// endsOf returns the first and the last due time of a series of skips, if they count. Without them, a dependant would
+// use the success before the series once the schedule is edited. A series without a count need not end at a due time.
+func (f *Facts) endsOf(s *ledger.Skip) []time.Time {
+	if s.Count == 0 || saysNotDue(s.Reason) {
+		return nil
+	}
+	excluded := func(due time.Time) bool { return f.dueTimes(s.Job).Except.Reason(due) != "" }
+	return slices.DeleteFunc([]time.Time{s.Due.UTC(), s.Through.UTC()}, excluded)
+}
+
+// recorded returns the due times of a job in a period that the ledger names, in order.
 func (f *Facts) recorded(name string, from, to time.Time) []time.Time {
 	all := f.resultsOf(name).recorded
 	begin, _ := slices.BinarySearchFunc(all, from, time.Time.Compare)

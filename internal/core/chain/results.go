@@ -126,7 +126,7 @@ type results struct {
 	byDue map[time.Time]result
 	spans []*ledger.Skip // in the order of their beginnings and their ends
 	first time.Time      // the earliest due time of these
-	// recorded are the due times of its scheduled runs, in order.
+	// recorded are the due times of its scheduled runs and the ends of its spans, in order.
 	recorded []time.Time
 	// coming are the due times that backfills and requeues have yet to begin.
 	coming []run.Range
@@ -164,6 +164,7 @@ func (f *Facts) resultsOf(name string) *results {
 			if n := len(rs.spans); n == 0 || e.Skip.Through.After(rs.spans[n-1].Through) {
 				rs.spans = append(rs.spans, e.Skip)
 			}
+			rs.recorded = append(rs.recorded, f.endsOf(e.Skip)...)
 			continue
 		}
 		if f.wasDue(e.Run) {
@@ -179,6 +180,7 @@ func (f *Facts) resultsOf(name string) *results {
 		chained := f.courses[e.Run.ID].role == needs.Replaces
 		runs[e.Due.UTC()] = append(runs[e.Due.UTC()], result{stateOf(e.Run), e.Run, e.Run.Outputs(), run.BareReason(e.Run.Reason), chained, nil})
 	}
+	slices.SortFunc(rs.recorded, time.Time.Compare)
 	for due, all := range runs {
 		told := f.deciding(all)
 		if span := rs.spanAt(due); told == nil && span != nil {

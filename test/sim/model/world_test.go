@@ -100,12 +100,14 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 	}
 	t.Run("a paused follower asks when no query has room", func(t *testing.T) { newWorld(t, 2020, features{}).play() })
 	t.Run("a chain leaves out a failure that is forgotten", func(t *testing.T) { newWorld(t, 319438232, features{flags: true}).play() })
-	t.Run("a backfill ignores the needs of a run in a blackout", func(t *testing.T) {
-		const seed = 170613069
+	for name, seed := range map[string]uint64{
+		"a backfill ignores the needs of a run in a blackout": 170613069,
+		"a need gets a new schedule after a series of skips":  610000474,
+	} {
 		f := withAdmission(seed)
 		f.flags = true
-		newWorld(t, seed, f).play()
-	})
+		t.Run(name, func(t *testing.T) { newWorld(t, seed, f).play() })
+	}
 }
 
 func withAdmission(seed uint64) features {
