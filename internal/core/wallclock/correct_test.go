@@ -126,6 +126,7 @@ func TestUndoLeavesNothingToCorrectIfTheClockIsStillBehind(t *testing.T) {
 	require.NoError(t, err)
 	open := jobstate.Period{From: lowest.Add(jobstate.Tick), To: noon, At: noon, Cause: jobstate.CauseMissed}
 	st := &jobstate.JobState{Through: lowest, Clock: jobstate.Clock{Reached: noon, Reopened: []jobstate.Period{open}}}
+	st.Watch = &jobstate.Watch{Since: now}
 	seen := &wallclock.Evidence{Undone: true, BackFrom: noon, Ahead: jobstate.Jump{From: lowest, To: now}}
 	j := wallclock.Job{State: st, Schedule: times, Seen: seen}
 

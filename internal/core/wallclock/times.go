@@ -31,9 +31,11 @@ func restoreDeadlines(w *jobstate.Watch, seen *Evidence) {
 		return
 	}
 	steppedTo := seen.BackFrom.Add(seen.Ahead.From.Sub(seen.Ahead.To))
+	// After two steps back, the clock may have returned from only one. A later time would be corrected again in each Step.
+	restored := instant.Earliest(seen.BackFrom, seen.Ahead.To)
 	for _, t := range []*time.Time{&w.Since, &w.Success, &w.ExpectFrom, &w.DoneByFrom} {
 		if Horizon(*t).After(steppedTo) {
-			*t = instant.Latest(*t, seen.BackFrom)
+			*t = instant.Latest(*t, restored)
 		}
 	}
 }
