@@ -111,15 +111,15 @@ func sentTo(open *jobstate.Incident, c *health.Condition) (targets []string) {
 	return targets
 }
 
-// knowsWhoWasTold reports whether toldOf can be trusted to list all targets that were told of c. An incident remembers
-// only ten runs, and the success of another run closes it. Without this check, a run that hangs beside successful ones
-// would be reported again after each of them.
+// knowsWhoWasTold reports whether toldOf can be trusted to list all targets that were told of c. The success of another
+// run closes an incident. Without this check, a run that hangs beside successful ones would be reported again after
+// each of them.
 func (j Job) knowsWhoWasTold(c *health.Condition) bool {
 	if !c.Partial {
 		return true
 	}
 	startedEarly := c.Due.Sub(c.Began) > jobstate.ClockTolerance // a clock was ahead, so each success seems older than it
-	return c.Run != "" && c.Due.After(j.State.Watch.Success) && !startedEarly && !j.mayHaveForgotten(c.When)
+	return c.Run != "" && c.Due.After(j.State.Watch.Success) && !startedEarly
 }
 
 // mayHaveForgotten reports whether the open incident's list of sent notices is full, so that older entries may have

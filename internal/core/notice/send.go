@@ -95,7 +95,9 @@ func (s *sender) addressLasting(rule int, c, n *health.Condition) {
 		targets = without(targets, s.toldOfNewer(c))
 	}
 	rechecks := slices.Contains(w.Recheck, rule)
-	if r.Every > 0 && !rechecks { // the next notice says how many were left out
+	// With every, the next notice says how many were left out. An incident that forgets runs still knows its targets.
+	onlyNewTargets := r.Every > 0 || c.Partial && s.mayHaveForgotten(c.When)
+	if onlyNewTargets && !rechecks {
 		targets = without(targets, s.told(c.When))
 	}
 	if len(targets) == 0 {
