@@ -401,10 +401,10 @@ func (a *auditor) bounded(st jobstate.JobState) {
 	require.LessOrEqual(a.t, len(st.Recent), results)
 	require.LessOrEqual(a.t, len(st.Requests), 16)
 	// A backfill costs no due time: the one whose place it has taken waits in addition. Nor does a
-	// staged run that an outage has left on its queue, even if it turns out to have started.
+	// staged run that an outage has left on its queue, even if it turns out to have started, or a run of a deleted job.
 	lentPlaces := 0
 	for _, r := range st.Active {
-		if r.Backfill != "" || a.overdue[r.ID] {
+		if r.Backfill != "" || a.overdue[r.ID] || r.Orphaned {
 			lentPlaces++
 		}
 	}

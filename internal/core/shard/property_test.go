@@ -364,7 +364,9 @@ func (w *world) requireNotices(effects shard.Effects) {
 		return
 	}
 	for _, ev := range effects.Events {
-		if ev.Type == run.EventEnded && ev.State == run.StateDead && ev.Job == "a" && ev.Backfill == "" && ev.Reason != run.ReasonDeleted {
+		died := ev.Type == run.EventEnded && ev.State == run.StateDead
+		ofDeletedJob := ev.Reason == run.ReasonDeleted || ev.Orphaned
+		if died && ev.Job == "a" && ev.Backfill == "" && !ofDeletedJob {
 			require.True(w.t, dead[ev.Run], "nobody is told of the death of %s", ev.Run)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // hold holds all jobs, for a deployment or for longer. A healthy job must then run the one due time that has passed.
@@ -48,7 +49,8 @@ func (w *world) judgeForgotten(f *facts, since time.Time) {
 // mayBeForgotten reports whether the present hold has lasted for an hour, or may have cost a due time.
 func (w *world) mayBeForgotten(f *facts) bool {
 	since := w.holds[len(w.holds)-1].from
-	waiting := len(f.duesAfter(f.lastEnd((*command).succeeded).Add(-w.unit)))
+	worked := instant.Earliest(f.lastEnd((*command).succeeded), since) // a slow run may end during the hold
+	waiting := len(f.duesAfter(worked.Add(-w.unit)))
 	mayHaveLost := !f.healthy || waiting > 1 || f.def.CatchUp.Policy == job.CatchUpNone
 	return w.now.Sub(since) >= time.Hour || mayHaveLost
 }

@@ -243,6 +243,9 @@ func (w *world) known(r *modelRun) (all []run.Known) {
 		if days := w.window(r, n); verdict != run.VerdictMet || n.Result() != job.OnSuccess || len(days) == 0 || res != w.jobs[n.Job].results[days[0]] {
 			continue
 		}
+		if n.Job == r.job.def.Name && r.job.owed[w.window(r, n)[0]] != nil {
+			continue // the same backfill repeats that success first
+		}
 		k := run.Known{Job: n.Job, Range: run.Range{From: dayAt(r.due), To: dayAt(r.due)}}
 		if res.output != "" && n.Job != r.job.def.Name {
 			k.Outputs, r.brought[n.Job] = map[string]string{output: res.output}, res.output

@@ -37,6 +37,10 @@ func (w *world) judge(ev *run.Event, inputs map[string]string) {
 		w.judgeStatus(r, *ev.Need)
 	case ev.Type == run.EventDeferred:
 		r.queued = !j.def.Waits()
+		if r.awaitsRoom {
+			r.since, r.today = w.now, w.today
+		}
+		r.awaitsRoom = ev.Reason == run.ReasonOverlap && len(r.needs()) > 0
 	case ev.State == run.StateDead:
 		r.end(result{state: run.ResultFailed, output: cmp.Or(ev.Outcome, &run.Outcome{}).Outputs[output]})
 	default:
@@ -187,6 +191,9 @@ func (w *world) judgeRest() {
 			w.must(w.waiting(j) >= w.limit || r.backfill != "" && (w.holdsBackfills(j) || r.backfillIsFull()) || r.timer && w.holdsTimer(r), r, "it is owed and has no run")
 		}
 		for _, r := range j.runs {
+			if r.awaitsRoom && w.lags(j) {
+				continue
+			}
 			w.must(r.running || len(r.needs()) > 0 || w.full(r, "") || w.held(r) != "" || w.behind(r) || w.awaitsItsBackfill(r), r, "it could start")
 			waited := min(w.now.Sub(r.since), w.now.Sub(w.resumed), w.now.Sub(r.timeoutRenewed))
 			w.must(len(r.needs()) == 0 || waited < j.def.NeedsTimeout+time.Hour, r, "it waits beyond its timeout")

@@ -91,6 +91,8 @@ type modelRun struct {
 	params string
 	// timeoutRenewed is when an edit gave it a need after it had waited for its turn beyond needs_timeout.
 	timeoutRenewed time.Time
+	// awaitsRoom says that an edit has given it a need while its job had no room for another waiting run.
+	awaitsRoom bool
 	// ends counts how its parts have ended.
 	ends map[run.State]int
 }
