@@ -60,6 +60,7 @@ func TestTheJudgeAgreesWithRareHistories(t *testing.T) {
 		"a timer waits when the events expire":               319438213,
 		"the events of a due time to skip expire":            500000628,
 		"a timer asks for its lock while a clock is behind":  620001383,
+		"the due time after a held one has run early":        661000649,
 		"a slow run ends while a hold costs a due time":      650000123,
 		"a target is added in a pause, after many late runs": 650000872,
 	} {

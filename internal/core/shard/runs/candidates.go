@@ -291,7 +291,8 @@ func (rs *Runs) retrySlotsBusy(j *store.Job, a *jobstate.Active) bool {
 func lastRan(j *store.Job, now time.Time) (due time.Time) {
 	for _, r := range slices.Backward(j.State.Recent) {
 		ran := r.State == run.StateSucceeded || r.State == run.StateDead
-		if ran && r.Due.After(due) && !r.Due.After(wallclock.Horizon(now)) && r.ID == run.NewID(j.Name, r.Due, "") {
+		early := r.Due.After(wallclock.Horizon(instant.Earliest(r.EndedAt, now)))
+		if ran && r.Due.After(due) && !early && r.ID == run.NewID(j.Name, r.Due, "") {
 			due = r.Due
 		}
 	}
