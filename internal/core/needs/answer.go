@@ -212,6 +212,10 @@ func (j *Job) blockageBy(e *Entry, q *run.Query) run.Blockage {
 	if e.Result == run.ResultUnknown || e.Result == run.ResultNone {
 		period.To = q.Due
 	}
+	needsOne := q.After.IsZero() && !q.Previous
+	if e.Result == run.ResultExpired && needsOne { // a backfill of the other successes in e does not bring its outputs
+		period = j.neededOf(e, q)
+	}
 	if q.Previous && period.To.Before(q.Due) { // of several due times, it needs only the last
 		period.From = period.To
 	}
