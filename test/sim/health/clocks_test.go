@@ -30,6 +30,9 @@ func (w *world) jumpAhead(*facts) {
 	}
 	by, until := w.someJump(), w.now.Add(2*time.Second+w.upTo(10*time.Second))
 	w.say("AHEAD by %s", by)
+	if n := len(w.ahead); n > 0 && w.now.Sub(w.ahead[n-1].to) <= w.ahead[n-1].to.Sub(w.ahead[n-1].from) {
+		w.mistakenUntil = until
+	}
 	w.outages.start(w.now, until)
 	w.ahead.start(w.now, until)
 	w.setClock(by)

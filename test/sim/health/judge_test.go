@@ -6,6 +6,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 type verdict int
@@ -65,7 +66,8 @@ func (w *world) failing(f *facts) verdict {
 // mayFailUnstarted: a retry or a timer also fails if it waits for a worker or a lock for too long.
 // So does a waiting timer when the events expire.
 func (w *world) mayFailUnstarted(f *facts) bool {
-	timerGivenUp := len(f.timers) > 0 && !w.lostEvents.IsZero()
+	awaitsRetry := func(c *command) bool { return c.TimerKey != "" && c.state == run.StateFailed && !c.last }
+	timerGivenUp := (len(f.timers) > 0 || f.any(awaitsRetry)) && !w.lostEvents.IsZero()
 	retryGivenUp := !f.healthy && f.def.Retries > 0 && len(w.drains) > 0 && w.period >= 24*time.Hour
 	return timerGivenUp || retryGivenUp
 }
@@ -81,7 +83,7 @@ func (w *world) noSuccess(f *facts) verdict {
 	if within == 0 {
 		return mustNot
 	}
-	success := w.knownTime(f.lastEnd((*command).succeeded))
+	success := latest(w.knownTime(f.lastEnd((*command).succeeded)), w.mistakenUntil)
 	if f.def.Each != "" { // a run on several hosts ends when a scheduler has heard from all
 		success = latest(success, w.outages.lastEnd(w.now))
 	}

@@ -6,8 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // stalled: a command has taken far too long, or two due times have passed without a result, and more time than the job needs.
@@ -110,7 +112,11 @@ func (w *world) startsNothing(f *facts, took time.Duration) bool {
 
 // patience returns the job's usual time from a due time to its result.
 func (f *facts) patience(took time.Duration) time.Duration {
-	return max(time.Minute, f.def.Jitter+3*f.longestWait()/2+f.usualAttempt(took))
+	waited := f.longestWait()
+	for _, ahead := range f.passedEarly { // a run that lasts through a jump may count these seconds as a wait
+		waited += ahead.To.Sub(ahead.From) - admission.Grace
+	}
+	return max(time.Minute, f.def.Jitter+3*waited/2+f.usualAttempt(took))
 }
 
 // makesNoProgress reports whether several due times have passed without a result, for whatever reason.
@@ -153,7 +159,11 @@ func (w *world) mayBeBehind(f *facts, took time.Duration) bool {
 	if timeIsKnown := f.def.ExpectedDuration > 0 || hasShownItsTime; timeIsKnown && !mayLoseDueTimes {
 		return false
 	}
-	awake := w.now.Sub(owed[0]) - w.suspends.within(owed[0], w.now)
+	excusedUntil := w.now
+	if idle := !f.any(func(c *command) bool { return c.ended.IsZero() }); idle { // a later suspension has delayed nothing
+		excusedUntil = instant.Earliest(w.suspends.endOf(owed[len(owed)-1]), w.now)
+	}
+	awake := w.now.Sub(owed[0]) - w.suspends.within(owed[0], excusedUntil)
 	return w.now.Sub(owed[0]) >= time.Minute && awake >= f.usualAttempt(took)
 }
 

@@ -33,6 +33,9 @@ type world struct {
 	pace
 	t   *testing.T
 	now time.Time
+	// mistakenUntil is the end of a jump that came sooner after the last one than that had lasted. Nobody can tell that
+	// from the end of a wrong step back, so deadlines may count from here.
+	mistakenUntil time.Time
 	// skew is how far the clock of the shard and its workers is ahead of now.
 	skew     time.Duration
 	clock    wallclock.Watch
