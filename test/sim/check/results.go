@@ -212,7 +212,7 @@ func (j *judge) window(w *wait, need job.Need) (win window) {
 		default:
 			continue
 		}
-		found = found || !d.doubtful && !j.replaced(up, d)
+		found = found || !d.doubtful && !j.replaced(up, d) && !up.deletedBetween(d.at, w.until(j))
 		counts := !d.doubtful && !j.replaced(up, d) && j.recorded(b, up, d.at)
 		if counts && known && need.Match == job.MatchAll && d.at.After(previous) {
 			win.required = append(win.required, d)
@@ -227,6 +227,12 @@ func (j *judge) window(w *wait, need job.Need) (win window) {
 		j.addStandIns(&win, up, due)
 	}
 	return win
+}
+
+// deletedBetween reports whether the job was deleted in a period. A new job of its name knows no due time from before
+// that, except one that somebody marks or repeats.
+func (b *jobRecord) deletedBetween(from, to time.Time) bool {
+	return slices.ContainsFunc(b.defs, func(t *definitionSpan) bool { return t.def == nil && t.at.After(from) && t.at.Before(to) })
 }
 
 // lastRunOnRequest returns the last run of a job without due times, which a requested run uses instead of a due time.
