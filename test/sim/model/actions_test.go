@@ -143,7 +143,8 @@ func (w *world) owe(j *modelJob, due int, trigger run.Trigger) *modelRun {
 		final: map[string]finalAnswer{}, told: map[string]run.NeedStatus{}, mayForget: map[string]bool{}, brought: map[string]string{},
 	}
 	for _, n := range r.needs() {
-		r.mayForget[n.Job] = trigger.Manual() || n.Match == job.MatchAll && w.nextDay(j, due, -1) < w.edited[j]
+		reachesBeforeEdit := n.Match == job.MatchAll && w.nextDay(j, due, -1) < max(w.edited[j], w.rescheduled)
+		r.mayForget[n.Job] = trigger.Manual() || reachesBeforeEdit
 	}
 	j.owed[due] = r
 	return r

@@ -22,6 +22,7 @@ func TestRareHoldsAgreeWithTheModel(t *testing.T) {
 		"a backfill adopts a requeue that waits for its turn": 400001273,
 		"a chain leaves out a skip that is forgotten":         400000010,
 		"a run is replaced while its hosts wait for a hold":   400000696,
+		"a requeue falls among forgotten results":             672001480,
 		"a backfill repeats the success before a needed one":  662000711,
 		"a backfill repeats the day before a holiday":         640000727,
 		"a run gets a new need while its job has no room":     640001024,

@@ -216,6 +216,16 @@ func (w *world) judgeWait(r *modelRun, n job.Need) {
 	if n.Match == job.MatchAll {
 		return // any of its due times may be the one that is named
 	}
+	// The shard cannot tell whether a repetition is the needed one if it has forgotten the result, or if a backfill
+	// has adopted that due time before it has come to it.
+	unsure := told.Result == run.ResultUnknown || told.Result == run.ResultPending && told.Run == ""
+	repeatsEarlier := func(o *modelRun) bool {
+		repeats := o.backfill != "" || o.trigger == run.TriggerRequeue
+		return repeats && !o.dryRun && o.due <= max(r.due, r.requested)
+	}
+	if unsure && !told.Blocked && slices.ContainsFunc(up.runs, repeatsEarlier) {
+		return
+	}
 	blocked := res.state != run.ResultPending || res.by != nil && res.by.blocked()
 	repairs := func(o *modelRun) bool {
 		return len(o.needs()) == 0 && up.results[o.due] == res && res.by == nil && !o.dryRun

@@ -103,6 +103,8 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 	for name, seed := range map[string]uint64{
 		"a backfill ignores the needs of a run in a blackout": 170613069,
 		"a need gets a new schedule after a series of skips":  610000474,
+		"match: all reaches back before a new schedule":       672000473,
+		"a backfill adopts its last due time first":           672001234,
 	} {
 		f := withAdmission(seed)
 		f.flags = true
