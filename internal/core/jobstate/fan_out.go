@@ -134,7 +134,8 @@ func (st *JobState) awaitsHost(a *Active) bool {
 	h := st.Roster.Find(a.Host)
 	down := h != nil && !h.Down.IsZero()
 	jobWaits := a.Reason.Is(run.ReasonBlackout) || a.Reason.Obstacle().OfJob()
-	lacksHost := a.Reason.LacksWorker() || jobWaits && down
+	downDuringWait := jobWaits && down
+	lacksHost := a.Reason.LacksWorker() || downDuringWait
 	return a.Attempt == 1 && lacksHost
 }
 

@@ -96,7 +96,8 @@ func (s *sender) addressLasting(rule int, c, n *health.Condition) {
 	}
 	rechecks := slices.Contains(w.Recheck, rule)
 	// With every, the next notice says how many were left out. An incident that forgets runs still knows its targets.
-	onlyNewTargets := r.Every > 0 || c.Partial && s.mayHaveForgotten(c.When)
+	mayBeForgotten := c.Partial && s.mayHaveForgotten(c.When)
+	onlyNewTargets := r.Every > 0 || mayBeForgotten
 	if onlyNewTargets && !rechecks {
 		targets = without(targets, s.told(c.When))
 	}

@@ -212,8 +212,10 @@ func (j *judge) window(w *wait, need job.Need) (win window) {
 		default:
 			continue
 		}
-		found = found || !d.doubtful && !j.replaced(up, d) && !up.deletedBetween(d.at, w.until(j))
-		counts := !d.doubtful && !j.replaced(up, d) && j.recorded(b, up, d.at)
+		wasDue := !d.doubtful && !j.replaced(up, d)
+		stillKnown := wasDue && !up.deletedBetween(d.at, w.until(j))
+		found = found || stillKnown
+		counts := wasDue && j.recorded(b, up, d.at)
 		if counts && known && need.Match == job.MatchAll && d.at.After(previous) {
 			win.required = append(win.required, d)
 		}
@@ -230,7 +232,7 @@ func (j *judge) window(w *wait, need job.Need) (win window) {
 }
 
 // deletedBetween reports whether the job was deleted in a period. A new job of its name knows no due time from before
-// that, except one that somebody marks or repeats.
+// that, except one that a user marks as succeeded or runs again.
 func (b *jobRecord) deletedBetween(from, to time.Time) bool {
 	return slices.ContainsFunc(b.defs, func(t *definitionSpan) bool { return t.def == nil && t.at.After(from) && t.at.Before(to) })
 }
