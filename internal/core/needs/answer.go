@@ -30,6 +30,8 @@ type Job struct {
 	// Repetition returns the pending entry of a run that repeats a due time of the period, or that a backfill
 	// has yet to begin. It returns nil if there is none.
 	Repetition func(run.Range) *Entry
+	// RepeatsPast reports whether the job has depends_on_past, and a chain has an earlier run of it that is not blocked.
+	RepeatsPast func(chain string, before time.Time) bool
 	// ExpectedEnd returns when a run will probably end, or zero.
 	ExpectedEnd func(run.ID) run.Estimate
 	// Excused returns run.Answer.Excused for an unfinished run. It may be nil.
@@ -98,6 +100,9 @@ func (u *Upstream) evaluate(j *Job, need job.Need, q *OpenQuery) (entry Entry, v
 	case !q.Previous && (q.Early || !j.Undecided.IsZero() && !j.Undecided.After(q.Due)):
 		return Entry{Result: run.ResultPending}, run.VerdictWait, false
 	}
+	if blocked := u.aboutToBeReleased(j, need, &q.Query); blocked != nil {
+		return *blocked, run.VerdictWait, true
+	}
 	entry, verdict = u.Results.Evaluate(need, &q.Query, j.Times)
 	if !q.Repeat {
 		return entry, verdict, true
@@ -116,6 +121,22 @@ func (u *Upstream) evaluate(j *Job, need job.Need, q *OpenQuery) (entry Entry, v
 		verdict = run.VerdictWait // the request that repeats it may arrive later
 	}
 	return entry, verdict, true
+}
+
+// aboutToBeReleased returns the entry of a blocked run that the teardown of a chain must still wait for, or nil.
+// With depends_on_past, news of a repair reaches one later run per step, so the teardown's query may overtake it.
+func (u *Upstream) aboutToBeReleased(j *Job, need job.Need, q *run.Query) *Entry {
+	ofChainedTeardown := q.Chain != "" && need.On == job.OnAlways
+	if !ofChainedTeardown || !j.RepeatsPast(q.Chain, q.Due) {
+		return nil
+	}
+	for _, e := range u.Results.window(need.Match, q, j.Times) {
+		if e.Blockage.Depth > 0 {
+			e.Blockage.Busy = true
+			return &e
+		}
+	}
+	return nil
 }
 
 // neededOf returns the due time that q needs, up to its stand-in if e is that of one.

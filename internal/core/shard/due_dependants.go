@@ -47,6 +47,7 @@ func asUpstream(j *store.Job) *needs.Job {
 	u := &needs.Job{Name: j.Name, Times: j.DueTimes()}
 	u.Repairs = func(period run.Range) bool { return repairs(j, period) }
 	u.Repetition = func(period run.Range) *needs.Entry { return repetition(j, period) }
+	u.RepeatsPast = func(chain string, before time.Time) bool { return repeatsPast(j, chain, before) }
 	u.ExpectedEnd = func(id run.ID) run.Estimate { return expectedEnd(j, id) }
 	u.Excused = func(id run.ID) int { return health.Excused(j.State, id) }
 	if j.Def == nil {
@@ -100,6 +101,21 @@ func repetition(j *store.Job, period run.Range) *needs.Entry {
 		}
 	}
 	return nil
+}
+
+// repeatsPast implements needs.Job.RepeatsPast.
+func repeatsPast(j *store.Job, chain string, before time.Time) bool {
+	if !j.Def.DependsOnPast {
+		return false
+	}
+	for r := range j.UnfinishedRuns {
+		b := j.State.FindBackfill(r.Backfill)
+		ofChain := b != nil && b.Progress.Chain != nil && b.Progress.Chain.ID == chain
+		if ofChain && r.Due.Before(before) && !r.Blocked() {
+			return true
+		}
+	}
+	return false
 }
 
 // counting reports whether the success of r would be that of its due time.

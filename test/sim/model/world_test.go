@@ -105,6 +105,7 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 		"a need gets a new schedule after a series of skips":  610000474,
 		"match: all reaches back before a new schedule":       672000473,
 		"a backfill adopts its last due time first":           672001234,
+		"a teardown asks before a repair reaches its need":    672000642,
 	} {
 		f := withAdmission(seed)
 		f.flags = true
