@@ -77,6 +77,19 @@ func TestMessageSeeds(t *testing.T) {
 	require.Greater(t, resent, 20)
 }
 
+// TestRareWorlds repeats the seeds that have found a fault in the product or in the checker.
+func TestRareWorlds(t *testing.T) {
+	t.Parallel()
+	for name, world := range map[string]sim.Config{
+		"a lost command counts for overlap until its report arrives": sim.WithMessages(539054249),
+		"a marked manual run falls on a due time of a new schedule":  sim.WithHosts(539054224),
+	} {
+		r, err := sim.Run(world)
+		require.NoError(t, err)
+		require.NotEqual(t, check.Fail, r.Report.Verdict, "%s\n%s", name, r.Report)
+	}
+}
+
 // TestRepeatedClaimSeeds runs worlds in which dispatches are claimed twice. `go run ./test/sim/run -repeats`
 // runs more.
 func TestRepeatedClaimSeeds(t *testing.T) {

@@ -78,7 +78,11 @@ func (j *judge) judgeRights(b *jobRecord, h *history, ev *run.Event) {
 // hasRivals reports whether n other competing runs of the job may be unfinished.
 func (j *judge) hasRivals(b *jobRecord, h *history, ev *run.Event, n int) bool {
 	for _, o := range slices.Backward(j.order) {
-		if o.job != h.job || o == h || o == h.parent || o.parent != nil || o.final != nil && o.final.At.Before(ev.At) {
+		if o.job != h.job || o == h || o == h.parent || o.parent != nil {
+			continue
+		}
+		ended := o.final != nil && o.final.At.Before(ev.At)
+		if ended && !j.lostButReportsLater(o, ev.At) {
 			continue
 		}
 		if j.originOf(o, o.events[0]).competes() {

@@ -456,7 +456,17 @@ func (j *judge) otherRunUnfinished(b *jobRecord, h *history, at time.Time) bool 
 			return true
 		}
 	}
-	return len(b.waits) > 0
+	lostCommand := func(o *history) bool { return o.job == h.job && j.lostButReportsLater(o, at) }
+	return len(b.waits) > 0 || slices.ContainsFunc(j.order, lostCommand)
+}
+
+// lostButReportsLater reports whether an attempt of h was lost before at, and the shard only read its worker's report afterwards.
+// Until then the worker's heartbeats may list the command, which counts for overlap.
+func (j *judge) lostButReportsLater(h *history, at time.Time) bool {
+	return slices.ContainsFunc(h.events, func(lost *run.Event) bool {
+		readLater := func(e run.Event) bool { return e.Type == run.EventLate && e.Key() == lost.Key() && !e.At.Before(at) }
+		return lost.Type == run.EventLost && slices.ContainsFunc(j.e.Events, readLater)
+	})
 }
 
 // span handles a series of skipped due times.

@@ -105,7 +105,9 @@ func (j *judge) dueTimes(b *jobRecord, manual bool) []*dueTime {
 		}
 	}
 	for _, end := range b.ends {
-		if !manual && (end.ev.Due.Nanosecond() != 0 || end.h.trigger == run.TriggerManual) {
+		// A mark counts for the time of its run, which a new schedule may have made a due time.
+		requested := end.h.trigger == run.TriggerManual && end.ev.Type != run.EventMarked
+		if !manual && (end.ev.Due.Nanosecond() != 0 || requested) {
 			continue
 		}
 		d := at(end.ev.Due)
