@@ -49,6 +49,7 @@ func TestTheJudgeAgrees(t *testing.T) {
 
 func TestTheJudgeAgreesWithRareHistories(t *testing.T) {
 	for name, seed := range map[string]uint64{
+		"a hold begins during a run that was caught up":      711001257,
 		"an early run fails after newer ones have succeeded": 170612953,
 		"a requested run waits when the events expire":       400000085,
 		"jitter delays the end of a start deadline":          400000184,

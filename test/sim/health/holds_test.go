@@ -31,7 +31,8 @@ func (w *world) hold(*facts) {
 			continue
 		}
 		mayAwaitOperator := len(f.passedEarly) > 0 && len(f.pauses) > 0
-		owed := f.owes(dues[0], w.now) && !mayAwaitOperator && w.now.Sub(dues[0]) < f.def.CatchUp.Window
+		overlaps := f.any(func(c *command) bool { return c.started.Before(since) && c.ended.After(dues[0]) }) // a run that was caught up
+		owed := f.owes(dues[0], w.now) && !mayAwaitOperator && !overlaps && w.now.Sub(dues[0]) < f.def.CatchUp.Window
 		w.must(!owed || f.firstOf(dues[0]) != nil, f, "a short hold has lost its due time")
 	}
 }
