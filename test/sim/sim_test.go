@@ -82,6 +82,7 @@ func TestRareWorlds(t *testing.T) {
 	t.Parallel()
 	for name, world := range map[string]sim.Config{
 		"a lost command counts for overlap until its report arrives": sim.WithMessages(539054249),
+		"a short step back is undone after a long correction":        sim.WithWrongTimes(710000135),
 		"a marked manual run falls on a due time of a new schedule":  sim.WithHosts(539054224),
 	} {
 		r, err := sim.Run(world)

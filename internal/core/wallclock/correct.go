@@ -175,12 +175,13 @@ func (j Job) Undo(now time.Time) (undone bool) {
 	return true
 }
 
-// closeAgain notes a reopened period as passed over. If the clock has only returned a part of the way, the rest of the
-// period stays open. Correct would otherwise reopen it in each Step, and Undo would close it again.
+// closeAgain notes a reopened period as passed over. The part after the time to which the clock has returned stays open,
+// because an earlier correction has reopened it, or because Correct would reopen it in each Step.
 func (j Job) closeAgain(p jobstate.Period, now time.Time) {
 	st, returnedTo := j.State, j.Seen.Ahead.To
 	st.Clock.Jump = j.Seen.Ahead // the evidence on which it was reopened
-	if !j.reopens(p, now) {
+	reachesFurther := p.To.After(Horizon(returnedTo))
+	if !reachesFurther && !j.reopens(p, now) {
 		j.note(p)
 		return
 	}
