@@ -35,18 +35,11 @@ func (p *planner) limitHosts(r *run.Request, due []time.Time) (kept []time.Time,
 	var previous []string
 	byHosts := map[string][]time.Time{}
 	for _, at := range due {
-		was, left := p.resultOf(r.Job, at), p.hostsLeft(r.Job, at)
-		hosts := left.ToRepeat()
-		if p.Kind == Backfill && p.OnlyMissed {
-			hosts = slices.Sorted(slices.Values(slices.Concat(left.Failed, left.Missed)))
-		}
-		// A chain has taken the success back, and its own run has not come as far as the hosts.
-		takenBack := len(hosts) == 0 && was.chained && was.state != Succeeded && !was.run.IsParent()
-		switch repairs := p.Kind == Repair || p.OnlyMissed || p.Downstream && p.first(r.Job) && was.state == Failed; {
-		case repairs && (left.Unknown || was.state == Failed && was.run == nil):
-			return nil, problem("from", "the history no longer shows on which hosts "+p.describe(r.Job, []time.Time{at})+" has succeeded",
-				"choose a later time; a plain backfill runs it on all hosts")
-		case !repairs || !left.FannedOut || takenBack:
+		hosts, limited, err := p.hostsToRepeat(r.Job, at)
+		switch {
+		case err != nil:
+			return nil, err
+		case !limited:
 			kept, previous = append(kept, at), nil
 			continue
 		case len(hosts) == 0:
@@ -65,6 +58,37 @@ func (p *planner) limitHosts(r *run.Request, due []time.Time) (kept []time.Time,
 		p.warn("%s has hosts that are down, and a due time waits only a minute for them: %s", r.Job, ledger.HostList(down))
 	}
 	return kept, nil
+}
+
+// hostsToRepeat returns the hosts on which a due time of a job with each is run again. limited is false if it runs on all of them.
+func (p *planner) hostsToRepeat(name string, at time.Time) (hosts []string, limited bool, err error) {
+	was, left := p.resultOf(name, at), p.hostsLeft(name, at)
+	repeatsFailure := p.Downstream && p.first(name) && was.state == Failed
+	repairs := p.Kind == Repair || p.OnlyMissed || repeatsFailure
+	if !repairs {
+		return nil, false, nil
+	}
+	forgottenFailure := was.state == Failed && was.run == nil
+	if left.Unknown || forgottenFailure {
+		return nil, false, problem("from", "the history no longer shows on which hosts "+p.describe(name, []time.Time{at})+" has succeeded",
+			"choose a later time; a plain backfill runs it on all hosts")
+	}
+	hosts = left.ToRepeat()
+	if p.Kind == Backfill && p.OnlyMissed {
+		hosts = slices.Sorted(slices.Values(slices.Concat(left.Failed, left.Missed)))
+	}
+	// A chain has taken the success back, and its own run has not come as far as the hosts.
+	takenBack := len(hosts) == 0 && was.chained && was.state != Succeeded && !was.run.IsParent()
+	return hosts, left.FannedOut && !takenBack, nil
+}
+
+// hasNoHostLeft reports whether limitHosts leaves a due time out.
+func (p *planner) hasNoHostLeft(name string, at time.Time) bool {
+	if p.Graph.Job(name).Each == "" {
+		return false
+	}
+	hosts, limited, _ := p.hostsToRepeat(name, at) // limitHosts returns the error
+	return limited && len(hosts) == 0
 }
 
 func (p *planner) warnOfHosts(name string, byHosts map[string][]time.Time) {

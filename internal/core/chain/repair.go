@@ -220,7 +220,7 @@ func (r *repairer) addParts(name string) error {
 	backfill := run.Request{Type: run.RequestBackfill, Job: name}
 	canRun := func(at time.Time) bool {
 		unmet := func(need job.Need) bool { return r.outlookOf(name, at, need).why != "" }
-		return !slices.ContainsFunc(r.needsOf(name), unmet) && r.worthRepair(name, at)
+		return !slices.ContainsFunc(r.needsOf(name), unmet) && r.worthRepair(name, at) && !r.hasNoHostLeft(name, at)
 	}
 	var due, later []time.Time
 	for _, at := range r.withoutUnknown(name, r.wanted[name].sorted()) {
