@@ -79,6 +79,12 @@ func (w *world) noteAnswer(ev *run.Event) {
 			if onlyFailureIsLeft && ev.Signal.Need.Result() != job.OnSuccess {
 				verdict = run.VerdictMet
 			}
+			// A backfill of several jobs does not order those that only depend on each other through a job that it leaves out.
+			unordered := r.chain != "" && r.inChain[ev.Signal.From] == "" && r.since.Equal(w.now)
+			wasBlocked := a.Status.Result == run.ResultFailed && res.state == run.ResultPending
+			if unordered && wasBlocked && ev.Signal.Need.Result() != job.OnSuccess {
+				verdict = run.VerdictMet
+			}
 			final, from := finalAnswer{verdict, *res}, ev.Signal.From
 			forgotten := a.Status.Due.IsZero() && len(a.Outputs) == 0
 			mayUseLedger := r.inChain[from] == "" || r.repair // a repair does not repeat what has succeeded
@@ -188,7 +194,14 @@ func (w *world) judgeRest() {
 		j := w.jobs[name]
 		for _, r := range j.owed {
 			r.postponed = true
-			w.must(w.waiting(j) >= w.limit || r.backfill != "" && (w.holdsBackfills(j) || r.backfillIsFull()) || r.timer && w.holdsTimer(r), r, "it is owed and has no run")
+			backfillWaits := r.backfill != "" && (w.holdsBackfills(j) || r.backfillIsFull())
+			timerWaits := r.timer && w.holdsTimer(r)
+			if w.waiting(j) >= w.limit || backfillWaits || timerWaits {
+				continue
+			}
+			// Another backfill has run the due time before the repair came to it.
+			w.must(r.repair && j.results[r.due].state == run.ResultSucceeded, r, "it is owed and has no run")
+			delete(j.owed, r.due)
 		}
 		for _, r := range j.runs {
 			if r.awaitsRoom && w.lags(j) {

@@ -99,12 +99,15 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed, features{hosts: true}).play() })
 	}
 	t.Run("a paused follower asks when no query has room", func(t *testing.T) { newWorld(t, 2020, features{}).play() })
+	t.Run("a backfill leaves out the jobs between two", func(t *testing.T) { newWorld(t, 712000406, features{flags: true}).play() })
 	t.Run("a chain leaves out a failure that is forgotten", func(t *testing.T) { newWorld(t, 319438232, features{flags: true}).play() })
 	for name, seed := range map[string]uint64{
 		"a backfill ignores the needs of a run in a blackout": 170613069,
 		"a need gets a new schedule after a series of skips":  610000474,
 		"match: all reaches back before a new schedule":       672000473,
 		"a backfill adopts its last due time first":           672001234,
+		"a due time with no host left has other parameters":   712000470,
+		"another backfill succeeds before a repair's turn":    712000738,
 		"a teardown asks before a repair reaches its need":    672000642,
 	} {
 		f := withAdmission(seed)
