@@ -83,6 +83,8 @@ func TestRareWorlds(t *testing.T) {
 	for name, world := range map[string]sim.Config{
 		"a lost command counts for overlap until its report arrives": sim.WithMessages(539054249),
 		"a short step back is undone after a long correction":        sim.WithWrongTimes(710000135),
+		"a pause skips a run that a wrong clock has made":            sim.WithWrongTimes(730000557),
+		"the needs of a held run are met by a wrong clock":           sim.WithWrongTimes(730000754),
 		"a marked manual run falls on a due time of a new schedule":  sim.WithHosts(539054224),
 	} {
 		r, err := sim.Run(world)

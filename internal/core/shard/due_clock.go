@@ -225,6 +225,15 @@ func (dt *dueTimes) shortenWaits(j *store.Job, now time.Time) {
 		l.RetryAt = now
 		dt.store.Write(j)
 	}
+	// A run that waits for a hold or for its turn does not start before the time at which it became ready.
+	for i := 0; j.State.Links != nil && i < len(j.State.Links.Waiting); i++ {
+		w := &j.State.Links.Waiting[i]
+		w.Met = instant.Earliest(w.Met, now)
+	}
+	for i := range j.State.Deferred {
+		d := &j.State.Deferred[i]
+		d.Ready = instant.Earliest(d.Ready, now)
+	}
 	for i := 0; j.Def != nil && i < len(j.State.Active); i++ {
 		dt.shortenWait(j, &j.State.Active[i], now)
 	}

@@ -87,9 +87,9 @@ func (j Job) NoteSkip(ev *run.Event, now time.Time) (noted bool) {
 	// A dependant may only get its answers after a restart with the right time, which is before CaughtUp.
 	inCatchUp := !p.From.After(st.Clock.CaughtUp) && now.Sub(st.Clock.CaughtUp) < jobstate.ClockSettles
 	stagedInVain := run.Reason(ev.Reason).Is(run.ReasonMissed, run.ReasonStartDeadline, run.ReasonPaused) && j.wasPassed(p, now)
-	// A clock that was ahead has made the run, and the job may be created again before its due time.
-	deletedEarly := ev.Reason == run.ReasonDeleted && ev.Run != "" && p.To.After(Horizon(now))
-	passedOver := inCatchUp || stagedInVain || deletedEarly
+	// A clock that was ahead has made the run, and the job may be created again or resumed before its due time.
+	skippedEarly := run.Reason(ev.Reason).Is(run.ReasonDeleted, run.ReasonPaused) && ev.Run != "" && p.To.After(Horizon(now))
+	passedOver := inCatchUp || stagedInVain || skippedEarly
 	chosen := ev.State == run.StateCancelled || ev.Reason == run.ReasonSkipRequested || ev.Reason == run.ReasonCancelled
 	if !passedOver || chosen || j.mayHaveRun(ev, p) {
 		return false
