@@ -164,7 +164,10 @@ func (w *world) mayBeBehind(f *facts, took time.Duration) bool {
 		excusedUntil = instant.Earliest(w.suspends.endOf(owed[len(owed)-1]), w.now)
 	}
 	awake := w.now.Sub(owed[0]) - w.suspends.within(owed[0], excusedUntil)
-	return w.now.Sub(owed[0]) >= time.Minute && awake >= f.usualAttempt(took)
+	// A stall that has begun by a clock that was ahead lasts until the next result.
+	beganEarly := slices.ContainsFunc(f.passedEarly, func(r run.Range) bool { return r.To.After(owed[1]) }) && f.corrected.After(owed[1])
+	hadItsTime := awake >= f.usualAttempt(took) || beganEarly
+	return w.now.Sub(owed[0]) >= time.Minute && hadItsTime
 }
 
 // endedOnAllHosts reports whether the due time of c has had its result everywhere.
