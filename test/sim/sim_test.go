@@ -85,6 +85,8 @@ func TestRareWorlds(t *testing.T) {
 		"a short step back is undone after a long correction":        sim.WithWrongTimes(710000135),
 		"a pause skips a run that a wrong clock has made":            sim.WithWrongTimes(730000557),
 		"the needs of a held run are met by a wrong clock":           sim.WithWrongTimes(730000754),
+		"a shard reads a hold long after its end":                    sim.WithHolds(720000155),
+		"a hold has ended by a clock that was ahead":                 sim.WithHolds(720000272),
 		"a marked manual run falls on a due time of a new schedule":  sim.WithHosts(539054224),
 	} {
 		r, err := sim.Run(world)

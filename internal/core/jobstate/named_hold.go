@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // NamedHold keeps all commands of a job from starting. Unlike during a pause, runs wait instead of being skipped.
@@ -91,4 +92,20 @@ func (st *JobState) Release(name string, now time.Time) {
 	if !st.IsHeld() {
 		st.Held, st.Released, st.Continued = nil, now.UTC(), now.UTC()
 	}
+}
+
+// ReleaseExpired ends the holds that were over at an instant, and reports whether there were any. After an outage,
+// start deadlines count from the end of the last hold, and not from the return of the scheduler.
+func (st *JobState) ReleaseExpired(at, now time.Time) (released bool) {
+	ended := st.Released
+	for _, h := range slices.Clone(st.Held) {
+		if !h.Until.IsZero() && !at.Before(h.Until) {
+			st.Release(h.Name, now)
+			ended, released = instant.Latest(ended, h.Until), true
+		}
+	}
+	if released && !st.IsHeld() {
+		st.Released = instant.Earliest(ended, now.UTC())
+	}
+	return released
 }

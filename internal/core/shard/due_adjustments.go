@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -64,11 +63,9 @@ func (dt *dueTimes) endExpiredAdjustments(j *store.Job, at, now time.Time) {
 	if !unpacked || !dt.store.Loaded || !dt.store.Decides(j) {
 		return
 	}
-	for _, h := range slices.Clone(j.State.Held) {
-		if !h.Until.IsZero() && !at.Before(h.Until) {
-			dt.store.Write(j)
-			j.State.Release(h.Name, now)
-		}
+	released := j.State.ReleaseExpired(at, now)
+	if released {
+		dt.store.Write(j)
 	}
 	dt.endTimedPause(j, at, now)
 	if !at.Before(j.State.Adjustments.MutedUntil) {

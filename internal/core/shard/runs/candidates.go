@@ -171,7 +171,8 @@ func (rs *Runs) candidate(j *store.Job, a *jobstate.Active, facts jobFacts, now 
 	if f := root.FanOut; f != nil {
 		r.OneOfMany = f.Left+f.Results.Total() > 1 || len(root.RequestedHosts()) > 0
 	}
-	if released := j.State.Released; r.Child && !r.Retry && released.After(instant.Earliest(root.Started, r.Planned)) {
+	released := instant.Earliest(j.State.Released, now) // the clock of an earlier owner may have been ahead
+	if r.Child && !r.Retry && released.After(instant.Earliest(root.Started, r.Planned)) {
 		// A hold has delayed or interrupted the run. The time of its remaining hosts begins again, and no newer due time takes it.
 		r.Planned, r.Stranded = instant.Latest(r.Planned, released), instant.Latest(r.Stranded, released)
 	}
