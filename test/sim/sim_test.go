@@ -87,6 +87,7 @@ func TestRareWorlds(t *testing.T) {
 		"the needs of a held run are met by a wrong clock":           sim.WithWrongTimes(730000754),
 		"a shard reads a hold long after its end":                    sim.WithHolds(720000155),
 		"a hold has ended by a clock that was ahead":                 sim.WithHolds(720000272),
+		"a release and a dispatch are committed together":            sim.WithHolds(750000344),
 		"a marked manual run falls on a due time of a new schedule":  sim.WithHosts(539054224),
 	} {
 		r, err := sim.Run(world)

@@ -135,6 +135,10 @@ func (j *judge) judgeAdmission(b *jobRecord, h *history, l *Line, handed *run.Ev
 func (j *judge) lastEndOfHold(name string, until time.Time) (last time.Time) {
 	for _, r := range j.e.Requests {
 		end := map[run.RequestType]time.Time{run.RequestHold: r.Until, run.RequestRelease: r.Acted}[r.Type]
+		committedLater := r.Type == run.RequestRelease && !r.At.After(until) && end.After(until) // with the dispatch that it has released
+		if committedLater {
+			end = until
+		}
 		if r.Job == name && !end.After(until) {
 			last = later(last, end)
 		}
