@@ -50,6 +50,7 @@ func TestTheJudgeAgrees(t *testing.T) {
 func TestTheJudgeAgreesWithRareHistories(t *testing.T) {
 	for name, seed := range map[string]uint64{
 		"a clock is ahead while two due times are owed":      721001481,
+		"a success has taken five years":                     731001074,
 		"a hold begins during a run that was caught up":      711001257,
 		"an early run fails after newer ones have succeeded": 170612953,
 		"a requested run waits when the events expire":       400000085,

@@ -113,6 +113,11 @@ func (w *world) startsNothing(f *facts, took time.Duration) bool {
 // patience returns the job's usual time from a due time to its result.
 func (f *facts) patience(took time.Duration) time.Duration {
 	waited := f.longestWait()
+	for _, c := range f.commands {
+		if c.succeeded() { // a state records no longer duration, so the rest counts as a wait
+			waited = max(waited, c.ended.Sub(c.Due)-job.MaxDuration)
+		}
+	}
 	for _, ahead := range f.passedEarly { // a run that lasts through a jump may count these seconds as a wait
 		waited += ahead.To.Sub(ahead.From) - admission.Grace
 	}
