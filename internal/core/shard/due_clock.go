@@ -228,10 +228,12 @@ func (dt *dueTimes) shortenWaits(j *store.Job, now time.Time) {
 	// A run that waits for a hold or for its turn does not start before the time at which it became ready.
 	for i := 0; j.State.Links != nil && i < len(j.State.Links.Waiting); i++ {
 		w := &j.State.Links.Waiting[i]
+		dt.store.WriteIf(j, w.Met.After(now))
 		w.Met = instant.Earliest(w.Met, now)
 	}
 	for i := range j.State.Deferred {
 		d := &j.State.Deferred[i]
+		dt.store.WriteIf(j, d.Ready.After(now))
 		d.Ready = instant.Earliest(d.Ready, now)
 	}
 	for i := 0; j.Def != nil && i < len(j.State.Active); i++ {
