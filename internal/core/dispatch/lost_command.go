@@ -34,7 +34,7 @@ func (t *Tracker) JudgeLost(key run.Key, h Holder) CommandState {
 		return CommandEnded
 	case w.Status == member.StatusGone:
 		return CommandUnknown
-	case w.Unheard:
+	case w.Unconfirmed: // a scheduler that was cut off has only just read its old heartbeats
 		return CommandUnchanged
 	case t.lacks(w, key, h.Claim):
 		return CommandEnded

@@ -85,7 +85,8 @@ func (m Member) Confirmed(r Reader) Member {
 	if seq, ok := r.missing(m.lanes, atLeast(WorkerGone), StatusGone); ok && !m.WithoutGap && said == StatusGone {
 		m.Status, m.Behind = StatusGone, m.Seq-seq
 	}
-	m.Unheard = m.Status == StatusLive && !slices.ContainsFunc(m.lanes, func(l seen) bool { return l.heard != 0 })
+	m.Unconfirmed = m.Status == StatusLive
+	m.Unheard = m.Unconfirmed && !slices.ContainsFunc(m.lanes, func(l seen) bool { return l.heard != 0 })
 	return m
 }
 

@@ -71,6 +71,8 @@ type Member struct {
 	// it was judged silent or gone. The judgement says nothing of runs claimed since
 	// those heartbeats.
 	Behind int64
+	// Unconfirmed says that a worker is silent or gone by the log, and only counts as live because the reader cannot confirm that yet.
+	Unconfirmed bool
 	// Unheard says that a worker is live only because the reader has just begun. By the log it is silent
 	// or gone, and the reader has not heard it since. It keeps its runs, but is not back.
 	Unheard bool

@@ -107,7 +107,7 @@ func (p *player) heartbeatField(m *member.Member, field string) {
 		m.Role, m.Drains = member.RoleScheduler, []member.Drain{{Worker: value, Cluster: m.Cluster}}
 	case "archived": // only a search finds it
 	case "unheard":
-		m.Unheard = true
+		m.Unconfirmed, m.Unheard = true, true
 	case "reads":
 		p.scan(value, &m.Reads)
 	case "unlisted":
