@@ -117,10 +117,13 @@ func (rs *Runs) Query(j *store.Job, w *jobstate.Waiting, now time.Time) {
 		sig := about(j, need, run.SignalQuery, w)
 		q := &run.Query{Run: w.ID, Due: w.Due, Until: w.Until, Previous: need.Job == j.Name}
 		q.Known, q.KnownResult = w.Unmet[i].Known, w.Unmet[i].KnownResult
-		q.Exact = sig.Follows && !w.Confirmed && w.Trigger != run.TriggerManual && j.Schedules(w.Due)
+		followed := sig.Follows && !w.Confirmed
+		q.Exact = followed && w.Trigger != run.TriggerManual && j.Schedules(w.Due)
+		// After an outage, the job may still be asking about the due times of an earlier schedule. With a stand-in, all of them would run.
+		inherited := followed && !w.Trigger.Manual()
 		if need.Match == job.MatchAll {
 			q.After = coversAfter(j, w.Due)
-		} else if !q.Exact {
+		} else if !q.Exact && !inherited {
 			q.StandIn = latestStandIn(j, w)
 		}
 		NameChain(j, q, w, &w.Unmet[i])
