@@ -90,6 +90,7 @@ func TestRareWorlds(t *testing.T) {
 		"a release and a dispatch are committed together":            sim.WithHolds(750000344),
 		"a new owner reads old heartbeats of a dead worker":          sim.Small(156675830),
 		"a follower catches up across a new schedule":                sim.WithWrongTimes(868872843),
+		"a lost run counts for overlap until it is given back":       sim.Small(967134475),
 		"a marked manual run falls on a due time of a new schedule":  sim.WithHosts(539054224),
 	} {
 		r, err := sim.Run(world)

@@ -460,12 +460,19 @@ func (j *judge) otherRunUnfinished(b *jobRecord, h *history, at time.Time) bool 
 	return len(b.waits) > 0 || slices.ContainsFunc(j.order, lostCommand)
 }
 
-// lostButReportsLater reports whether an attempt of h was lost before at, and the shard only read its worker's report afterwards.
+// lostButReportsLater reports whether an attempt of h was lost, and its worker's last report only arrived after at.
 // Until then the worker's heartbeats may list the command, which counts for overlap.
 func (j *judge) lostButReportsLater(h *history, at time.Time) bool {
 	return slices.ContainsFunc(h.events, func(lost *run.Event) bool {
-		readLater := func(e run.Event) bool { return e.Type == run.EventLate && e.Key() == lost.Key() && !e.At.Before(at) }
-		return lost.Type == run.EventLost && slices.ContainsFunc(j.e.Events, readLater)
+		if lost.Type != run.EventLost {
+			return false
+		}
+		// A report has the time at which it was first sent, so only its place in the log says when it arrived.
+		from := slices.IndexFunc(j.e.Events, func(e run.Event) bool { return e.Job == h.job && !e.At.Before(at) })
+		lastReport := func(e run.Event) bool {
+			return e.Key() == lost.Key() && slices.Contains([]run.EventType{run.EventLate, run.EventReturned}, e.Type)
+		}
+		return from >= 0 && slices.ContainsFunc(j.e.Events[from:], lastReport)
 	})
 }
 
