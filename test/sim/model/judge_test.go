@@ -199,8 +199,10 @@ func (w *world) judgeRest() {
 			if w.waiting(j) >= w.limit || backfillWaits || timerWaits {
 				continue
 			}
-			// Another backfill has run the due time before the repair came to it.
-			w.must(r.repair && j.results[r.due].state == run.ResultSucceeded, r, "it is owed and has no run")
+			// A repair leaves out a due time if another run of it has succeeded, or is under way.
+			underWay := slices.ContainsFunc(j.runs, func(o *modelRun) bool { return o.due == r.due && !o.dryRun })
+			hasRun := underWay || j.results[r.due].state == run.ResultSucceeded
+			w.must(r.repair && hasRun, r, "it is owed and has no run")
 			delete(j.owed, r.due)
 		}
 		for _, r := range j.runs {

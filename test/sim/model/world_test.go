@@ -108,6 +108,7 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 		"a backfill adopts its last due time first":           672001234,
 		"a due time with no host left has other parameters":   712000470,
 		"another backfill succeeds before a repair's turn":    712000738,
+		"a repair finds a run that waits for a blackout":      967134562,
 		"a teardown asks before a repair reaches its need":    672000642,
 	} {
 		f := withAdmission(seed)
