@@ -62,7 +62,9 @@ func (a *arm) measureCapacity(ctx context.Context, v *victim) (float64, error) {
 			return 0, err
 		}
 		if a.overdue() > overdue+a.o.rate {
-			return float64(a.Progress(time.Now()).Ended-ended) / measuringTime.Seconds(), nil
+			measured := float64(a.Progress(time.Now()).Ended-ended) / measuringTime.Seconds()
+			// If the machine stalls while it is measured, twice the result would be less than the usual load.
+			return max(measured, float64(a.o.rate)), nil
 		}
 	}
 	return 0, errors.New("the machine keeps up with the highest load: raise -rate")
