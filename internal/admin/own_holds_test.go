@@ -35,6 +35,7 @@ func TestDeploymentKeepsTheOwnPauseOfEachJob(t *testing.T) {
 		"reason-pending":  {own: &adjustments.Request{Reason: "do not run"}, pending: true},
 		"no-reason":       {own: &adjustments.Request{}},
 		"timed":           {own: &adjustments.Request{Reason: "holiday", Until: monday}},
+		"shorter":         {own: &adjustments.Request{Until: b.ago(-10).UTC()}},
 		"timed-pending":   {own: &adjustments.Request{Until: monday}, pending: true},
 		"failures":        {state: jobstate.JobState{Paused: true, Adjustments: jobstate.Adjustments{PausedAfterFailures: 3, PausedAt: b.ago(5).UTC()}}},
 	}
@@ -70,6 +71,9 @@ func TestDeploymentKeepsTheOwnPauseOfEachJob(t *testing.T) {
 				before := stateAfterRequests()
 				send(adjustments.Request{Reason: "deploy", Until: until, Bulk: true}, adjustments.Pause)
 				require.True(t, stateAfterRequests().Paused, name)
+				if before.Paused {
+					require.Equal(t, before, stateAfterRequests(), name)
+				}
 				send(adjustments.Request{Reason: "deploy", Bulk: true}, adjustments.Resume)
 				require.Equal(t, before, stateAfterRequests(), name)
 				if c.own != nil {
@@ -170,7 +174,7 @@ func TestAPauseKeepsItsAuthorThroughADeployment(t *testing.T) {
 	require.Equal(t, "ann", before.By)
 
 	send(deployer, adjustments.Request{Verb: adjustments.Pause, Reason: "deploy", Bulk: true})
-	require.Equal(t, jobs.Pause{By: "ann", At: before.At, Reason: "holiday"}, pause())
+	require.Equal(t, before, pause())
 	send(deployer, adjustments.Request{Verb: adjustments.Resume, Reason: "deploy", Bulk: true})
 	require.Equal(t, before, pause())
 }

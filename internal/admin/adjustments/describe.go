@@ -23,6 +23,8 @@ func (w *Writer) describePause(ctx context.Context, h *Request, q *requests.Draf
 			sent.Stopped++
 		}
 	}
+	sent.Needed = st.Links != nil && len(st.Links.Dependants) > 0
+
 	keeps := r.KeepLonger && st.PausedThrough(r.Until)
 	var replaced string
 	switch {

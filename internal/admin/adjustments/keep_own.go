@@ -40,38 +40,44 @@ func (w *Writer) keepOwnAdjustment(ctx context.Context, h *Request, q *requests.
 	return true, nil
 }
 
-// keepPause changes a pause of many jobs for a job that is already paused: the job keeps its earlier
-// reason, and its end if that is later. It returns false if nothing is left to send.
+// keepPause changes a pause of many jobs for a job that is already paused: the job keeps its pause, with its author, its
+// reason and its end. It returns false if nothing is left to send.
 func (w *Writer) keepPause(ctx context.Context, h *Request, q *requests.Draft, j *job.Job, sent *requests.Receipt) (needed bool) {
 	until := q.Request.Until
 	if j.Paused && !until.IsZero() {
 		sent.Unchanged = true
 		return false
 	}
+
 	own, _ := w.currentPause(ctx, j.Name) // the pause matters more than the reason of an earlier one
 	if own == nil {
 		sent.Unchanged = j.Paused
 		return true
 	}
-	note := own.note
+
+	// A deployment that takes longer than planned repeats its command, to move the end of its own pause.
+	repeats := h.Reason != "" && own.note.Reason == h.Reason && own.note.Group == h.Group
+	if repeats && !own.lastsThrough(until) {
+		return true
+	}
+
 	if own.unconfirmed && own.note.Reason == "" {
 		sent.Warnings = append(sent.Warnings, "the audit log could not be read, so the pause of "+j.Name+" does not keep its earlier reason")
 	} else if own.note.Reason != h.Reason {
 		sent.Warnings = append(sent.Warnings, keptReason(j.Name, own.note.Reason, h.Reason))
 	}
-	switch {
-	case own.unconfirmed && own.lastsThrough(until):
+	setNote(q, own.note)
+	if own.unconfirmed && own.lastsThrough(until) {
 		// The request keeps its own end. The shard keeps the longer pause, unless that has been resumed.
-	case own.lastsThrough(until):
-		sent.Unchanged, sent.Until = true, own.note.Until
-		q.Request.Until = own.note.Until
-	case own.note.Reason == h.Reason: // the sender takes the pause over
-		note.PausedBy, note.PausedAt = "", time.Time{}
-	case own.note.OwnUntil.IsZero():
-		note.ExtendedFor, note.OwnUntil = h.Reason, own.note.Until
+		return true
 	}
-	setNote(q, note)
-	return !sent.Unchanged || own.pending
+
+	if !own.lastsThrough(until) {
+		sent.Warnings = append(sent.Warnings, j.Name+" resumes before the other jobs, when its own pause ends. To change that, pause it by its name")
+	}
+	sent.Unchanged, sent.Until = true, own.note.Until
+	q.Request.Until = own.note.Until
+	return own.pending || own.unconfirmed
 }
 
 // keptReason returns the warning for a pause of many jobs that finds one of them paused with another
@@ -87,8 +93,8 @@ func keptReason(name, kept, given string) string {
 }
 
 // resumeOnly handles a resume with a reason, which may only end a pause with that reason. So a deployment
-// does not end the pause of a colleague. If the deployment has only extended another pause, q is changed
-// to restore that one. needed is false if the job stays as it is.
+// does not end the pause of a colleague. If the audit log says that the deployment has extended another
+// pause, q is changed to restore that one. needed is false if the job stays as it is.
 func (w *Writer) resumeOnly(ctx context.Context, h *Request, q *requests.Draft, j *job.Job, sent *requests.Receipt) (needed bool, err error) {
 	own, err := w.currentPause(ctx, h.Job)
 	switch {
@@ -142,7 +148,7 @@ func (w *Writer) currentPause(ctx context.Context, name string) (*knownPause, er
 	switch {
 	case afterFailures, st.Paused && last.Action == "":
 		stored := cmp.Or(st.Pause, &jobstate.Pause{})
-		note := jobs.PauseNote{Reason: stored.Reason, PausedBy: stored.By, PausedAt: stored.At, Until: st.Adjustments.PausedUntil}
+		note := jobs.PauseNote{Reason: stored.Reason, Group: stored.Group, PausedBy: stored.By, PausedAt: stored.At, Until: st.Adjustments.PausedUntil}
 		return &knownPause{note: note, unconfirmed: err != nil}, err
 	case last.Action != audit.JobPause:
 		return nil, err

@@ -43,8 +43,10 @@ type Request struct {
 	// Until is the end of a pause or a mute. A pause may have none.
 	Until time.Time
 	// Bulk says that the job was selected with others, as by a pattern. The request then does not
-	// shorten a pause or a mute, and keeps the reason of a pause.
+	// shorten a hold or a mute, and leaves an earlier pause as it is.
 	Bulk bool
+	// Group describes that selection. A pause records it, so that a resume can tell the pauses of the group from others.
+	Group string
 	// Key is an idempotency key, as in requests.RunOptions.
 	Key string
 	requests.SendOptions

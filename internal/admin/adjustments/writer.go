@@ -39,6 +39,7 @@ func (w *Writer) Adjust(ctx context.Context, h Request) (requests.Receipt, error
 		return requests.Receipt{}, change.Invalid("", "reason", "is blank", "omit it to end any pause")
 	}
 	h.Reason = strings.ToValidUTF8(strings.TrimSpace(h.Reason), "\uFFFD")
+	h.Group = jobs.GroupName(h.Group)
 	switch h.Verb {
 	case Pause:
 		return w.pause(ctx, &h)
@@ -77,7 +78,7 @@ func (w *Writer) sendWithReason(ctx context.Context, h *Request, q requests.Draf
 	if len(h.Reason) > jobs.MaxPauseReason {
 		return requests.Receipt{}, change.Invalid("", "reason", fmt.Sprintf("has %d bytes", len(h.Reason)), fmt.Sprintf("at most %d", jobs.MaxPauseReason))
 	}
-	setNote(&q, jobs.PauseNote{Reason: h.Reason})
+	setNote(&q, jobs.PauseNote{Reason: h.Reason, Group: h.Group})
 	if err := w.checkUntil(h.Until); err != nil && !h.Until.IsZero() {
 		return requests.Receipt{}, err
 	}
@@ -87,7 +88,7 @@ func (w *Writer) sendWithReason(ctx context.Context, h *Request, q requests.Draf
 // setNote puts who paused a job and why into both the request and its audit
 // record, so that the job's state and the audit log agree.
 func setNote(q *requests.Draft, n jobs.PauseNote) {
-	q.Fields, q.Request.Note = n.Fields(), run.PauseNote{By: n.PausedBy, At: n.PausedAt, Reason: n.Reason}
+	q.Fields, q.Request.Note = n.Fields(), run.PauseNote{By: n.PausedBy, At: n.PausedAt, Reason: n.Reason, Group: n.Group}
 }
 
 // skip sends the request that skips the next due time of a job. The request names that time, so repeating it before then

@@ -29,6 +29,9 @@ func (c Writer) Adjust(ctx context.Context, h adjustments.Request) (requests.Rec
 		return requests.Receipt{}, fmt.Errorf("unknown verb %q", h.Verb)
 	}
 	p := post{call: callTo(route, h.Job), key: h.Key, keepLonger: h.Bulk, options: h.SendOptions}
+	if h.Verb == adjustments.Pause {
+		p.group = h.Group
+	}
 	switch {
 	case h.Verb == adjustments.Resume && h.Reason != "":
 		p.call.query = given("reason", h.Reason)

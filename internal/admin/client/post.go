@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 
@@ -19,6 +20,7 @@ type post struct {
 	call       call
 	key        string
 	keepLonger bool
+	group      string
 	options    requests.SendOptions
 }
 
@@ -30,6 +32,9 @@ func (p *post) header() http.Header {
 	}
 	if p.options.Batch != nil {
 		header.Set(routes.BatchAgeHeader, strconv.FormatInt(p.options.Batch.Age().Milliseconds(), 10))
+	}
+	if p.group != "" {
+		header.Set(routes.GroupHeader, url.QueryEscape(p.group))
 	}
 	var prefer []string
 	if p.options.Recalls != nil {

@@ -20,6 +20,7 @@ type Pause struct {
 	By           string    `json:"by,omitempty" doc:"Missing if the audit log no longer has the pause."`
 	At           time.Time `json:"at,omitzero"`
 	Reason       string    `json:"reason,omitempty"`
+	Group        string    `json:"group,omitempty" doc:"The selection, such as a label, with which the job was paused together with others."`
 	InDefinition bool      `json:"in_definition,omitzero" doc:"True if the definition has paused: true. by and at then say who applied it."`
 
 	Until         time.Time `json:"until,omitzero" doc:"When the job resumes by itself."`
@@ -38,20 +39,21 @@ func pauseOf(j *topic.Job, holds jobstate.Adjustments, stored *jobstate.Pause, l
 	last := lastPause(j.Job.Name)
 	// The audit log comes first, because older schedulers and commands do not store a reason.
 	if last.Action != audit.JobPause && stored != nil {
-		return &Pause{By: stored.By, At: stored.At, Reason: stored.Reason, Until: holds.PausedUntil}
+		return &Pause{By: stored.By, At: stored.At, Reason: stored.Reason, Group: stored.Group, Until: holds.PausedUntil}
 	}
 	if last.Action != audit.JobPause {
 		return &Pause{Until: holds.PausedUntil}
 	}
 	note := PauseNoteOf(&last)
-	return &Pause{By: note.PausedBy, At: note.PausedAt.UTC(), Reason: note.Reason, Until: holds.PausedUntil}
+	return &Pause{By: note.PausedBy, At: note.PausedAt.UTC(), Reason: note.Reason, Group: note.Group, Until: holds.PausedUntil}
 }
 
 // PauseNote is what the audit record of a pause says about it.
 type PauseNote struct {
 	Reason string    `json:"reason"`
 	Until  time.Time `json:"until"`
-	// ExtendedFor is the reason of a bulk pause that has moved the end from OwnUntil to Until.
+	Group  string    `json:"group"`
+	// ExtendedFor is the reason of a bulk pause that has moved the end from OwnUntil to Until, which releases up to 0.12 did.
 	ExtendedFor string    `json:"extended_for"`
 	OwnUntil    time.Time `json:"own_until"`
 	// PausedBy and PausedAt say who gave the reason, and when. A record only has them if it extends or
@@ -60,10 +62,16 @@ type PauseNote struct {
 	PausedAt time.Time `json:"paused_at"`
 }
 
+// GroupName cuts the description of a selection to the length that a pause can store.
+func GroupName(text string) string {
+	return strings.ToValidUTF8(text[:min(len(text), run.MaxPauseGroup)], "")
+}
+
 // PauseNoteOf returns the reason, the end and the author of a pause from its audit record.
 func PauseNoteOf(r *audit.Record) (n PauseNote) {
 	_ = topic.Unmarshal(r.After, &n) // a pause without a reason has no fields
 	n.Reason = strings.ToValidUTF8(n.Reason[:min(len(n.Reason), MaxPauseReason)], "")
+	n.Group = GroupName(n.Group)
 	if n.PausedAt.IsZero() {
 		n.PausedBy, n.PausedAt = r.By, r.At
 	}
@@ -76,6 +84,9 @@ func (n PauseNote) Fields() map[string]any {
 	fields := map[string]any{}
 	if n.Reason != "" {
 		fields["reason"] = n.Reason
+	}
+	if n.Group != "" {
+		fields["group"] = n.Group
 	}
 	if n.ExtendedFor != "" {
 		fields["extended_for"], fields["own_until"] = n.ExtendedFor, n.OwnUntil

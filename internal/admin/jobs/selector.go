@@ -50,6 +50,12 @@ func (s Selector) String() string {
 	return names + " with the label " + phrase.Pairs(s.Labels)
 }
 
+// Group describes the patterns and labels of s, for the pauses of the jobs that they select.
+func (s Selector) Group() string {
+	s.Names = slices.DeleteFunc(slices.Sorted(slices.Values(s.Names)), func(name string) bool { return !IsPattern(name) })
+	return GroupName(s.String())
+}
+
 // IsPattern reports whether text contains *, ? or [, and so is a pattern. The name of a job never has these characters.
 func IsPattern(text string) bool { return strings.ContainsAny(text, "*?[") }
 

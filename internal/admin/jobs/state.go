@@ -17,7 +17,7 @@ import (
 func (j *JobState) Health() health.Summary {
 	h := health.Summary{
 		Suspended: j.Aside != "", Failing: j.Failing(), Blocked: j.Blocked != nil, Late: j.Late, NotInTime: j.NotInTime,
-		Paused: j.Paused, Running: j.Running() > 0,
+		Paused: j.Paused, Held: len(j.NamedHolds) > 0, Running: j.Running() > 0,
 	}
 	return h.WithStall(j.Stall)
 }

@@ -87,13 +87,16 @@ func holdOf(j *jobs.JobStatus, name string) *jobstate.NamedHold {
 	return &j.NamedHolds[i]
 }
 
-// pause says that the job is now paused, and until when, or that it already was or keeps a longer pause.
+// pause says that the job is now paused, and until when, or that it already was or keeps its own pause.
 func (a Adjustment) pause() Outcome {
 	name, until, j := a.Request.Job, a.Request.Until, a.Before
 	pausedWithoutEnd := j.Paused && j.Adjustments.PausedUntil.IsZero()
+	own := cmp.Or(j.Pause, &jobs.Pause{Until: a.Sent.Until})
+	endsSooner := !a.Sent.Until.IsZero() && (until.IsZero() || a.Sent.Until.Before(until))
 	switch {
+	case a.Sent.Unchanged && endsSooner:
+		return newf(NothingToDo, "%s keeps its own pause (%s)", name, own.Text(a.Clock))
 	case a.Sent.Unchanged && !until.IsZero():
-		own := cmp.Or(j.Pause, &jobs.Pause{Until: a.Sent.Until})
 		return newf(NothingToDo, "%s keeps its longer pause (%s)", name, own.Text(a.Clock))
 	case !until.IsZero():
 		return newf(Done, "%s is paused until %s", name, a.Clock(until))

@@ -33,6 +33,8 @@ type Receipt struct {
 	Stopped int       `json:"stopped,omitzero" doc:"For a pause or the cancellation of a job's backlog, the number of waiting runs that it stops."`
 	Skip    time.Time `json:"skip,omitzero" doc:"The due time that is skipped, or that runs after all. In the dry run of a run, set if overlap would skip it."`
 
+	Needed bool `json:"needed,omitzero" doc:"For a pause, true if other jobs need this one."`
+
 	Unchanged bool                  `json:"unchanged,omitzero" doc:"True if the job keeps its pause or mute, or if a resume finds no pause with its reason. In a dry run, also if there is nothing to undo."`
 	Until     time.Time             `json:"until,omitzero" doc:"The end of the pause or mute that the job keeps. In a dry run, also of the one that it would get."`
 	Held      []string              `json:"held,omitempty" doc:"For a resume or the end of a hold, the holds that remain."`

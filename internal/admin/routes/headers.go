@@ -16,5 +16,9 @@ const (
 // BatchAgeHeader tells a server how many milliseconds ago the batch of a request began.
 const BatchAgeHeader = "Belfry-Batch-Age"
 
+// GroupHeader carries adjustments.Request.Group, escaped as in the query of a URL. It is not in the body, because older
+// servers refuse unknown fields there.
+const GroupHeader = "Belfry-Group"
+
 // TokenExpiresHeader is in the responses to a token that expires soon, or that was rotated. It has that time in RFC 3339.
 const TokenExpiresHeader = "Belfry-Token-Expires" //nolint:gosec // the name of a header

@@ -140,6 +140,7 @@ func auditDetails(r *audit.Record) []string {
 		name, duration := strings.CutSuffix(key, "_ms")
 		switch {
 		case was == is:
+		case r.Action == audit.JobPause && key == "group": // the same for many rows, and long
 		case !edited && (len(is) <= longestDetail || key == "reason"):
 			details = append(details, name+" "+cmp.Or(is, was))
 		case duration || len(was+is) > longestDetail || all[key].Kind() == '{':

@@ -28,7 +28,7 @@ type ListCmd struct {
 	All     bool     `help:"With --host, also list the other jobs that the host can run."`
 	cmdutil.LabelFlag
 	Text   string   `placeholder:"TEXT" help:"Only jobs with this text in their name, description or command."`
-	Health []string `enum:"failing,late,running,paused,suspended,aside,ok,blocked,not_in_time,stalled" placeholder:"WORD" help:"Only jobs in one of these states: failing, late (has not started in time), not_in_time (has not succeeded in time), stalled (is not doing its work), blocked (by a dependency), suspended (stopped by an error; \"aside\" means the same), paused, running, ok (has no problem and is not paused)."`
+	Health []string `enum:"failing,late,running,paused,suspended,aside,ok,blocked,not_in_time,stalled,held" placeholder:"WORD" help:"Only jobs in one of these states: failing, late (has not started in time), not_in_time (has not succeeded in time), stalled (is not doing its work), blocked (by a dependency), suspended (stopped by an error; \"aside\" means the same), paused, held, running, ok (has no problem, and is not paused or held)."`
 }
 
 func (ListCmd) Help() string {
@@ -216,13 +216,19 @@ func notifies(j *jobs.JobState) any {
 // doing says what the job is doing now.
 func doing(j *jobs.JobState, now time.Time) any {
 	cell := activity(j, now)
-	if j.Stall == nil {
+	var shown string
+	switch {
+	case j.Stall != nil:
+		shown = "stalled"
+	case len(j.NamedHolds) > 0 && j.SlotsTaken() == 0 && !j.Paused && j.Aside == "":
+		shown = "held"
+	default:
 		return cell
 	}
 	if words, differ := cell.(render.Wording); differ {
 		cell = words.Piped
 	}
-	return render.Wording{Piped: cell, Shown: "stalled"}
+	return render.Wording{Piped: cell, Shown: shown}
 }
 
 func activity(j *jobs.JobState, now time.Time) any {

@@ -83,6 +83,7 @@ func (l *liveState) noteUnprocessed(ctx context.Context, from admin.Reader) {
 func (l *liveState) readStates(ctx context.Context, from admin.Inspector, f jobs.Filter, selected map[string]bool, w plan.Window, now time.Time) error {
 	states, err := from.JobStates(ctx, f)
 	l.omissions = map[string]jobs.Omission{}
+	var held []string
 	for i := range states.Jobs {
 		j := &states.Jobs[i]
 		name := j.Job.Job.Name
@@ -93,10 +94,16 @@ func (l *liveState) readStates(ctx context.Context, from admin.Inspector, f jobs
 		if len(selected) == 1 {
 			l.noteOmissions(j)
 		}
+		if len(j.NamedHolds) > 0 {
+			held = append(held, name)
+		}
 		l.pending = append(l.pending, j.PendingRuns(now)...)
 		if j.PendingTimers > 0 && err == nil {
 			err = l.readTimers(ctx, from, &j.Job.Job, w, now)
 		}
+	}
+	if len(held) > 0 {
+		l.notes = append(l.notes, fmt.Sprintf("held: %s. No run starts until the hold ends", run.JobList(held)))
 	}
 	return err
 }

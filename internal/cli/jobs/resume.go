@@ -48,12 +48,20 @@ func (c *ResumeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		if !j.Job.Job.Paused {
 			r.Until = sent.Until
 		}
-		endsOtherPause := r.Result != unchanged && h.Bulk && c.Reason == "" && j.Pause != nil && j.Pause.Reason != ""
-		if endsOtherPause {
+		if r.Result != unchanged && h.Bulk && c.surprises(j.Pause) {
 			s.Note("%s was %s", h.Job, j.Pause.Text(render.When))
 		}
 		return r, err
 	})
+}
+
+// surprises reports whether the user may not expect a pattern or a label to end the pause p, which may be nil.
+func (c *ResumeCmd) surprises(p *jobs.Pause) bool {
+	if p == nil {
+		return false
+	}
+	hasOtherReason := c.Reason == "" && p.Reason != ""
+	return hasOtherReason || !p.Until.IsZero()
 }
 
 // releaseAll ends the hold of the selected jobs.

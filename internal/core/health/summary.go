@@ -11,7 +11,7 @@ import (
 )
 
 // Summary says which conditions of a job are shown.
-type Summary struct{ Suspended, Failing, Blocked, Late, NotInTime, Stalled, Paused, Running bool }
+type Summary struct{ Suspended, Failing, Blocked, Late, NotInTime, Stalled, Paused, Held, Running bool }
 
 // Unstarted says when the first work of each kind should start. A time is zero if the job has no such work.
 type Unstarted struct {
@@ -42,7 +42,9 @@ func (h Summary) WithStall(stall *jobstate.Stall) Summary {
 		h.Stalled = false
 		return h
 	}
-	hidden := !stall.Running && !h.Is("ok")
+	others := h
+	others.Held = false // a hold does not explain a stall, whose due times were owed before it
+	hidden := !stall.Running && !others.Is("ok")
 	h.Stalled = !hidden
 	return h
 }
@@ -60,6 +62,7 @@ func (h Summary) Words() (words []string) {
 		{"not in time", h.NotInTime},
 		{"stalled", h.Stalled},
 		{"paused", h.Paused},
+		{"held", h.Held},
 		{"running", h.Running},
 		{"ok", h == Summary{Running: h.Running}},
 	} {

@@ -52,6 +52,15 @@ func (r *Run) StoppedByNeeds() bool {
 	return r.AwaitsNeeds() || r.State == run.StateSkipped && (about || run.LostToNeeds(r.Reason, nil))
 }
 
+// SkippedForPause reports whether r was skipped because a job that it needs, or one further upstream, was paused.
+func (r *Run) SkippedForPause() bool {
+	if r.State != run.StateSkipped || !run.Reason(r.Reason).Is(run.ReasonUpstreamSkipped) {
+		return false
+	}
+	need := r.Unmet()[0] // the reason names one
+	return run.Reason(cmp.Or(need.Cause, need.Reason)).Is(run.ReasonPaused)
+}
+
 // NeedIn reports whether a run with this reason was skipped because of one need, and returns its job.
 func NeedIn(reason string) (upstream string, ok bool) {
 	switch bare, detail := run.Reason(reason).Word(), run.Reason(reason).Detail(); bare {

@@ -68,6 +68,8 @@ const (
 	MaxHolds       = 10
 	MaxHoldName    = 100
 	MaxPauseReason = 500
+	// MaxPauseGroup is the length of PauseNote.Group, in bytes. It has room for a few labels.
+	MaxPauseGroup = 200
 )
 
 // Request is a record in the commands topic, keyed by job name.
@@ -164,6 +166,8 @@ type PauseNote struct {
 	By     string    `json:"by,omitempty" bound:"maxWho"`
 	At     time.Time `json:"at,omitzero"`
 	Reason string    `json:"reason,omitempty" bound:"run.MaxPauseReason"`
+	// Group is empty if the job was paused by its name.
+	Group string `json:"group,omitempty" bound:"run.MaxPauseGroup" doc:"The selection, such as a label, with which the job was paused together with others."`
 }
 
 // NewRun returns the ID, the due time and the trigger of the run that the request

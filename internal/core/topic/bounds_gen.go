@@ -1375,6 +1375,7 @@ func (b *bounds) checkRunPauseNote(v *run.PauseNote) {
 	b.text("by", string(v.By), maxWho)
 	b.instant("at", v.At)
 	b.text("reason", string(v.Reason), run.MaxPauseReason)
+	b.text("group", string(v.Group), run.MaxPauseGroup)
 }
 
 func (b *bounds) checkRunTimerRequest(v *run.TimerRequest) {

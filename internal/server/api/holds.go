@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -56,7 +57,8 @@ type pauseInput struct {
 	Keyed
 	Checked
 	Hurried
-	Body *pauseBody
+	Group string `header:"Belfry-Group" maxLength:"600" doc:"If you pause many jobs, how you have selected them, escaped as in the query of a URL. The pages preselect the jobs of one group for a resume."`
+	Body  *pauseBody
 }
 
 type pauseBody struct {
@@ -122,7 +124,7 @@ func (s *server) adjustments() {
 
 	pause := adjustOperation("pause-job", routes.PauseJob, "Pause a job: skip its due times until it is resumed",
 		"Scheduled runs that wait to start are skipped too. Started runs, their retries, requested runs and backfills continue. "+
-			"With the header Prefer: keep-longer, an existing pause keeps its reason, and is not shortened.")
+			"With the header Prefer: keep-longer, an existing pause stays as it is, unless the request repeats its reason and its group with a later end.")
 	register(s, pause, func(ctx context.Context, who access.Principal, in *pauseInput) (*receiptOutput, error) {
 		body := cmp.Or(in.Body, &pauseBody{})
 		until, err := body.at(s.Now())
@@ -131,6 +133,10 @@ func (s *server) adjustments() {
 		}
 		h := request(adjustments.Pause, in.Job, in.Key, in.Checked)
 		h.Reason, h.Until, h.Recalls = body.Reason, until, in.recalls()
+		h.Group, err = url.QueryUnescape(in.Group)
+		if err != nil {
+			return nil, change.Invalid("", "header."+routes.GroupHeader, err.Error(), "write a percent sign as %25")
+		}
 		h.Bulk = strings.Contains(in.Prefer, routes.PreferKeepLonger)
 		return receiptResponse(s.Writer(who).Adjust(ctx, h))
 	})

@@ -66,7 +66,7 @@ type jobsInput struct {
 	Labelled
 	Text    string `query:"text" maxLength:"200" doc:"Only jobs whose name, description or command contains this text."`
 	Cluster string `query:"cluster" maxLength:"100" doc:"Only jobs of this cluster."`
-	Health  string `query:"health" enum:"failing,late,running,paused,aside,ok,blocked,not_in_time,stalled" doc:"Only jobs in this condition."`
+	Health  string `query:"health" enum:"failing,late,running,paused,aside,ok,blocked,not_in_time,stalled,held" doc:"Only jobs in this condition."`
 }
 
 type jobsOutput struct{ Body history.JobPage }

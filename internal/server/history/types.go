@@ -63,6 +63,7 @@ const (
 	HealthNotInTime = read.HealthNotInTime
 	HealthOK        = read.HealthOK
 	HealthPaused    = read.HealthPaused
+	HealthHeld      = read.HealthHeld
 	HealthRunning   = read.HealthRunning
 	HealthStalled   = read.HealthStalled
 	MaxDays         = read.MaxDays

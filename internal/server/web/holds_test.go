@@ -2,7 +2,7 @@ package web
 
 import (
 	"net/url"
-	"strings"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -39,17 +39,79 @@ func TestHoldForms(t *testing.T) {
 	u.await(page, "Its runs are skipped until then")
 }
 
-func TestTimedPauseOfSeveralJobsKeepsALongerOne(t *testing.T) {
-	t.Parallel()
-	u := newUpPages(t, `jobs: [{name: stopped, schedule: "@daily", command: "true"}, {name: other, schedule: "@daily", command: "true"}]`)
-	u.await("/jobs/stopped", "Skip the next run")
-	u.post("/act", url.Values{"action": {"pause"}, "job": {"stopped"}, "confirm": {"1"}, "next": {"/jobs"}})
-	u.await("/jobs/stopped", "Resume")
+const payJobs = `
+defaults: {labels: {team: pay}}
+jobs:
+  - {name: pay/a, schedule: "0 * * * *", command: "true"}
+  - {name: pay/b, schedule: "0 * * * *", command: "true"}
+  - {name: pay/c, schedule: "0 * * * *", command: "true"}
+  - {name: books, labels: {team: books}, needs: [pay/a], command: "true"}
+`
 
-	form := url.Values{"action": {"pause"}, "job": {"stopped", "other"}, "until": {"in 2h"}, "confirm": {"2"}, "next": {"/jobs"}}
-	said := words(u.post("/act", form).root)
-	require.Contains(t, said, "Paused 1 of 2 jobs.")
-	require.Contains(t, strings.ToLower(said), "stopped keeps its longer pause")
+// answer posts an action, and answers its question with further fields.
+func (u *upPages) answer(form url.Values, fields ...string) fetched {
+	u.t.Helper()
+	action, filled := formOf(u.post("/act", form).one("#confirm"))
+	for pair := range slices.Chunk(fields, 2) {
+		filled.Set(pair[0], pair[1])
+	}
+	return u.post(action, filled)
+}
+
+func oneJob(action, name string) url.Values {
+	return url.Values{"action": {action}, "job": {name}, "ask": {"1"}, "next": {"/jobs"}}
+}
+
+func payTeam(action string) url.Values {
+	return url.Values{"action": {action}, "all": {"1"}, "label": {"team=pay"}, "next": {"/jobs"}}
+}
+
+func TestPauseOfAGroupLeavesOwnPauses(t *testing.T) {
+	t.Parallel()
+	u := newUpPages(t, payJobs)
+	u.await("/", "are fine")
+	require.Contains(t, words(u.post("/act", oneJob("pause", "pay/a")).one("#dependants")), "books")
+	for _, reasons := range [][2]string{{"", ""}, {"audit", ""}, {"", "deploy"}, {"deploy", "deploy"}} {
+		u.answer(oneJob("pause", "pay/a"), "until", "in 3d", "reason", reasons[0])
+		own := words(u.get("/jobs/pay/a").one("#paused"))
+		require.Contains(t, words(u.post("/act", payTeam("pause")).one("#overrides")), "pay/a, paused until")
+		require.Contains(t, words(u.answer(payTeam("pause"), "reason", reasons[1]).one("#toast")), "Paused 2 of 3 jobs.")
+		require.Contains(t, words(u.answer(payTeam("resume")).one("#toast")), "Resumed 2 of 3 jobs.")
+		require.Equal(t, own, words(u.get("/jobs/pay/a").one("#paused")))
+		u.answer(oneJob("resume", "pay/a"))
+	}
+
+	// The newest pause is not that of the group. One that is made after the question is not ended either.
+	u.answer(payTeam("pause"), "reason", "deploy")
+	u.answer(oneJob("resume", "pay/a"))
+	u.answer(oneJob("pause", "pay/a"), "until", "in 3d")
+	asked := u.post("/act", payTeam("resume"))
+	require.Len(t, asked.all("input[name=include]"), 3)
+	u.answer(oneJob("pause", "pay/b"), "until", "in 2d")
+	require.Regexp(t, "Resumed 1 of 3 jobs.*pay/a was left out.*pay/b was left out", words(u.agree(asked).one("#toast")))
+}
+
+func TestHeldJobsAreShownAndReleasedTogether(t *testing.T) {
+	t.Parallel()
+	u := newUpPages(t, payJobs)
+	u.await("/", "are fine")
+	hold := func() {
+		require.Contains(t, words(u.answer(payTeam("pause"), "hold", "deploy").one("#toast")), "Held 3 jobs.")
+	}
+	hold()
+	require.Len(t, u.get("/jobs?health=held").all("td.name"), 3)
+	require.Len(t, u.get("/jobs?health=ok").all("td.name"), 1)
+	overview := u.await("/", "Nothing is due.")
+	require.Contains(t, words(overview.one("#left-held")), "books, pay/a, pay/b and pay/c")
+	require.Contains(t, words(u.agree(u.press(overview.one("#problems"))).one("#toast")), "Ended the hold of 3 jobs.")
+
+	hold()
+	require.Contains(t, words(u.answer(payTeam("resume")).one("#toast")), "Resumed 3 jobs.")
+	require.Empty(t, u.get("/jobs?health=held").all("td.name"))
+
+	u.answer(oneJob("pause", "pay/c"))
+	require.Contains(t, words(u.await("/calendar", "without an end").one("#left-paused")), "pay/c")
+	require.Contains(t, words(u.answer(oneJob("pause", "pay/c"), "until", "in 2h").one("#toast")), "pay/c is paused until")
 }
 
 func TestDrainForms(t *testing.T) {

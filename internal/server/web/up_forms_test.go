@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/cookiejar"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -73,11 +74,13 @@ func (u *upPages) agree(asked fetched) fetched {
 	return u.post(formOf(asked.one("#confirm")))
 }
 
-// formOf returns the address and the hidden fields of a form.
+// formOf returns the address, the hidden fields and the ticked boxes of a form.
 func formOf(form *html.Node) (action string, fields url.Values) {
 	fields = url.Values{}
 	for n := range form.Descendants() {
-		if n.Data == "input" && attr(n, "type") == "hidden" {
+		ticked := slices.ContainsFunc(n.Attr, func(a html.Attribute) bool { return a.Key == "checked" })
+		hidden := n.Data == "input" && attr(n, "type") == "hidden"
+		if hidden || ticked {
 			fields.Add(attr(n, "name"), attr(n, "value"))
 		}
 	}

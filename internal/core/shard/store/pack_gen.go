@@ -372,7 +372,8 @@ func (p *packer) packPause(v *jobstate.Pause) {
 	var set uint64
 	if v.PauseNote.By != "" ||
 		!v.PauseNote.At.IsZero() ||
-		v.PauseNote.Reason != "" {
+		v.PauseNote.Reason != "" ||
+		v.PauseNote.Group != "" {
 		set |= 1 << 0
 	}
 	if !v.Since.IsZero() {
@@ -1049,6 +1050,9 @@ func (p *packer) packRunPauseNote(v *run.PauseNote) {
 	if v.Reason != "" {
 		set |= 1 << 2
 	}
+	if v.Group != "" {
+		set |= 1 << 3
+	}
 	p.bits(set)
 	if set&(1<<0) != 0 {
 		p.text(string(v.By))
@@ -1058,6 +1062,9 @@ func (p *packer) packRunPauseNote(v *run.PauseNote) {
 	}
 	if set&(1<<2) != 0 {
 		p.text(string(v.Reason))
+	}
+	if set&(1<<3) != 0 {
+		p.text(string(v.Group))
 	}
 }
 
@@ -1267,6 +1274,9 @@ func (u *unpacker) unpackRunPauseNote(v *run.PauseNote) {
 	}
 	if set&(1<<2) != 0 {
 		v.Reason = string(u.text())
+	}
+	if set&(1<<3) != 0 {
+		v.Group = string(u.text())
 	}
 }
 

@@ -28,6 +28,7 @@ type CatalogJob struct {
 	Stopped bool // it is paused or set aside
 	// Omission is its pause and skip. A job that is set aside counts as paused.
 	Omission jobs.Omission
+	Holds    []jobstate.NamedHold
 	digest   string
 }
 
@@ -36,6 +37,7 @@ type CatalogJob struct {
 // what takes most of the time.
 func (d *Reader) Catalog(ctx context.Context, known *Catalog, most int) (*Catalog, error) {
 	const stopped = `SELECT coalesce(group_concat(id || aside), '') || (SELECT coalesce(group_concat(name || body), '') FROM holds)
+		|| (SELECT coalesce(group_concat(name || body), '') FROM held)
 		FROM jobs WHERE paused <> 0 OR aside <> ''`
 	return view(ctx, d, func(q *snapshot) *Catalog {
 		c := &Catalog{folded: q.Progress(d.o.Names.Jobs())}
@@ -55,12 +57,13 @@ func (c *Catalog) read(q *snapshot, known *Catalog, most int) {
 			byDigest[j.digest] = j.Job
 		}
 	}
-	const query = `SELECT name, digest, paused <> 0, aside <> '', (SELECT body FROM holds WHERE holds.name = jobs.name)
+	const query = `SELECT name, digest, paused <> 0, aside <> '', (SELECT body FROM holds WHERE holds.name = jobs.name),
+		(SELECT body FROM held WHERE held.name = jobs.name)
 		FROM jobs WHERE digest IS NOT NULL ORDER BY name`
 	var name, digest string
 	var paused, aside bool
-	var holds []byte
-	for range q.Query(query).Rows(&name, &digest, &paused, &aside, &holds) {
+	var holds, held []byte
+	for range q.Query(query).Rows(&name, &digest, &paused, &aside, &holds, &held) {
 		if !q.visibility.Job(name) {
 			continue
 		}
@@ -77,16 +80,16 @@ func (c *Catalog) read(q *snapshot, known *Catalog, most int) {
 		}
 		hold := jobs.OmissionOf(def, paused, decoded[jobstate.Adjustments](q, holds))
 		hold.Indefinite = hold.Indefinite || aside
-		c.Jobs = append(c.Jobs, CatalogJob{Job: def, Stopped: paused || aside, Omission: hold, digest: digest})
+		c.Jobs = append(c.Jobs, CatalogJob{Job: def, Stopped: paused || aside, Omission: hold, Holds: decoded[[]jobstate.NamedHold](q, held), digest: digest})
 	}
 }
 
 // JobBrief is the part of a JobRow by which lists sort and group jobs.
 type JobBrief struct {
-	Name                                             string
-	FailuresInRow                                    int
-	Blocked, Late, NotInTime, Stalled, Paused, Aside bool
-	LastSuccess                                      time.Time
+	Name                                                   string
+	FailuresInRow                                          int
+	Blocked, Late, NotInTime, Stalled, Paused, Held, Aside bool
+	LastSuccess                                            time.Time
 }
 
 // JobBriefs returns the first most matching jobs by name. It ignores f.After and f.Limit.
@@ -99,7 +102,7 @@ func (d *Reader) JobBriefs(ctx context.Context, f JobSearch, now time.Time, most
 		for range jobs.query("j.name, s.failures, coalesce(s.last_success, 0)", "ORDER BY j.name LIMIT ?", most).Rows(&b.Name, &b.FailuresInRow, &success) {
 			h := troubled[b.Name]
 			b.Blocked, b.Late, b.NotInTime, b.Stalled, b.Paused, b.Aside = h.Blocked, h.Late, h.NotInTime, h.Stalled, h.Paused, h.Suspended
-			b.LastSuccess = instantOr0(success)
+			b.Held, b.LastSuccess = h.Held, instantOr0(success)
 			all = append(all, b)
 		}
 		return all

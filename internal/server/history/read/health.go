@@ -33,7 +33,7 @@ func (f *healthFacts) columns(more ...any) []any {
 // summary returns the conditions at now, except for Running.
 func (f *healthFacts) summary(holds jobstate.Adjustments, now time.Time) health.Summary {
 	meantToRun := !f.paused || holds.PausedAfterFailures > 0
-	h := health.Summary{Suspended: f.aside, Failing: f.failures > 0, Blocked: f.blocked, Paused: f.paused, NotInTime: f.overdue && meantToRun}
+	h := health.Summary{Suspended: f.aside, Failing: f.failures > 0, Blocked: f.blocked, Paused: f.paused, Held: f.held, NotInTime: f.overdue && meantToRun}
 	unstarted := health.Unstarted{Run: instantOr0(f.firstRun.Int64), DueTime: instantOr0(f.firstDueTime.Int64), Timer: instantOr0(f.firstTimer.Int64), Held: f.held}
 	h = h.WithUnstarted(unstarted, now)
 	if !f.stalled {
@@ -46,7 +46,8 @@ func (f *healthFacts) summary(holds jobstate.Adjustments, now time.Time) health.
 func (s *jobSet) troubled(now time.Time) iter.Seq2[string, health.Summary] {
 	// Reading the facts of all jobs would take five times as long, and most have none.
 	const hasFacts = `AND (s.failures > 0 OR j.paused <> 0 OR j.aside <> '' OR s.oldest < ? OR s.overdue < ? OR j.name IN
-		(SELECT name FROM blocked UNION ALL SELECT name FROM not_in_time UNION ALL SELECT name FROM verdicts UNION ALL SELECT job FROM timers))`
+		(SELECT name FROM blocked UNION ALL SELECT name FROM not_in_time UNION ALL SELECT name FROM verdicts UNION ALL SELECT job FROM timers
+		UNION ALL SELECT name FROM held))`
 	limit := model.Micros(health.LateBefore(now))
 	return func(yield func(string, health.Summary) bool) {
 		var facts healthFacts

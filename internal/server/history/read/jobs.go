@@ -36,6 +36,7 @@ const (
 	HealthStalled   Health = "stalled"     // it is not doing its work, and has a command in the way or no other condition
 	HealthRunning   Health = "running"     // a run is in progress
 	HealthPaused    Health = "paused"
+	HealthHeld      Health = "held"
 	HealthAside     Health = "aside" // it is set aside and does not run
 	HealthOK        Health = "ok"    // none of the others, except running
 )
@@ -48,6 +49,7 @@ type JobSearch struct {
 	Cluster string
 	Labels  map[string]string // all must match
 	Health  Health
+	Hold    string // the name of a hold that the job has
 	After   string // JobPage.Next of the previous page
 	Limit   int    // at most 500; default: 100
 	// CountOnce makes later pages repeat the Total of the first, if that is more than fewMatches. Counting
@@ -225,6 +227,9 @@ func (f *JobSearch) where() *conditions {
 		where.and("j.name IN (SELECT value FROM json_each(?))", model.JSONText(f.Names))
 	}
 	where.equal("j.cluster", f.Cluster)
+	if f.Hold != "" {
+		where.and("j.name IN (SELECT name FROM held, json_each(CAST(body AS TEXT)) WHERE value ->> 'name' = ?)", f.Hold)
+	}
 	for name, value := range f.Labels {
 		where.and("j.id IN (SELECT job FROM labels WHERE name = ? AND value = ?)", name, value)
 	}

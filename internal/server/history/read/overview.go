@@ -27,6 +27,7 @@ type Overview struct {
 	Stalled   int `json:"stalled,omitzero" required:"false"`
 	Late      int `json:"late"`
 	Paused    int `json:"paused"`
+	Held      int `json:"held,omitzero" required:"false"`
 	Aside     int `json:"set_aside"`
 	// Dead counts the letters of dead.NeedingAttention, up to 10,000.
 	Dead       int   `json:"dead"`
@@ -132,6 +133,7 @@ func (o *Overview) countTroubled(name string, h health.Summary) {
 	count(&o.Aside, HealthAside, h.Suspended, diagnosedJobs)
 	count(&o.Late, HealthLate, h.Late, diagnosedJobs)
 	count(&o.Paused, HealthPaused, h.Paused, 0)
+	count(&o.Held, HealthHeld, h.Held, 0)
 }
 
 // countRunningDeleted counts the started runs of deleted jobs, whose commands run to their end.

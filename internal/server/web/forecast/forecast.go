@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/direct"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
@@ -35,7 +36,10 @@ const (
 type Forecast struct {
 	*history.Catalog
 
-	Groups    []Group // without jobs that are paused indefinitely
+	Groups []Group // without jobs that are paused or held indefinitely, and without the due times in a hold
+	// stopped has the jobs with due times that Groups leaves out.
+	stopped   []stoppedJob
+	holds     map[string][]jobstate.NamedHold
 	omissions map[string]jobs.Omission
 	Clusters  []string
 	Labels    []LabelCount // most frequent first
@@ -136,11 +140,15 @@ func newForecast(catalog *history.Catalog, compiler *job.Compiler, now func() ti
 		times      schedule.Schedule
 		exclusions string
 		omissions  string
+		heldUntil  time.Time
 	}
-	f := &Forecast{Catalog: catalog, omissions: map[string]jobs.Omission{}}
+	f := &Forecast{Catalog: catalog, omissions: map[string]jobs.Omission{}, holds: map[string][]jobstate.NamedHold{}}
 	for _, one := range catalog.Jobs {
 		if one.Omission != (jobs.Omission{}) {
 			f.omissions[one.Job.Name] = one.Omission
+		}
+		if len(one.Holds) > 0 {
+			f.holds[one.Job.Name] = one.Holds
 		}
 	}
 	place, clusters, labels := map[timing]int{}, map[string]bool{}, map[string]int{}
@@ -152,10 +160,17 @@ func newForecast(catalog *history.Catalog, compiler *job.Compiler, now func() ti
 		}
 		times, excluded, err := compiler.DueTimes(j)
 		omissions := jobs.OmissionsOf(compiler, j, f.omissions)
-		if omissions.Indefinite() || err != nil || times == nil {
+		if err != nil || times == nil {
 			continue
 		}
-		key := timing{times: *times}
+		held := f.holdOf(append([]*job.Job{j}, compiler.Followed(j)...)...)
+		if omissions.Indefinite() || held.exists {
+			f.stopped = append(f.stopped, stoppedJob{job: j, paused: omissions.Indefinite(), hold: held})
+		}
+		if omissions.Indefinite() || held.indefinite() {
+			continue
+		}
+		key := timing{times: *times, heldUntil: held.until}
 		if excluded != nil {
 			key.exclusions = fmt.Sprint(j.OnlyOn, j.ExceptOn, j.Blackouts, j.Follows())
 		}
@@ -165,7 +180,7 @@ func newForecast(catalog *history.Catalog, compiler *job.Compiler, now func() ti
 		i, ok := place[key]
 		if !ok {
 			i, place[key] = len(f.Groups), len(f.Groups)
-			f.Groups = append(f.Groups, f.newGroup(times, excluded, omissions, now))
+			f.Groups = append(f.Groups, f.newGroup(times, excluded, omissions, now).from(held.until))
 		}
 		f.Groups[i].Jobs = append(f.Groups[i].Jobs, j)
 	}

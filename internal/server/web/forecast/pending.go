@@ -12,6 +12,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/plan"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 	"github.com/belfry-cron/belfry/internal/core/timer"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
@@ -34,6 +36,8 @@ type Pending struct {
 	Groups []Group      // the runs with a known time
 	rows   []pendingRow // the others
 	Cut    bool
+	// paused and held name the jobs whose due times are left out.
+	paused, held []string
 }
 
 // pendingRow describes runs of a job that a page cannot place in time.
@@ -62,6 +66,7 @@ func (s *Source) Pending(ctx context.Context, ahead *Forecast, q *PendingQuery, 
 	}
 	timers, unread := s.pendingTimers(ctx, ahead, q, found.Timers, c.Now)
 	w := Pending{rows: unread, Cut: found.Cut}
+	w.addStopped(ahead, q)
 	all := slices.DeleteFunc(append(found.Runs, timers...), func(p jobs.PendingRun) bool {
 		return q.selected(ahead, p.Job) == nil || !p.In(q.Window, c.Now)
 	})
@@ -96,6 +101,12 @@ func (s *Source) pendingTimers(ctx context.Context, ahead *Forecast, q *PendingQ
 		if j == nil || hold.Indefinite || !count.First.Before(q.Window.To) {
 			continue
 		}
+		held := ahead.holdOf(j)
+		if held.indefinite() {
+			unread = append(unread, pendingRow{name, view.Counted(count.Pending, "timer") + ", once the hold has ended"})
+			continue
+		}
+		hold.PausedUntil = instant.Latest(hold.PausedUntil, held.until) // a timer waits for both
 		pending := []timers.Timer{{At: count.First}}
 		if q.AllTimers && count.Pending > 1 && s.Direct != nil && ctx.Err() == nil {
 			list, err := s.Direct.Timers(ctx, timers.Filter{Job: name, State: timer.StatePending, Limit: timers.MaxList})
@@ -120,16 +131,20 @@ func (w *Pending) OfCluster(name string) []Group {
 func (w *Pending) Keep(selects func(name string) bool) {
 	w.Groups = Only(w.Groups, selects)
 	w.rows = slices.DeleteFunc(w.rows, func(r pendingRow) bool { return !selects(r.Job) })
+	isOther := func(name string) bool { return !selects(name) }
+	w.paused, w.held = slices.DeleteFunc(w.paused, isOther), slices.DeleteFunc(w.held, isOther)
 }
 
 // PendingList is the first rows of a Pending.
 type PendingList struct {
 	Rows []pendingRow
 	More int
+	// Paused and Held name the jobs whose due times are left out.
+	Paused, Held string
 }
 
 // List returns the first rows.
 func (w *Pending) List(limit int) PendingList {
 	shown := min(limit, len(w.rows))
-	return PendingList{Rows: w.rows[:shown], More: len(w.rows) - shown}
+	return PendingList{Rows: w.rows[:shown], More: len(w.rows) - shown, Paused: run.JobList(w.paused), Held: run.JobList(w.held)}
 }

@@ -166,6 +166,16 @@ func ActionButton(s *site.Env, rd site.Reader, label, action, field, name, next 
 	return []Button{{Label: label, Path: "/act", Form: url.Values{"action": {action}, field: {name}, "next": {next}}}}
 }
 
+// ReleaseButton returns the button that ends a hold for all of its jobs, or none if the reader may not use it.
+func ReleaseButton(s *site.Env, rd site.Reader, hold, next string) []Button {
+	buttons := ActionButton(s, rd, "End the hold for all its jobs…", "release", "hold", hold, next)
+	for _, b := range buttons {
+		b.Form.Set("all", "1")
+		b.Form.Set("ask", "1")
+	}
+	return buttons
+}
+
 // DrainNotes says that workers are drained.
 func DrainNotes(s *site.Env, drains []member.Drain, rd site.Reader, next string) (notes []Advice) {
 	for _, d := range drains {

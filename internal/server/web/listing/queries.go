@@ -35,7 +35,7 @@ func JobQueryOf(v url.Values) JobQuery {
 func (q JobQuery) Search() (history.JobSearch, error) {
 	f := history.JobSearch{Text: strings.TrimSpace(q.Text), Folder: q.Folder, Cluster: q.Cluster, Health: history.Health(q.Health), After: q.After, Limit: PageRows}
 	if f.Health != "" && !slices.Contains(healths(), f.Health) {
-		return f, site.BadRequest(fmt.Sprintf("There is no health filter %q. Use failing, blocked, late, not_in_time, running, stalled, paused, aside or ok.", q.Health))
+		return f, site.BadRequest(fmt.Sprintf("There is no health filter %q. Use failing, blocked, late, not_in_time, running, stalled, paused, held, aside or ok.", q.Health))
 	}
 	labels, err := site.ParseLabels(q.Label)
 	f.Labels = labels
@@ -43,5 +43,5 @@ func (q JobQuery) Search() (history.JobSearch, error) {
 }
 
 func healths() []history.Health {
-	return []history.Health{history.HealthFailing, history.HealthBlocked, history.HealthLate, history.HealthNotInTime, history.HealthStalled, history.HealthRunning, history.HealthPaused, history.HealthAside, history.HealthOK}
+	return []history.Health{history.HealthFailing, history.HealthBlocked, history.HealthLate, history.HealthNotInTime, history.HealthStalled, history.HealthRunning, history.HealthPaused, history.HealthHeld, history.HealthAside, history.HealthOK}
 }

@@ -452,7 +452,7 @@
 
   // The palette.
   const places = $$("#places option").map((page) => [page.label, page.value]);
-  places.push(["Failing jobs", "/jobs?health=failing"], ["Late jobs", "/jobs?health=late"], ["Paused jobs", "/jobs?health=paused"], ["Running now", "/runs?state=running"], ["Failed runs", "/runs?state=failed"]);
+  places.push(["Failing jobs", "/jobs?health=failing"], ["Late jobs", "/jobs?health=late"], ["Paused jobs", "/jobs?health=paused"], ["Held jobs", "/jobs?health=held"], ["Running now", "/runs?state=running"], ["Failed runs", "/runs?state=failed"]);
   let asked = 0;
   function openPalette() {
     if ($("dialog[open]")) return;

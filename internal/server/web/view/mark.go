@@ -64,14 +64,11 @@ func MarkAt(r *history.RunRow, now time.Time) Mark {
 
 // HealthOf returns all conditions of a job, the most urgent first.
 func HealthOf(j *history.JobRow) (marks []Mark) {
-	tones := map[string]Tone{"late": Late, "not in time": Late, "stalled": Late, "paused": Neutral}
+	tones := map[string]Tone{"late": Late, "not in time": Late, "stalled": Late, "paused": Neutral, "held": Neutral}
 	for _, word := range j.Health().Words() {
 		if word != "running" && word != "ok" {
 			marks = append(marks, Mark{cmp.Or(tones[word], Bad), health.Label(word)})
 		}
-	}
-	if len(j.NamedHolds) > 0 {
-		marks = append(marks, Mark{Neutral, "held"})
 	}
 	switch {
 	case j.Running > 0 && j.Wait.Unknown():

@@ -29,8 +29,10 @@ type form struct {
 	hold    string    // its name
 	until   time.Time // of a pause or a mute
 	next    string    // where to go on
+	group   string    // how the jobs were selected; empty for one job
+	release []string  // the holds that a resume also ends
 
-	overrides []override      // those that the reader has not been asked about
+	overrides []override
 	leftOut   map[string]bool // by the values of targets
 }
 
@@ -54,7 +56,7 @@ func (s Pages) Act(w http.ResponseWriter, r *http.Request) {
 		forms.ShowAgain(s.Env, w, r, rd, err, s.confirmPage(r, rd, &f), "until")
 		return
 	}
-	asks := f.confirm >= 0 || f.action.Asks || len(f.targets) > 1 || len(f.overrides) > 0 || r.PostForm.Has("ask")
+	asks := f.confirm >= 0 || f.action.Asks || len(f.targets) > 1 || f.group != "" || len(f.overrides) > 0 || r.PostForm.Has("ask")
 	if asks && f.confirm != len(f.targets) {
 		s.Show(w, r, rd, http.StatusOK, s.confirmPage(r, rd, &f))
 		return
@@ -117,7 +119,16 @@ func (s Pages) form(r *http.Request, rd site.Reader) (form, error) {
 		return f, err
 	}
 	err = s.readState(r.Context(), &f.action, f.targets)
+	if f.action.Noun == "job" {
+		f.group = groupOf(v, len(f.targets))
+	}
+	if f.action.Name == "resume" {
+		f.release = v["release"]
+	}
 	f.findOverrides(v, rd.Clock)
+	if f.action.Name == "pause" && f.hold != "" {
+		f.leftOut = nil // a hold leaves pauses as they are
+	}
 	if f.seen == "" && f.action.Name != "delete" { // the confirmation then has a key, and counts once
 		f.seen = rd.Clock.Moment(rd.Clock.Now).ISO
 	}

@@ -30,7 +30,7 @@ type Action struct {
 	// repeats says that the action runs an ended run again.
 	repeats bool
 	// overrides returns the targets for which the action would undo or repeat what somebody else has done. It may be nil.
-	overrides func(targets []target, c view.Clock) []override
+	overrides func(f *form, c view.Clock) []override
 }
 
 // label returns the verb for places where no name follows it.
@@ -45,12 +45,12 @@ func jobActions() []Action {
 			Name: "pause", verb: "Pause", done: "Paused", Noun: "job", Role: access.Operator,
 			note: "A paused job skips its runs until it is resumed, or until the time that you enter. Scheduled runs that wait to start are skipped too. " +
 				"Started runs, their retries, requested runs and backfills continue. To stop those from starting, enter a hold.",
-			do: adjust(adjustments.Pause),
+			do: adjust(adjustments.Pause), overrides: pausesToKeep,
 		},
 		{
 			Name: "resume", verb: "Resume", done: "Resumed", Noun: "job", Role: access.Operator,
 			note: "Runs that were skipped during the pause are not caught up.",
-			do:   adjust(adjustments.Resume), overrides: ownPauses,
+			do:   (*call).resume, overrides: pausesToEnd,
 		},
 		{
 			Name: "release", verb: "End the hold of", done: "Ended the hold of", Noun: "job", Role: access.Operator,

@@ -61,7 +61,7 @@ func (c *call) send(ctx context.Context) (reports []*forms.Report, mistake error
 
 func (c *call) sendOne(ctx context.Context, t *target) (forms.Report, error) {
 	switch {
-	case c.leftOut[t.value()]:
+	case c.leftOut[t.value()] && len(c.holdsToEnd(t)) == 0:
 		return leftOutReport(t, c.clock), nil
 	case c.action.Noun == "run" && t.find.ID == "":
 		return forms.Report{}, errors.New("this dead letter has no run")

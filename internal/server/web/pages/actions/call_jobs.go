@@ -23,38 +23,56 @@ import (
 // adjust returns the function of an action that sends an adjustments.Request.
 func adjust(verb adjustments.Verb) func(*call, context.Context, *target) (forms.Report, error) {
 	return func(c *call, ctx context.Context, t *target) (forms.Report, error) {
-		h := adjustments.Request{Verb: verb, Job: t.job, Name: c.hold, Reason: c.reason, Until: c.until, Bulk: len(c.targets) > 1, SendOptions: c.sending}
-		if verb == adjustments.Pause && !h.Bulk && t.status.Pause != nil {
-			changesNothing := h.Reason == "" && h.Until.IsZero() && t.status.Adjustments.PausedUntil.IsZero()
-			h.Bulk = changesNothing // a bulk pause keeps who has paused the job, and when
-			h.Reason = cmp.Or(h.Reason, t.status.Pause.Reason)
-		}
-		sent, err := c.to.Adjust(ctx, h)
-		if err != nil {
-			return forms.Report{}, err
-		}
-		a := outcome.Adjustment{
-			Request: &h, Sent: &sent, Before: &t.status, StateKnown: true, Now: c.clock.Now,
-			Clock: func(at time.Time) string { return c.clock.Moment(at).Full },
-		}
-		expected := a.Outcome()
-		if sent.Stopped > 0 {
-			expected.Text += ". This stops " + view.Counted(sent.Stopped, "waiting run")
-		}
-		report := forms.Report{Outcome: expected, Warnings: sent.Warnings}
-		if expected.Result != outcome.Done {
-			return report, nil
-		}
-		report.Update = func(ctx context.Context) outcome.Outcome {
-			after, _ := c.Reader.Jobs(ctx, jobs.Filter{Names: []string{t.job}}) // after an error, the effect is not known
-			a.Now = c.Now()
-			if len(after) == 1 && a.HasEffect(&after[0]) {
-				return expected
-			}
-			return outcome.Pending(t.job)
-		}
+		return c.adjust(ctx, t, verb, c.hold)
+	}
+}
+
+// adjustRequest returns the request about a job. hold is the name of the hold to begin or end.
+func (c *call) adjustRequest(t *target, verb adjustments.Verb, hold string) adjustments.Request {
+	h := adjustments.Request{Verb: verb, Job: t.job, Name: hold, Reason: c.reason, Until: c.until, Bulk: c.group != "", SendOptions: c.sending}
+	if verb != adjustments.Pause {
+		return h
+	}
+	h.Group = c.group
+	switch {
+	case t.status.Pause == nil:
+	case h.Bulk:
+		h.Bulk = !t.hasRequestedPause() // otherwise the reader has ticked the job, to replace its pause
+	default:
+		h.Reason = cmp.Or(h.Reason, t.status.Pause.Reason)
+		changesNothing := h.Reason == t.status.Pause.Reason && h.Until.Equal(t.status.Adjustments.PausedUntil.Truncate(time.Second))
+		h.Bulk = changesNothing // a bulk pause keeps who has paused the job, and when
+	}
+	return h
+}
+
+func (c *call) adjust(ctx context.Context, t *target, verb adjustments.Verb, hold string) (forms.Report, error) {
+	h := c.adjustRequest(t, verb, hold)
+	sent, err := c.to.Adjust(ctx, h)
+	if err != nil {
+		return forms.Report{}, err
+	}
+	a := outcome.Adjustment{
+		Request: &h, Sent: &sent, Before: &t.status, StateKnown: true, Now: c.clock.Now,
+		Clock: func(at time.Time) string { return c.clock.Moment(at).Full },
+	}
+	expected := a.Outcome()
+	if sent.Stopped > 0 {
+		expected.Text += ". This stops " + view.Counted(sent.Stopped, "waiting run")
+	}
+	report := forms.Report{Outcome: expected, Warnings: sent.Warnings}
+	if expected.Result != outcome.Done {
 		return report, nil
 	}
+	report.Update = func(ctx context.Context) outcome.Outcome {
+		after, _ := c.Reader.Jobs(ctx, jobs.Filter{Names: []string{t.job}}) // after an error, the effect is not known
+		a.Now = c.Now()
+		if len(after) == 1 && a.HasEffect(&after[0]) {
+			return expected
+		}
+		return outcome.Pending(t.job)
+	}
+	return report, nil
 }
 
 func (c *call) run(ctx context.Context, t *target) (forms.Report, error) {

@@ -24,6 +24,10 @@ type confirmBody struct {
 	Names             []string
 	More              int
 	Overrides         []override
+	Lead              string // the sentence above them
+	Holds             []holdBox
+	Dependants        string // which other jobs a pause skips
+	Group             string
 	Action            string
 	Field             string // of the targets
 	Values            []string
@@ -40,6 +44,7 @@ func (s Pages) confirmPage(r *http.Request, rd site.Reader, f *form) site.Frame 
 		b.Refusal = s.whyNeeded(r.Context(), f)
 	}
 	b.Until, b.Zone = r.PostFormValue("until"), rd.Clock.Zone.String()
+	s.describePauses(r.Context(), &b, f, rd.Clock)
 	return site.Frame{Page: "confirm", Title: f.action.label(), Body: b}
 }
 
@@ -47,13 +52,18 @@ func confirmOf(f *form) confirmBody {
 	n := len(f.targets)
 	b := confirmBody{
 		Note: f.action.note, Keep: "No", Danger: f.action.danger, Count: n, Changed: f.confirm >= 0 && f.confirm != n, Overrides: f.overrides,
-		Action: f.action.Name, Field: f.action.Noun, Seen: f.seen, Reason: f.reason, Hold: f.hold, Next: f.next,
+		Action: f.action.Name, Field: f.action.Noun, Seen: f.seen, Reason: f.reason, Hold: f.hold, Next: f.next, Group: f.group,
+		Lead: "These are left out, unless you tick them:",
+	}
+	hasBox := map[string]bool{}
+	for _, o := range f.overrides {
+		hasBox[o.target] = true
 	}
 	for i := range f.targets {
 		t := &f.targets[i]
 		b.Values = append(b.Values, t.value())
 		switch {
-		case f.leftOut[t.value()]:
+		case hasBox[t.value()]:
 		case len(b.Names) < namedTargets:
 			b.Names = append(b.Names, t.Name())
 		default:
@@ -66,7 +76,7 @@ func confirmOf(f *form) confirmBody {
 		b.Title, b.Verb = f.action.verb+" "+f.targets[0].Name()+"?", f.action.label()
 	}
 	switch {
-	case len(f.overrides) > 0 && n == 1:
+	case len(f.overrides) > 0 && n == 1 && f.group == "":
 		b.Verb = "Run it once more"
 	case len(f.overrides) > 0:
 		b.Verb = f.action.label() // the number depends on what the reader ticks

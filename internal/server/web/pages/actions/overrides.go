@@ -2,59 +2,57 @@ package actions
 
 import (
 	"net/url"
-	"slices"
 
-	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/outcome"
-	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
 
 // An action leaves out the targets for which it would undo or repeat what somebody else has done.
-// Its question names them in groups. Each group is in the field offered, and also in the field
-// include once the reader has chosen it.
+// Its question has a box for each of them. The target is in the field offered, and also in the field
+// include if the box is ticked.
 
-// override is a group of such targets.
+// override is such a target.
 type override struct {
-	Text    string
-	targets []string // their values
+	Text   string
+	Ticked bool
+	target string // its value
+	// seen identifies what the reader was shown, such as a pause. A tick does not count for a later pause.
+	seen string
 }
 
-// Value returns the targets as the value of one field.
-func (o override) Value() string { return url.Values{"t": o.targets}.Encode() }
+// Value returns the value of the fields offered and include.
+func (o override) Value() string { return url.Values{"t": {o.target}, "seen": {o.seen}}.Encode() }
 
-// targetsIn returns the targets in the values of such fields.
-func targetsIn(fields []string) map[string]bool {
-	all := map[string]bool{}
-	for _, field := range fields {
-		group, _ := url.ParseQuery(field) // what cannot be read is not included
-		for _, value := range group["t"] {
-			all[value] = true
-		}
+// setOf returns the values of a field as a set.
+func setOf(values []string) map[string]bool {
+	set := map[string]bool{}
+	for _, value := range values {
+		set[value] = true
 	}
-	return all
+	return set
 }
 
-// findOverrides sets the groups that the reader has not been asked about, and the targets to leave out.
+// findOverrides sets the boxes of the question, and the targets to leave out.
 func (f *form) findOverrides(posted url.Values, c view.Clock) {
-	if f.action.overrides == nil {
+	onlyOneJob := len(f.targets) == 1 && f.action.Noun == "job" && f.group == "" // the reader means just that job
+	if f.action.overrides == nil || onlyOneJob {
 		return
 	}
-	offered, included := targetsIn(posted["offered"]), targetsIn(posted["include"])
+
+	offered, included := setOf(posted["offered"]), setOf(posted["include"])
 	f.leftOut = map[string]bool{}
 	for value := range offered {
-		f.leftOut[value] = !included[value]
+		box, _ := url.ParseQuery(value) // what cannot be read names no target
+		f.leftOut[box.Get("t")] = !included[value]
 	}
-	onlyOneJob := len(f.targets) == 1 && f.action.Noun == "job" // the reader means just that job
-	if onlyOneJob {
-		return
-	}
-	others := slices.DeleteFunc(slices.Clone(f.targets), func(t target) bool { return offered[t.value()] })
-	f.overrides = f.action.overrides(others, c)
-	for _, o := range f.overrides {
-		for _, value := range o.targets {
-			f.leftOut[value] = true
+
+	f.overrides = f.action.overrides(f, c)
+	for i := range f.overrides {
+		o := &f.overrides[i]
+		f.leftOut[o.target] = !included[o.Value()]
+		if f.confirm >= 0 {
+			o.Ticked = included[o.Value()]
 		}
 	}
 }
@@ -74,33 +72,11 @@ func nothingToDo(text string) forms.Report {
 	return forms.Report{Outcome: outcome.Outcome{Result: outcome.NothingToDo, Text: text}}
 }
 
-// ownPauses returns the jobs that were not paused together with the others.
-func ownPauses(targets []target, c view.Clock) (all []override) {
-	statuses := make([]jobs.JobStatus, len(targets))
-	for i := range targets {
-		statuses[i] = targets[i].status
-	}
-	for _, g := range outcome.OwnPauses(statuses) {
-		all = append(all, override{run.JobList(g.Jobs) + ", " + g.Pause.Text(c.Short), g.Jobs})
-	}
-	return all
-}
-
-// pausedJobs returns the jobs that a requested run would start in spite of their pause.
-func pausedJobs(targets []target, c view.Clock) (all []override) {
-	for i := range targets {
-		if t := &targets[i]; t.status.Paused {
-			all = append(all, override{t.job + ", " + t.status.Pause.Text(c.Short), []string{t.job}})
-		}
-	}
-	return all
-}
-
 // closedLetters returns the runs that were already requeued or discarded.
-func closedLetters(targets []target, _ view.Clock) (all []override) {
-	for i := range targets {
-		if t := &targets[i]; !t.letter.Open() {
-			all = append(all, override{outcome.Closed(&t.letter).Text, []string{t.value()}})
+func closedLetters(f *form, _ view.Clock) (all []override) {
+	for i := range f.targets {
+		if t := &f.targets[i]; !t.letter.Open() {
+			all = append(all, override{Text: outcome.Closed(&t.letter).Text, target: t.value()})
 		}
 	}
 	return all

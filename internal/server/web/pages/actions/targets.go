@@ -108,6 +108,9 @@ func (s Pages) jobTargets(ctx context.Context, rd site.Reader, v url.Values) ([]
 		return nil, err
 	}
 	filter.After, filter.Limit = "", 500
+	if v.Get("action") == "release" {
+		filter.Hold = v.Get("hold")
+	}
 	for {
 		page, err := s.SearchJobs(ctx, rd, filter)
 		if err != nil {

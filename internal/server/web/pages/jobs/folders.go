@@ -23,11 +23,11 @@ const maxSortedJobs = 20_000
 
 // folderLine is the jobs whose names begin with a folder.
 type folderLine struct {
-	Name, Href string // Name ends in a slash
-	Jobs       int
-	Paused     int
-	Marks      []view.Mark // how many of them need attention
-	Acts       bool        // one form can change all of them that are the reader's
+	Name, Href   string // Name ends in a slash
+	Jobs         int
+	Paused, Held int
+	Marks        []view.Mark // how many of them need attention
+	Acts         bool        // one form can change all of them that are the reader's
 }
 
 // jobEntry is a row of the list of jobs: a job, or all those of a folder.
@@ -63,6 +63,7 @@ func (e *jobEntry) line(l *listing.List, rd site.Reader) folderLine {
 	for i := range e.jobs {
 		j := &e.jobs[i]
 		stalled += oneIf(j.Stalled)
+		line.Held += oneIf(j.Held)
 		blocked, notInTime = blocked+oneIf(j.Blocked), notInTime+oneIf(j.NotInTime)
 		aside, failing, overdue, line.Paused = aside+oneIf(j.Aside), failing+oneIf(j.FailuresInRow > 0), overdue+oneIf(j.Late), line.Paused+oneIf(j.Paused)
 	}
@@ -78,6 +79,7 @@ func (e *jobEntry) line(l *listing.List, rd site.Reader) folderLine {
 	add(notInTime, view.Late, "not in time")
 	add(stalled, view.Late, "stalled")
 	add(line.Paused, view.Neutral, "paused")
+	add(line.Held, view.Neutral, "held")
 	if len(line.Marks) == 0 {
 		line.Marks = []view.Mark{{Tone: view.Good, Word: "ok"}}
 	}
@@ -181,5 +183,5 @@ func urgency(j *history.JobBrief) int {
 	case j.NotInTime, j.Stalled:
 		return 2
 	}
-	return oneIf(j.Paused)
+	return oneIf(j.Paused || j.Held)
 }

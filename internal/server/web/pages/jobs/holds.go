@@ -1,10 +1,14 @@
 package jobs
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
+	"github.com/belfry-cron/belfry/internal/server/web/summary"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
 
@@ -29,7 +33,19 @@ func (s Pages) namedHoldNotes(name string, holds []jobstate.NamedHold, rd site.R
 		for _, b := range buttons {
 			b.Form.Set("hold", h.Name)
 		}
+		buttons = append(buttons, forms.ReleaseButton(s.Env, rd, h.Name, view.JobPath(name))...)
 		notes = append(notes, forms.Advice{Text: "No run starts, because this job is " + jobs.HoldText(h, rd.Clock.Now, rd.Clock.Short), Buttons: buttons})
 	}
 	return notes
+}
+
+// markHeld notes on the due times to come that they wait for a hold.
+func markHeld(upcoming []summary.DueTime, holds []jobstate.NamedHold) {
+	for i := range upcoming {
+		due := &upcoming[i]
+		held := slices.ContainsFunc(holds, func(h jobstate.NamedHold) bool { return h.Outlasts(due.Due.At) })
+		if held && !strings.HasPrefix(due.Note, "skipped") {
+			due.Note = strings.TrimSuffix("does not start during the hold; "+due.Note, "; ")
+		}
+	}
 }

@@ -41,43 +41,44 @@ const (
 
 // jobBody is the page of a job.
 type jobBody struct {
-	Line     summary.Job
-	Command  string
-	Row      history.JobRow
-	Current  bool // false for a removed job, of which only the past is known
-	Operates bool
-	Edits    bool
-	Repairs  bool   // its first button is Repair
-	Pause    string // who paused it, when and why
-	Holds    []forms.Advice
-	Aside    string
-	Ended    string // why it never runs again
-	Waiting  int    // runs that are due and have not started
-	Unmet    string // why it does not succeed in time
-	Stalled  string // what is in its way
-	Remedy   forms.Advice
-	Running  []summary.Run // the oldest first
-	Usual    string        // how long its runs take
-	Success  string        // the runs that Rate covers
-	Rate     string
-	Chart    charts.Columns
-	Periods  []listing.Choice
-	ByPeriod bool              // Chart has a column for each part of a period, not for each run
-	Gaps     []reports.DataGap // of that period
-	Grid     charts.Heat
-	Hosts    hostGrid
-	Workers  []string // the live ones that can run it
-	Timers   int      // pending
-	Runs     []summary.Run
-	Failure  *summary.Run // the latest one, if the job is failing
-	MoreRuns string
-	Upcoming []summary.DueTime
-	Pending  forecast.PendingList
-	Versions []versionRow
-	Diff     []view.DiffLine
-	DiffOf   string
-	Text     string // the definition as a job file
-	Edited   *fileEdit
+	Line        summary.Job
+	Command     string
+	Row         history.JobRow
+	Current     bool // false for a removed job, of which only the past is known
+	Operates    bool
+	Edits       bool
+	Repairs     bool   // its first button is Repair
+	Pause       string // who paused it, when and why
+	Holds       []forms.Advice
+	LostToPause bool // a pause upstream has skipped the last run that it lost
+	Aside       string
+	Ended       string // why it never runs again
+	Waiting     int    // runs that are due and have not started
+	Unmet       string // why it does not succeed in time
+	Stalled     string // what is in its way
+	Remedy      forms.Advice
+	Running     []summary.Run // the oldest first
+	Usual       string        // how long its runs take
+	Success     string        // the runs that Rate covers
+	Rate        string
+	Chart       charts.Columns
+	Periods     []listing.Choice
+	ByPeriod    bool              // Chart has a column for each part of a period, not for each run
+	Gaps        []reports.DataGap // of that period
+	Grid        charts.Heat
+	Hosts       hostGrid
+	Workers     []string // the live ones that can run it
+	Timers      int      // pending
+	Runs        []summary.Run
+	Failure     *summary.Run // the latest one, if the job is failing
+	MoreRuns    string
+	Upcoming    []summary.DueTime
+	Pending     forecast.PendingList
+	Versions    []versionRow
+	Diff        []view.DiffLine
+	DiffOf      string
+	Text        string // the definition as a job file
+	Edited      *fileEdit
 
 	Links     neighbours
 	Rules     []ruleRow
@@ -137,9 +138,17 @@ func (s Pages) Job(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 	}
 	if b.Current {
 		b.Upcoming, b.Links = summary.Upcoming(links.Compiler(), def, row.Omissions, rd.Clock), neighboursOf(links.Graph, def, rd)
+		markHeld(b.Upcoming, row.NamedHolds)
 		if err := s.addPending(ctx, def.Name, &b, rd.Clock); err != nil {
 			return site.Frame{}, err
 		}
+	}
+	if row.Blocked != nil && row.Blocked.LastLost != "" {
+		lost, err := s.RunIfKept(ctx, row.Blocked.LastLost)
+		if err != nil {
+			return site.Frame{}, err
+		}
+		b.LostToPause = lost.SkippedForPause()
 	}
 	if b.Repairs, err = s.offersRepair(ctx, &b); err != nil {
 		return site.Frame{}, err

@@ -88,7 +88,7 @@ func jobsBodyOf(r *http.Request, q *listing.JobQuery, total int, ahead *forecast
 		Hidden:   map[string]string{"text": q.Text, "cluster": q.Cluster, "label": q.Label, "health": q.Health},
 		Group:    q.Folder+q.Label != "" && total > 1 && total <= forms.MaxTargets,
 		Healths: l.Choices("health", listing.Option{Value: "", Word: "all"}, listing.Option{Value: "failing"}, listing.Option{Value: "blocked"}, listing.Option{Value: "late", Word: health.Label("late")}, listing.Option{Value: "not_in_time", Word: health.Label("not in time")}, listing.Option{Value: "stalled"}, listing.Option{Value: "running"},
-			listing.Option{Value: "paused"}, listing.Option{Value: "aside", Word: health.Label("suspended")}, listing.Option{Value: "ok"}),
+			listing.Option{Value: "paused"}, listing.Option{Value: "held"}, listing.Option{Value: "aside", Word: health.Label("suspended")}, listing.Option{Value: "ok"}),
 		Views: []listing.Choice{{Word: "folders", Href: l.With("view", "folders", "sort", ""), On: folded}, {Word: "list", Href: l.With("view", "list"), On: !folded}},
 	}
 }

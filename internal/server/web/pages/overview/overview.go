@@ -243,6 +243,9 @@ func (s Pages) addDependency(ctx context.Context, t *problemJob, id run.ID) erro
 	if upstream != "" {
 		t.Why += ": " + upstream
 	}
+	if r.SkippedForPause() {
+		t.Why += ", because of a pause"
+	}
 	return err
 }
 

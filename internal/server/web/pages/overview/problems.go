@@ -88,13 +88,14 @@ func (s Pages) problemLines(summary *status.Status, rd site.Reader) []problemLin
 		l.add("drain", view.Late, d.Text, forms.Advice{Buttons: d.Buttons})
 	}
 	for i := range summary.Held {
-		l.addHold(&summary.Held[i], rd.Clock)
+		g := &summary.Held[i]
+		l.addHold(g, forms.ReleaseButton(s.Env, rd, g.Hold.Name, "/"), rd.Clock)
 	}
 	l.addExpiring(&summary.Expiring, rd.Clock)
 	return l.lines
 }
 
-func (l *problemList) addHold(g *status.HeldJobs, c view.Clock) {
+func (l *problemList) addHold(g *status.HeldJobs, buttons []forms.Button, c view.Clock) {
 	jobs := run.JobList(g.Jobs)
 	if g.Count > len(g.Jobs) {
 		jobs = view.Counted(g.Count, "job")
@@ -103,7 +104,7 @@ func (l *problemList) addHold(g *status.HeldJobs, c view.Clock) {
 	if g.Forgotten {
 		tone, line = view.Late, line+", and may be forgotten"
 	}
-	l.addLine("hold", tone, line, g.Text(c.Now, c.Short), forms.Advice{Text: `to end the hold, run "` + g.Command() + `"`})
+	l.addLine("hold", tone, line, g.Text(c.Now, c.Short), forms.Advice{Text: `to end the hold, run "` + g.Command() + `"`, Buttons: buttons})
 }
 
 func (l *problemList) addExpiring(expiring *status.Expiring, c view.Clock) {
