@@ -14,6 +14,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
+	"github.com/belfry-cron/belfry/internal/core/text/redact"
 )
 
 // crontab is a user's crontab as described in crontab(5): lines with five
@@ -386,16 +387,15 @@ func stdinOf(text string) string {
 // makes the name independent of other lines. If a command occurs several times,
 // the later names get a number.
 func (r *crontabReader) slug(command, stdin string) string {
-	const longest = 40
 	file := path.Base(r.source.name)
-	file = words(file[:strings.LastIndexByte(file, '.')], longest)
+	file = words(file[:strings.LastIndexByte(file, '.')], longestNamePart)
 	if file == "" {
 		file = "crontab"
 	}
-	program, args := CutWord(command)
-	readable := words(path.Base(program)+" "+args, longest)
-	if readable == "" {
-		readable = "job"
+	readable := readableName(command)
+	// Names appear in notices and metrics. The hash lacks the password too, or it could be guessed from that.
+	if harmless := redact.WithoutPasswords(command); readableName(harmless) != readable {
+		command, readable = harmless, readableName(harmless)
 	}
 	sum := sha256.Sum256([]byte(command + "\x00" + stdin))
 	name := file + "/" + readable + "-" + hex.EncodeToString(sum[:3])
@@ -404,6 +404,14 @@ func (r *crontabReader) slug(command, stdin string) string {
 		name = fmt.Sprintf("%s-%d", name, n)
 	}
 	return name
+}
+
+// longestNamePart bounds the parts of a name that come from the file's name and from the command.
+const longestNamePart = 40
+
+func readableName(command string) string {
+	program, args := CutWord(command)
+	return cmp.Or(words(path.Base(program)+" "+args, longestNamePart), "job")
 }
 
 // words returns the letters, digits, dots and underscores of text, with a dash
