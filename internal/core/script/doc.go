@@ -9,7 +9,8 @@
 // A shell only returns the exit code of its last command, so it hides the failure of "pg_dump | gzip". The options
 // -e and pipefail would show it, but they also change which commands run. A marked script runs the same commands
 // as the original, with the same variables, files and exit code. It only adds one thing: the first step that fails
-// without being handled writes its number and its exit code to a file.
+// without being handled writes its number and its exit code to a file. The one exception is a last "| grep -v",
+// whose code 1 becomes 0.
 //
 // Marks never add a line, so the shell's messages keep their line numbers. They are not printed by set -x.
 //

@@ -36,7 +36,40 @@ func (m *marker) handlingBy(next *syntax.Stmt) handling {
 	if f := m.functions[commandName(start)]; f != nil {
 		return max(handlingIn(start.Cmd), handlingIn(firstPart(f.bodies[0]).Cmd))
 	}
+	if m.passesCodeToProgram(start) {
+		return ignored
+	}
 	return handlingIn(start.Cmd)
+}
+
+// passesCodeToProgram recognises "curl $MONITOR/$?", which does nothing about a failure.
+func (m *marker) passesCodeToProgram(s *syntax.Stmt) bool {
+	if list := binaryOf(s, syntax.AndStmt, syntax.OrStmt); list != nil {
+		return m.passesCodeToProgram(list.X)
+	}
+	isProgram := m.functions[commandName(s)] == nil && m.runs(s, func(p program) bool { return !p.usesCode() })
+	return isProgram && handlingIn(s.Cmd) == checked
+}
+
+// isClosingExit reports whether next is an "exit 0" that has the script's last line to itself.
+// Many scripts end so by habit, which says nothing about the statement before.
+func (m *marker) isClosingExit(next *syntax.Stmt) bool {
+	isLast := next == m.file.Stmts[len(m.file.Stmts)-1]
+	if !isLast || !slices.Equal(wordsOf(next), []string{"exit", "0"}) {
+		return false
+	}
+	before := m.Text[:next.Pos().Offset()]
+	return strings.HasSuffix(strings.TrimRight(before, " \t"), "\n")
+}
+
+// testsCode recognises "[ $? -eq 24 ]".
+func (m *marker) testsCode(s *syntax.Stmt) bool {
+	isTest := among(commandName(s), "[ test")
+	switch s.Cmd.(type) {
+	case *syntax.TestClause, *syntax.ArithmCmd:
+		isTest = true
+	}
+	return isTest && !s.Negated && handlingIn(s.Cmd) == checked
 }
 
 // handlingIn looks for the variables that hold the last exit code. c may be nil.
@@ -68,7 +101,7 @@ func firstPart(s *syntax.Stmt) *syntax.Stmt {
 	case *syntax.Subshell:
 		list = c.Stmts
 	case *syntax.CaseClause:
-		return &syntax.Stmt{Cmd: &syntax.CallExpr{Args: []*syntax.Word{c.Word}}}
+		return &syntax.Stmt{Cmd: &syntax.TestClause{X: c.Word}}
 	case *syntax.ForClause, *syntax.FuncDecl:
 		return &syntax.Stmt{}
 	}
@@ -78,19 +111,42 @@ func firstPart(s *syntax.Stmt) *syntax.Stmt {
 	return firstPart(list[0])
 }
 
-// givesUp reports whether s ends with an exit that is not "exit 0", also in a function such as die.
-func (m *marker) givesUp(s *syntax.Stmt) bool {
+// lastOf returns the statement with which s ends, if s is a block or calls a function such as die. Otherwise it returns s.
+func (m *marker) lastOf(s *syntax.Stmt) *syntax.Stmt {
+	if block, ok := s.Cmd.(*syntax.Block); ok && len(block.Stmts) > 0 {
+		s = block.Stmts[len(block.Stmts)-1]
+	}
 	if f := m.functions[commandName(s)]; f != nil {
 		s = f.bodies[0]
 	}
 	if block, ok := s.Cmd.(*syntax.Block); ok && len(block.Stmts) > 0 {
 		s = block.Stmts[len(block.Stmts)-1]
 	}
-	return commandName(s) == "exit" && m.handlingBy(s) != excused
+	return s
 }
 
-func (m *marker) listGivesUp(list []*syntax.Stmt) bool {
-	return len(list) > 0 && m.givesUp(list[len(list)-1])
+// givesUp reports whether s ends with an exit that is not "exit 0".
+func (m *marker) givesUp(s *syntax.Stmt) bool {
+	last := m.lastOf(s)
+	return commandName(last) == "exit" && m.handlingBy(last) != excused
+}
+
+// givesUpAfterNegation is givesUp for what follows "! command". There, a plain exit returns 0.
+func (m *marker) givesUpAfterNegation(s *syntax.Stmt) bool {
+	return m.givesUp(s) && m.handlingBy(m.lastOf(s)) == ignored
+}
+
+// givesUpIfItFails reports whether the script gives up if the command in the condition of branch fails.
+func (m *marker) givesUpIfItFails(branch *syntax.IfClause) bool {
+	if len(branch.Cond) != 1 {
+		return false
+	}
+	if branch.Cond[0].Negated {
+		return len(branch.Then) > 0 && m.givesUpAfterNegation(branch.Then[len(branch.Then)-1])
+	}
+	otherwise := branch.Else
+	hasElse := otherwise != nil && len(otherwise.Cond) == 0 && len(otherwise.Then) > 0
+	return hasElse && m.givesUp(otherwise.Then[len(otherwise.Then)-1])
 }
 
 // mayAnswerNo reports whether s can end with an exit code that is no failure, because its last command is a
@@ -101,7 +157,7 @@ func (m *marker) mayAnswerNo(s *syntax.Stmt) bool {
 	}
 	switch c := s.Cmd.(type) {
 	case *syntax.CallExpr:
-		return m.callMayAnswerNo(c)
+		return m.callMayAnswerNo(s, c)
 	case *syntax.BinaryCmd:
 		hidesEarlierStages := c.Op == syntax.OrStmt || !m.pipefail
 		return c.Op == syntax.AndStmt || m.mayAnswerNo(c.Y) || !hidesEarlierStages && m.mayAnswerNo(c.X)
@@ -122,13 +178,13 @@ func (m *marker) listMayAnswerNo(list []*syntax.Stmt) bool {
 	return m.mayAnswerNo(last)
 }
 
-func (m *marker) callMayAnswerNo(c *syntax.CallExpr) bool {
+func (m *marker) callMayAnswerNo(s *syntax.Stmt, c *syntax.CallExpr) bool {
 	if len(c.Args) == 0 {
-		return contains(c, func(s *syntax.CmdSubst) bool { return m.listMayAnswerNo(s.Stmts) })
+		return contains(c, func(sub *syntax.CmdSubst) bool { return m.listMayAnswerNo(sub.Stmts) })
 	}
-	f := m.functions[c.Args[0].Lit()]
+	f := m.functions[literal(c.Args[0].Parts)]
 	if f == nil {
-		return m.programOf(c).answers() != nil
+		return m.redirectedProgram(s, c).answers() != nil
 	}
 	if !f.examined { // this also ends a recursion
 		f.examined = true

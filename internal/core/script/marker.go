@@ -19,7 +19,13 @@ type marker struct {
 	stale []*function
 
 	// These say what the script does anywhere in its text.
-	pipefail, lastpipe, errtrace, exportsFunctions, collectsBackground bool
+	pipefail, lastpipe, errtrace, errexit, exportsFunctions, collectsBackground, kills bool
+	// lenient has the parts of the text between "set +e" and "set -e", and the functions that those call.
+	lenient []span
+	ending  ending
+
+	// inLoopList is set while the list of a for loop is walked.
+	inLoopList bool
 
 	steps []markedStep
 }
@@ -37,8 +43,11 @@ type function struct {
 // markedStep is a step with its place in the text.
 type markedStep struct {
 	Step
+	span
 
-	from, to int
+	kind markKind
+	// operands is the text that the mark of a wait or a source expands again.
+	operands string
 	// alone says that the step has a process of its own, as a stage of a pipe has.
 	alone bool
 	// harmless has the exit codes that are no failure of this step.
@@ -48,6 +57,7 @@ type markedStep struct {
 // findSteps returns the steps of s, each before those inside it.
 func findSteps(s *Script) []markedStep {
 	m := newMarker(s)
+	m.findEnding()
 	m.list(s.file.Stmts, checked)
 	for len(m.stale) > 0 {
 		f := m.stale[0]
@@ -75,13 +85,19 @@ func newMarker(s *Script) *marker {
 		f := m.functions[d.Name.Value]
 		f.bodies = append(f.bodies, d.Body)
 	})
+	each(s.file, func(c *syntax.BinaryCmd) {
+		if c.Op == syntax.Pipe || c.Op == syntax.PipeAll {
+			m.noteFeeder(c)
+		}
+	})
 	options := program{args: slices.Clone(s.Options)}
-	waits, signals := false, strings.Contains(s.Text, "$!")
+	waits, signals := false, strings.Contains(s.Text, "$!") || strings.Contains(s.Text, "${!}")
 	each(s.file, func(stmt *syntax.Stmt) {
 		words := strings.Fields(m.head(stmt))
 		if len(words) == 0 {
 			return
 		}
+		m.kills = m.kills || m.runs(stmt, program.kills)
 		switch words[0] {
 		case "set", "shopt":
 			options.args = append(options.args, words[1:]...)
@@ -96,8 +112,19 @@ func newMarker(s *Script) *marker {
 	m.pipefail = options.has("pipefail")
 	m.lastpipe = options.has("lastpipe")
 	m.errtrace = options.has("errtrace") || options.hasFlag("E")
+	m.errexit = options.has("errexit") || options.hasFlag("e")
 	m.collectsBackground = waits && !signals
+	m.lenient = lenientParts(s.file)
 	return m
+}
+
+// noteFeeder notes the stage before the operator of a pipe. The parser puts the earlier stages into c.X.
+func (m *marker) noteFeeder(c *syntax.BinaryCmd) {
+	stage := c.X
+	if earlier := binaryOf(stage, syntax.Pipe, syntax.PipeAll); earlier != nil {
+		stage = earlier.Y
+	}
+	m.feedsPipe[stage] = true
 }
 
 // head returns the text of a simple command or a declaration, and "" for other statements.
@@ -140,7 +167,11 @@ func (m *marker) skip(n syntax.Node) {
 func (m *marker) list(stmts []*syntax.Stmt, last handling) {
 	for i, s := range stmts {
 		h := last
-		if i+1 < len(stmts) && last != handled {
+		switch {
+		case i+1 == len(stmts), last == handled:
+		case m.isClosingExit(stmts[i+1]):
+			h = ignored
+		default:
 			h = m.handlingBy(stmts[i+1])
 		}
 		m.statement(s, h)
@@ -179,45 +210,11 @@ func (m *marker) binary(c *syntax.BinaryCmd, h handling) {
 	switch c.Op {
 	case syntax.Pipe, syntax.PipeAll:
 		m.pipe(stagesOf(c), h)
-		return
 	case syntax.AndStmt:
-		m.statement(c.X, checked)
+		m.and(c, h)
 	case syntax.OrStmt:
-		// In "dump | gzip && echo ok || echo failed", neither branch learns of a failed dump.
-		if and, ok := c.X.Cmd.(*syntax.BinaryCmd); ok && and.Op == syntax.AndStmt {
-			m.statement(and.X, checked)
-			m.skip(and.Y)
-		} else if m.givesUp(c.Y) {
-			m.tested(c.X)
-		} else {
-			m.skip(c.X)
-		}
+		m.or(c, h)
 	}
-	m.statement(c.Y, h)
-}
-
-// tested walks a statement after whose failure the script gives up, as in "dump | gzip || exit 1". That test only
-// sees the last stage of a pipe, so the others count. They do not if the pipe asks a question, which they help to answer.
-func (m *marker) tested(s *syntax.Stmt) {
-	c, ok := s.Cmd.(*syntax.BinaryCmd)
-	isPipe := ok && (c.Op == syntax.Pipe || c.Op == syntax.PipeAll)
-	if isPipe && !m.mayAnswerNo(s) {
-		m.statement(s, checked)
-		return
-	}
-	m.skip(s)
-}
-
-func stagesOf(c *syntax.BinaryCmd) (stages []*syntax.Stmt) {
-	for _, side := range []*syntax.Stmt{c.X, c.Y} {
-		inner, ok := side.Cmd.(*syntax.BinaryCmd)
-		if ok {
-			stages = append(stages, stagesOf(inner)...)
-		} else {
-			stages = append(stages, side)
-		}
-	}
-	return stages
 }
 
 // pipe walks the stages of a pipe, whose exit code has the handling h.
@@ -238,10 +235,12 @@ func (m *marker) pipe(stages []*syntax.Stmt, h handling) {
 		switch isLast := i == len(stages)-1; {
 		case listsProcesses, s.Negated:
 			m.skip(s)
+		case m.ending.filters[s]:
+			m.skip(s)
+			m.steps = append(m.steps, m.stepAt(s, "grep", filterMark))
 		case isLast:
 			m.command(s, h, !m.lastpipe)
 		default:
-			m.feedsPipe[s] = true
 			m.command(s, earlier, true)
 		}
 	}
@@ -264,8 +263,7 @@ func (m *marker) compound(s *syntax.Stmt, h handling, alone bool) {
 	switch c := s.Cmd.(type) {
 	case *syntax.IfClause:
 		for branch := c; branch != nil; branch = branch.Else {
-			givesUpOtherwise := branch.Else != nil && len(branch.Else.Cond) == 0 && m.listGivesUp(branch.Else.Then)
-			if givesUpOtherwise && len(branch.Cond) == 1 {
+			if m.givesUpIfItFails(branch) {
 				m.tested(branch.Cond[0])
 				continue
 			}
@@ -275,6 +273,7 @@ func (m *marker) compound(s *syntax.Stmt, h handling, alone bool) {
 		m.list(c.Cond, handled)
 		h = max(inLoop(h), handlingIn(firstPart(s).Cmd))
 	case *syntax.ForClause:
+		m.loopList(c)
 		h = inLoop(h)
 	case *syntax.TimeClause:
 		if m.IsPOSIX() { // in dash, time is a program, which cannot run a group
@@ -284,6 +283,20 @@ func (m *marker) compound(s *syntax.Stmt, h handling, alone bool) {
 	for _, body := range bodiesOf(s.Cmd) {
 		m.list(body, h)
 	}
+}
+
+// loopList walks the substitutions in "for x in $(list)". The shell drops their exit codes.
+func (m *marker) loopList(c *syntax.ForClause) {
+	words, ok := c.Loop.(*syntax.WordIter)
+	if !ok {
+		return
+	}
+	outer := m.inLoopList
+	m.inLoopList = true
+	for _, item := range words.Items {
+		eachSubstitution(item, func(sub *syntax.CmdSubst) { m.substitution(sub, ignored) })
+	}
+	m.inLoopList = outer
 }
 
 // inLoop returns the handling of the last statement in a loop. The loop's exit code is only that of its last round.
@@ -304,6 +317,9 @@ func (m *marker) call(s *syntax.Stmt, c *syntax.CallExpr, h handling, alone bool
 	m.skip(c) // substitutions in the arguments
 	isFunction := m.functions[name] != nil
 	m.called(name, h)
+	if isFunction {
+		m.extendLenience(s, m.functions[name])
+	}
 	if isFunction || name == "trap" { // as in "retry upload"
 		for _, argument := range literals(c)[1:] {
 			m.called(argument, handled)
@@ -311,6 +327,8 @@ func (m *marker) call(s *syntax.Stmt, c *syntax.CallExpr, h handling, alone bool
 	}
 	printsOnly := (name == "echo" || name == "printf") && len(s.Redirs) == 0
 	switch {
+	case name == "wait" && !isFunction && !alone:
+		m.wait(s, c, h)
 	case h != ignored:
 	case isFunction:
 		keepsErrTrap := !alone || !m.errtrace
@@ -318,34 +336,95 @@ func (m *marker) call(s *syntax.Stmt, c *syntax.CallExpr, h handling, alone bool
 			m.add(s, name, alone, nil)
 		}
 	case !isNoStep(name) && !printsOnly:
-		p := m.programOf(c)
-		p.isSilenced = discardsErrors(s)
-		p.onlyPrints = !m.feedsPipe[s] && len(s.Redirs) == 1
+		if among(name, "source .") && !alone {
+			m.sourcedFile(s, c)
+		}
+		p := m.redirectedProgram(s, c)
 		m.add(s, p.label(), alone, p.answers())
 	}
 }
 
+// redirectedProgram returns the program of c, the command of s, with what becomes of its output.
+func (m *marker) redirectedProgram(s *syntax.Stmt, c *syntax.CallExpr) program {
+	p, to := m.programOf(c), m.streamsOf(s)
+	mayFindNothing := m.inLoopList && p.usualName() == "ls" // as in: for f in $(ls *.log)
+	p.isSilenced = to.stderr == discarded || mayFindNothing
+	p.onlyPrints = !m.feedsPipe[s] && to.stdout == ownStdout
+	return p
+}
+
+// wait walks "wait $ids", which only returns the exit code of the last process. A script that kills expects those
+// codes to be failures. 127 means that the shell no longer knows a process.
+func (m *marker) wait(s *syntax.Stmt, c *syntax.CallExpr, h handling) {
+	ids := c.Args[1:]
+	if len(ids) == 0 || m.kills || h > checked || m.programOf(c).hasFlag("nfp") {
+		return
+	}
+	operands, ok := m.repeatable(ids)
+	if ok {
+		step := m.stepAt(s, "wait", waitMark)
+		step.operands = operands
+		m.keep(s, step)
+	}
+	if h == ignored {
+		m.add(s, "wait", false, []int{127})
+	}
+}
+
+// sourcedFile marks a source whose file may be missing. Its exit code cannot tell, because 1 may also be the answer
+// of the file's last command.
+func (m *marker) sourcedFile(s *syntax.Stmt, c *syntax.CallExpr) {
+	if len(c.Args) < 2 || m.discardsErrors(s) {
+		return
+	}
+	file, ok := m.repeatable(c.Args[1:2])
+	if ok && !strings.HasPrefix(file, "-") {
+		step := m.stepAt(s, commandName(s), sourceMark)
+		step.operands = file
+		m.keep(s, step)
+	}
+}
+
+// repeatable returns the text of words, and whether a mark may expand it a second time.
+func (m *marker) repeatable(words []*syntax.Word) (text string, ok bool) {
+	text = m.Text[spanOf(words[0]).from:spanOf(words[len(words)-1]).to]
+	return text, !strings.ContainsAny(text, "(`<>\n")
+}
+
 // assignments walks the command substitutions in the values of variables.
 func (m *marker) assignments(s *syntax.Stmt, h handling, alone bool) {
-	syntax.Walk(s.Cmd, func(n syntax.Node) bool {
-		sub, ok := n.(*syntax.CmdSubst)
-		if !ok || len(sub.Stmts) == 0 {
-			return true
+	eachSubstitution(s.Cmd, func(sub *syntax.CmdSubst) {
+		m.substitution(sub, h)
+		countsAsWhole := !m.canMarkInside(sub) && h == ignored && !m.mayAnswerNo(s)
+		if countsAsWhole {
+			m.add(s, cmp.Or(commandName(sub.Stmts[0]), "a command substitution"), alone, nil)
 		}
-		first := sub.Stmts[0]
-		switch {
-		case !m.canMarkInside(sub):
-			m.skip(sub)
-			if h == ignored && !m.mayAnswerNo(s) {
-				m.add(s, cmp.Or(commandName(first), "a command substitution"), alone, nil)
-			}
-		case len(sub.Stmts) == 1 && !first.Negated && !first.Background:
-			m.command(first, h, true)
-		default:
-			m.list(sub.Stmts, h)
-		}
-		return false
 	})
+}
+
+// eachSubstitution calls visit for the outermost command substitutions in root that are not empty.
+func eachSubstitution(root syntax.Node, visit func(*syntax.CmdSubst)) {
+	syntax.Walk(root, func(n syntax.Node) bool {
+		sub, ok := n.(*syntax.CmdSubst)
+		if ok && len(sub.Stmts) > 0 {
+			visit(sub)
+		}
+		return !ok
+	})
+}
+
+// substitution walks the commands of sub, whose exit code has the handling h.
+func (m *marker) substitution(sub *syntax.CmdSubst, h handling) {
+	first := sub.Stmts[0]
+	listsProcesses := contains(sub, func(s *syntax.Stmt) bool { return m.runs(s, program.listsProcesses) })
+	switch {
+	case listsProcesses, !m.canMarkInside(sub):
+		m.skip(sub)
+	case len(sub.Stmts) == 1 && !first.Negated && !first.Background:
+		m.command(first, h, true)
+	default:
+		m.list(sub.Stmts, h)
+	}
 }
 
 // canMarkInside reports whether marks are safe in a substitution. Between backquotes, the parser's positions leave
@@ -355,13 +434,27 @@ func (m *marker) canMarkInside(sub *syntax.CmdSubst) bool {
 	return !hasEscapes && !contains(sub, func(r *syntax.Redirect) bool { return r.Op == syntax.Hdoc || r.Op == syntax.DashHdoc })
 }
 
-// add makes s a step. It ends with its last redirection, but before the text of a here-document.
+// add makes s a step with the usual mark.
 func (m *marker) add(s *syntax.Stmt, name string, alone bool, harmless []int) {
-	from, to := s.Cmd.Pos().Offset(), s.Cmd.End().Offset()
-	for _, r := range s.Redirs {
-		from = min(from, r.Pos().Offset())
-		to = max(to, r.Word.End().Offset())
+	step := m.stepAt(s, name, usualMark)
+	step.alone, step.harmless = alone, harmless
+	m.keep(s, step)
+}
+
+// keep adds the step of s, unless the script expects that to fail. Even then, it cannot see the earlier stages of a pipe.
+func (m *marker) keep(s *syntax.Stmt, step markedStep) {
+	if m.feedsPipe[s] || !m.isLenient(s) {
+		m.steps = append(m.steps, step)
 	}
-	step := Step{Line: int(s.Pos().Line()), Program: name}
-	m.steps = append(m.steps, markedStep{Step: step, from: int(from), to: int(to), alone: alone, harmless: harmless})
+}
+
+// stepAt returns s as a step. It ends with its last redirection, but before the text of a here-document.
+func (m *marker) stepAt(s *syntax.Stmt, name string, kind markKind) markedStep {
+	place := spanOf(s.Cmd)
+	for _, r := range s.Redirs {
+		place.from = min(place.from, spanOf(r).from)
+		place.to = max(place.to, spanOf(r.Word).to)
+	}
+	step := Step{Line: int(s.Pos().Line()), Program: name, InLastPipe: m.ending.lastPipe[s], offset: place.from}
+	return markedStep{Step: step, span: place, kind: kind}
 }

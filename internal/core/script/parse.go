@@ -3,6 +3,7 @@ package script
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
@@ -101,19 +102,97 @@ func contains[T syntax.Node](root syntax.Node, matches func(T) bool) (found bool
 	return found
 }
 
-// literals returns the words of a simple command. A word with quotes or variables is empty.
+// literals returns the words of a simple command, without their quotes. A word with a variable is empty.
 func literals(c *syntax.CallExpr) []string {
 	words := make([]string, len(c.Args))
 	for i, word := range c.Args {
-		words[i] = word.Lit()
+		words[i] = literal(word.Parts)
 	}
 	return words
+}
+
+func literal(parts []syntax.WordPart) string {
+	var text strings.Builder
+	for _, part := range parts {
+		switch part := part.(type) {
+		case *syntax.Lit:
+			text.WriteString(part.Value)
+		case *syntax.SglQuoted:
+			text.WriteString(part.Value)
+		case *syntax.DblQuoted:
+			inner := literal(part.Parts)
+			if inner == "" && len(part.Parts) > 0 {
+				return ""
+			}
+			text.WriteString(inner)
+		default:
+			return ""
+		}
+	}
+	return text.String()
+}
+
+// wordsOf returns the literals of a statement that is a simple command, or nil.
+func wordsOf(s *syntax.Stmt) []string {
+	c, ok := s.Cmd.(*syntax.CallExpr)
+	if !ok {
+		return nil
+	}
+	return literals(c)
 }
 
 // commandName returns the first word of a statement that is a simple command, or "".
 func commandName(s *syntax.Stmt) string {
 	if c, ok := s.Cmd.(*syntax.CallExpr); ok && len(c.Args) > 0 {
-		return c.Args[0].Lit()
+		return literal(c.Args[0].Parts)
 	}
 	return ""
 }
+
+// binaryOf returns the command of s if that joins two others with one of the operators, or nil.
+func binaryOf(s *syntax.Stmt, operators ...syntax.BinCmdOperator) *syntax.BinaryCmd {
+	c, ok := s.Cmd.(*syntax.BinaryCmd)
+	if !ok || !slices.Contains(operators, c.Op) {
+		return nil
+	}
+	return c
+}
+
+// pipeOf returns the stages of s, or nil if it is no pipe.
+func pipeOf(s *syntax.Stmt) []*syntax.Stmt {
+	c := binaryOf(s, syntax.Pipe, syntax.PipeAll)
+	if c == nil {
+		return nil
+	}
+	return stagesOf(c)
+}
+
+func stagesOf(c *syntax.BinaryCmd) (stages []*syntax.Stmt) {
+	for _, side := range []*syntax.Stmt{c.X, c.Y} {
+		inner, ok := side.Cmd.(*syntax.BinaryCmd)
+		if ok {
+			stages = append(stages, stagesOf(inner)...)
+		} else {
+			stages = append(stages, side)
+		}
+	}
+	return stages
+}
+
+// groupOf returns the statements of s if it is { } or ( ), or nil.
+func groupOf(s *syntax.Stmt) []*syntax.Stmt {
+	switch c := s.Cmd.(type) {
+	case *syntax.Block:
+		return c.Stmts
+	case *syntax.Subshell:
+		return c.Stmts
+	}
+	return nil
+}
+
+// span is a part of the text, in bytes.
+type span struct{ from, to int }
+
+func spanOf(n syntax.Node) span { return span{int(n.Pos().Offset()), int(n.End().Offset())} }
+
+func (s span) has(offset int) bool { return s.from <= offset && offset < s.to }

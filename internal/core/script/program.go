@@ -76,31 +76,45 @@ func (s *Script) programOf(c *syntax.CallExpr) program {
 	}
 }
 
-// discardsErrors reports whether s has 2>/dev/null, or >/dev/null 2>&1.
-func discardsErrors(s *syntax.Stmt) bool {
-	discarded := map[string]bool{}
-	for _, r := range s.Redirs {
-		stream := "1"
-		if r.N != nil {
-			stream = r.N.Value
-		}
-		switch r.Op { //nolint:exhaustive // the others are for input, or rare
-		case syntax.RdrOut, syntax.AppOut:
-			discarded[stream] = r.Word.Lit() == "/dev/null"
-		case syntax.DplOut:
-			discarded[stream] = discarded[r.Word.Lit()]
-		}
-	}
-	return discarded["2"]
-}
-
-// label returns the name for a message.
+// label returns the name for a message, such as "tar" or "git push".
 func (p program) label() string {
 	if len(p.name) > maxProgramName || strings.ContainsAny(p.name, " \t\n()`") {
 		return "a program"
 	}
-	return p.name
+	return strings.TrimSpace(p.name + " " + p.subcommand())
 }
+
+// subcommand returns "push" for "git -C notes push origin". It returns "" for programs and options that it does not
+// know, because the word could then be a password.
+func (p program) subcommand() string {
+	const (
+		programs = "git gh hg svn docker docker-compose podman kubectl helm terraform systemctl restic borg kopia rclone zfs zpool btrfs " +
+			"aws az gcloud gsutil apt apt-get dnf yum apk snap npm yarn pip pip3 uv composer bundle cargo go certbot wp"
+		valued = "-C -c -H -n -r -R --config --context --git-dir --kubeconfig --namespace --profile --region --repo --work-tree"
+		flags  = "-q -qq -v -y --no-pager --quiet --user --verbose --yes"
+	)
+	if !among(p.usualName(), programs) {
+		return ""
+	}
+	for i := 0; i < len(p.args); i++ {
+		arg := p.args[i]
+		hasOwnValue := strings.HasPrefix(arg, "--") && strings.Contains(arg, "=")
+		isWord := len(arg) <= maxProgramName && strings.Trim(arg, "abcdefghijklmnopqrstuvwxyz3-") == ""
+		switch {
+		case among(arg, valued):
+			i++
+		case among(arg, flags), hasOwnValue:
+		case isWord && !strings.HasPrefix(arg, "-"):
+			return arg
+		default:
+			return ""
+		}
+	}
+	return ""
+}
+
+// among reports whether word is one of a list of words that spaces separate.
+func among(word, list string) bool { return slices.Contains(strings.Fields(list), word) }
 
 // usualName returns "grep" for $GREP too.
 func (p program) usualName() string { return strings.ToLower(strings.Trim(p.name, "${}")) }
@@ -163,7 +177,8 @@ func (p program) ownAnswers() []int {
 	case "mountpoint":
 		return []int{1, 32}
 	case "git":
-		if p.has("grep", "--exit-code", "check-ignore", "--is-ancestor", "--get") || p.hasQuietDiff() {
+		mayHaveNothingToDo := p.subcommand() == "commit"
+		if p.has("grep", "--exit-code", "check-ignore", "--is-ancestor", "--get") || p.hasQuietDiff() || mayHaveNothingToDo {
 			return no
 		}
 	case "jq":
@@ -189,13 +204,40 @@ func (p program) hasQuietDiff() bool {
 	return p.has("diff", "diff-index", "diff-files") && p.has("--quiet")
 }
 
+// probes reports whether p usually asks a question when it stands before &&. Without -p, mkdir takes a lock.
+func (p program) probes() bool {
+	isFlag := strings.HasPrefix(p.name, "$") && len(p.args) == 0
+	if p.usualName() == "mkdir" {
+		return !p.hasFlag("p") && !p.has("--parents")
+	}
+	return isFlag || among(p.usualName(), "ping ping6 nc ncat netcat flock ls stat false")
+}
+
+// isFilter reports whether p is a "grep -v" that prints the other lines.
+func (p program) isFilter() bool {
+	inverts := p.hasFlag("v") || p.has("--invert-match")
+	asks := p.hasFlag("qc") || p.has("--quiet", "--silent", "--count")
+	return p.isGrep() && inverts && !asks && !p.listsProcesses()
+}
+
+// kills reports whether p sends signals, itself or in a trap.
+func (p program) kills() bool {
+	inTrap := p.name == "trap" && strings.Contains(strings.Join(p.args, " "), "kill")
+	return inTrap || among(p.usualName(), "kill pkill killall")
+}
+
+// usesCode reports whether p acts on an exit code among its arguments, or shows it. Other programs only pass it on.
+func (p program) usesCode() bool {
+	return isNoStep(p.name) || isDeclaration(p.name) || among(p.name, "echo printf test [ expr let eval source .")
+}
+
 // stopsReading reports whether p may exit before the end of its input.
 func (p program) stopsReading() bool {
 	stopsAtMatch := p.hasFlag("qm") || p.has("--quiet", "--silent")
 	return p.usualName() == "head" || p.isGrep() && stopsAtMatch
 }
 
-// listsProcesses reports whether p would see the shells that marks add to a pipe.
+// listsProcesses reports whether p would see the shells that marks add to a pipe or a substitution.
 func (p program) listsProcesses() bool {
 	return slices.Contains([]string{"ps", "pgrep", "pidof"}, p.usualName())
 }

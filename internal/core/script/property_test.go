@@ -26,6 +26,7 @@ func (g *generator) simple() string {
 		"ok", "fail", "fail 2", "false", "true", "echo text", `echo "code $?"`, `echo "$v $# $1"`, "echo line >>file", ">empty",
 		"echo error >&2", "v=changed", "grep -c x /dev/null", "test -e file", "mkdir -p folder", "missing-program", "set -e", "set +e",
 		"set -- a b", "exit 3", `echo "$-"`, "cat /dev/null >copy 2>&1", "v=$(fail 4)", "v=`echo quoted`", "eval 'fail; v=eval'",
+		". /dev/null", "{ fail 3 || [ $? = 2 ]; }", `ok "$?"`, "{ fail 3 & p=$!; ok & wait $p $!; }", "for w in $(fail 2); do ok; done",
 	}, g.functions...)...)
 }
 

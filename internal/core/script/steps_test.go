@@ -103,7 +103,9 @@ func (b bench) runMarked(t require.TestingT, shell, text string, succeed ...int)
 // requireFailures runs each script with and without marks. A failure is the line, the program and the exit code.
 func requireFailures(t *testing.T, shell string, failures map[string]string) {
 	t.Helper()
-	b := newBench(t, map[string]string{"sudo": `shift 2; exec "$@"`})
+	programs := standIns()
+	programs["sudo"] = `shift 2; exec "$@"`
+	b := newBench(t, programs)
 	for text, want := range failures {
 		plain := b.run(t, []string{shell, "-c", text})
 		marked, failure := b.runMarked(t, shell, text)
@@ -122,6 +124,8 @@ func TestHiddenFailures(t *testing.T) {
 			"fail | cat && ok":                                         "1 fail 1",
 			"cd . && fail | cat && echo good || echo bad":              "1 fail 1",
 			"fail | cat\nif [ $? -ne 0 ]; then echo bad; fi":           "1 fail 1",
+			"fail && ok; ok":                                           "1 fail 1",
+			"fail & wait $!; ok":                                       "1 wait 1",
 			"ok && fail; ok":                                           "1 fail 1",
 			"fail || fail 2; ok":                                       "1 fail 2",
 			"for n in 5 0; do\nfail $n\ndone":                          "2 fail 5",
@@ -169,7 +173,7 @@ func TestHandledFailures(t *testing.T) {
 		for _, text := range []string{
 			"fail", "cd . && fail", "ok; fail", "ok | fail",
 			"if fail | cat; then ok; fi; ok", "while fail; do ok; done; ok", "! fail; ok",
-			"fail && ok; ok", "fail || ok; ok", "fail | cat || true", "{ fail; ok; } || true",
+			"fail || ok; ok", "fail | cat || true", "{ fail; ok; } || true",
 			"fail; echo $?", "fail; rc=$?; ok", "fail; case $? in *) ok;; esac", "fail; exit", "fail; true", "fail | cat; exit 0",
 			"if ok; then fail; fi; rc=$?", "x=$(fail) || x=none; ok", "x=$(fail); echo $?", "echo \"$(fail)\"; ok",
 			"check() { [ $? = 0 ] || echo bad; }; fail; check; ok",
@@ -184,7 +188,7 @@ func TestHandledFailures(t *testing.T) {
 			"ls -t *.none 2>/dev/null | tail -n +6", "ls missing >/dev/null 2>&1; ok",
 			"rm missing 2>/dev/null; mkdir . 2>/dev/null; x=$(cat missing 2>/dev/null); ok",
 			"fail | cat || exit 0", "fail | cat || echo no", "{ fail; ok; } | grep -q '' || exit 1", "(fail | cat || exit 1) || true",
-			"fail & ok", "fail & wait $!; ok",
+			"fail & ok",
 		} {
 			scripts[text] = ""
 		}
@@ -199,7 +203,7 @@ func TestBashFeatures(t *testing.T) {
 	requireFailures(t, "bash", map[string]string{
 		"fail 2 | cat; echo ${PIPESTATUS[0]}":                                  "",
 		"set -o pipefail; grep x /dev/null | wc -l; ok":                        "",
-		"set -o pipefail; fail | cat && ok; ok":                                "",
+		"set -o pipefail; fail | cat && ok; ok":                                "1 fail 1",
 		"set -o pipefail; fail 2 | cat; ok":                                    "1 fail 2",
 		"mkdir d; cd $_; pwd; fail; ok":                                        "1 fail 1",
 		"[[ a = b ]]; ((0)); let 0; ok":                                        "",

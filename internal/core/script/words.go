@@ -2,6 +2,7 @@ package script
 
 import (
 	"path"
+	"slices"
 	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
@@ -35,8 +36,8 @@ func (s *Script) Words() (words []string) {
 func unquoted(w *syntax.Word) string {
 	var text strings.Builder
 	for _, part := range w.Parts {
-		if literal, ok := part.(*syntax.Lit); ok {
-			text.WriteString(literal.Value)
+		if plain, ok := part.(*syntax.Lit); ok {
+			text.WriteString(plain.Value)
 		} else {
 			text.WriteByte('_')
 		}
@@ -66,3 +67,25 @@ func (s *Script) LeavesBackground() (left bool) {
 }
 
 func isSetsid(l *syntax.Lit) bool { return path.Base(l.Value) == "setsid" }
+
+// SkipsExitTrap reports whether the script has a trap for EXIT, and none for a signal, such as "SIGTERM". When that
+// signal ends dash or BusyBox's sh, they do not run the former.
+func (s *Script) SkipsExitTrap(signal string) bool {
+	name := strings.TrimPrefix(signal, "SIG")
+	number := map[string]string{"HUP": "1", "INT": "2", "QUIT": "3", "TERM": "15"}[name]
+	var onExit, onSignal bool
+	each(s.file, func(stmt *syntax.Stmt) {
+		words := slices.DeleteFunc(wordsOf(stmt), func(word string) bool { return word == "--" })
+		setsTrap := len(words) > 2 && words[0] == "trap" && words[1] != "-"
+		if !setsTrap {
+			return
+		}
+		for _, condition := range words[2:] {
+			condition = strings.TrimPrefix(strings.ToUpper(condition), "SIG")
+			isComputed := condition == ""
+			onExit = onExit || condition == "EXIT" || condition == "0"
+			onSignal = onSignal || condition == name || condition == number || isComputed
+		}
+	})
+	return onExit && !onSignal
+}
