@@ -53,6 +53,7 @@ const (
 	StarMinute        Code = "BF044"
 	BashOnly          Code = "BF045"
 	UncheckedSteps    Code = "BF046"
+	SkippedTrap       Code = "BF047"
 )
 
 // FailsStrict reports whether validate --strict fails on the lint. The list is closed, so that a file
@@ -129,6 +130,7 @@ func Lints() []Lint {
 		{StarMinute, Warning, "due every minute of separate hours or days"},
 		{BashOnly, Warning, "a command for sh has syntax that needs bash"},
 		{UncheckedSteps, Warning, "the steps of a script cannot be checked"},
+		{SkippedTrap, Warning, "sh skips an EXIT trap at a timeout"},
 	}
 }
 

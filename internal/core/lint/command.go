@@ -19,6 +19,7 @@ func (c *checker) command(s *subject) {
 	text, open := line.shell.Text, line.openQuote()
 	c.background(s, &line)
 	c.bashOnly(s, &line)
+	c.skippedTrap(s, &line)
 	explained := c.doubts(s, text, open != 0)
 	switch {
 	case explained:

@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -82,6 +83,18 @@ func (c *checker) bashOnly(s *subject, line *commandLine) {
 		hint = "write the command as one string, and set shell: bash"
 	}
 	c.found(s, BashOnly, "command", fmt.Sprintf("%s needs bash, but the command runs in %s", construct, line.shell.Shell), hint)
+}
+
+// skippedTrap finds a cleanup that does not run when a timeout stops the script. Bash runs it, but dash does not.
+func (c *checker) skippedTrap(s *subject, line *commandLine) {
+	if line.parsed == nil || !line.shell.IsPOSIX() || s.Timeout == 0 {
+		return
+	}
+	signal := cmp.Or(string(s.StopSignal), "SIGTERM")
+	if line.parsed.SkipsExitTrap(signal) {
+		c.found(s, SkippedTrap, "command", line.shell.Shell+" does not run the EXIT trap when the timeout stops the script",
+			fmt.Sprintf("add the line: trap 'exit 1' %s", strings.TrimPrefix(signal, "SIG")))
+	}
 }
 
 // uncheckedSteps finds scripts that run without the check of their steps.
