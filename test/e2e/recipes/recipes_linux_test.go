@@ -65,7 +65,8 @@ func TestRestic(t *testing.T) {
 	require.Equal(t, "1,42", m.sh(withRestic+"restic --quiet dump latest /srv/shop/orders.csv"))
 
 	m.sh("truncate -s 500G shop/large")
-	m.cancelWhen("restic", "the lock", `[ -n "$(ls repository/locks | grep -v tmp)" ]`)
+	// restic writes its lock a moment before it registers it for removal. It has done both when it reads the files.
+	m.cancelWhen("restic", "the backup under its lock", `[ -n "$(ls repository/locks)" ] && ls -l /proc/[0-9]*/fd 2>/dev/null | grep -q /shop/large`)
 	require.Empty(t, m.sh("ls repository/locks"))
 
 	m.sh("sed -i s/correct-horse-9/wrong-horse-9/ backup/restic.env")
@@ -114,7 +115,7 @@ func TestGitGC(t *testing.T) {
 	require.Equal(t, "1", m.sh(packs))
 
 	m.sh("mkdir git/broken.git; " + twoPacks)
-	m.requireFailure("git-gc", "line 2: git exited with 128.*not a git repository")
+	m.requireFailure("git-gc", "line 2: git gc exited with 128.*not a git repository")
 	require.Equal(t, "1", m.sh(packs))
 }
 
