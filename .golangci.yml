@@ -242,6 +242,7 @@ linters:
             - github.com/belfry-cron/belfry/internal/worker/output$
             - github.com/belfry-cron/belfry/internal/worker/executor$
             - github.com/belfry-cron/belfry/internal/worker/executor/shim$
+            - github.com/belfry-cron/belfry/internal/worker/keeper$
             - github.com/belfry-cron/belfry/internal/worker/outputlog$
             - github.com/belfry-cron/belfry/internal/worker/secret$
           deny: *worker-layers

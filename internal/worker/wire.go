@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/worker/output"
 	"github.com/belfry-cron/belfry/internal/worker/reporting"
 	"github.com/belfry-cron/belfry/internal/worker/running"
+	"github.com/belfry-cron/belfry/internal/worker/status"
 )
 
 // wire creates the parts of the worker from the bottom layer up, and gives each what it uses. It starts nothing.
@@ -22,12 +23,13 @@ import (
 func (w *worker) wire(lanes int) error {
 	reporter := w.newReporter()
 	out := w.newOutput()
-	heartbeater, err := w.newHeartbeater(lanes, out)
+	daemons := status.OpenDaemons(status.DaemonsFile(w.topics.Installation, w.o.Name), w.o.Log)
+	heartbeater, err := w.newHeartbeater(lanes, out, daemons)
 	if err != nil {
 		return err
 	}
 	w.heartbeater = heartbeater
-	w.runner = w.newRunner(reporter, out)
+	w.runner = w.newRunner(reporter, out, daemons)
 	w.follower = w.newFollower(reporter)
 	w.claimers = w.newClaimers(reporter, heartbeater)
 	w.loop = w.newLoop(lanes, reporter, heartbeater, w.runner)
@@ -61,7 +63,7 @@ func (w *worker) newOutput() *output.Writer {
 	})
 }
 
-func (w *worker) newHeartbeater(lanes int, out *output.Writer) (*heartbeats.Heartbeater, error) {
+func (w *worker) newHeartbeater(lanes int, out *output.Writer, daemons *status.Daemons) (*heartbeats.Heartbeater, error) {
 	o := &w.o
 	fixed := member.Heartbeat{
 		ID: o.Name, Role: member.RoleWorker, Host: o.Host, Version: o.Version, Zones: o.Zones, StartedAt: w.self.StartedAt.UTC().Round(0),
@@ -77,6 +79,7 @@ func (w *worker) newHeartbeater(lanes int, out *output.Writer) (*heartbeats.Hear
 		Queues:        w.status.Queues,
 		Summary:       &w.status.Summary,
 		Output:        out,
+		Daemons:       daemons,
 		Acks:          &w.status.Acks,
 		Inbox:         w.inbox,
 		LastHeartbeat: w.lastHeartbeat,
@@ -85,7 +88,7 @@ func (w *worker) newHeartbeater(lanes int, out *output.Writer) (*heartbeats.Hear
 	})
 }
 
-func (w *worker) newRunner(reporter *reporting.Reporter, out *output.Writer) *running.Runner {
+func (w *worker) newRunner(reporter *reporting.Reporter, out *output.Writer, daemons *status.Daemons) *running.Runner {
 	o, commands := &w.o, &w.o.Commands
 	shims := running.ShimConfig{
 		Owner:     shim.Owner{Installation: w.topics.Installation, Worker: o.Name},
@@ -107,6 +110,7 @@ func (w *worker) newRunner(reporter *reporting.Reporter, out *output.Writer) *ru
 		Control:             &w.status.Control,
 		Self:                w.self,
 		Commands:            &w.status.Commands,
+		Daemons:             daemons,
 		Inbox:               w.inbox,
 		LastHeartbeat:       w.lastHeartbeat,
 		Reporter:            reporter,

@@ -137,6 +137,7 @@ func Check(f *Facts) []topicadmin.Finding {
 		{expectedCheck, jobs && len(onHosts) > 0, onHosts},
 		{slotsCheck, members && jobs && !f.kafkaDelaysRuns(), checkOverdueRuns(f)},
 		{SharesCheck, members && checkShares(f) != nil, checkShares(f)},
+		{DaemonsCheck, members && checkDaemons(f) != nil, checkDaemons(f)},
 		{asideCheck, jobs, checkJobsSetAside(f)},
 		{needsCheck, jobs && f.Graph != nil, append(checkNeeds(f), checkBlockedJobs(f)...)},
 	} {

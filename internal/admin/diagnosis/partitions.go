@@ -23,7 +23,7 @@ const (
 // Blocks reports whether a finding keeps jobs from running or changing, and so makes the status an error. A worker without a
 // partition or with an unhealthy executor does not: the jobs that need just that worker have a finding of their own.
 func Blocks(f topicadmin.Finding) bool {
-	return f.Problem != "" && !slices.Contains([]string{partitionsCheck, ExecutorsCheck, PartsCheck, MemoryCheck, SharesCheck, outputCheck, expectedCheck, NoticesCheck}, f.Check)
+	return f.Problem != "" && !slices.Contains([]string{partitionsCheck, ExecutorsCheck, PartsCheck, MemoryCheck, SharesCheck, DaemonsCheck, outputCheck, expectedCheck, NoticesCheck}, f.Check)
 }
 
 // checkPartitions returns a problem for each cluster that has more workers than its queues have

@@ -29,6 +29,7 @@ type Counts struct {
 	Partial     int `json:"partial,omitzero" required:"false" doc:"Jobs whose last run failed on a host, or was skipped while it waited for other hosts or a lock."`
 	Undelivered int `json:"notice_problems,omitzero" required:"false" doc:"Problems that keep notices from arriving."`
 	AtShare     int `json:"at_share,omitzero" required:"false" doc:"Jobs that have stuck runs, or have used up their budget of output. One with both counts twice."`
+	WithDaemons int `json:"with_daemons,omitzero" required:"false" doc:"Jobs that have living daemons from three or more runs on one worker."`
 	PartsDown   int `json:"parts_down,omitzero" required:"false" doc:"Optional parts that do not work, such as the history or single sign-on."`
 
 	ShortOfMemory bool `json:"short_of_memory,omitzero" required:"false" doc:"A worker delays starts because it is short of memory."`
@@ -80,6 +81,7 @@ func (c *Counts) sentences() (worse, warn []string) {
 		failures = "At least " + failures
 	}
 	warn = appendCount(warn, c.AtShare, "1 job has stuck runs or too much output.", "%d jobs have stuck runs or too much output.")
+	warn = appendCount(warn, c.WithDaemons, "The daemons of 1 job are piling up.", "The daemons of %d jobs are piling up.")
 	warn = appendCount(warn, c.Stalled, "1 job is stalled.", "%d jobs are stalled.")
 	warn = appendCount(warn, c.Forgotten, "1 job is held, and its hold may be forgotten.", "%d jobs are held, and their holds may be forgotten.")
 	warn = appendCount(warn, c.Partial,

@@ -170,6 +170,8 @@ func countWarnings(s *Status) {
 			hooksAreDown = hooksAreDown || !topicadmin.Finding(p).IsUnchecked()
 		case diagnosis.SharesCheck:
 			s.Counts.AtShare++
+		case diagnosis.DaemonsCheck:
+			s.Counts.WithDaemons++
 		case diagnosis.MemoryCheck:
 			s.Counts.ShortOfMemory = true
 		}

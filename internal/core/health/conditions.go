@@ -105,7 +105,7 @@ func AboutRun(when job.When, a *jobstate.Active, state run.State) Condition {
 // AboutEnd describes a, whose end is ev.
 func AboutEnd(when job.When, a *jobstate.Active, ev *run.Event) Condition {
 	c := AboutRun(when, a, ev.State)
-	c.Reason, c.Outcome = ev.Reason, ev.Outcome
+	c.Reason, c.Outcome = ev.Reason, ev.Outcome.WithoutPrintedError()
 	c.New = true
 	return c
 }

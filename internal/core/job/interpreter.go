@@ -28,8 +28,14 @@ func (a *Action) Interpreter() []string {
 	return strings.Fields(chosen)
 }
 
+// IsScriptFile reports whether the command begins with #!. It then runs as a file, also in a shell.
+func (a *Action) IsScriptFile() bool {
+	return len(a.Interpreter()) > 0 && strings.HasPrefix(a.Command[2], "#!")
+}
+
 // Arguments returns the program and the arguments with which the command starts. If its interpreter is no shell,
 // the caller must write file to disk and append the path, because interpreters differ in how they take text.
+// A shell gets the text with -c, which the caller replaces if the command IsScriptFile.
 func (a *Action) Arguments() (args []string, file string) {
 	interpreter := a.Interpreter()
 	switch {

@@ -90,4 +90,5 @@ func (b *Heartbeat) ConcealJobs(hidden func(job string) bool) {
 		slots.Stuck = slices.DeleteFunc(slices.Clone(slots.Stuck), func(s StuckJob) bool { return hidden(s.Job) })
 	}
 	b.OverBudget = slices.DeleteFunc(slices.Clone(b.OverBudget), hidden)
+	b.Daemons = slices.DeleteFunc(slices.Clone(b.Daemons), func(d JobDaemons) bool { return hidden(d.Job) })
 }

@@ -148,6 +148,8 @@ type Heartbeat struct {
 	OutputDenied bool `json:"output_denied,omitzero" required:"false"`
 	// OverBudget has the first of the jobs that have lately lost output, because they print more than their budget.
 	OverBudget []string `json:"over_budget,omitempty" bound:"member.MaxLimitedJobs,job.MaxName"`
+	// Daemons has the first of the jobs whose daemons pile up on the worker.
+	Daemons []JobDaemons `json:"daemons,omitempty" bound:"member.MaxLimitedJobs"`
 	// Unlisted is the number of runs that the worker holds beside those listed by key. If it is
 	// not 0, no reader may conclude that the worker does not hold a run.
 	Unlisted int `json:"unlisted,omitzero" bound:"count"`
@@ -161,6 +163,15 @@ type Heartbeat struct {
 	EndedFrom int64 `json:"ended_from,omitzero" required:"false" bound:"count"`
 
 	Unknown map[string]any `json:",embed"`
+}
+
+// JobDaemons describes the living daemons that the runs of a job have left on a worker.
+type JobDaemons struct {
+	Job string `json:"job" bound:"job.MaxName"`
+	// Runs is the number of runs that have left them.
+	Runs int `json:"runs" bound:"count"`
+	// Programs has their first names, as in "nginx, ssh-agent".
+	Programs string `json:"programs" bound:"maxText"`
 }
 
 // MaxHealthText bounds a value of Heartbeat.Unhealthy, in bytes.

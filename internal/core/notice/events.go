@@ -123,7 +123,7 @@ func (j Job) Printed(a *jobstate.Active, outcome *run.Outcome, now time.Time) Re
 	s := j.sender(now)
 	if j.Watched() && outcome.OutputBytes > 0 && j.State.Watches(a) {
 		o := health.AboutRun(job.WhenOutput, a, outcome.State)
-		o.Outcome, o.Host, o.Key = outcome, a.Host, a.Key().String()
+		o.Outcome, o.Host, o.Key = outcome.WithoutPrintedError(), a.Host, a.Key().String()
 		o.New = true
 		s.send(o)
 	}

@@ -33,6 +33,25 @@ func (o *Outcome) Cause() string {
 	return line
 }
 
+// PrintedError returns the error that a successful command has printed to stderr, or "". o may be nil.
+func (o *Outcome) PrintedError() string {
+	isSuccessfulCommand := o != nil && o.State == StateSucceeded && o.Status == ""
+	if !isSuccessfulCommand {
+		return ""
+	}
+	return ErrorLine(o.StderrLine)
+}
+
+// WithoutPrintedError returns o, or a copy that has no PrintedError. Notices do not tell of that. o may be nil.
+func (o *Outcome) WithoutPrintedError() *Outcome {
+	if o.PrintedError() == "" {
+		return o
+	}
+	plain := *o
+	plain.StderrLine = ""
+	return &plain
+}
+
 // CauseIn returns the line of output to quote for o. A command that was stopped, as by its timeout, has survived
 // any error that it printed, so its last line says more.
 func (o *Outcome) CauseIn(output string) string {

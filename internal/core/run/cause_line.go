@@ -101,9 +101,7 @@ func saysError(text string) bool {
 		return true
 	}
 	text = strings.TrimPrefix(text, "npm error") // npm begins each line of its advice so
-	words := strings.FieldsFunc(text, func(r rune) bool {
-		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/._-'", r)
-	})
+	words := wordsOf(text)
 	var before string
 	for i, written := range words {
 		written = strings.Trim(written, ".'")
@@ -124,6 +122,13 @@ func saysError(text string) bool {
 		before = word
 	}
 	return false
+}
+
+// wordsOf splits a line into words. A path is one word.
+func wordsOf(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/._-'", r)
+	})
 }
 
 func isErrorWord(word string) bool {

@@ -39,6 +39,11 @@ type Outcome struct {
 	// Daemons names the first programs that have left the command's session, and live on.
 	Daemons string `json:"daemons,omitempty" bound:"maxText"`
 
+	// Remarks are what the worker knows beside the cause.
+	Remarks Remarks `json:"remarks,omitzero" required:"false"`
+	// Processes are those that live on. They are only for the worker, which counts them.
+	Processes []Process `json:"-"`
+
 	// Permanent says that another attempt would fail too, so the run ends. RetryAfter is the
 	// least wait before the next attempt.
 	Permanent  bool          `json:"permanent,omitzero"`
@@ -66,8 +71,30 @@ type Outcome struct {
 
 	// StderrLine is the line of stderr that CauseIn has chosen, if the attempt did not
 	// succeed. Tail may end otherwise, because the order of two pipes is a race.
-	// Readers call Cause.
+	// After a success, it is a line that reports an error. Readers call Cause and PrintedError.
 	StderrLine string `json:"stderr_line,omitempty" bound:"maxText"`
+}
+
+// Remarks help to understand an outcome. Why words them.
+type Remarks struct {
+	// RanToEnd says that the script went on after its failed step, and exited with a code of success.
+	RanToEnd bool `json:"ran_to_end,omitzero"`
+	// Redirected says where a failed command has sent its output, as in "run.log on worker a".
+	Redirected string `json:"redirected,omitempty" bound:"maxText"`
+	// EarlierDaemons names the daemons that earlier runs of the job had left on the worker, if the attempt has failed.
+	EarlierDaemons string `json:"earlier_daemons,omitempty" bound:"maxText"`
+	// StoppedDaemons names the daemons that Belfry has stopped, because those of MaxDaemonRuns runs were alive.
+	StoppedDaemons string `json:"stopped_daemons,omitempty" bound:"maxText"`
+}
+
+// MaxDaemonRuns is how many runs of a job may have living daemons on one worker, unless the job has linger.
+const MaxDaemonRuns = 20
+
+// Process identifies a process on a worker's host, also after another one has got its number.
+type Process struct {
+	PID int
+	// Born is its start, in ticks since the host has booted.
+	Born int64
 }
 
 // Exit returns what a table shows for the end of the attempt: its status, signal or

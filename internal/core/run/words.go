@@ -2,23 +2,60 @@ package run
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 )
 
 // Why explains a run's state, or returns "" if there is nothing to explain. It
-// says first how the last attempt ended, then what followed, and then the Cause.
+// says first how the last attempt ended, then what followed, then the Cause, and then any remarks.
 func Why(because string, last *Outcome) string {
 	why := whyEnded(Reason(because), last)
 	if last == nil {
 		return why
 	}
-	if last.Killed != "" && !Reason(last.Reason).Is(ReasonLeftRunning) {
-		why += ". Belfry stopped what the command left running (" + last.Killed + ")"
+	sentences := append([]string{why}, last.remarks()...)
+	return strings.TrimPrefix(strings.Join(sentences, ". "), ". ")
+}
+
+// remarks returns the sentences that follow the cause, without their full stops.
+func (o *Outcome) remarks() (sentences []string) {
+	add := func(format, detail string) {
+		if detail != "" {
+			sentences = append(sentences, fmt.Sprintf(format, detail))
+		}
 	}
-	if last.Daemons != "" {
-		why += ". The command left a daemon running (" + last.Daemons + ")"
+	add("The command printed an error: %s", o.PrintedError())
+	add("The output went to %s", o.Remarks.Redirected)
+	switch {
+	case o.Remarks.RanToEnd && o.Permanent:
+		sentences = append(sentences, "The script ran to its end, so it is not retried", acceptStep,
+			`To stop at a failed step and get retries, use "set -e", and "set -o pipefail" for pipes`)
+	case o.Remarks.RanToEnd:
+		sentences = append(sentences, "The script ran to its end", acceptStep)
 	}
-	return strings.TrimPrefix(why, ". ")
+	if !Reason(o.Reason).Is(ReasonLeftRunning) {
+		add("Belfry stopped what the command left running (%s)", o.Killed)
+	}
+	add("The command left a daemon running (%s)", o.Daemons)
+	add("Belfry stopped the command's daemons (%s), because those of "+strconv.Itoa(MaxDaemonRuns)+" earlier runs are still running. "+
+		"Let the job end its daemons, or set linger: true", o.Remarks.StoppedDaemons)
+	add("Daemons from earlier runs of this job are still running (%s)", o.Remarks.EarlierDaemons)
+	return sentences
+}
+
+// IsRemarkable reports whether the pages explain o: it is no success, or one that needs a look. o may be nil.
+func (o *Outcome) IsRemarkable() bool {
+	if o == nil {
+		return false
+	}
+	return o.State != StateSucceeded || o.PrintedError() != "" || o.Remarks.StoppedDaemons != ""
+}
+
+const acceptStep = `If the step may fail, write "|| true" after it`
+
+// hasFinishedScript reports whether a run has ended because a retry would repeat a script that ran to its end.
+func hasFinishedScript(because Reason, last *Outcome) bool {
+	return because == ReasonPermanent && last.Remarks.RanToEnd
 }
 
 func whyEnded(because Reason, last *Outcome) string {
@@ -31,7 +68,7 @@ func whyEnded(because Reason, last *Outcome) string {
 		return because.Sentence()
 	case Reason(last.Reason).Is(ReasonLeftRunning): // the command has succeeded, so its output names no cause
 		return Ending(last)
-	case because == "":
+	case because == "", hasFinishedScript(because, last): // a remark says why there is no retry
 		return Ending(last) + last.causeClause("")
 	}
 	return Ending(last) + ", " + because.Sentence() + last.causeClause(string(because))

@@ -321,6 +321,13 @@ func (b *bounds) checkMemberHeartbeat(v *member.Heartbeat) {
 	for i := range v.OverBudget {
 		b.text("over_budget", string(v.OverBudget[i]), job.MaxName)
 	}
+	b.length("daemons", len(v.Daemons), member.MaxLimitedJobs)
+	for i := range v.Daemons {
+		if b.err == nil {
+			b.checkMemberJobDaemons(&v.Daemons[i])
+			b.inside("daemons")
+		}
+	}
 	b.count("unlisted", int64(v.Unlisted))
 	if b.err == nil {
 		b.checkRunClaims(&v.Claims)
@@ -1211,6 +1218,12 @@ func (b *bounds) checkMemberSlots(v *member.Slots) {
 	b.count("turnover_ms", v.Turnover)
 }
 
+func (b *bounds) checkMemberJobDaemons(v *member.JobDaemons) {
+	b.text("job", string(v.Job), job.MaxName)
+	b.count("runs", int64(v.Runs))
+	b.text("programs", string(v.Programs), maxText)
+}
+
 func (b *bounds) checkRunClaims(v *run.Claims) {
 	b.count("last", v.Last)
 	b.rows("held", v.Held)
@@ -1255,6 +1268,10 @@ func (b *bounds) checkRunOutcome(v *run.Outcome) {
 	b.text("reason", string(v.Reason), maxText)
 	b.text("killed", string(v.Killed), maxText)
 	b.text("daemons", string(v.Daemons), maxText)
+	if b.err == nil {
+		b.checkRunRemarks(&v.Remarks)
+		b.inside("remarks")
+	}
 	b.number("retry_after_ms", int64(v.RetryAfter), 0, int64(job.MaxDuration))
 	b.instant("started_at", v.StartedAt)
 	b.instant("ended_at", v.EndedAt)
@@ -1696,6 +1713,12 @@ func (b *bounds) checkMemberStuckJob(v *member.StuckJob) {
 	b.count("runs", int64(v.Runs))
 	b.id("oldest", string(v.Oldest))
 	b.count("age_ms", v.Age)
+}
+
+func (b *bounds) checkRunRemarks(v *run.Remarks) {
+	b.text("redirected", string(v.Redirected), maxText)
+	b.text("earlier_daemons", string(v.EarlierDaemons), maxText)
+	b.text("stopped_daemons", string(v.StoppedDaemons), maxText)
 }
 
 func (b *bounds) checkRunHostCount(v *run.HostCount) {

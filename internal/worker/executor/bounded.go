@@ -66,6 +66,8 @@ type Bounded struct {
 	// last is the end of both streams, for the outcome's Tail, and stderr that of one, for
 	// its StderrLine.
 	last, stderr ring
+	// firstError is for the StderrLine of a success.
+	firstError errorFinder
 }
 
 // pending is output of one stream that waits to become a chunk.
@@ -94,6 +96,7 @@ func (b *Bounded) Write(stream string, p []byte, now time.Time) {
 	b.last.write(p)
 	if stream == Stderr {
 		b.stderr.write(p)
+		b.firstError.write(p)
 	}
 	kept := min(len(p), b.limits.HeadBytes-b.head)
 	b.head += kept
@@ -150,6 +153,8 @@ func (b *Bounded) Finish(o *run.Outcome, now time.Time) {
 	o.Tail = tailText(b.last.bytes(), b.last.lost > 0)
 	if o.State != run.StateSucceeded {
 		o.StderrLine = o.CauseIn(string(b.stderr.bytes()))
+	} else if o.Status == "" {
+		o.StderrLine = b.firstError.finish(&b.stderr)
 	}
 }
 

@@ -3,6 +3,7 @@ package executor_test
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -219,4 +220,23 @@ func TestStreamFlushes(t *testing.T) {
 		synctest.Wait()
 		require.Empty(t, chunks)
 	})
+}
+
+// Progress must not push the error of a successful command out of sight, wherever the writes end.
+func TestSuccessKeepsItsFirstError(t *testing.T) {
+	progress := strings.Repeat("copied a file\n", 10_000)
+	for stderr, want := range map[string]string{
+		progress + "dump: error: refused\n" + progress:           "dump: error: refused",
+		strings.Repeat(progress, 10) + "dump: error: no newline": "dump: error: no newline",
+		progress + "warning: cannot set the time\n":              "",
+	} {
+		b := executor.NewBounded(executor.Limits{}, func(run.Output) {})
+		b.Write(executor.Stdout, []byte("error: only on stdout\n"), time.Time{})
+		for part := range slices.Chunk([]byte(stderr), 13) {
+			b.Write(executor.Stderr, part, time.Time{})
+		}
+		o := run.Outcome{State: run.StateSucceeded}
+		b.Finish(&o, time.Time{})
+		require.Equal(t, want, o.PrintedError())
+	}
 }

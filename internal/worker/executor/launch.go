@@ -3,6 +3,7 @@ package executor
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/script"
@@ -20,43 +21,61 @@ const UnbufferedPython = "PYTHONUNBUFFERED=1"
 
 // Launch says how an executor starts the command of an attempt.
 type Launch struct {
-	// Script, unless it is empty, is for an interpreter that is no shell. The executor writes it to a file.
-	Script string
-
-	args   []string
+	args []string
+	// file is the text that the interpreter reads from a file, or "".
+	file string
+	// shell is zero if no shell gets text. args have that text after -c, also if there is a file.
+	shell  script.Invocation
 	marked script.Marked
-	text   int // the number of the argument that marked replaces
+	// failed is the step that FailStep has found, or nil.
+	failed *script.Step
 }
 
 // Launch chooses the interpreter of a, and finds the steps of a shell script. Text that the parser does not
 // understand runs unchanged; `belfry validate` warns of that.
 func (a *Attempt) Launch() Launch {
 	var l Launch
-	l.args, l.Script = a.Arguments()
-	shell, isShell := script.Find(l.args)
-	if !isShell || a.LastExitCodeOnly || !shell.MayHideFailures() {
+	l.args, l.file = a.Arguments()
+	l.shell, _ = script.Find(l.args)
+	if a.IsScriptFile() {
+		l.file = a.Command[2]
+	}
+	if a.LastExitCodeOnly || !l.shell.MayHideFailures() {
 		return l
 	}
-	parsed, err := script.Parse(shell)
+	parsed, err := script.Parse(l.shell)
 	if err != nil {
 		return l
 	}
 	l.marked, _ = parsed.Mark(a.ExitCodes.Succeed) // it has no steps after an error
-	l.text = shell.Index
 	return l
 }
 
 // HasSteps reports whether the command can report a failed step. The executor then sets Attempt.StepReport.
 func (l *Launch) HasSteps() bool { return len(l.marked.Steps) > 0 }
 
-// Args returns the program and the arguments for a. scriptFile is the path of Script.
+// Script returns the text that the executor must write to an executable file, or "". It is called after
+// Attempt.StepReport is set.
+func (l *Launch) Script(a *Attempt) string {
+	if l.file != "" && a.StepReport != "" {
+		return l.marked.FileText(a.StepReport)
+	}
+	return l.file
+}
+
+// NeedsFile reports whether the command cannot start without the file of its Script. A shell also takes it with -c.
+func (l *Launch) NeedsFile() bool { return l.file != "" && l.shell.Text == "" }
+
+// Args returns the program and the arguments for a. scriptFile is the path of Script, or "" if that could not be written.
 func (l *Launch) Args(a *Attempt, scriptFile string) []string {
 	args := slices.Clone(l.args)
 	switch {
-	case l.Script != "":
-		args = append(args, scriptFile)
+	case l.NeedsFile():
+		return append(args, scriptFile)
+	case l.file != "" && scriptFile != "":
+		return append(args[:len(args)-2], scriptFile) // in place of -c and the text
 	case a.StepReport != "":
-		args[l.text] = l.marked.Text
+		args[l.shell.Index] = l.marked.Text
 	}
 	return args
 }
@@ -69,16 +88,41 @@ func (a *Attempt) ExpectsStepReport(o *run.Outcome) bool {
 }
 
 // FailStep fails an attempt whose step report exists. report is its content, which is empty if the disk was full.
+//
+// A failed step is a guess. So a script that has gone on to its end is not retried, unless the step was part of
+// the last thing that it did. A retry would repeat the work that followed the step.
 func (l *Launch) FailStep(a *Attempt, o *run.Outcome, report []byte) {
-	hasHidden := o.State == run.StateSucceeded
-	o.State, o.Reason = run.StateFailed, run.ReasonStepFailed
+	ranToEnd := o.State == run.StateSucceeded
+	o.State, o.Reason, o.Remarks.RanToEnd = run.StateFailed, run.ReasonStepFailed, ranToEnd
 	step, code, ok := l.marked.Failure(report)
 	if !ok {
+		mayRepeatWork := ranToEnd && !l.marked.EndsWithAllSteps()
+		o.Permanent = o.Permanent || mayRepeatWork
 		return
 	}
+	l.failed = &step
 	o.Reason = run.Detailed(run.ReasonStepFailed, fmt.Sprintf("line %d: %s exited with %d", step.Line, step.Program, code))
-	o.Permanent = o.Permanent || slices.Contains(a.ExitCodes.NoRetry, code)
-	if hasHidden {
+	wouldRepeatWork := ranToEnd && !step.InLastPipe
+	o.Permanent = o.Permanent || wouldRepeatWork || slices.Contains(a.ExitCodes.NoRetry, code)
+	if ranToEnd {
 		o.ExitCode = code
 	}
+}
+
+// NoteRedirection says where the output of a failed command is, if its text sends that to a file. The executor
+// calls it after FailStep.
+func (l *Launch) NoteRedirection(a *Attempt, o *run.Outcome) {
+	hasFailed := o.State == run.StateFailed || o.State == run.StateTimedOut
+	if !hasFailed || o.StartFailure != "" || !strings.Contains(l.shell.Text, ">") {
+		return
+	}
+	parsed, err := script.Parse(l.shell)
+	if err != nil {
+		return
+	}
+	files := parsed.OutputFiles(l.failed)
+	if len(files) == 0 {
+		return
+	}
+	o.Remarks.Redirected = strings.Join(files, ", ") + " on worker " + a.Identity.Worker
 }

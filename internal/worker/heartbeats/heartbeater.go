@@ -46,6 +46,7 @@ type Config struct {
 	Queues    map[run.Queue]*status.Queue
 	Summary   *status.Summary
 	Output    *output.Writer
+	Daemons   *status.Daemons
 
 	Acks          *status.Acks
 	Inbox         *inbox.Inbox
@@ -119,6 +120,7 @@ func (h *Heartbeater) describe(said claim.Heartbeat) member.Heartbeat {
 	b.Claims, b.Unlisted, b.Heavy, b.Calls = said.Claims, said.Runs, said.HeavySlots, said.CallSlots
 	b.MemoryPressure, b.Drained, b.Stopping = said.UnderPressure, said.Drained, said.Stopping
 	b.OutputDenied, b.OverBudget = h.cfg.Output.Denied(), h.cfg.Output.OverBudget()
+	b.Daemons = h.cfg.Daemons.PilingUp()
 	for _, q := range h.cfg.Queues {
 		b.ClaimsDenied = b.ClaimsDenied || q.Denied()
 	}

@@ -124,11 +124,11 @@ func (c *Client) await(ctx context.Context, gone *instance) (*instance, error) {
 }
 
 // Inherit names what the keeper removes if this worker is killed: its cgroups, on each of which
-// it must hold a lock (flock), and all folders whose paths begin with folderPrefix.
-func (c *Client) Inherit(cgroups []string, folderPrefix string) {
+// it must hold a lock (flock), and all folders whose paths begin with one of folderPrefixes.
+func (c *Client) Inherit(cgroups, folderPrefixes []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.inherited = inheritMessage{cgroups, folderPrefix}
+	c.inherited = inheritMessage{cgroups, folderPrefixes}
 	if c.current != nil {
 		c.current.inherit(c.inherited)
 	}

@@ -105,7 +105,7 @@ func (k *keeper) serve() error {
 			}
 			k.setDeadline(c, in)
 		case kindInherit:
-			k.inherited = inheritMessage{r.texts(), r.text()}
+			k.inherited = inheritMessage{r.texts(), r.texts()}
 			if err := r.finish(); err != nil {
 				return err
 			}
@@ -202,7 +202,8 @@ func (k *keeper) remove(c *command) {
 // attend waits until a command has ended, and ends the rest of its tree.
 func (k *keeper) attend(c *command) End {
 	c.awaitEnd()
-	var killed, daemons string
+	var killed string
+	var daemons []int
 	if !k.orphans.none() && c.endedByItself() {
 		k.setOver(c)
 		killed = k.stopLeftovers(c)
@@ -212,7 +213,7 @@ func (k *keeper) attend(c *command) End {
 	if end.Stopped {
 		k.awaitRest(c)
 	}
-	end.Killed, end.Daemons = killed, daemons
+	end.Killed, end.Daemons, end.Released = killed, programsOf(daemons), daemonsOf(daemons)
 	k.setOver(c)
 	end.Left = k.endTree(c)
 	end.CPU += k.orphans.forget(c)

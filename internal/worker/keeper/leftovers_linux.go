@@ -29,10 +29,14 @@ func (k *keeper) awaitLeftovers(c *command, most time.Duration, cut <-chan struc
 	defer limit.Stop()
 	look := time.NewTicker(lookEvery)
 	defer look.Stop()
+	failsForLeftovers := c.ending.Wait > 0 // with linger: false, the run only names them, and so a sleep too
 	for isOver := false; ; {
 		changed := k.orphans.changed()
 		k.adoptStrays(c, c.ending.KeepDaemons)
-		rest := slices.DeleteFunc(k.orphans.of(c), func(pid int) bool { return k.orphans.isOver(pid) || !k.isLeftover(c, pid) })
+		rest := slices.DeleteFunc(k.orphans.of(c), func(pid int) bool {
+			isIdle := failsForLeftovers && !leftSession(pid, k.session) && OnlySleeps(pid)
+			return isIdle || k.orphans.isOver(pid) || !k.isLeftover(c, pid)
+		})
 		if len(rest) == 0 || isOver {
 			return rest
 		}
@@ -57,22 +61,26 @@ func (k *keeper) isLeftover(c *command, pid int) bool {
 	return !c.ending.KeepDaemons && !startsOnDemand(programOf(pid))
 }
 
+// OnlySleeps reports whether a process is a sleep without children. One remains when a script kills its watchdog.
+// It has no work to lose, so it is killed without a wait.
+func OnlySleeps(pid int) bool { return programOf(pid) == "sleep" && len(Children(pid)) == 0 }
+
 // startsOnDemand reports whether a daemon is a helper that its clients start again when they need it. Otherwise
 // each backup with a lock that calls gpg would fail.
 func startsOnDemand(program string) bool {
 	return slices.Contains([]string{"gpg-agent", "dirmngr", "keyboxd", "scdaemon", "ssh", "ssh-agent", "dbus-daemon", "dbus-launch"}, program)
 }
 
-// releaseDaemons takes the daemons of c out of its tree if they may live on, and returns their names.
-func (k *keeper) releaseDaemons(c *command) string {
+// releaseDaemons takes the daemons of c out of its tree if they may live on, and returns them.
+func (k *keeper) releaseDaemons(c *command) []int {
 	if !c.ending.KeepDaemons || !c.endedByItself() {
-		return ""
+		return nil
 	}
 	daemons := slices.DeleteFunc(k.orphans.of(c), func(pid int) bool { return !leftSession(pid, k.session) })
 	for _, pid := range daemons {
 		k.orphans.change(pid, release)
 	}
-	return programsOf(daemons)
+	return daemons
 }
 
 // release lets a daemon live on. Its session is read again, so that its later orphans are recognised.

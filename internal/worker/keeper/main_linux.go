@@ -96,7 +96,9 @@ func keep(mark string, held bool, onDeath DeathHandler) error {
 	for _, path := range k.inherited.cgroups {
 		removeUnlocked(path)
 	}
-	defer removeWithPrefix(k.inherited.folderPrefix) // the death message is more urgent
+	for _, prefix := range k.inherited.folderPrefixes {
+		defer removeWithPrefix(prefix) // the death message is more urgent
+	}
 	if !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) {
 		return err
 	}

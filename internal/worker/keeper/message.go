@@ -46,8 +46,7 @@ type startMessage struct {
 
 // inheritMessage holds the arguments of Inherit.
 type inheritMessage struct {
-	cgroups      []string
-	folderPrefix string
+	cgroups, folderPrefixes []string
 }
 
 // deathMessage is the worker's death message; empty if there is none.
@@ -138,7 +137,7 @@ func (m inheritMessage) encode() []byte {
 	w := writer{}
 	w.kind(kindInherit)
 	w.texts(m.cgroups)
-	w.text(m.folderPrefix)
+	w.texts(m.folderPrefixes)
 	return w.frame()
 }
 
@@ -193,6 +192,11 @@ func (m endedMessage) encode() []byte {
 	w.number(uint64(m.end.Left))
 	w.text(m.end.Killed)
 	w.text(m.end.Daemons)
+	w.number(uint64(len(m.end.Released)))
+	for _, d := range m.end.Released {
+		w.number(uint64(d.PID))
+		w.number(uint64(d.Born))
+	}
 	return w.frame()
 }
 
@@ -201,6 +205,9 @@ func decodeEnded(r *reader) (endedMessage, error) {
 	m.end = End{
 		Status: syscall.WaitStatus(r.number()), Stopped: r.flag(),
 		CPU: time.Duration(r.number()), PeakBytes: int64(r.number()), Left: int(r.number()), Killed: r.text(), Daemons: r.text(),
+	}
+	for n := r.count(); n > 0; n-- {
+		m.end.Released = append(m.end.Released, Daemon{PID: int(r.number()), Born: int64(r.number())})
 	}
 	return m, r.finish()
 }

@@ -19,6 +19,8 @@ import (
 type orphan struct {
 	pid, group, session int
 	born                int64 // in ticks of the boot clock
+	// isDead says that it was a zombie when it was read.
+	isDead bool
 	// owner is the command that it belongs to; nil if that is unknown or, as over says,
 	// has ended.
 	owner *command

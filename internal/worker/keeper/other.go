@@ -23,7 +23,7 @@ func Start(Options) (*Client, error) {
 func (*Client) Command(context.Context, Spec) (*Process, error) { return nil, errors.ErrUnsupported }
 
 // Inherit does nothing: there is no keeper.
-func (*Client) Inherit([]string, string) {}
+func (*Client) Inherit(_, _ []string) {}
 
 // SetDeathMessage does nothing: nobody would deliver the message.
 func (*Client) SetDeathMessage([]byte) {}
@@ -72,3 +72,15 @@ func CommandOOMScore() int { return 0 }
 
 // Tree returns only the process itself.
 func Tree(pid int) []int { return []int{pid} }
+
+// Lives returns false: daemons are not followed here.
+func (Daemon) Lives() bool { return false }
+
+// Names returns "".
+func Names([]Daemon) string { return "" }
+
+// Stop does nothing.
+func Stop([]Daemon, time.Duration) {}
+
+// LeftBy returns nil.
+func LeftBy(int, time.Time, string, string) []Daemon { return nil }

@@ -94,6 +94,15 @@ type End struct {
 	// Killed names the first programs that had to be stopped after the command had ended by itself, as in
 	// "php, sleep". Daemons names those that live on.
 	Killed, Daemons string
+	// Released has the first of those daemons.
+	Released []Daemon
+}
+
+// Daemon identifies a process that has outlived its command, also after another one has got its number.
+type Daemon struct {
+	PID int `json:"pid"`
+	// Born is its start, in ticks of the boot clock.
+	Born int64 `json:"born"`
 }
 
 // Process is a command that was started.

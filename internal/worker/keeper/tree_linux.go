@@ -136,7 +136,7 @@ func readOrphan(pid int) (*orphan, bool) {
 	if len(fields) <= born {
 		return nil, false
 	}
-	o := &orphan{pid: pid}
+	o := &orphan{pid: pid, isDead: fields[0] == "Z"}
 	var ok [2]bool
 	o.group, ok[0] = number(fields[group])
 	o.session, ok[1] = number(fields[session])

@@ -43,6 +43,7 @@ type Config struct {
 
 	Self          *incarnation.Self
 	Commands      *status.Commands
+	Daemons       *status.Daemons
 	Inbox         *inbox.Inbox
 	LastHeartbeat *death.LastHeartbeat
 	Reporter      *reporting.Reporter
@@ -238,6 +239,7 @@ func (u *Runner) ended(r run.Run, outcome run.Outcome) {
 		}
 		u.cfg.Metrics.RunSeconds.Observe(outcome.EndedAt.Sub(outcome.StartedAt).Seconds())
 	}
+	u.countDaemons(&r, &outcome)
 	u.exportSpan(&r, &outcome)
 	u.cfg.Inbox.Send(claim.Exited{Key: r.Key(), Outcome: outcome})
 }

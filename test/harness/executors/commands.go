@@ -32,6 +32,8 @@ func TestCommands(t *testing.T, e executor.Executor, base executor.Attempt, user
 		{"exit_codes", s.exitCodes},
 		{"failed steps", s.failedSteps},
 		{"interpreters", s.interpreters},
+		{"script file", s.scriptFile},
+		{"leftover sleep", s.leftoverSleep},
 		{"stop_signal and stop_grace", s.stopSignalAndGrace},
 		{"refusals", s.refusals},
 		{"output", s.output},

@@ -123,7 +123,7 @@ func RowOf(r *ledger.Run) RunRow {
 		if a.Outcome != nil {
 			row.Status = a.Outcome.Status
 		}
-		if a.Outcome != nil && a.Outcome.State != run.StateSucceeded {
+		if a.Outcome.IsRemarkable() {
 			row.Why = run.Why(r.Reason, a.Outcome)
 		}
 		if a.Outcome != nil && !a.Outcome.EndedAt.IsZero() {

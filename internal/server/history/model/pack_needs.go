@@ -17,10 +17,11 @@ type packedNeeds struct {
 	OtherParams bool         `json:"other_params,omitzero"`
 	Orphaned    bool         `json:"orphaned,omitzero"`
 	MissedBy    run.MissedBy `json:"missed_by,omitempty"`
-	// Outputs and Killed are by the index of their attempt.
+	// These are by the index of their attempt.
 	Outputs map[int]map[string]string `json:"outputs,omitempty"`
 	Killed  map[int]string            `json:"killed,omitempty"`
 	Daemons map[int]string            `json:"daemons,omitempty"`
+	Remarks map[int]run.Remarks       `json:"remarks,omitempty"`
 
 	TimerKey    string           `json:"timer,omitempty"`
 	Parent      run.ID           `json:"parent,omitempty"`
@@ -43,11 +44,12 @@ func packNeeds(r *ledger.Run) string {
 			p.Outputs[i] = o.Outputs
 		}
 		if o := r.Attempts[i].Outcome; o != nil {
-			p.Killed = withText(p.Killed, i, o.Killed)
-			p.Daemons = withText(p.Daemons, i, o.Daemons)
+			p.Killed = withValue(p.Killed, i, o.Killed)
+			p.Daemons = withValue(p.Daemons, i, o.Daemons)
+			p.Remarks = withValue(p.Remarks, i, o.Remarks)
 		}
 	}
-	hasLists := len(p.Needs)+len(p.Outputs)+len(p.Killed)+len(p.Daemons) > 0
+	hasLists := len(p.Needs)+len(p.Outputs)+len(p.Killed)+len(p.Daemons)+len(p.Remarks) > 0
 	hasValues := p.TimerKey != "" || !p.Until.IsZero() || p.Marked != nil || p.OtherParams || p.Orphaned || p.MissedBy != ""
 	if !hasLists && !hasValues && !r.IsChild() && !r.IsParent() {
 		return ""
@@ -56,16 +58,17 @@ func packNeeds(r *ledger.Run) string {
 	return string(text)
 }
 
-// withText adds the text of an attempt to texts, which may be nil, unless it is empty.
-func withText(texts map[int]string, attempt int, text string) map[int]string {
-	if text == "" {
-		return texts
+// withValue adds the value of an attempt to values, which may be nil, unless it is zero.
+func withValue[T comparable](values map[int]T, attempt int, value T) map[int]T {
+	var zero T
+	if value == zero {
+		return values
 	}
-	if texts == nil {
-		texts = map[int]string{}
+	if values == nil {
+		values = map[int]T{}
 	}
-	texts[attempt] = text
-	return texts
+	values[attempt] = value
+	return values
 }
 
 // unpackNeeds adds packedNeeds to a run that has its attempts, and reports whether they are sound.
@@ -85,7 +88,7 @@ func unpackNeeds(text string, into *ledger.Run) bool {
 	}
 	for i := range into.Attempts {
 		if o := into.Attempts[i].Outcome; o != nil {
-			o.Killed, o.Daemons = p.Killed[i], p.Daemons[i]
+			o.Killed, o.Daemons, o.Remarks = p.Killed[i], p.Daemons[i], p.Remarks[i]
 		}
 	}
 	return true

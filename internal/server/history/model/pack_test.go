@@ -171,3 +171,22 @@ func anyRun(t *rapid.T) ledger.Run {
 	}
 	return r
 }
+
+// Lists explain a success only if it needs a look.
+func TestPackedRemarks(t *testing.T) {
+	p := NewPacker()
+	for want, o := range map[string]run.Outcome{
+		"":                     {Daemons: "nginx"},
+		"dump: error: refused": {StderrLine: "dump: error: refused"},
+		"(ssh-agent)":          {Remarks: run.Remarks{StoppedDaemons: "ssh-agent"}},
+	} {
+		o.State = run.StateSucceeded
+		packed := ledger.Run{Attempts: []ledger.Attempt{{Number: 1, Outcome: &o}}}
+		var got ledger.Run
+		require.NoError(t, p.Unpack(p.Pack(&packed), &got))
+		require.Equal(t, packed, got)
+		why := RowOf(&got).Why
+		require.Contains(t, why, want)
+		require.Equal(t, want == "", why == "")
+	}
+}

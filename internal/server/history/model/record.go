@@ -100,7 +100,7 @@ type RunRow struct {
 	ExitCode  *int          `json:"exit_code,omitempty"`
 	Status    string        `json:"status,omitempty"` // instead of ExitCode, for runs that are not commands
 	Worker    string        `json:"worker,omitempty"`
-	// Why says in a sentence how the last attempt ended, unless it succeeded. It quotes
+	// Why says in a sentence how the last attempt ended, unless it is an ordinary success. It quotes
 	// a line of the output.
 	Why string `json:"why,omitempty"`
 	// Version is the version of the definition that was current when the last

@@ -70,7 +70,7 @@ func RunOf(r *history.RunRow, c view.Clock) Run {
 	if row.Exit = r.Status; r.ExitCode != nil && *r.ExitCode != 0 {
 		row.Exit = strconv.Itoa(*r.ExitCode)
 	}
-	if view.ToneOf(r.State) != view.Good || r.HostResults != nil {
+	if view.ToneOf(r.State) != view.Good || r.HostResults != nil || r.Why != "" {
 		row.Why = cmp.Or(r.Why, run.Words(r.Reason))
 	}
 	if r.Wait != nil && r.Wait.For != run.WaitTime {

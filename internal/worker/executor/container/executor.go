@@ -291,8 +291,8 @@ func (e *Executor) try(ctx context.Context, a *executor.Attempt, out executor.Ou
 		return run.Outcome{}, err
 	}
 	defer e.remove(name)
-	if a.OutputFile != "" || a.StepReport != "" || launch.Script != "" {
-		if err := e.createFiles(ctx, name, launch.Script); err != nil {
+	if a.OutputFile != "" || a.StepReport != "" || launch.Script(a) != "" {
+		if err := e.createFiles(ctx, name, launch.Script(a)); err != nil {
 			return run.Outcome{}, err
 		}
 	}
@@ -301,6 +301,7 @@ func (e *Executor) try(ctx context.Context, a *executor.Attempt, out executor.Ou
 	if a.ExpectsStepReport(&o) {
 		o = e.withStepReport(ctx, name, a, &launch, o)
 	}
+	launch.NoteRedirection(a, &o)
 	if a.ExpectsOutputs(&o) {
 		o = e.withOutputs(ctx, name, a, o)
 	}

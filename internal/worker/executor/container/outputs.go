@@ -27,7 +27,7 @@ func (e *Executor) createFiles(ctx context.Context, name, script string) error {
 		w.WriteHeader(&tar.Header{Name: file, Typeflag: tar.TypeReg, Mode: 0o666}),
 	)
 	if err == nil && script != "" {
-		_ = w.WriteHeader(&tar.Header{Name: executor.IsolatedScriptFile[1:], Typeflag: tar.TypeReg, Mode: 0o644, Size: int64(len(script))})
+		_ = w.WriteHeader(&tar.Header{Name: executor.IsolatedScriptFile[1:], Typeflag: tar.TypeReg, Mode: 0o755, Size: int64(len(script))})
 		_, _ = io.WriteString(w, script) // Close returns the errors of both
 	}
 	err = errors.Join(err, w.Close())

@@ -108,19 +108,23 @@ func (c *directChild) attend() {
 // stopped, it returns a text for End.Killed, which has no names here.
 func (c *directChild) stopLeftovers() string {
 	if c.groupEndsWithin(c.ending.Wait) {
+		if groupRuns(c.tree.group) { // only sleeps are left
+			c.tree.killGroup()
+		}
 		return ""
 	}
 	tree{group: c.tree.group}.terminate(syscall.SIGTERM)
-	if !c.groupEndsWithin(c.ending.Grace) {
+	c.groupEndsWithin(c.ending.Grace)
+	if groupRuns(c.tree.group) {
 		c.tree.killGroup() // the group had members an instant ago, so no other group has its number
 	}
 	return "background processes"
 }
 
-// groupEndsWithin waits until the process group is empty. It returns false after most, or at Kill.
+// groupEndsWithin waits until nothing in the process group has work to do. It returns false after most, or at Kill.
 func (c *directChild) groupEndsWithin(most time.Duration) bool {
 	limit := time.Now().Add(most)
-	for groupRuns(c.tree.group) {
+	for groupWorks(c.tree.group) {
 		if time.Now().After(limit) {
 			return false
 		}

@@ -111,9 +111,8 @@ type Executor struct {
 	lax      sync.Once
 	accounts accounts
 	kills    *oomKills
-	// outputPrefix begins the paths of the folders for output files.
-	outputPrefix string
-	reports      stepReports
+	places   places
+	reports  stepReports
 	// paths limits the waits for the file systems that commands use.
 	paths blocking.Guard
 }
@@ -122,9 +121,9 @@ type Executor struct {
 // left running, as far as its keeper and cgroups tell. If commands cannot have
 // a keeper or cgroups it logs why.
 func New(options Options) *Executor {
-	e := &Executor{options: options.withDefaults(), outputPrefix: newOutputPrefix(), kills: newOOMKills()}
+	e := &Executor{options: options.withDefaults(), places: newPlaces(), kills: newOOMKills()}
 	e.host = e.openHost()
-	_ = blocking.Run(context.Background(), &e.paths, e.outputPrefix, sweepWait, e.prepareTemporaryFiles) // later runs and executors try again
+	_ = blocking.Run(context.Background(), &e.paths, e.places.onDisk, sweepWait, e.prepareTemporaryFiles) // later runs and executors try again
 	if e.options.Cgroup {
 		var err error
 		if e.cgroups, err = openCgroups(e.options.Name, e.host); err != nil {
@@ -133,7 +132,7 @@ func New(options Options) *Executor {
 	}
 	e.limiter = openLimiter(e.options.Name, e.cgroups)
 	if k, ok := e.host.(keeperHost); ok {
-		k.keeper.Inherit(e.limiter.directories(e.cgroups), e.outputPrefix)
+		k.keeper.Inherit(e.limiter.directories(e.cgroups), e.places.all())
 	}
 	return e
 }
@@ -141,8 +140,8 @@ func New(options Options) *Executor {
 // prepareTemporaryFiles removes what dead executors have left. It also makes the folder for step reports, which
 // would fail later if the disk has filled up by then.
 func (e *Executor) prepareTemporaryFiles() error {
-	err := sweepOutputFolders()
-	_, reportErr := e.reports.newPath(e.outputPrefix)
+	err := e.places.sweepFolders()
+	_, reportErr := e.reports.newPath(e.places)
 	return errors.Join(err, reportErr)
 }
 
@@ -209,7 +208,7 @@ func (e *Executor) Close() error {
 		err = errors.Join(err, e.lingering.close())
 	}
 	err = errors.Join(err, e.limiter.close())
-	_ = blocking.Run(context.Background(), &e.paths, e.outputPrefix, sweepWait, e.reports.close) // the next executor sweeps it
+	_ = blocking.Run(context.Background(), &e.paths, e.places.onDisk, sweepWait, e.reports.close) // the next executor sweeps it
 	if e.cgroups != nil {
 		err = errors.Join(err, e.cgroups.close())
 	}
@@ -256,15 +255,19 @@ func (e *Executor) Run(ctx context.Context, c executor.Attempt, out executor.Out
 	if err := p.launchError(&o, out); err != nil {
 		return executor.CannotStart(lookup.Explain(prepared.spec.File, c.User, err))
 	}
+	if c.Linger {
+		o.Processes = processesOf(keeper.LeftBy(p.pid, p.at, "BELFRY_RUN_ID", c.Identity.RunID))
+	}
 	if e.interrupted(&o) {
 		o.State, o.Reason, o.ExitCode = run.StateLost, run.ReasonInterrupted, run.NoExitCode
 	}
 	c.ApplyExitCodes(&o)
 	if c.StepReport != "" {
-		e.judgeSteps(ctx, &c, &prepared.launch, &o)
+		e.judgeSteps(ctx, &c, &prepared.launch, &o, out)
 	}
+	prepared.launch.NoteRedirection(&c, &o)
 	if c.ExpectsOutputs(&o) {
-		file, err := blocking.Call(context.WithoutCancel(ctx), &e.paths, e.outputPrefix, pathWait, folder.read)
+		file, err := blocking.Call(context.WithoutCancel(ctx), &e.paths, e.places.onDisk, pathWait, folder.read)
 		c.SetOutputs(&o, file, err)
 	}
 	c.JudgeLeftovers(&o)

@@ -1,7 +1,7 @@
 package exec
 
 import (
-	"crypto/rand"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -27,30 +27,20 @@ const (
 
 // outputFolder holds the output file and the script file of a command. They belong to the command's user.
 type outputFolder struct {
-	// dir is locked, which keeps sweepOutputFolders and systemd-tmpfiles away.
+	// dir is locked, which keeps sweepFolders and systemd-tmpfiles away.
 	dir *os.File
 	uid int
 }
 
-// newOutputPrefix returns how the paths of one executor's folders begin.
-func newOutputPrefix() string {
-	return filepath.Join(os.TempDir(), outputFolderPrefix+rand.Text()[:12]+"-")
-}
-
 // newOutputFolder makes a folder with an empty output file for a user; nil means that of this process.
-// script is the content of the script file, if there is to be one.
+// script is the content of the script file, if there is to be one. It fails if the disk is full.
 func newOutputFolder(prefix string, user *syscall.Credential, script string) (*outputFolder, error) {
 	dir, err := newLockedFolder(prefix)
 	if err != nil {
 		return nil, err
 	}
 	f := &outputFolder{dir: dir, uid: os.Geteuid()}
-	if script != "" { // before the user owns the folder, and could put a link there
-		err = os.WriteFile(f.scriptPath(), []byte(script), 0o600)
-	}
-	if err == nil && script != "" && user != nil {
-		err = os.Chown(f.scriptPath(), int(user.Uid), int(user.Gid))
-	}
+	err = f.writeScript(user, script) // before the user owns the folder, and could put a link there
 	if err == nil {
 		err = f.createFile(user)
 	}
@@ -58,6 +48,20 @@ func newOutputFolder(prefix string, user *syscall.Credential, script string) (*o
 		return nil, errors.Join(err, f.remove())
 	}
 	return f, nil
+}
+
+// writeScript writes the script file. Without a script, it only tests that the disk has room for outputs.
+func (f *outputFolder) writeScript(user *syscall.Credential, script string) error {
+	err := os.WriteFile(f.scriptPath(), []byte(cmp.Or(script, "\n")), 0o700) //nolint:gosec // a script may start itself
+	switch {
+	case err != nil:
+		return err
+	case script == "":
+		return os.Remove(f.scriptPath())
+	case user != nil:
+		return os.Chown(f.scriptPath(), int(user.Uid), int(user.Gid))
+	}
+	return nil
 }
 
 // newLockedFolder makes a temporary folder whose path begins with prefix.
@@ -146,15 +150,4 @@ func (f *outputFolder) read() ([]byte, error) {
 
 func (f *outputFolder) remove() error {
 	return errors.Join(os.RemoveAll(f.dir.Name()), f.dir.Close())
-}
-
-// sweepOutputFolders removes the folders of executors that have died, as far as this user may.
-func sweepOutputFolders() error {
-	paths, err := filepath.Glob(filepath.Join(os.TempDir(), outputFolderPrefix+"*"))
-	for _, path := range paths {
-		if dir, err := lockFolder(path, unix.LOCK_EX|unix.LOCK_NB); err == nil {
-			_ = (&outputFolder{dir: dir}).remove()
-		}
-	}
-	return err
 }

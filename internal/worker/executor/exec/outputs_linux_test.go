@@ -85,3 +85,15 @@ func TestOutputFileOfAnotherUser(t *testing.T) {
 	require.Contains(t, o.Reason, "a file of another user")
 	require.FileExists(t, private)
 }
+
+func TestStepFailsAlthoughTheScriptCleansTheTemporaryFolder(t *testing.T) {
+	temp := t.TempDir()
+	t.Setenv("TMPDIR", temp)
+	e := newExecutor(t, exec.Options{})
+	o, _ := runScript(t, e, failingPipe+"; rm -r "+temp)
+	require.Equal(t, "step_failed: line 1: sh exited with 3", o.Reason)
+
+	o, out := runScript(t, e, "#!/bin/cat\nthe folder is gone")
+	require.Equal(t, run.StateSucceeded, o.State, o.StartFailure)
+	require.Contains(t, out, "the folder is gone")
+}

@@ -108,18 +108,17 @@ func (e *Executor) lookUp(ctx context.Context, p *preparation) error {
 	}
 	p.launch = c.Launch()
 	if p.launch.HasSteps() {
-		c.StepReport, err = e.reports.newPath(e.outputPrefix)
+		c.StepReport, err = e.reports.newPath(e.places)
 		if err != nil { // the job may be the one that cleans up the disk
 			remark(executor.Stderr, fmt.Appendf(nil, "belfry: only the last exit code of this script counts, because the worker cannot write to its TMPDIR: %v\n", lookup.Reason(err)))
 		}
 	}
-	var folder *outputFolder
+	folder, err := e.folderFor(c, &p.launch, who)
+	if err != nil {
+		return fmt.Errorf("creating $BELFRY_OUTPUT or the script's file in the worker's TMPDIR: %w", err)
+	}
 	var scriptFile string
-	if len(c.Outputs) > 0 || p.launch.Script != "" {
-		folder, err = newOutputFolder(e.outputPrefix, who.credential, p.launch.Script)
-		if err != nil {
-			return fmt.Errorf("creating $BELFRY_OUTPUT or the script's file in the worker's TMPDIR: %w", err)
-		}
+	if folder != nil {
 		scriptFile = folder.scriptPath()
 	}
 	if len(c.Outputs) > 0 {
@@ -138,12 +137,31 @@ func (e *Executor) lookUp(ctx context.Context, p *preparation) error {
 	return nil
 }
 
+// folderFor makes the folder for the outputs and the script file of c. It returns nil if c can do without one.
+// If the disk is full, the folder is in memory, because this job may be the one that makes room.
+func (e *Executor) folderFor(c *executor.Attempt, launch *executor.Launch, who account) (*outputFolder, error) {
+	script := launch.Script(c)
+	if len(c.Outputs) == 0 && script == "" {
+		return nil, nil
+	}
+	folder, err := newOutputFolder(e.places.temporary(who.credential != nil), who.credential, script)
+	if err == nil {
+		return folder, nil
+	}
+	folder, memoryErr := newOutputFolder(e.places.inMemory, who.credential, script)
+	isNeeded := len(c.Outputs) > 0 || launch.NeedsFile()
+	if memoryErr != nil && isNeeded {
+		return nil, err
+	}
+	return folder, nil
+}
+
 // removeFolder removes an outputs folder, which may be nil.
 func (e *Executor) removeFolder(folder *outputFolder) {
 	if folder == nil {
 		return
 	}
-	err := blocking.Run(context.Background(), &e.paths, e.outputPrefix, pathWait, folder.remove)
+	err := blocking.Run(context.Background(), &e.paths, e.places.onDisk, pathWait, folder.remove)
 	if err != nil {
 		e.options.Log.Warn("cannot remove a run's temporary outputs folder", "error", err)
 	}

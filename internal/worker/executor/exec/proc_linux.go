@@ -87,7 +87,14 @@ func peakResident(pid int) int64 {
 // groupRuns reports whether a living process is in the group. Those that are
 // dead but not reaped, by whoever became their parent, keep the group's
 // number taken and count as gone.
-func groupRuns(group int) bool {
+func groupRuns(group int) bool { return groupHas(group, func(int) bool { return true }) }
+
+// groupWorks is groupRuns without the processes that only sleep.
+func groupWorks(group int) bool {
+	return groupHas(group, func(pid int) bool { return !keeper.OnlySleeps(pid) })
+}
+
+func groupHas(group int, counts func(pid int) bool) bool {
 	if errors.Is(syscall.Kill(-group, 0), syscall.ESRCH) {
 		return false
 	}
@@ -104,7 +111,7 @@ func groupRuns(group int) bool {
 		if err != nil {
 			continue // gone since
 		}
-		if len(fields) > 2 && fields[2] == strconv.Itoa(group) && fields[0] != "Z" && fields[0] != "X" {
+		if len(fields) > 2 && fields[2] == strconv.Itoa(group) && fields[0] != "Z" && fields[0] != "X" && counts(pid) {
 			return true
 		}
 	}

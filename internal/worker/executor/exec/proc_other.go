@@ -35,3 +35,6 @@ func peakResident(int) int64 { return 0 }
 
 // groupRuns reports whether the group has a member, dead or alive.
 func groupRuns(group int) bool { return !errors.Is(syscall.Kill(-group, 0), syscall.ESRCH) }
+
+// groupWorks cannot tell here which members only sleep.
+func groupWorks(group int) bool { return groupRuns(group) }

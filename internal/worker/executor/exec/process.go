@@ -196,6 +196,7 @@ func (p *process) settle(end keeper.End, why ending) run.Outcome {
 		Reason:    why.reason,
 		Killed:    end.Killed,
 		Daemons:   end.Daemons,
+		Processes: processesOf(end.Released),
 		ExitCode:  -1,
 		StartedAt: p.at.UTC(),
 		EndedAt:   ended.UTC(),
@@ -224,6 +225,13 @@ func (p *process) releaseDaemons(end *keeper.End) {
 		p.options.Log.Warn("cannot move a daemon out of its run's cgroup, so it is killed", "pid", p.pid, "error", err)
 		end.Killed, end.Daemons = cmp.Or(end.Killed, end.Daemons), ""
 	}
+}
+
+func processesOf(daemons []keeper.Daemon) (processes []run.Process) {
+	for _, d := range daemons {
+		processes = append(processes, run.Process(d))
+	}
+	return processes
 }
 
 // launchError returns the error with which the kernel has refused a command that had a launcher. It is called

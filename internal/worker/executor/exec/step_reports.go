@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -29,9 +30,9 @@ type stepReports struct {
 	dir *os.File
 }
 
-// newPath returns the path for the report of one attempt. It makes the folder again if it is gone, as after a job
-// that cleans up /tmp.
-func (r *stepReports) newPath(prefix string) (string, error) {
+// newPath returns the path for the report of one attempt. It makes the folder again if it is gone. The folder is in
+// memory if the system allows, because a job that cleans up the temporary folder would hide the failures of others.
+func (r *stepReports) newPath(in places) (string, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.dir != nil && unix.Access(r.dir.Name(), unix.F_OK) != nil {
@@ -39,7 +40,7 @@ func (r *stepReports) newPath(prefix string) (string, error) {
 		r.dir = nil
 	}
 	if r.dir == nil {
-		dir, err := newReportFolder(prefix)
+		dir, err := newReportFolder(in)
 		if err != nil {
 			return "", err
 		}
@@ -48,13 +49,12 @@ func (r *stepReports) newPath(prefix string) (string, error) {
 	return filepath.Join(r.dir.Name(), rand.Text()), nil
 }
 
-func newReportFolder(prefix string) (*os.File, error) {
-	parent, name := filepath.Split(prefix)
+func newReportFolder(in places) (*os.File, error) {
 	isRoot := os.Geteuid() == 0
-	if isRoot && !isOpenToAll(parent) { // a script of another user would fail to report, and succeed
-		parent = "/tmp"
+	dir, err := newLockedFolder(in.inMemory)
+	if err != nil {
+		dir, err = newLockedFolder(in.temporary(isRoot))
 	}
-	dir, err := newLockedFolder(filepath.Join(parent, name))
 	if err != nil || !isRoot {
 		return dir, err
 	}
@@ -62,17 +62,6 @@ func newReportFolder(prefix string) (*os.File, error) {
 		return nil, errors.Join(err, dir.Close())
 	}
 	return dir, nil
-}
-
-// isOpenToAll reports whether every user may pass through the folders of a path.
-func isOpenToAll(path string) bool {
-	for path = filepath.Clean(path); path != filepath.Dir(path); path = filepath.Dir(path) {
-		info, err := os.Stat(path)
-		if err != nil || info.Mode().Perm()&0o001 == 0 {
-			return false
-		}
-	}
-	return true
 }
 
 func (r *stepReports) close() error {
@@ -86,9 +75,14 @@ func (r *stepReports) close() error {
 	return errors.Join(os.RemoveAll(dir.Name()), dir.Close())
 }
 
+var errFolderRemoved = errors.New("the folder for reports was removed while the script ran")
+
 // takeReport reads and removes a report. It returns fs.ErrNotExist if no step has failed. The command may have put
 // anything there, so it follows no link and does not wait for the writer of a FIFO.
 func takeReport(path string) ([]byte, error) {
+	if _, err := os.Lstat(filepath.Dir(path)); err != nil {
+		return nil, errFolderRemoved
+	}
 	if _, err := os.Lstat(path); err != nil {
 		return nil, err
 	}
@@ -104,14 +98,15 @@ func takeReport(path string) ([]byte, error) {
 }
 
 // judgeSteps is called when a script with steps has ended. It fails the attempt if one of them has failed.
-func (e *Executor) judgeSteps(ctx context.Context, c *executor.Attempt, launch *executor.Launch, o *run.Outcome) {
-	report, err := blocking.Call(context.WithoutCancel(ctx), &e.paths, e.outputPrefix, pathWait, func() ([]byte, error) {
+func (e *Executor) judgeSteps(ctx context.Context, c *executor.Attempt, launch *executor.Launch, o *run.Outcome, out executor.Output) {
+	report, err := blocking.Call(context.WithoutCancel(ctx), &e.paths, e.places.onDisk, pathWait, func() ([]byte, error) {
 		return takeReport(c.StepReport)
 	})
 	switch {
 	case errors.Is(err, fs.ErrNotExist), !c.ExpectsStepReport(o):
 	case err != nil:
 		e.options.Log.Warn("cannot check the steps of a script, so only its last exit code counts", "job", c.Identity.Job, "error", err)
+		out(executor.Stderr, fmt.Appendf(nil, "belfry: cannot check the steps of this script, so only its last exit code counts: %v\n", err))
 	default:
 		launch.FailStep(c, o, report)
 	}

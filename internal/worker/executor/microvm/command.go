@@ -39,8 +39,8 @@ func inside(c *executor.Attempt, launch *executor.Launch, i *image.Config, grace
 		c.OutputFile = executor.IsolatedOutputFile
 		w.OutputFile, w.OutputLimit = c.OutputFile, executor.OutputReadLimit
 	}
-	if launch.Script != "" {
-		w.ScriptFile, w.Script = executor.IsolatedScriptFile, launch.Script
+	if text := launch.Script(c); text != "" {
+		w.ScriptFile, w.Script = executor.IsolatedScriptFile, text
 	}
 	var err error
 	w.Env, err = c.Environment(slices.Concat([]string{"LANG=C.UTF-8", defaultPath, executor.UnbufferedPython}, i.Env))
@@ -86,6 +86,7 @@ func (m *machine) run(ctx context.Context, a *executor.Attempt, launch *executor
 	if end.StepFailed && a.ExpectsStepReport(&o) {
 		launch.FailStep(a, &o, end.StepReport)
 	}
+	launch.NoteRedirection(a, &o)
 	if a.ExpectsOutputs(&o) {
 		var err error
 		if end.OutputNotRegular {

@@ -212,7 +212,7 @@ func runBodyOf(d *history.RunDetail, c view.Clock) runBody {
 		Env: strings.Join(d.Run.EnvNames, ", "), Params: phrase.Pairs(d.Run.Params), TimerKey: d.Run.TimerKey,
 	}
 	last, _ := d.Run.Last()
-	if view.ToneOf(row.State) != view.Good {
+	if view.ToneOf(row.State) != view.Good || last.Outcome.IsRemarkable() {
 		b.Why = run.Why(d.Run.Reason, last.Outcome)
 	}
 	b.Remedy = explain.RemedyOf(row.State, d.Run.Reason)

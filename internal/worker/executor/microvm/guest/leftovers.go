@@ -39,6 +39,7 @@ func (p *process) awaitLeftovers(most time.Duration) string {
 	}
 }
 
+// programIn returns the name of a process in a session, or "". A sleep does not count, because it has no work to lose.
 func programIn(session int) string {
 	entries, _ := os.ReadDir("/proc")
 	for _, entry := range entries {
@@ -46,9 +47,13 @@ func programIn(session int) string {
 		if err != nil {
 			continue
 		}
-		if own, _ := unix.Getsid(pid); own == session {
-			name, _ := os.ReadFile("/proc/" + entry.Name() + "/comm")
-			return strings.TrimSpace(string(name))
+		if own, _ := unix.Getsid(pid); own != session {
+			continue
+		}
+		comm, _ := os.ReadFile("/proc/" + entry.Name() + "/comm")
+		name := strings.TrimSpace(string(comm))
+		if name != "" && name != "sleep" {
+			return name
 		}
 	}
 	return ""

@@ -26,7 +26,7 @@ func createFiles(c *wire.Command) error {
 	}
 	for path, text := range map[string]string{c.OutputFile: "", c.ScriptFile: c.Script} {
 		if path != "" {
-			errs = append(errs, os.MkdirAll(filepath.Dir(path), 0o777), os.WriteFile(path, []byte(text), 0o666))
+			errs = append(errs, os.MkdirAll(filepath.Dir(path), 0o777), os.WriteFile(path, []byte(text), 0o777))
 		}
 	}
 	return errors.Join(errs...)
