@@ -51,7 +51,8 @@ func (o *Outcome) IsRemarkable() bool {
 	return o.State != StateSucceeded || o.PrintedError() != "" || o.Remarks.StoppedDaemons != ""
 }
 
-const acceptStep = `If the step may fail, write "|| true" after it`
+// acceptStep speaks of the statement, because "check || true && work" would do the work after a failed check.
+const acceptStep = `If the step may fail, end its statement with "|| true"`
 
 // hasFinishedScript reports whether a run has ended because a retry would repeat a script that ran to its end.
 func hasFinishedScript(because Reason, last *Outcome) bool {

@@ -1,7 +1,6 @@
 package script
 
 import (
-	"slices"
 	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
@@ -42,9 +41,7 @@ func setsErrexit(s *syntax.Stmt, sign string) bool {
 	return false
 }
 
-func (m *marker) isLenient(s *syntax.Stmt) bool {
-	return slices.ContainsFunc(m.lenient, func(part span) bool { return part.has(spanOf(s).from) })
-}
+func (m *marker) isLenient(s *syntax.Stmt) bool { return isInside(s, m.lenient) }
 
 // extendLenience makes the bodies of a function lenient if its call s is.
 func (m *marker) extendLenience(s *syntax.Stmt, f *function) {

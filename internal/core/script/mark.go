@@ -43,7 +43,7 @@ const (
 	// usualMark reports the step's exit code.
 	usualMark markKind = iota
 	// waitMark follows "wait $ids". It asks again for the codes of all processes but the last, unless a signal has
-	// interrupted the wait.
+	// interrupted the wait. Bash in POSIX mode has forgotten them by then, so only the last one counts there.
 	waitMark
 	// sourceMark stands before a source, and reports a missing file.
 	sourceMark

@@ -22,7 +22,9 @@ type marker struct {
 	pipefail, lastpipe, errtrace, errexit, exportsFunctions, collectsBackground, kills bool
 	// lenient has the parts of the text between "set +e" and "set -e", and the functions that those call.
 	lenient []span
-	ending  ending
+	// silenced has the groups and loops whose stderr is discarded.
+	silenced []span
+	ending   ending
 
 	// inLoopList is set while the list of a for loop is walked.
 	inLoopList bool
@@ -93,6 +95,9 @@ func newMarker(s *Script) *marker {
 	options := program{args: slices.Clone(s.Options)}
 	waits, signals := false, strings.Contains(s.Text, "$!") || strings.Contains(s.Text, "${!}")
 	each(s.file, func(stmt *syntax.Stmt) {
+		if bodiesOf(stmt.Cmd) != nil && m.streamsOf(stmt).stderr == discarded {
+			m.silenced = append(m.silenced, spanOf(stmt))
+		}
 		words := strings.Fields(m.head(stmt))
 		if len(words) == 0 {
 			return
@@ -346,10 +351,10 @@ func (m *marker) call(s *syntax.Stmt, c *syntax.CallExpr, h handling, alone bool
 
 // redirectedProgram returns the program of c, the command of s, with what becomes of its output.
 func (m *marker) redirectedProgram(s *syntax.Stmt, c *syntax.CallExpr) program {
-	p, to := m.programOf(c), m.streamsOf(s)
+	p := m.programOf(c)
 	mayFindNothing := m.inLoopList && p.usualName() == "ls" // as in: for f in $(ls *.log)
-	p.isSilenced = to.stderr == discarded || mayFindNothing
-	p.onlyPrints = !m.feedsPipe[s] && to.stdout == ownStdout
+	p.isSilenced = m.discardsErrors(s) || mayFindNothing
+	p.onlyPrints = !m.feedsPipe[s] && m.streamsOf(s).stdout == ownStdout
 	return p
 }
 

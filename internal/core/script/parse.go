@@ -196,3 +196,7 @@ type span struct{ from, to int }
 func spanOf(n syntax.Node) span { return span{int(n.Pos().Offset()), int(n.End().Offset())} }
 
 func (s span) has(offset int) bool { return s.from <= offset && offset < s.to }
+
+func isInside(s *syntax.Stmt, parts []span) bool {
+	return slices.ContainsFunc(parts, func(part span) bool { return part.has(spanOf(s).from) })
+}

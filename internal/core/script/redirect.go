@@ -64,8 +64,14 @@ func followDevice(target string, to map[string]string) string {
 	return target
 }
 
-// discardsErrors reports whether a statement has 2>/dev/null, in any spelling.
-func (s *Script) discardsErrors(stmt *syntax.Stmt) bool { return s.streamsOf(stmt).stderr == discarded }
+// discardsErrors reports whether s, or a group around it, has 2>/dev/null in any spelling.
+func (m *marker) discardsErrors(s *syntax.Stmt) bool {
+	stderr := m.streamsOf(s).stderr
+	if stderr == ownStderr {
+		return isInside(s, m.silenced)
+	}
+	return stderr == discarded
+}
 
 // isFile reports whether a stream's target is a file that somebody could read later.
 func isFile(target string) bool {

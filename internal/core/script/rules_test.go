@@ -52,7 +52,7 @@ func TestRules(t *testing.T) {
 				"missing-program && exec cat": "1 missing-program 127",
 			},
 			healthy: []string{
-				"fail 2>/dev/null && ok", "x=$(fail 2>/dev/null) && ok", "flag=false; $flag && ok", `"${flag:-false}" && ok`,
+				"fail 2>/dev/null && ok", "(fail && ok) 2>/dev/null", "x=$(fail 2>/dev/null) && ok", "flag=false; $flag && ok", `"${flag:-false}" && ok`,
 				"ping -p 0 db && ok", "echo | nc db 80 && ok", "flock -n 9 && ok", "ls *.csv && ok", "stat x && ok", "false && ok", "mkdir . && ok",
 				"for i in 1; do fail && ok && break; done", "for i in 1; do fail && { ok; continue; }; done", "fail && exit 0",
 				"fail && found=1", "fail && export found=1", "die() { exit 1; }; fail && die", "grep -q x /dev/null && ok",
@@ -106,7 +106,7 @@ func TestRules(t *testing.T) {
 		"discarded complaints": {
 			onlyBash: true,
 			broken:   map[string]string{"fail 2 &>/dev/null": "1 fail 2", "rm missing &>log": "1 rm 1", "rm missing 2>&1 >/dev/null": "1 rm 1"},
-			healthy:  []string{"rm missing &>/dev/null"},
+			healthy:  []string{"rm missing &>/dev/null", "{ rm missing; } &>/dev/null"},
 		},
 		"git commit": {
 			broken:  map[string]string{"git push origin commit": "1 git push 1", "git -C notes --no-pager pull": "1 git pull 1", "git --token secret": "1 git 1"},
