@@ -12,7 +12,7 @@ import (
 var version string
 
 // unreleased is the version of a build that is no release. It names the next one.
-const unreleased = "v0.12.0-dev"
+const unreleased = "v0.13.0-dev"
 
 // numbered returns the version for what the go command has recorded. Without a tag, that is
 // "(devel)", or v0.0.0 with the time and the hash of the commit.

@@ -58,7 +58,7 @@ func TestOlderSchedulerIsRefused(t *testing.T) {
 
 			_, err := c.site(current()).Run(t.Context(), "scheduler", "--name", "new-scheduler")
 			require.ErrorContains(t, err, "exit status 1")
-			require.ErrorContains(t, err, "cannot run beside scheduler old-scheduler, which is older than release 0.11")
+			require.ErrorContains(t, err, "cannot run beside scheduler old-scheduler, which is older than release 0.12")
 			c.version = current()
 			require.NotContains(t, c.belfry("members"), "new-scheduler")
 			c.awaitRunning(jobs...)

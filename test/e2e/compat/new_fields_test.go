@@ -9,11 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestReleaseRefusesNewFields gives members of the last release jobs whose commands they would run if they
+// TestReleaseRefusesNewFields gives members of release 0.11 jobs whose commands they would run if they
 // ignored the fields that they do not know.
 func TestReleaseRefusesNewFields(t *testing.T) {
 	t.Parallel()
-	old, c := released(t, Latest()), newTopics(t)
+	all := Releases()
+	withoutSteps := all[slices.IndexFunc(all, func(r Release) bool { return r.Steps })-1]
+	old, c := released(t, withoutSteps), newTopics(t)
 	c.start(old)
 	token := query[struct{ Token string }](c, "token", "create", "ci", "--role", "editor").Token
 	c.awaitOwners("scheduler")

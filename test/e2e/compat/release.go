@@ -47,6 +47,8 @@ type Release struct {
 	NamedHolds bool
 	// OptionalParts says that it has the file worked-settings, and with it orphaned runs and the stored incidents of hosts.
 	OptionalParts bool
+	// Steps says that it checks the steps of scripts, and has shell, stop_signal and the creations of jobs in the history.
+	Steps bool
 }
 
 // Releases returns all releases, oldest first. Add each new one here.
@@ -63,6 +65,7 @@ func Releases() []Release {
 		{Commit: "144f89ca", Server: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true, Stalls: true},
 		{Commit: "6b867fc8", Server: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true, Stalls: true, NamedHolds: true},
 		{Commit: "4e0ceb03", Server: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true, Stalls: true, NamedHolds: true, OptionalParts: true},
+		{Commit: "9bf89cc3", Server: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true, Reports: true, Stalls: true, NamedHolds: true, OptionalParts: true, Steps: true},
 	}
 }
 
