@@ -1,8 +1,8 @@
-# Opens one pull request per week for each kind of dependency.
+# Opens one pull request per week for each kind of dependency. tools/outdated checks the versions that have no manifest.
 version: 2
 updates:
   - package-ecosystem: gomod
-    directories: [/, /test/bench/river, /test/bench/schedule]
+    directories: [/, /client, /test/bench/dedupe, /test/bench/river, /test/bench/schedule, /test/harness/otlp/receiver]
     schedule: {interval: weekly}
     groups: {go: {patterns: ["*"]}}
     # The embedded broker sets kfake's unexported fields. CONTRIBUTING.md says how to update it.
@@ -13,11 +13,18 @@ updates:
   - package-ecosystem: docker
     directory: /deploy/docker
     schedule: {interval: weekly}
+  - package-ecosystem: docker-compose
+    directory: /deploy/compose
+    schedule: {interval: weekly}
+  - package-ecosystem: npm
+    directory: /tools/web-assets
+    schedule: {interval: weekly}
+    groups: {web: {patterns: ["*"]}}
   - package-ecosystem: maven
-    directory: /test/harness/kafka
+    directories: [/deploy/jmx, /examples/pipeline, /test/harness/kafka]
     schedule: {interval: weekly}
   - package-ecosystem: pip
-    directory: /examples/worker-python
+    directories: [/examples/pipeline, /examples/worker-python, /test/e2e/acceptance/testdata]
     schedule: {interval: weekly}
   - package-ecosystem: terraform
     directories: [/deploy/terraform/envs/dev, /deploy/terraform/envs/prod]

@@ -39,6 +39,10 @@ guest: ## Build the init of virtual machines anew; commit the result.
 	gzip -9nc $(GUEST).bin >$(GUEST).gz
 	rm $(GUEST).bin
 
+.PHONY: update-zones
+update-zones: ## Replace the time zone data with IANA's newest release; needs pip.
+	$(GO) run ./tools/zones
+
 .PHONY: clean
 clean: ## Remove binaries and data, but keep the downloaded jars and the tools in ~/.cache/belfry.
 	find bin -mindepth 1 -maxdepth 1 ! -name '*.sh' ! -name deploy-microservice -exec rm -rf {} +

@@ -1,8 +1,9 @@
 ##@ Test
 
 # go repeats a test if its code has changed, or a file or variable that it has read, or the
-# binary. It does not see what other programs read, and these tests hand them the tree.
-UNCACHED := ./docs
+# binary. It does not see what other programs read, and the tests of docs hand them the tree.
+# Nor does it see the time zone data of the host.
+UNCACHED := ./docs ./internal/core/time/tzdata
 
 # The packages with tests in virtual time. The tag synctests makes the Kafka client and
 # the fake broker support testing/synctest.

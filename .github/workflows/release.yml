@@ -1,5 +1,5 @@
-# A tag such as v1.2.3 runs the gate. It then publishes images for amd64 and arm64 with SBOM and provenance on
-# GHCR, archives and packages with the release, and charts as OCI artifacts.
+# A tag such as v1.2.3 runs the gate, and checks that the time zone data is the newest. It then publishes images for amd64 and arm64
+# with SBOM and provenance on GHCR, archives and packages with the release, and charts as OCI artifacts.
 name: release
 
 on:
@@ -22,8 +22,19 @@ jobs:
   test:
     uses: ./.github/workflows/ci.yml
 
-  images:
+  zones:
     needs: test
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: {persist-credentials: false}
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        with: {go-version: "1.27", check-latest: true, cache: false}
+      - run: go run ./tools/zones -check
+
+  images:
+    needs: zones
     name: image ${{ matrix.target }}
     runs-on: ubuntu-24.04
     timeout-minutes: 60
@@ -51,7 +62,7 @@ jobs:
             --build-arg "REVISION=$(git rev-parse HEAD)" --build-arg "VERSION=${TAG#v}" .
 
   archives:
-    needs: test
+    needs: zones
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions: {contents: write}

@@ -78,8 +78,23 @@ func TestScript(t *testing.T) {
 			"status":    status,
 			"registry":  serveImage,
 			"service":   serveCalls,
+			"zones":     writeZones,
 		},
 	})
+}
+
+// writeZones writes time zone data:
+//
+//	zones DIR VERSION NAME=OFFSET...
+func writeZones(ts *testscript.TestScript, _ bool, args []string) {
+	offsets := map[string]time.Duration{}
+	for _, zone := range args[2:] {
+		name, text, _ := strings.Cut(zone, "=")
+		offset, err := time.ParseDuration(text)
+		ts.Check(err)
+		offsets[name] = offset
+	}
+	ts.Check(site.WriteZones(ts.MkAbs(args[0]), args[1], offsets))
 }
 
 // awaitLimit is how long await tries. It is much longer than necessary on an

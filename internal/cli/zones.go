@@ -28,10 +28,12 @@ func useZones(path string) error {
 			return fmt.Errorf("--zones: %s is neither a folder nor a zip file: %w", path, err)
 		}
 		defer func() { _ = archive.Close() }()
-		files = archive
+		files = &archive.Reader
 	}
-	if err := tzdata.Use(files); err != nil {
+	data, err := tzdata.Read(files)
+	if err != nil {
 		return fmt.Errorf("--zones: reading %s: %w", path, err)
 	}
+	tzdata.Use(data)
 	return nil
 }

@@ -70,6 +70,7 @@ func (c *StatusCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return err
 	}
+	s.NoteOutdatedZonesOf(ctx, k.Reader)
 	switch summary.Level {
 	case status.LevelOK, status.LevelEmpty:
 		return nil

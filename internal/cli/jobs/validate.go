@@ -62,6 +62,7 @@ func (c *ValidateCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	s.NoteAll(set.ZoneNotes(time.Now()))
+	s.NoteOutdatedZones(set.Jobs, at)
 	errs, lints, fails := 0, 0, false
 	for _, a := range answers {
 		if a.Severity == lint.Error {

@@ -244,6 +244,9 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 		s.Note("%s", note)
 	}
 	noteExpiring(s, status.ExpiringOf(ends, &facts, access))
+	if jobsErr == nil {
+		s.NoteOutdatedZonesOf(ctx, direct.NewReader(&k.Topics))
+	}
 	if note := facts.UncheckedStarts(); note != "" {
 		s.Note("%s", note)
 	}

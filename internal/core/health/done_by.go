@@ -79,6 +79,9 @@ func (j Job) NoteDecidedEarly(due time.Time) {
 	}
 }
 
+// NoteRepeated is called when other time zone data makes the job skip the due times in a period.
+func (j Job) NoteRepeated(dues run.Range) { j.excuse(dues) }
+
 // ExcusePassedOver follows the loading of the definitions, which also say whether a job is paused. Of the due times
 // whose events are lost, a job does not owe those that it would have skipped on request. It would otherwise be overdue
 // once the pause or the skip has ended.

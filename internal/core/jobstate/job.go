@@ -41,6 +41,10 @@ type JobState struct {
 	// from before then are no longer known.
 	Rescheduled time.Time `json:"rescheduled,omitzero" reset:"keep" clock:"keep" delete:"keep"`
 
+	// Zone says which local time Through is. ZoneChange is nil unless other time zone data has moved the job's due times.
+	Zone       Zone        `json:"zone,omitzero" reset:"clear" clock:"keep" delete:"clear"`
+	ZoneChange *ZoneChange `json:"zone_change,omitzero" reset:"clear" clock:"keep" delete:"clear" copy:"shared"`
+
 	// Paused means that a request or pause_after_failures has paused the job.
 	Paused      bool        `json:"paused,omitzero" reset:"keep" delete:"clear"`
 	Adjustments Adjustments `json:"holds,omitzero" reset:"keep" clock:"keep" delete:"clear" pack:"busy"`

@@ -179,6 +179,8 @@ func unshareJobState(v *JobState) {
 func resetInJobState(v *JobState, now time.Time) {
 	v.Through = now
 	resetInClock(&v.Clock, now)
+	v.Zone = Zone{}
+	v.ZoneChange = nil
 	v.Active = nil
 	v.Deferred = nil
 	v.LostCommands = nil
@@ -225,6 +227,8 @@ func clockInJobState(v *JobState, now time.Time) {
 
 func deleteInJobState(v *JobState, now time.Time) {
 	v.Version = ""
+	v.Zone = Zone{}
+	v.ZoneChange = nil
 	v.Paused = false
 	v.Adjustments = Adjustments{}
 	v.Pause = nil

@@ -119,6 +119,10 @@ const ReasonBackfillPaused = ReasonPaused + ": backfill"
 // ReasonPaused, because dependants and repairs treat both alike.
 const ReasonSkipRequested = ReasonPaused + ": skip"
 
+// ReasonZoneData skips a due time whose local time was decided before other time zone data moved it. It is a detail of
+// ReasonCalendar, because it does not count for dependants and repairs either.
+const ReasonZoneData = ReasonCalendar + ": time zone data"
+
 // ReasonInfo is a row of ReasonTable.
 type ReasonInfo struct {
 	Word string
@@ -204,7 +208,7 @@ func (r Reason) Word() string {
 
 // Detail returns what follows the word, such as the name of a lock. Records have both in one text.
 func (r Reason) Detail() string {
-	if r == ReasonBackfillPaused || r == ReasonSkipRequested { // only older releases take these for a pause with a detail
+	if r == ReasonBackfillPaused || r == ReasonSkipRequested || r == ReasonZoneData { // these have their own rows
 		return ""
 	}
 	_, detail, _ := strings.Cut(string(r), ":")
@@ -219,6 +223,8 @@ func (r Reason) Info() ReasonInfo {
 	switch r {
 	case ReasonBackfillPaused:
 		return backfillPausedRow()
+	case ReasonZoneData:
+		return ReasonInfo{Word: ReasonCalendar, Sentence: "this local time was already due before the time zone data changed", Remedy: "Nothing."}
 	case ReasonSkipRequested:
 		return ReasonInfo{Word: ReasonPaused, Sentence: "skipped on request", Remedy: "Nothing. To run it after all, backfill the due time.", Lateness: NeverLate}
 	}

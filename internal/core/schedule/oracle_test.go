@@ -2,7 +2,6 @@ package schedule
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/belfry-cron/belfry/internal/core/time/tzdata"
 )
 
 // The oracle is a second implementation that shares no code with the package.
@@ -266,13 +267,11 @@ func monthNames() []string {
 	return []string{"jan", "Feb", "MAR", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"}
 }
 
-// zones returns all zones of the IANA data that Go includes.
+// zones returns all zones of the IANA data that Belfry includes.
 func zones(t testing.TB) []*time.Location {
-	text, err := os.ReadFile("testdata/zones.txt")
-	require.NoError(t, err)
 	var out []*time.Location
-	for name := range strings.FieldsSeq(string(text)) {
-		loc, err := time.LoadLocation(name)
+	for _, name := range tzdata.BuiltIn().Names() {
+		loc, err := tzdata.Load(name)
 		require.NoError(t, err)
 		out = append(out, loc)
 	}

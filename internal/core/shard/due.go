@@ -146,6 +146,8 @@ func whySkipped(j *store.Job, due time.Time) string {
 	reason := j.Exclusions.Reason(due)
 	dependantsMustSee := reason != "" && j.State.Links != nil
 	switch {
+	case repeatsLocalTime(j, due):
+		return run.ReasonZoneData
 	case dependantsMustSee:
 		return reason
 	case j.PausedAt(due):

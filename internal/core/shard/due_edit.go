@@ -196,7 +196,7 @@ func (dt *dueTimes) noteRescheduled(j *store.Job, old *schedule.Schedule, at tim
 	if l := j.State.Links; l != nil && old != nil {
 		l.Results = l.Results.Reschedule(needs.DueTimes{Schedule: old, Except: j.Exclusions}, dt.store.Config.Limits.Results)
 	}
-	j.Earlier = nil
+	j.Earlier, j.State.ZoneChange = nil, nil
 	if j.State.HasWaiting() {
 		j.Earlier = &wallclock.EarlierSchedule{Times: old, From: j.State.Rescheduled, To: at}
 	}

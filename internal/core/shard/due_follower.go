@@ -25,6 +25,7 @@ func (dt *dueTimes) retime(j *store.Job, sig *run.Signal, now time.Time) {
 	if sig.Timing == nil || !j.Follows() || !l.Follows || l.Needs[0].Job != sig.From {
 		return
 	}
+	dt.followZoneData(j, now)
 	timing := sig.Timing
 	if slices.Contains(timing.Via, j.Name) || len(timing.Via) >= jobstate.MaxVia {
 		timing = &run.Inherited{Complete: true} // a cycle of jobs without a schedule

@@ -76,16 +76,16 @@ func (dt *dueTimes) skipCarried(j *store.Job, now time.Time) {
 
 // excused reports whether a due time is late by Belfry's own doing, so that it runs whatever catch_up says.
 func (dt *dueTimes) excused(j *store.Job, due, now time.Time) bool {
-	return postponed(j, due, now) || now.Before(dt.store.DelayedUntil(due).Add(afterDelay))
+	return postponed(j, due, now) || now.Before(dt.store.DelayedUntil(j, due).Add(afterDelay))
 }
 
-// afterDelay is for how long after a planned move or a wait for the clock its due times are excused.
+// afterDelay is for how long after a planned move, a wait for the clock or a change of time zone data its due times are excused.
 const afterDelay = time.Hour
 
 // missedAt returns when catch_up gives up a due time that has found no room in the queue.
 func (dt *dueTimes) missedAt(j *store.Job, due time.Time) time.Time {
 	windowEnds := due.Add(dt.runs.AdmissionJob(j).Window() + jobstate.Tick)
-	return instant.Latest(windowEnds, dt.store.DelayedUntil(due).Add(afterDelay))
+	return instant.Latest(windowEnds, dt.store.DelayedUntil(j, due).Add(afterDelay))
 }
 
 // skipMissedWithoutRoom skips the due times whose window has passed while the queue is full. If a run hangs, no

@@ -22,6 +22,7 @@ func (dt *dueTimes) reconsiderStaged(j *store.Job, now time.Time) {
 // if the job's schedule still contains its due time and the catch-up policy
 // still covers it. Otherwise it ends.
 func (dt *dueTimes) reconsider(j *store.Job, a *jobstate.Active, reason string, now time.Time) {
+	dt.followZoneData(j, now)
 	if a.Orphaned {
 		// Only the run of a due time has nothing of the deleted job. The new one takes it if it has that due time too.
 		if a.Trigger.Manual() || a.IsChild() || a.Override != nil || a.Takeovers > 0 {

@@ -37,6 +37,7 @@ func (s *Shard) changeJob(in JobChanged, now time.Time) {
 // applyJob handles a valid definition that no owner has handled.
 func (s *Shard) applyJob(in JobChanged, d store.Definition, now time.Time) {
 	j, version := s.store.JobOrNew(in.Name, now), in.Job.Version()
+	s.due.followZoneData(j, now)
 	changed, since := j.State.Version != version, s.due.appliesFrom(in.AppliedAt, now)
 	before, created := runs.CaptureBeforeEdit(j), j.State.Version == ""
 	if created {
@@ -56,6 +57,7 @@ func (s *Shard) applyJob(in JobChanged, d store.Definition, now time.Time) {
 	if changed {
 		s.due.noteRescheduled(j, before.Schedule, since)
 		s.due.noteNewDueTimes(j, before.Definition, since)
+		j.NoteZone()
 	}
 	if created {
 		s.due.reopenForNewJob(j, since, now)

@@ -70,6 +70,7 @@ func (s *Shard) replayJob(in JobChanged, d store.Definition, now time.Time) {
 	j := s.store.JobOrNew(in.Name, now)
 	j.Define(d)
 	s.store.Inherit(j)
+	s.store.CheckZone(j)
 	switch {
 	case j.State.Version == "":
 		s.unsettled[in.Name] = in.Job.Version()

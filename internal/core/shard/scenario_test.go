@@ -65,6 +65,9 @@ import (
 //	moved                                a planned move began a minute ago, and ends in five
 //	stop | expire                        the owner saves the shard; Kafka deletes all events
 //	takeover [compacted] [aside=JOB]     built again from what was committed
+//	zones old|new [release]              the time zone data of the next owner; job … tz=NAME. With
+//	                                     release, 0.12 has written the states. placeholders JOB prints
+//	                                     what that release passes over after a rollback
 //	state JOB | timers JOB | wake        asked for, printed; also late_starts
 func TestScenarios(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
@@ -137,6 +140,8 @@ type player struct {
 	expired int64
 	// tearing means that the next transaction with a run is committed in part, and torn that one was.
 	tearing, torn bool
+	// unlikeWritten means that the test has changed the written states since the last takeover.
+	unlikeWritten bool
 	// archived has the workers whose heartbeats are too old for a snapshot.
 	archived member.Workers
 	// batched has the inputs of commands with the argument batched. They join the step of the next command.
@@ -236,6 +241,13 @@ func (p *player) play() {
 		p.core.SetGaps(run.Gaps{{From: p.now.Add(-time.Minute), To: p.now.Add(5 * time.Minute), Reason: run.GapMoving, NothingRan: true}})
 	case "tear":
 		p.tearing = true
+	case "zones":
+		p.useZones(p.subject())
+		if p.d.HasArg("release") {
+			p.forgetZones()
+		}
+	case "placeholders":
+		p.printPlaceholders(p.subject())
 	case "takeover":
 		p.takeOver()
 	case "state":
@@ -332,6 +344,7 @@ func (p *player) define() {
 	j := job.Default()
 	j.Name, j.Cluster, j.Command = p.subject(), p.arg("cluster", "cluster-a"), []string{p.arg("command", "true")}
 	j.Schedule = strings.TrimSpace(p.d.Input)
+	j.Timezone = p.arg("tz", j.Timezone)
 	j.Seconds = len(strings.Fields(j.Schedule)) == 6
 	j.Overlap = job.Overlap(p.arg("overlap", "allow"))
 	j.CatchUp.Policy = job.CatchUpPolicy(p.arg("catch-up", "last"))
@@ -503,10 +516,10 @@ func (p *player) takeOver() {
 		require.Empty(p.t, cmp.Diff(p.states[name], st, cmpopts.EquateEmpty()), "the state of %s does not survive its codec", name)
 		states = append(states, st)
 	}
-	if !p.torn && p.expired <= p.from {
+	if !p.torn && !p.unlikeWritten && p.expired <= p.from {
 		p.requireReplay(states)
 	}
-	p.torn = false
+	p.torn, p.unlikeWritten = false, false
 	delay := p.core.ClockDelay() // it is in the shard's record
 	p.core = shard.New(p.cfg, states)
 	p.core.SetClockDelay(delay)

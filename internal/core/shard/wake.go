@@ -45,7 +45,7 @@ func (s *Shard) scheduleWake(j *store.Job, now time.Time) {
 	next, admitted := s.runs.NextAdmission(j)
 	earlier(next)
 	awaitsAdmission := !admitted && j.State.HasWaiting()
-	if awaitsAdmission {
+	if awaitsAdmission || s.store.OtherZoneData[j.Name] != nil {
 		earlier(now)
 	}
 	earlier(s.backfills.Wake(j, now))
@@ -82,6 +82,7 @@ func (s *Shard) decideDue(now time.Time) {
 // stage the runs of a second batch window, because other jobs may have earlier runs. Workers claim in
 // the order of the queue, and after an outage a late run must not stand behind a lead of others.
 func (s *Shard) advance(j *store.Job, now time.Time) (more bool) {
+	s.due.followZoneData(j, now)
 	s.due.followClock(j, now)
 	s.due.endExpiredAdjustments(j, now, now)
 	s.drains.repeat(j, now)

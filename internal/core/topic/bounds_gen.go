@@ -75,6 +75,16 @@ func (b *bounds) checkJobState(v *jobstate.JobState) {
 	}
 	b.instant("rescheduled", v.Rescheduled)
 	if b.err == nil {
+		b.checkZone(&v.Zone)
+		b.inside("zone")
+	}
+	if v.ZoneChange != nil {
+		if b.err == nil {
+			b.checkZoneChange(v.ZoneChange)
+			b.inside("zone_change")
+		}
+	}
+	if b.err == nil {
 		b.checkAdjustments(&v.Adjustments)
 		b.inside("holds")
 	}
@@ -773,6 +783,21 @@ func (b *bounds) checkClock(v *jobstate.Clock) {
 			b.inside("reopened")
 		}
 	}
+}
+
+func (b *bounds) checkZone(v *jobstate.Zone) {
+	b.instant("through", v.Through)
+	b.duration("offset_ms", v.Offset)
+	b.duration("next_offset_ms", v.NextOffset)
+}
+
+func (b *bounds) checkZoneChange(v *jobstate.ZoneChange) {
+	b.instant("at", v.At)
+	b.instant("from", v.From)
+	b.instant("through", v.Through)
+	b.duration("shift_ms", v.Shift)
+	b.duration("next_shift_ms", v.NextShift)
+	b.small("extra", v.Extra)
 }
 
 func (b *bounds) checkAdjustments(v *jobstate.Adjustments) {

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
@@ -21,7 +22,7 @@ import (
 // TestRecordsOfTheReleaseKeepTheirBytes compares versions, signatures and records with those
 // that release b836665 made of the same jobs. Only the order of a run's keys is free, and
 // runs have gained due_offset_ms, unsigned_labels, uses_reserve and delay_costs_runs, which that release ignores. So it does with the start of
-// a deadline that no rule asks for, and with a state's clock and creation.
+// a deadline that no rule asks for, and with a state's clock, creation and zone.
 func TestRecordsOfTheReleaseKeepTheirBytes(t *testing.T) {
 	set, err := jobfile.Parse([]jobfile.File{{Name: "jobs.yaml", Data: read(t, "testdata/released/jobs.yaml")}})
 	require.NoError(t, err)
@@ -84,6 +85,8 @@ func recordsOf(t *testing.T, j job.Job, now time.Time) string {
 		effects.States[0].Clock.Unstarted = nil
 		require.Equal(t, run.Creation{Fence: now.UnixMicro(), At: now}, effects.States[0].Created)
 		effects.States[0].Created = run.Creation{}
+		require.Equal(t, map[string]time.Duration{"Europe/Berlin": time.Hour}[j.Timezone], effects.States[0].Zone.Offset)
+		effects.States[0].Zone = jobstate.Zone{}
 		value, err = topic.EncodeState(effects.States[0])
 		add("state", value, err)
 	}

@@ -63,6 +63,7 @@ func TestTag(t *testing.T) {
 		require.NoError(t, r.err, r.log)
 
 		require.Equal(t, []string{".ci/run"}, r.starting(".ci/run"))
+		require.Contains(t, r.calls, "go run ./tools/zones -check")
 		images := r.starting("docker buildx build --push")
 		require.Len(t, images, 8)
 		for _, image := range images {

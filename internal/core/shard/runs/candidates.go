@@ -20,7 +20,7 @@ import (
 func (rs *Runs) AdmissionJob(j *store.Job) *admission.Job {
 	return &admission.Job{
 		Def: j.Def, Except: j.Exclusions, Paused: j.Paused(), PausedUntil: j.PausedUntil(), Skip: j.State.Adjustments.Skip,
-		Obstacle: j.State.Obstacle(), Released: j.State.Released, Jumped: rs.store.ClockSeen.Skipped.To, ClockDelay: rs.store.ClockDelay,
+		Obstacle: j.State.Obstacle(), Released: j.State.Released, Jumped: rs.store.ClockSeen.Skipped.To, ClockDelay: rs.store.Delay(j),
 		Lead: rs.store.Config.Lead, BatchWindow: rs.store.Config.BatchWindow,
 	}
 }
@@ -130,7 +130,7 @@ func (rs *Runs) candidate(j *store.Job, a *jobstate.Active, facts jobFacts, now 
 	}
 	// A held run would not have started without the move either. If the move kept it, all of them would start when the hold ends.
 	if !a.Reason.Obstacle().OfJob() {
-		r.Stranded = instant.Latest(a.Stranded, rs.store.DelayedUntil(a.Due))
+		r.Stranded = instant.Latest(a.Stranded, rs.store.DelayedUntil(j, a.Due))
 	}
 	decidedLate := r.Origin == admission.CaughtUp || a.Due.Before(rs.store.Outage.ResumedAt)
 	r.DueInOutage = r.Origin.Rights().Expires && decidedLate

@@ -62,8 +62,7 @@ func (rs *Runs) dueOffset(j *store.Job, a *jobstate.Active) time.Duration {
 	if def := j.RulesFor(a); def != j.Def && def.Timezone != "" {
 		zone = def.Timezone
 	}
-	_, seconds := a.Due.In(rs.store.Compiler.Location(zone)).Zone()
-	return time.Duration(seconds) * time.Second
+	return store.OffsetAt(rs.store.Compiler.Location(zone), a.Due) - j.ShiftSince(a.Due)
 }
 
 func commandFor(j *store.Job, a *jobstate.Active) []string {

@@ -156,6 +156,12 @@ func (s *Store) writeState(j *Job) {
 	j.dirty = false
 	j.State.TidyClock()
 	j.State.Step, j.State.Read = s.step, s.read
-	s.Out.States = append(s.Out.States, jobstate.Snapshot(*j.State))
+	written := jobstate.Snapshot(*j.State)
+	if s.knowsZone(j) {
+		j.NoteZone()
+		written.Zone = j.State.Zone
+		written.AddPlaceholders(s.repeatedByRollback(j))
+	}
+	s.Out.States = append(s.Out.States, written)
 	s.Close(j)
 }

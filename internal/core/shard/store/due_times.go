@@ -19,13 +19,17 @@ func (j *Job) Next() (time.Time, bool) {
 	return j.NextAfter(j.State.Through)
 }
 
-// NextAfter returns the first undecided due time after an instant that is not before Through.
+// NextAfter returns the first undecided due time after an instant that is not before Through. It is in UTC,
+// because records cannot hold the seconds of an offset.
 func (j *Job) NextAfter(t time.Time) (time.Time, bool) {
+	if due, ok := j.State.ZoneChange.ExtraAfter(t); ok {
+		return due, true
+	}
 	for {
 		due, ok := j.Schedule.Next(t)
 		until, decided := j.State.Clock.DecidedUntil(due)
 		if !ok || !decided {
-			return due, ok
+			return due.UTC(), ok
 		}
 		t = until
 	}
@@ -36,9 +40,12 @@ func (j *Job) DueTimes() needs.DueTimes {
 	return needs.DueTimes{Schedule: j.Schedule, Except: j.Exclusions}
 }
 
-// Schedules reports whether the job's schedule contains the due time.
+// Schedules reports whether the job's schedule contains the due time, or did so before the time zone data changed.
 func (j *Job) Schedules(due time.Time) bool {
-	return j.Schedule != nil && HasDueTime(j.Schedule, due)
+	if j.Schedule == nil {
+		return false
+	}
+	return HasDueTime(j.Schedule, due) || j.hadDueTime(due)
 }
 
 // HasDueTime reports whether a schedule contains the due time.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
@@ -55,11 +56,20 @@ func (o *Outage) noteReported(job string, at time.Time) {
 	o.reported[job] = at
 }
 
-// DelayedUntil returns the end of the planned move or of the wait for the clock during which a due time came, or zero.
+// Delay returns the last period in which the shard has waited for its clock, or into which other time zone data has
+// moved due times of j. It is zero if there is neither.
+func (s *Store) Delay(j *Job) run.Range {
+	if moved := j.State.ZoneChange.Delay(); moved.To.After(s.ClockDelay.To) {
+		return moved
+	}
+	return s.ClockDelay
+}
+
+// DelayedUntil returns the end of the planned move or of the Delay during which a due time of j came, or zero.
 // Such a due time is late by Belfry's own doing.
-func (s *Store) DelayedUntil(due time.Time) time.Time {
-	if s.ClockDelay.Contains(due) {
-		return s.ClockDelay.To
+func (s *Store) DelayedUntil(j *Job, due time.Time) time.Time {
+	if delay := s.Delay(j); delay.Contains(due) {
+		return delay.To
 	}
 	return s.Gaps.EndOfMove(due)
 }

@@ -92,47 +92,55 @@ func (p *packer) packJobState(v *jobstate.JobState) {
 	if !v.Rescheduled.IsZero() {
 		set |= 1 << 6
 	}
-	if v.Paused != false {
+	if !v.Zone.Through.IsZero() ||
+		v.Zone.Offset != 0 ||
+		v.Zone.NextOffset != 0 {
 		set |= 1 << 7
 	}
-	if v.Pause != nil {
+	if v.ZoneChange != nil {
 		set |= 1 << 8
 	}
-	if !v.Released.IsZero() {
+	if v.Paused != false {
 		set |= 1 << 9
 	}
-	if v.Fence != 0 {
+	if v.Pause != nil {
 		set |= 1 << 10
 	}
-	if len(v.Recent) > 0 {
+	if !v.Released.IsZero() {
 		set |= 1 << 11
 	}
-	if v.Usual != nil {
+	if v.Fence != 0 {
 		set |= 1 << 12
 	}
-	if !v.Continued.IsZero() {
+	if len(v.Recent) > 0 {
 		set |= 1 << 13
 	}
-	if v.Owed != nil {
+	if v.Usual != nil {
 		set |= 1 << 14
 	}
-	if v.Stall != nil {
+	if !v.Continued.IsZero() {
 		set |= 1 << 15
 	}
-	if v.Watch != nil {
+	if v.Owed != nil {
 		set |= 1 << 16
 	}
-	if len(v.Seen) > 0 {
+	if v.Stall != nil {
 		set |= 1 << 17
 	}
-	if len(v.Requests) > 0 {
+	if v.Watch != nil {
 		set |= 1 << 18
 	}
-	if v.Step != 0 {
+	if len(v.Seen) > 0 {
 		set |= 1 << 19
 	}
-	if v.Read != 0 {
+	if len(v.Requests) > 0 {
 		set |= 1 << 20
+	}
+	if v.Step != 0 {
+		set |= 1 << 21
+	}
+	if v.Read != 0 {
+		set |= 1 << 22
 	}
 	p.bits(set)
 	if set&(1<<0) != 0 {
@@ -156,52 +164,58 @@ func (p *packer) packJobState(v *jobstate.JobState) {
 	if set&(1<<6) != 0 {
 		p.time(time.Time(v.Rescheduled))
 	}
-	if set&(1<<8) != 0 {
-		p.packPause(v.Pause)
+	if set&(1<<7) != 0 {
+		p.packZone(&v.Zone)
 	}
-	if set&(1<<9) != 0 {
-		p.time(time.Time(v.Released))
+	if set&(1<<8) != 0 {
+		p.packZoneChange(v.ZoneChange)
 	}
 	if set&(1<<10) != 0 {
-		p.int(int64(v.Fence))
+		p.packPause(v.Pause)
 	}
 	if set&(1<<11) != 0 {
+		p.time(time.Time(v.Released))
+	}
+	if set&(1<<12) != 0 {
+		p.int(int64(v.Fence))
+	}
+	if set&(1<<13) != 0 {
 		p.int(int64(len(v.Recent)))
 		for i := range v.Recent {
 			p.packSummary(&v.Recent[i])
 		}
 	}
-	if set&(1<<12) != 0 {
+	if set&(1<<14) != 0 {
 		p.packUsual(v.Usual)
 	}
-	if set&(1<<13) != 0 {
+	if set&(1<<15) != 0 {
 		p.time(time.Time(v.Continued))
 	}
-	if set&(1<<14) != 0 {
+	if set&(1<<16) != 0 {
 		p.packOwed(v.Owed)
 	}
-	if set&(1<<15) != 0 {
+	if set&(1<<17) != 0 {
 		p.packStall(v.Stall)
 	}
-	if set&(1<<16) != 0 {
+	if set&(1<<18) != 0 {
 		p.packWatch(v.Watch)
 	}
-	if set&(1<<17) != 0 {
+	if set&(1<<19) != 0 {
 		p.int(int64(len(v.Seen)))
 		for i := range v.Seen {
 			p.packSeen(&v.Seen[i])
 		}
 	}
-	if set&(1<<18) != 0 {
+	if set&(1<<20) != 0 {
 		p.int(int64(len(v.Requests)))
 		for i := range v.Requests {
 			p.text(string(v.Requests[i]))
 		}
 	}
-	if set&(1<<19) != 0 {
+	if set&(1<<21) != 0 {
 		p.int(int64(v.Step))
 	}
-	if set&(1<<20) != 0 {
+	if set&(1<<22) != 0 {
 		p.int(int64(v.Read))
 	}
 }
@@ -230,59 +244,66 @@ func (u *unpacker) unpackJobState(v *jobstate.JobState) {
 		v.Rescheduled = time.Time(u.time())
 	}
 	if set&(1<<7) != 0 {
-		v.Paused = true
+		u.unpackZone(&v.Zone)
 	}
 	if set&(1<<8) != 0 {
+		v.ZoneChange = new(jobstate.ZoneChange)
+		u.unpackZoneChange(v.ZoneChange)
+	}
+	if set&(1<<9) != 0 {
+		v.Paused = true
+	}
+	if set&(1<<10) != 0 {
 		v.Pause = new(jobstate.Pause)
 		u.unpackPause(v.Pause)
 	}
-	if set&(1<<9) != 0 {
+	if set&(1<<11) != 0 {
 		v.Released = time.Time(u.time())
 	}
-	if set&(1<<10) != 0 {
+	if set&(1<<12) != 0 {
 		v.Fence = int64(u.int())
 	}
-	if set&(1<<11) != 0 {
+	if set&(1<<13) != 0 {
 		v.Recent = unpackList[jobstate.Summary](u)
 		for i := range v.Recent {
 			u.unpackSummary(&v.Recent[i])
 		}
 	}
-	if set&(1<<12) != 0 {
+	if set&(1<<14) != 0 {
 		v.Usual = new(jobstate.Usual)
 		u.unpackUsual(v.Usual)
 	}
-	if set&(1<<13) != 0 {
+	if set&(1<<15) != 0 {
 		v.Continued = time.Time(u.time())
 	}
-	if set&(1<<14) != 0 {
+	if set&(1<<16) != 0 {
 		v.Owed = new(jobstate.Owed)
 		u.unpackOwed(v.Owed)
 	}
-	if set&(1<<15) != 0 {
+	if set&(1<<17) != 0 {
 		v.Stall = new(jobstate.Stall)
 		u.unpackStall(v.Stall)
 	}
-	if set&(1<<16) != 0 {
+	if set&(1<<18) != 0 {
 		v.Watch = new(jobstate.Watch)
 		u.unpackWatch(v.Watch)
 	}
-	if set&(1<<17) != 0 {
+	if set&(1<<19) != 0 {
 		v.Seen = unpackList[jobstate.Seen](u)
 		for i := range v.Seen {
 			u.unpackSeen(&v.Seen[i])
 		}
 	}
-	if set&(1<<18) != 0 {
+	if set&(1<<20) != 0 {
 		v.Requests = unpackList[string](u)
 		for i := range v.Requests {
 			v.Requests[i] = string(u.text())
 		}
 	}
-	if set&(1<<19) != 0 {
+	if set&(1<<21) != 0 {
 		v.Step = int64(u.int())
 	}
-	if set&(1<<20) != 0 {
+	if set&(1<<22) != 0 {
 		v.Read = int64(u.int())
 	}
 }
@@ -365,6 +386,70 @@ func (p *packer) packClock(v *jobstate.Clock) {
 		for i := range v.Reopened {
 			p.packPeriod(&v.Reopened[i])
 		}
+	}
+}
+
+func (p *packer) packZone(v *jobstate.Zone) {
+	var set uint64
+	if !v.Through.IsZero() {
+		set |= 1 << 0
+	}
+	if v.Offset != 0 {
+		set |= 1 << 1
+	}
+	if v.NextOffset != 0 {
+		set |= 1 << 2
+	}
+	p.bits(set)
+	if set&(1<<0) != 0 {
+		p.time(time.Time(v.Through))
+	}
+	if set&(1<<1) != 0 {
+		p.duration(time.Duration(v.Offset))
+	}
+	if set&(1<<2) != 0 {
+		p.duration(time.Duration(v.NextOffset))
+	}
+}
+
+func (p *packer) packZoneChange(v *jobstate.ZoneChange) {
+	var set uint64
+	if !v.At.IsZero() {
+		set |= 1 << 0
+	}
+	if !v.From.IsZero() {
+		set |= 1 << 1
+	}
+	if !v.Through.IsZero() {
+		set |= 1 << 2
+	}
+	if v.Shift != 0 {
+		set |= 1 << 3
+	}
+	if v.NextShift != 0 {
+		set |= 1 << 4
+	}
+	if v.Extra != 0 {
+		set |= 1 << 5
+	}
+	p.bits(set)
+	if set&(1<<0) != 0 {
+		p.time(time.Time(v.At))
+	}
+	if set&(1<<1) != 0 {
+		p.time(time.Time(v.From))
+	}
+	if set&(1<<2) != 0 {
+		p.time(time.Time(v.Through))
+	}
+	if set&(1<<3) != 0 {
+		p.duration(time.Duration(v.Shift))
+	}
+	if set&(1<<4) != 0 {
+		p.duration(time.Duration(v.NextShift))
+	}
+	if set&(1<<5) != 0 {
+		p.int(int64(v.Extra))
 	}
 }
 
@@ -762,6 +847,41 @@ func (u *unpacker) unpackClock(v *jobstate.Clock) {
 		for i := range v.Reopened {
 			u.unpackPeriod(&v.Reopened[i])
 		}
+	}
+}
+
+func (u *unpacker) unpackZone(v *jobstate.Zone) {
+	set := u.bits()
+	if set&(1<<0) != 0 {
+		v.Through = time.Time(u.time())
+	}
+	if set&(1<<1) != 0 {
+		v.Offset = time.Duration(u.duration())
+	}
+	if set&(1<<2) != 0 {
+		v.NextOffset = time.Duration(u.duration())
+	}
+}
+
+func (u *unpacker) unpackZoneChange(v *jobstate.ZoneChange) {
+	set := u.bits()
+	if set&(1<<0) != 0 {
+		v.At = time.Time(u.time())
+	}
+	if set&(1<<1) != 0 {
+		v.From = time.Time(u.time())
+	}
+	if set&(1<<2) != 0 {
+		v.Through = time.Time(u.time())
+	}
+	if set&(1<<3) != 0 {
+		v.Shift = time.Duration(u.duration())
+	}
+	if set&(1<<4) != 0 {
+		v.NextShift = time.Duration(u.duration())
+	}
+	if set&(1<<5) != 0 {
+		v.Extra = int(u.int())
 	}
 }
 

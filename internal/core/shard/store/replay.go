@@ -13,6 +13,7 @@ import (
 func (s Owner) Restore(st *jobstate.JobState) *Job {
 	slices.SortFunc(st.Active, func(a, b jobstate.Active) int { return cmp.Compare(a.ID, b.ID) }) // version 1 did not sort them
 	st.Links.SortWaiting()
+	st.TidyZone()
 	s.step, s.read = max(s.step, st.Step), max(s.read, st.Read)
 	for i := range st.Active {
 		s.Outage.AliveAt = instant.Latest(s.Outage.AliveAt, st.Active[i].Staged)

@@ -83,7 +83,7 @@ func (s Owner) EndStep(now time.Time) Effects {
 		forgotten := s.jobs[j.Name] != j
 		switch {
 		case forgotten, s.IsAside(j.Name):
-		case j.whole:
+		case j.whole, s.zoneNeedsWrite(j):
 			s.writeState(j)
 		default:
 			s.MarkDirty(j)

@@ -56,6 +56,9 @@ type Store struct {
 	// LockHolders has the run in the way of each job that waits for a lock. The lock repeats that each minute.
 	LockHolders map[string]*run.Ticket
 
+	// OtherZoneData has the jobs whose states were decided with other time zone data, until the shard has adjusted them.
+	OtherZoneData Index
+
 	Wakes  WakeHeap
 	Active ActiveJobs
 	// Out has the effects of this Step so far.
@@ -68,6 +71,9 @@ type Store struct {
 	deleted Index
 	// aside has the reason for each job that is set aside, by name.
 	aside map[string]string
+
+	// previousZones has the zones of tzdata.Previous that were needed so far, by name.
+	previousZones map[string]*time.Location
 
 	// rules stores the common parts of many jobs once.
 	rules map[string]*job.Job
@@ -100,6 +106,9 @@ func New(cfg Config) Owner {
 		aside:       map[string]string{},
 		rules:       map[string]*job.Job{},
 		sweeps:      sweeps{revisit: map[*Job]bool{}},
+
+		OtherZoneData: Index{},
+		previousZones: map[string]*time.Location{},
 	}}
 }
 
@@ -147,6 +156,7 @@ func (s Owner) Len() int { return len(s.jobs) - len(s.deleted) }
 func (s Owner) Remove(j *Job) {
 	delete(s.jobs, j.Name)
 	delete(s.deleted, j.Name)
+	delete(s.OtherZoneData, j.Name)
 	s.Wakes.Remove(j)
 }
 

@@ -4,9 +4,8 @@
 // setting can replace all of the data (Use). Members report which version they
 // use.
 //
-// zoneinfo.zip is the file lib/time/zoneinfo.zip of the Go distribution. To
-// update it, copy the newer file and set carried to the value of DATA in
-// update.bash in the same folder.
+// "make update-zones" writes zoneinfo.zip. previous.zip is the data of the
+// releases up to 0.12, whose stored states do not say which data they had.
 //
 // The package is pure and must never import any package of Belfry.
 package tzdata

@@ -2,63 +2,92 @@ package tzdata
 
 import (
 	"archive/zip"
+	"cmp"
 	_ "embed" // for the zone data
 	"fmt"
 	"io"
-	"maps"
-	"slices"
+	"regexp"
 	"strings"
 	"time"
 )
 
-// carried is the IANA release in zoneinfo.zip.
-const carried = "2025c"
+var (
+	//go:embed zoneinfo.zip
+	builtIn string
+	//go:embed previous.zip
+	previous string
+)
 
-//go:embed zoneinfo.zip
-var data string
-
-// chosen is the data passed to Use, or nil. It is global, like the zones of
-// package time, because a job's zone must have the same meaning everywhere in
-// the process.
-var chosen *other
-
-// Version returns the release of the data that Load reads. For data that does
-// not contain its release, it returns a digest such as sha256:0123456789ab.
-func Version() string {
-	if chosen != nil {
-		return chosen.version
-	}
-	return carried
+// Data is one release of the time zones.
+type Data struct {
+	// archive is a zip file with the compiled zones, and with the release in its comment.
+	archive string
 }
 
-// hostOnly reports whether a name refers to a file that differs between hosts.
-func hostOnly(name string) bool {
-	first, _, _ := strings.Cut(name, "/")
-	switch first {
-	case "Local", "localtime", "posixrules", "right", "posix":
-		return true
+// chosen is the data passed to Use. It is global, like the zones of package
+// time, because a job's zone must have the same meaning everywhere in the
+// process.
+var chosen Data
+
+// BuiltIn returns the data that Belfry includes.
+func BuiltIn() Data { return Data{builtIn} }
+
+// InUse returns the data that Load reads.
+func InUse() Data { return cmp.Or(chosen, BuiltIn()) }
+
+// Previous returns the data that release 0.12 uses with the settings of this process.
+func Previous() Data { return cmp.Or(chosen, Data{previous}) }
+
+// Use replaces the built-in data, or returns to it if d is zero. Call it when
+// the program starts, before any other function of this package.
+func Use(d Data) { chosen = d }
+
+// Version returns the version of the data in use.
+func Version() string { return InUse().Version() }
+
+// Load returns a zone of the data in use.
+func Load(name string) (*time.Location, error) { return InUse().Load(name) }
+
+// Spelling returns the name of the zone that differs from name only in case, or in
+// spaces for underscores. It returns "" if there is none.
+func Spelling(name string) string {
+	name = strings.ReplaceAll(strings.TrimSpace(name), " ", "_")
+	for _, known := range InUse().Names() {
+		if strings.EqualFold(known, name) {
+			return known
+		}
 	}
-	return false
+	return ""
 }
 
-// Load returns the zone with exactly this name in the IANA data. It does not
-// accept Local and names that only some hosts have files for: localtime,
-// posixrules, right/UTC.
-func Load(name string) (*time.Location, error) {
+// open returns the content of d. The zero Data has no zones.
+func (d Data) open() *zip.Reader {
+	archive, _ := zip.NewReader(strings.NewReader(d.archive), int64(len(d.archive)))
+	return cmp.Or(archive, &zip.Reader{})
+}
+
+// Zip returns d as the content of a zoneinfo.zip.
+func (d Data) Zip() []byte { return []byte(d.archive) }
+
+// Version returns the release of d, such as 2026f. For data that does not
+// contain its release, it returns a digest such as sha256:0123456789ab.
+func (d Data) Version() string { return d.open().Comment }
+
+// Names returns the names of all zones, sorted.
+func (d Data) Names() (names []string) {
+	for _, f := range d.open().File {
+		names = append(names, f.Name)
+	}
+	return names
+}
+
+// Load returns the zone with exactly this name. It does not accept Local and
+// names that only some hosts have files for: localtime, posixrules, right/UTC.
+func (d Data) Load(name string) (*time.Location, error) {
 	if name == "UTC" {
 		return time.UTC, nil
 	}
-	if chosen != nil {
-		rules, ok := chosen.rules[name]
-		if !ok {
-			return nil, fmt.Errorf("there is no time zone %q in the data of %s", name, chosen.version)
-		}
-		return time.LoadLocationFromTZData(name, []byte(rules))
-	}
-	archive, err := zip.NewReader(strings.NewReader(data), int64(len(data)))
-	if err != nil {
-		return nil, fmt.Errorf("opening the time zones: %w", err)
-	}
+	archive := d.open()
 	for _, f := range archive.File {
 		if f.Name != name {
 			continue
@@ -73,29 +102,13 @@ func Load(name string) (*time.Location, error) {
 		}
 		return time.LoadLocationFromTZData(name, rules)
 	}
-	return nil, fmt.Errorf("there is no time zone %q in the IANA data of %s", name, carried)
+	return nil, fmt.Errorf("there is no time zone %q in the data of %s", name, archive.Comment)
 }
 
-// Spelling returns the name of the zone that differs from name only in case, or in
-// blanks for underscores. It returns "" if there is none.
-func Spelling(name string) string {
-	name = strings.ReplaceAll(strings.TrimSpace(name), " ", "_")
-	if chosen != nil {
-		for _, known := range slices.Sorted(maps.Keys(chosen.rules)) {
-			if strings.EqualFold(known, name) {
-				return known
-			}
-		}
-		return ""
-	}
-	archive, err := zip.NewReader(strings.NewReader(data), int64(len(data)))
-	if err != nil {
-		return ""
-	}
-	for _, f := range archive.File {
-		if strings.EqualFold(f.Name, name) {
-			return f.Name
-		}
-	}
-	return ""
+// Newer reports whether version is a later release of IANA than other. It is
+// false if either is no release, such as a digest.
+func Newer(version, other string) bool {
+	release := regexp.MustCompile(`^\d{4}[a-z]+`) // distributions append their own revision
+	version, other = release.FindString(version), release.FindString(other)
+	return other != "" && version > other
 }

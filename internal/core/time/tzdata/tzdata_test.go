@@ -1,7 +1,6 @@
 package tzdata
 
 import (
-	"archive/zip"
 	"fmt"
 	"io/fs"
 	"os"
@@ -38,17 +37,17 @@ func TestLoadIgnoresTheHost(t *testing.T) {
 // TestUse checks that other data is read with its version, and that other files
 // are ignored.
 func TestUse(t *testing.T) {
-	t.Cleanup(func() { chosen = nil })
+	t.Cleanup(func() { Use(Data{}) })
 	tokyo, err := zone("Asia/Tokyo")
 	require.NoError(t, err)
 	files := fstest.MapFS{}
 	for name, content := range map[string]string{
 		"Europe/Berlin": tokyo, "localtime": tokyo, "posixrules": tokyo, "right/Europe/Berlin": tokyo,
-		"posix/Europe/Berlin": tokyo, "zone.tab": "DE Europe/Berlin", "Big": magic + strings.Repeat("x", zoneMost),
+		"posix/Europe/Berlin": tokyo, "zone.tab": "DE Europe/Berlin", "Big": magic + strings.Repeat("x", maxZone),
 	} {
 		files[name] = &fstest.MapFile{Data: []byte(content)}
 	}
-	require.NoError(t, Use(files))
+	require.NoError(t, use(files))
 	require.Regexp(t, "^sha256:[0-9a-f]{12}$", Version())
 	digest := Version()
 	berlin, err := Load("Europe/Berlin")
@@ -64,44 +63,39 @@ func TestUse(t *testing.T) {
 		"# version 2025b\nR x\n": "2025b", "2024a\n": "2024a", "two words": "", strings.Repeat("x", 100): "",
 	} {
 		files["tzdata.zi"] = &fstest.MapFile{Data: []byte(content)}
-		require.NoError(t, Use(files))
+		require.NoError(t, use(files))
 		if want == "" {
 			want = digest
 		}
 		require.Equal(t, want, Version())
 	}
-	require.NoError(t, Use(fstest.MapFS{"Etc/Here": {Data: []byte(tokyo)}}))
+	require.NoError(t, use(fstest.MapFS{"Etc/Here": {Data: []byte(tokyo)}}))
 	require.NotEqual(t, digest, Version())
 
 	before := Version()
-	require.ErrorContains(t, Use(fstest.MapFS{"a": {Data: []byte("text")}}), "it contains no compiled time zone files")
+	require.ErrorContains(t, use(fstest.MapFS{"a": {Data: []byte("text")}}), "it contains no compiled time zone files")
 	many := fstest.MapFS{}
-	for i := range othersMost {
+	for i := range maxFiles {
 		many[fmt.Sprint(i)] = &fstest.MapFile{Data: []byte(tokyo)}
 	}
-	require.ErrorContains(t, Use(many), "more than 10000 files")
+	require.ErrorContains(t, use(many), "more than 10000 files")
 	require.Equal(t, before, Version())
 }
 
 // zone returns the compiled form of a built-in zone.
 func zone(name string) (string, error) {
-	archive, err := zip.NewReader(strings.NewReader(data), int64(len(data)))
-	if err != nil {
-		return "", err
-	}
-	rules, err := fs.ReadFile(archive, name)
+	rules, err := fs.ReadFile(BuiltIn().open(), name)
 	return string(rules), err
 }
 
 // TestUseTakesAnArchive checks that the built-in archive has the same meaning
 // when it is passed to Use.
 func TestUseTakesAnArchive(t *testing.T) {
-	t.Cleanup(func() { chosen = nil })
-	archive, err := zip.NewReader(strings.NewReader(data), int64(len(data)))
-	require.NoError(t, err)
-	require.NoError(t, Use(archive))
-	require.Greater(t, len(chosen.rules), 500)
-	_, err = Load("America/Argentina/Buenos_Aires")
+	t.Cleanup(func() { Use(Data{}) })
+	require.NoError(t, use(BuiltIn().open()))
+	require.Greater(t, len(InUse().Names()), 500)
+	require.Equal(t, BuiltIn().Version(), Version())
+	_, err := Load("America/Argentina/Buenos_Aires")
 	require.NoError(t, err)
 }
 
@@ -118,4 +112,27 @@ func TestNamesAreThoseOfTheData(t *testing.T) {
 		_, err := Load(name)
 		require.NoError(t, err, name)
 	}
+}
+
+func use(files fs.FS) error {
+	d, err := Read(files)
+	if err == nil {
+		Use(d)
+	}
+	return err
+}
+
+func TestNewer(t *testing.T) {
+	require.True(t, Newer("2027a", "2026f"))
+	require.True(t, Newer("2026g-rearguard", "2026f"))
+	require.True(t, Newer("2026za", "2026z"))
+	require.False(t, Newer("2026f-3-gabcdef0", "2026f"))
+	require.False(t, Newer("2026c", "2026f"))
+	require.False(t, Newer("sha256:0123456789ab", "2026f"))
+	require.False(t, Newer("2026f", "sha256:0123456789ab"))
+}
+
+// TestStoredZonesStillExist checks that an update has removed no zone that a stored job may have.
+func TestStoredZonesStillExist(t *testing.T) {
+	require.Subset(t, BuiltIn().Names(), Previous().Names())
 }

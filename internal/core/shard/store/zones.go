@@ -1,0 +1,173 @@
+package store
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/time/tzdata"
+)
+
+// A state says with which offsets from UTC it was decided, so that a new owner notices if its time zone data differs.
+// due_zones.go in package shard says what follows from that.
+
+// OffsetAt returns how far a zone is ahead of UTC at an instant.
+func OffsetAt(zone *time.Location, at time.Time) time.Duration {
+	_, seconds := at.In(zone).Zone()
+	return time.Duration(seconds) * time.Second
+}
+
+func (j *Job) hasLocalTimes() bool { return j.Schedule != nil && j.Schedule.Location() != time.UTC }
+
+// offsets returns the offsets of a zone at through, and at the due time of j after it.
+func (j *Job) offsets(zone *time.Location, through time.Time) jobstate.Zone {
+	next, _ := j.Schedule.Next(through)
+	return jobstate.Zone{Through: through.UTC(), Offset: OffsetAt(zone, through), NextOffset: OffsetAt(zone, cmp.Or(next, through))}
+}
+
+// NoteZone records that the state of j agrees with the time zone data of this process.
+func (j *Job) NoteZone() {
+	j.State.Zone = jobstate.Zone{}
+	if j.hasLocalTimes() {
+		j.State.Zone = j.offsets(j.Schedule.Location(), j.State.Through)
+	}
+}
+
+// knowsZone reports whether NoteZone would be true. During a load, j may still have an old definition.
+func (s *Store) knowsZone(j *Job) bool {
+	return s.Loaded && j.Def != nil && s.OtherZoneData[j.Name] == nil
+}
+
+// zoneNeedsWrite reports whether the written state of j would mislead a new owner that only replays the events since.
+func (s *Store) zoneNeedsWrite(j *Job) bool {
+	if !j.hasLocalTimes() || !s.knowsZone(j) {
+		return false
+	}
+	written := j.State.Zone
+	if written.Through.Equal(j.State.Through) {
+		return false
+	}
+	current := j.offsets(j.Schedule.Location(), j.State.Through)
+	sameOffsets := written.Offset == current.Offset && written.NextOffset == current.NextOffset
+	return written.Through.IsZero() || !sameOffsets || len(s.repeatedByRollback(j)) > 0
+}
+
+// CheckZone is called for each definition of j that an earlier owner has handled. It lists j in OtherZoneData if that
+// owner had other due times.
+func (s *Store) CheckZone(j *Job) {
+	shift, nextShift := s.ZoneShift(j)
+	moved := j.Schedule != nil && j.Schedule.MovesWith(cmp.Or(shift, nextShift))
+	s.OtherZoneData.Set(j, moved)
+}
+
+// ZoneShift returns how much earlier than for the last owner the local time of Through comes, and that of the next due
+// time.
+func (s *Store) ZoneShift(j *Job) (shift, nextShift time.Duration) {
+	st := j.State
+	if !j.hasLocalTimes() || st.Version == "" {
+		return 0, 0
+	}
+	if !st.Zone.Through.IsZero() {
+		return j.shiftFrom(st.Zone)
+	}
+	gap := s.Gaps.At(st.Through)
+	if gap != nil && gap.Reason != run.GapMoving { // a restore has set Through, and no owner
+		return 0, 0
+	}
+	// A release up to 0.12 has decided last.
+	shift, nextShift = j.shiftFrom(j.offsets(s.previousZone(j), st.Through))
+	if HasDueTime(j.Schedule, st.Through.Add(-shift)) || !j.ranAtThrough() {
+		return shift, nextShift
+	}
+	// The last run proves that it had other data than expected, through --zones.
+	shift = j.distanceFromDueTime()
+	return shift, shift
+}
+
+func (j *Job) shiftFrom(earlier jobstate.Zone) (shift, nextShift time.Duration) {
+	current := j.offsets(j.Schedule.Location(), earlier.Through)
+	return current.Offset - earlier.Offset, current.NextOffset - earlier.NextOffset
+}
+
+// ranAtThrough reports whether Through is a due time of the present schedule of j that has become a run.
+func (j *Job) ranAtThrough() bool {
+	st := j.State
+	sameSchedule := st.Through.After(st.Floor) && st.Through.After(st.Rescheduled)
+	return sameSchedule && st.Knows(run.NewID(j.Name, st.Through, ""))
+}
+
+// distanceFromDueTime returns how long after the nearest due time of j Through is. It is zero if that is further than
+// any correction of a zone.
+func (j *Job) distanceFromDueTime() time.Duration {
+	const longest = 3 * time.Hour
+	through, times := j.State.Through, needs.DueTimes{Schedule: j.Schedule}
+	distance := through.Sub(times.Next(through.Add(-jobstate.Tick)))
+	sincePrevious := through.Sub(times.Previous(through))
+	if sincePrevious < distance.Abs() {
+		distance = sincePrevious
+	}
+	if distance.Abs() > longest {
+		return 0
+	}
+	return distance
+}
+
+// previousZone returns the zone of j as release 0.12 has it.
+func (s *Store) previousZone(j *Job) *time.Location {
+	zone := j.Schedule.Location()
+	previous, known := s.previousZones[zone.String()]
+	if !known {
+		previous, _ = tzdata.Previous().Load(zone.String()) // nil if the zone is new
+		s.previousZones[zone.String()] = previous
+	}
+	return cmp.Or(previous, zone)
+}
+
+// repeatedByRollback returns the due times after Through that release 0.12 has for local times that are decided. It
+// knows nothing of Zone, so after a rollback it would run 09:00 in Vancouver again.
+func (s *Store) repeatedByRollback(j *Job) (dues []time.Time) {
+	if !j.hasLocalTimes() {
+		return nil
+	}
+	through, previous := j.State.Through, s.previousZone(j)
+	shift := OffsetAt(j.Schedule.Location(), through) - OffsetAt(previous, through)
+	if shift <= 0 || !j.Schedule.MovesWith(shift) {
+		return nil
+	}
+	times, last := j.Schedule.In(previous), j.State.DecidedLocally().Add(shift)
+	for due, ok := times.Next(through); ok && !due.After(last); due, ok = times.Next(due) {
+		if times.Moves(due, shift) && !j.State.Knows(run.NewID(j.Name, due, "")) {
+			dues = append(dues, due)
+		}
+	}
+	return dues
+}
+
+// ShiftSince returns by how much other time zone data has changed the offset since a due time of j was decided. The
+// retry of a run at midnight would otherwise be about another day than its first attempt.
+func (j *Job) ShiftSince(due time.Time) time.Duration {
+	c := j.State.ZoneChange
+	if c == nil || due.After(c.Through) || j.Schedule == nil {
+		return 0
+	}
+	if HasDueTime(j.Schedule, due) || !j.hadDueTime(due) {
+		return 0
+	}
+	return c.Shift
+}
+
+// hadDueTime reports whether a due time that the schedule of j lacks is one of its ZoneChange. A run that was staged
+// before the change has such a due time.
+func (j *Job) hadDueTime(due time.Time) bool {
+	c := j.State.ZoneChange
+	if c == nil {
+		return false
+	}
+	if !due.After(c.Through) {
+		return HasDueTime(j.Schedule, due.Add(-c.Shift))
+	}
+	extra, ok := c.ExtraAfter(due.Add(-jobstate.Tick))
+	return ok && extra.Equal(due)
+}
