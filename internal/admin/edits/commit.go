@@ -21,7 +21,7 @@ const (
 	editTries = 8
 	// editPause is the longest wait before the second try. It doubles with each try.
 	editPause = 50 * time.Millisecond
-	// abortWait is how long a failed transaction tries to abort.
+	// abortWait is how long a failed transaction tries to abort, and an interrupted one to commit.
 	abortWait = 3 * time.Second
 
 	// A transaction of an apply has at most this many jobs, and ends with the job that reaches this size. While it is
@@ -48,6 +48,9 @@ func (ed *Editor) commitInParts(ctx context.Context, records []*kgo.Record) erro
 	for stored := 0; stored < len(records); {
 		part := firstPart(records[stored:])
 		err := retryIfFenced(ctx, func() error { return w.try(ctx, part) })
+		if err != nil && w.unsure != nil {
+			err = fmt.Errorf("the jobs may or may not have been changed, because Kafka did not answer. When it is back, \"belfry plan\" shows what is left to apply: %w", err)
+		}
 		if err != nil && stored > 0 {
 			return fmt.Errorf("at least %d of %d changes were made; apply again for the rest: %w", stored/2, len(records)/2, err)
 		}
@@ -88,9 +91,12 @@ func (w *partWriter) try(ctx context.Context, part []*kgo.Record) error {
 	}
 	if w.unsure != nil {
 		committed, err := isCommitted(ctx, w.editor.author.Topics.Kafka, w.unsure)
-		w.unsure = nil
-		if committed || err != nil {
+		if err != nil {
 			return err
+		}
+		w.unsure = nil
+		if committed {
+			return nil
 		}
 	}
 	copies := make([]*kgo.Record, len(part))
@@ -135,15 +141,16 @@ func (w *partWriter) close() {
 }
 
 // commit writes jobs and their audit records in one transaction. It ends the transaction
-// even if its caller has gone, because an open one would hold up all readers.
+// for a moment after its caller has gone, because an open one would hold up all readers.
 func (ed *Editor) commit(ctx context.Context, producer *txn.Producer, records []*kgo.Record) (txn.Outcome, error) {
-	lasting := context.WithoutCancel(ctx)
-	outcome, err := producer.Transact(lasting, func() error { return ed.author.ProduceWith(ctx, producer.Client(), records) })
+	committing, stop := txn.TransactionContext(ctx, abortWait)
+	defer stop()
+	outcome, err := producer.Transact(committing, func() error { return ed.author.ProduceWith(ctx, producer.Client(), records) })
 	if outcome == txn.Committed {
 		ed.author.NoteWritten(ctx, records)
 	}
 	if outcome == txn.Aborted {
-		ending, cancel := context.WithTimeout(lasting, abortWait)
+		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortWait)
 		defer cancel()
 		producer.Abort(ending)
 	}

@@ -49,6 +49,8 @@ func (p *Producer) Spent() error { return p.guard.spent }
 //
 // write must wait for the result of every record. If the producer was fenced meanwhile, ending the
 // transaction can succeed without committing anything.
+//
+// The commit takes at most CommitTimeout, because the client would repeat it until a broker answers.
 func (p *Producer) Transact(ctx context.Context, write func() error) (Outcome, error) {
 	if err := p.Spent(); err != nil {
 		return Aborted, err
@@ -59,6 +61,9 @@ func (p *Producer) Transact(ctx context.Context, write func() error) (Outcome, e
 	if err := write(); err != nil {
 		return p.guard.fail(Aborted, err)
 	}
+
+	ctx, cancel := context.WithTimeout(ctx, CommitTimeout)
+	defer cancel()
 
 	// No error shows that the commit has failed. A coordinator may log it, and then find that the
 	// producer was fenced or that it is no longer the coordinator.
@@ -72,6 +77,8 @@ func (p *Producer) Transact(ctx context.Context, write func() error) (Outcome, e
 // Abort tries to end the transaction that an outcome of Aborted has left open, so that it does not
 // hold up readers until the next Open.
 func (p *Producer) Abort(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, CommitTimeout)
+	defer cancel()
 	if p.cl.AbortBufferedRecords(ctx) == nil {
 		_ = p.cl.EndTransaction(ctx, kgo.TryAbort)
 	}

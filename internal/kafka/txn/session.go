@@ -98,6 +98,8 @@ func (s *Session) Commit(ctx context.Context, records []*kgo.Record) (Outcome, e
 	}
 	// An end without an error does not prove that the records were written.
 	if _, err := ProduceByLeader(ctx, s.Client(), records); err != nil {
+		ctx, cancel := context.WithTimeout(ctx, CommitTimeout)
+		defer cancel()
 		_, abortErr := s.session.End(ctx, kgo.TryAbort)
 		return s.guard.fail(Aborted, fmt.Errorf("producing in a transaction: %w", errors.Join(err, abortErr)))
 	}
@@ -126,6 +128,8 @@ func (s *Session) begin() error {
 }
 
 func (s *Session) end(ctx context.Context, how kgo.TransactionEndTry) (Outcome, error) {
+	ctx, cancel := context.WithTimeout(ctx, CommitTimeout) // the client would repeat the request until a broker answers
+	defer cancel()
 	inits := s.guard.inits.Load()
 	committed, err := s.session.End(ctx, how)
 	if err != nil {
