@@ -6,6 +6,7 @@ package deploy
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 	"github.com/goccy/go-yaml"
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/app/lifecycle"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )
 
@@ -121,7 +123,7 @@ func TestValuesThatCannotWork(t *testing.T) {
 	for values, want := range map[string]string{
 		"scheduler.replicas=9":                "Lower scheduler.replicas, or raise topics.shards",
 		"topics.replication=4":                "Lower topics.replication, or correct kafka.count",
-		"drainSeconds=50":                     "Set terminationGraceSeconds to 65 or more",
+		"drainSeconds=50":                     fmt.Sprintf("Set terminationGraceSeconds to %v or more", 50+lifecycle.StopMargin.Seconds()),
 		"test.pool=c":                         `test.pool is "c", which is no pool: name one of a, retry-a`,
 		"pools.a.env.BELFRY_TRUSTED_KEYS=k":   `name another pool, or "" for no test`,
 		"pools.a.env.PATH=/bin":               "BELFRY_",

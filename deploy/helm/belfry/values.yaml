@@ -183,7 +183,7 @@ pools:
       limits: {memory: 512Mi}
 
 # The time in seconds that running commands have when a worker stops, and the time after
-# which Kubernetes kills the worker. The second must be at least 15 s longer.
+# which Kubernetes kills the worker. The second must be at least 30 s longer.
 drainSeconds: 30
 terminationGraceSeconds: 60
 

@@ -6,8 +6,9 @@
 {{- if gt (int .Values.topics.replication) (int .Values.kafka.count) }}
 {{- fail (printf "topics.replication is %d and kafka.count is %d: a topic cannot have more replicas than there are brokers. Lower topics.replication, or correct kafka.count." (int .Values.topics.replication) (int .Values.kafka.count)) }}
 {{- end }}
-{{- if lt (int .Values.terminationGraceSeconds) (add (int .Values.drainSeconds) 15 | int) }}
-{{- fail (printf "terminationGraceSeconds is %d and drainSeconds is %d: Kubernetes would kill a worker whose runs may still go on. Set terminationGraceSeconds to %d or more." (int .Values.terminationGraceSeconds) (int .Values.drainSeconds) (add (int .Values.drainSeconds) 15)) }}
+{{- $leastGrace := add (int .Values.drainSeconds) 30 | int }}
+{{- if lt (int .Values.terminationGraceSeconds) $leastGrace }}
+{{- fail (printf "terminationGraceSeconds is %d and drainSeconds is %d: Kubernetes would kill a worker whose runs may still go on. Set terminationGraceSeconds to %d or more." (int .Values.terminationGraceSeconds) (int .Values.drainSeconds) $leastGrace) }}
 {{- end }}
 {{- with .Values.test.pool }}
 {{- if not (hasKey $.Values.pools .) }}
