@@ -28,11 +28,11 @@ func newSetAside(dir string) *setAside {
 	return &setAside{file: file}
 }
 
-// refill grows the space while the disk has room. It takes at most a quarter of what would be available without it.
+// refill grows the space while the disk has room. It takes at most a twentieth of what would be available without it.
 func (a *setAside) refill(available uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	want := min((available+a.size)/4, maxSetAside)
+	want := min((available+a.size)/20, maxSetAside)
 	if a.file == nil || want < a.size+refillStep {
 		return
 	}

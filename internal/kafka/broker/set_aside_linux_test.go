@@ -17,7 +17,7 @@ import (
 // Another program takes every free block, again and again. The broker only refuses output.
 func TestFullDiskStopsOnlyDispensableTopics(t *testing.T) {
 	repo.Slow(t, "it fills a disk")
-	dir, _ := platform.SmallDisk(t, "24m")
+	dir, _ := platform.SmallDisk(t, "100m")
 	b := start(t, Options{Dir: dir, Reserve: 4 << 20, Dispensable: func(topic string) bool { return topic == "output" }})
 	cl := client(t, b)
 	create(t, cl, "events", 1, nil)
