@@ -29,9 +29,30 @@ func WithHangs(seed uint64) Config {
 	return c
 }
 
+// The commands of the jobs with this prefix always take waitingTakes, without using a CPU.
+const (
+	waitingPrefix = "waits-"
+	waitingTakes  = 25 * time.Second
+)
+
+// WithWaits returns a world with default settings in which healthy jobs ask for twice the slots.
+func WithWaits(seed uint64) Config {
+	c := WithOverload(seed)
+	c.Overload = &Overload{Defaults: true, NoReserve: true, Waiting: true}
+	return c
+}
+
+// defineWaiting defines n jobs that are due within a few seconds of each other, in the second and third minute.
+func (w *world) defineWaiting(n int, define func(job.Job, time.Duration)) {
+	for i := range n {
+		define(job.Job{Name: fmt.Sprint(waitingPrefix, i), Schedule: fmt.Sprint(pick(w, 0, 0, 1, 5, 15), " 1-2 12 * * *")}, 0)
+	}
+}
+
 func isHung(name string) bool { return strings.HasPrefix(name, hungPrefix) }
 
-// defineHung defines n jobs that begin to hang in the second minute, each in one of several ways.
+// defineHung defines n jobs that succeed once, and begin to hang in the second minute,
+// each in one of several ways.
 func (w *world) defineHung(n int, define func(job.Job, time.Duration)) {
 	const longestPeriod = 30
 	period := min(2*n, longestPeriod)
@@ -54,12 +75,16 @@ func (w *world) defineHung(n int, define func(job.Job, time.Duration)) {
 			}
 		}
 		define(j, 0)
+		w.after(15*time.Second, func() { w.users.request(run.Request{Type: run.RequestRun, Job: j.Name}) })
 	}
 }
 
 // hungBehaviour is behaviour for a job that hangs. If it has retries, its first attempts fail at once instead.
 func (w *world) hungBehaviour(r *run.Run) (time.Duration, int) {
 	const short = 50 * time.Millisecond
+	if r.Due.Before(w.real(time.Minute)) {
+		return short, 0
+	}
 	if r.Attempt <= w.users.jobs[r.Job].Retries {
 		return short, 1
 	}
@@ -68,9 +93,11 @@ func (w *world) hungBehaviour(r *run.Run) (time.Duration, int) {
 
 // hang returns what the judge must know of the jobs that hang.
 func (w *world) hang(o *Overload) *check.Hang {
-	// A worker gives out at least two spare slots for each two measurements. The hung jobs may all be first in line.
+	// Each wave of hung runs must become stuck before the next gets its slots, of which there are at least two. The hung
+	// jobs may all be first in line.
 	const measuring = 5 * time.Second
-	return &check.Hang{Hangs: isHung, Until: w.real(hangEnds), Stuck: slots.StuckAfter + measuring + time.Duration(o.Hung)*time.Second}
+	waves := time.Duration(1 + o.Hung/2)
+	return &check.Hang{Hangs: isHung, Until: w.real(hangEnds), Stuck: waves*slots.OldAfter + measuring, Burst: slots.BurstWaits}
 }
 
 // measureCPUs tells the state after a second what the commands have asked of the worker's two CPUs.

@@ -19,6 +19,15 @@ func TestHangSeeds(t *testing.T) {
 	}
 }
 
+func TestWaitSeeds(t *testing.T) {
+	t.Parallel()
+	for seed := uint64(1); seed <= 4; seed++ {
+		r, err := sim.Run(sim.WithWaits(seed))
+		require.NoError(t, err)
+		require.Equal(t, check.Pass, r.Report.Verdict, "seed %d\n%s", seed, r.Report)
+	}
+}
+
 func TestHangsWithoutSpareSlotsAreFound(t *testing.T) {
 	t.Parallel()
 	c := sim.WithHangs(1)

@@ -29,6 +29,8 @@ type Overload struct {
 	Defaults, Computes bool
 	// Hung is the number of jobs that hang, in place of the greedy ones (hangs.go).
 	Hung int
+	// Waiting replaces them by healthy jobs that wait for a database (hangs.go).
+	Waiting bool
 }
 
 func (o *Overload) limits() claim.Limits {
@@ -98,6 +100,10 @@ func (w *world) beginOverload(o *Overload) {
 		greedy = 0
 		w.defineHung(o.Hung, define)
 	}
+	if o.Waiting {
+		greedy = 0
+		w.defineWaiting(2*slots, define)
+	}
 	for i := range greedy {
 		define(job.Job{Name: fmt.Sprint("greedy-", i), Schedule: "* 1-2 12 * * *"}, time.Duration(slots)*1200*time.Millisecond/time.Duration(greedy))
 	}
@@ -133,7 +139,7 @@ func (w *world) joinTime(k *worker) time.Duration {
 // load returns what the judge must know of an overload.
 func (w *world) load(o *Overload) *check.Load {
 	l := &check.Load{
-		Reserves: !o.NoReserve,
+		Reserves: !o.NoReserve, Waiting: o.Waiting,
 		// After its own commit, a worker reads control to its end, which a shard's open transaction may hold back.
 		Claim: time.Second + 2*o.Commit,
 		// A recall, a dispatch and a claim may each wait for the transaction before them.

@@ -6,6 +6,7 @@ import (
 	"hash/fnv"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -475,6 +476,9 @@ func (w *world) behaviour(r *run.Run) (time.Duration, int) {
 	exit := 0
 	if dice.Float64() < 0.2 {
 		exit = 1 + dice.IntN(3)
+	}
+	if strings.HasPrefix(r.Job, waitingPrefix) {
+		length = waitingTakes
 	}
 	if isHung(r.Job) {
 		return w.hungBehaviour(r)

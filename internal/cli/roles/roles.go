@@ -126,7 +126,7 @@ type slotFlags struct {
 	HeavySlots  int           `default:"2" env:"BELFRY_HEAVY_SLOTS" help:"How many runs of jobs with \"class: heavy\" may run at a time, in addition to --slots. With 0, they share the other slots."`
 	CallSlots   int           `default:"2000" env:"BELFRY_CALL_SLOTS" help:"How many HTTP calls, Kafka messages and Kubernetes Jobs may run at a time, in addition to --slots. With 0, they share the other slots."`
 	SlotReserve int           `default:"25" placeholder:"PERCENT" env:"BELFRY_SLOT_RESERVE" help:"Percentage of the slots that is kept for jobs without a run in progress, so that one job cannot take them all; 0 turns that off. Without this flag, only numbers of slots that you set have a reserve (default: ${default})."`
-	SoftSlots   bool          `env:"BELFRY_SOFT_SLOTS" help:"Treat the numbers of slots that you set like the defaults: reserve none, and exceed them while they are stuck."`
+	SoftSlots   bool          `env:"BELFRY_SOFT_SLOTS" help:"Treat the numbers of slots that you set like the defaults: reserve none, and exceed them while runs are stuck."`
 	Label       []string      `placeholder:"NAME=VALUE" env:"BELFRY_LABEL" help:"Worker label that jobs can select with runs_on. Repeat the flag or use commas for several."`
 	Drain       time.Duration `default:"30s" env:"BELFRY_DRAIN" help:"How long running commands may continue when the worker is stopped."`
 

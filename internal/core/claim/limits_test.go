@@ -2,6 +2,7 @@ package claim_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -22,6 +23,9 @@ type crowd struct {
 	// computing has the jobs whose commands each use one of the worker's cpus.
 	computing map[string]bool
 	cpus      float64
+	// stuckAfter is that of all runs. fit is how many more commands the memory holds, if it is limited.
+	stuckAfter time.Duration
+	fit        *int
 }
 
 // defaults are the limits of a worker whose flags are not set.
@@ -36,7 +40,7 @@ func newCrowd(t *testing.T, limits claim.Limits) *crowd {
 		Name: "web1", Slots: 8, RetrySlots: 2, HeavySlots: 2, CallSlots: 2, Limits: limits, Room: claim.Capacity{CPU: 4, Memory: 4 << 30},
 		Executors: map[job.Kind]run.Capabilities{job.KindExec: {}, job.KindHTTP: {Call: true}},
 	})}
-	c := &crowd{player: p, running: map[string][]run.Key{}, computing: map[string]bool{}, cpus: 4}
+	c := &crowd{player: p, running: map[string][]run.Key{}, computing: map[string]bool{}, cpus: 4, stuckAfter: run.LeastStuckAfter}
 	c.pass(0)
 	return c
 }
@@ -57,6 +61,9 @@ func (c *crowd) measure() {
 		use.Computing += len(c.running[name])
 	}
 	use.Used = float64(use.Computing)
+	if c.fit != nil {
+		use.FreeMemory, use.Largest = job.Size(*c.fit)<<20, 1<<20
+	}
 	c.do(use)
 }
 
@@ -86,15 +93,27 @@ func (c *crowd) pass(seconds int) {
 }
 
 // queue claims n due runs like r.
-func (c *crowd) queue(n int, r run.Run) {
+func (c *crowd) queue(n int, r run.Run) { c.claim(slices.Repeat([]run.Run{r}, n)) }
+
+// burst claims a run of each of n jobs, which are due together.
+func (c *crowd) burst(n int, prefix string) {
+	var runs []run.Run
+	for i := range n {
+		runs = append(runs, run.Run{Job: fmt.Sprint(prefix, i)})
+	}
+	c.claim(runs)
+}
+
+func (c *crowd) claim(runs []run.Run) {
 	var polled []claim.Polled
-	for range n {
+	for _, r := range runs {
 		c.claimed++
+		r.StuckAfter = c.stuckAfter
 		r.ID, r.Fence, r.NotBefore, r.StagedAt = run.ID(fmt.Sprint(c.claimed)), 1, c.now().Wall, c.now().Wall
 		polled = append(polled, claim.Polled{Run: r})
 	}
 	from := run.QueueRuns
-	if r.Attempt > 1 {
+	if runs[0].Attempt > 1 {
 		from = run.QueueRetries
 	}
 	decided := c.state.Decide(from, polled, c.now())
@@ -162,7 +181,7 @@ func TestJobsDoNotShareTheOneSlotThatIsNotHung(t *testing.T) {
 
 func TestJobsThatComputeTakeTurnsWhileOneIsNotMeasuredYet(t *testing.T) {
 	c := newCrowd(t, defaults())
-	c.cpus, c.computing["computes"] = 64, true
+	c.cpus, c.computing["computes"], c.stuckAfter = 64, true, time.Hour
 	c.queue(7, run.Run{Job: "computes"})
 	c.pass(20)
 	for i := range 4 {
@@ -176,6 +195,7 @@ func TestSpareSlotsAreLimitedForAllPoolsTogether(t *testing.T) {
 	for i := range 100 {
 		c.queue(1, run.Run{Job: fmt.Sprint("hangs-", i), Attempt: 1 + i%2})
 	}
+	c.pass(120)
 	require.Equal(t, 8+2+slots.MaxSpare, c.total())
 	require.Zero(t, c.report().Slots.Spare)
 }
@@ -208,6 +228,69 @@ func TestJobsThatComputeTakeTurnsInSpareSlots(t *testing.T) {
 	c.do(claim.Claimed{Queue: decided.Queue, Number: decided.Number})
 	c.pass(60)
 	require.Equal(t, 8+8, c.total())
+}
+
+func TestHealthyJobsThatWaitTakeTurns(t *testing.T) {
+	for _, stuckAfter := range []time.Duration{0, 5 * time.Minute} {
+		c := newCrowd(t, defaults())
+		c.stuckAfter = stuckAfter
+		c.burst(80, "report-")
+		c.pass(100)
+		require.Equal(t, 8, c.total())
+		for i := range 20 {
+			c.queue(1, run.Run{Job: fmt.Sprint("later-", i)})
+		}
+		c.pass(100)
+		require.Equal(t, 8+1, c.total())
+		require.Empty(t, c.report().Slots.Stuck)
+	}
+}
+
+func TestABurstWaitsItsTurnBehindItsStuckRuns(t *testing.T) {
+	c := newCrowd(t, defaults())
+	c.burst(80, "report-")
+	c.pass(30)
+	require.Equal(t, 8, c.total())
+	c.queue(1, run.Run{Job: "other"})
+	require.Len(t, c.running["other"], 1)
+	c.end("other", 0)
+	c.pass(int(slots.BurstWaits.Seconds()) - 35)
+	require.Equal(t, 8, c.total())
+	c.pass(5)
+	require.Equal(t, 8+8, c.total())
+}
+
+func TestFirstRunsAreStuckAfterTenMinutes(t *testing.T) {
+	c := newCrowd(t, defaults())
+	c.stuckAfter = 0
+	c.queue(8, run.Run{Job: "hangs"})
+	c.burst(20, "other-")
+	c.pass(590)
+	require.Equal(t, 8+1, c.total())
+	c.pass(10)
+	require.Equal(t, 8+8, c.total())
+}
+
+func TestChildrenOfWaitingParentsGetTheFurtherSlot(t *testing.T) {
+	c := newCrowd(t, defaults())
+	c.stuckAfter = 0
+	c.burst(12, "parent-")
+	c.queue(1, run.Run{Job: "child"})
+	c.pass(10)
+	require.Len(t, c.running["child"], 1)
+	require.Equal(t, 8+1, c.total())
+}
+
+func TestSpareSlotsNeedFreeMemory(t *testing.T) {
+	c := newCrowd(t, defaults())
+	c.fit = new(0)
+	c.queue(8, run.Run{Job: "hangs"})
+	c.burst(20, "other-")
+	c.pass(30)
+	require.Equal(t, 8, c.total())
+	c.fit = new(3)
+	c.pass(5)
+	require.Equal(t, 8+3, c.total())
 }
 
 func TestMemoryHasNoSpare(t *testing.T) {
@@ -292,7 +375,7 @@ func TestStuckRunsAreNamedOnceAnotherJobNeedsTheirSlots(t *testing.T) {
 	c.queue(20, run.Run{Job: "hangs"})
 	c.pass(40)
 	require.Empty(t, c.report().Slots.Stuck, "it may only be slow")
-	require.Equal(t, slots.MaxSpare, c.report().Slots.Spare)
+	require.Equal(t, 8, c.report().Slots.Spare)
 
 	c.queue(1, run.Run{Job: "healthy"})
 	c.end("healthy", 0)
@@ -304,6 +387,7 @@ func TestStuckRunsAreNamedOnceAnotherJobNeedsTheirSlots(t *testing.T) {
 
 func TestASlowJobWithAQueueIsNotNamed(t *testing.T) {
 	c := newCrowd(t, defaults())
+	c.stuckAfter = 100 * time.Second
 	c.queue(100, run.Run{Job: "slow"})
 	c.pass(45)
 	for range 3 {

@@ -127,7 +127,7 @@ func (s *State) apply(in Input, now Now, out *effects) {
 		}
 	case Committed:
 		if h := s.runs.find(in.Key); h != nil && h.Stage == held.Running {
-			s.pools.Named(h.Queue).Ended(h, true, now)
+			s.pools.Named(h.Queue).Ended(h, now)
 			s.runs.forget(h) // without an event, because its transaction holds the `finished`
 		}
 	case Settled:
@@ -221,7 +221,7 @@ func (s *State) refused(h *held.Run, out *effects) {
 // the command, the outcome gets the state and reason of that kill. If the run's `starting` is not in the log
 // yet, the report waits for it.
 func (s *State) exited(h *held.Run, outcome run.Outcome, now Now, out *effects) {
-	s.pools.Named(h.Queue).Ended(h, outcome.State == run.StateSucceeded, now)
+	s.pools.Named(h.Queue).Ended(h, now)
 	if h.KillState != "" && outcome.State == run.StateCancelled {
 		outcome.State, outcome.Reason = h.KillState, h.KillReason
 	}

@@ -328,6 +328,7 @@ func clockInSummary(v *Summary, now time.Time) {
 
 func clockInUsual(v *Usual, now time.Time) {
 	v.Week = instant.Earliest(v.Week, now)
+	v.TrustedAt = instant.Earliest(v.TrustedAt, now)
 }
 
 func clockInWatch(v *Watch, now time.Time) {

@@ -23,6 +23,9 @@ type Usual struct {
 	Week   time.Time `json:"week" clock:"limit"`
 	Took   []int     `json:"took_s,omitempty" bound:"jobstate.UsualWeeks,job.MaxDuration/time.Second"`
 	Waited []int     `json:"waited_s,omitempty" bound:"jobstate.UsualWeeks,job.MaxDuration/time.Second"`
+	// Trusted limits the longest success for StuckAfter, once a run has succeeded that was stuck. That ended at TrustedAt.
+	Trusted   time.Duration `json:"trusted_ms,omitzero"`
+	TrustedAt time.Time     `json:"trusted_at,omitzero" clock:"limit"`
 }
 
 // LongestSuccess returns the longest success among the last results and in the last weeks, or zero if none is known.
@@ -92,6 +95,7 @@ func (st *JobState) learnFrom(a *Active, sum *Summary) {
 		return
 	}
 	st.Usual = cmp.Or(st.Usual, &Usual{})
+	st.trust(took, sum.EndedAt)
 	st.Usual.add(took, waited, sum.EndedAt)
 }
 

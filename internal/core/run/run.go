@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"crypto/sha1"
 	"strconv"
 	"time"
@@ -141,6 +142,9 @@ type Run struct {
 	// not delay this one by choice.
 	DelayCostsRuns bool `json:"delay_costs_runs,omitzero" required:"false"`
 
+	// StuckAfter is how long the attempt takes before it probably hangs, or zero if the job has no past to judge by.
+	StuckAfter time.Duration `json:"stuck_after_ms,omitzero" required:"false"`
+
 	// FromCrontab says that the job runs as under cron. Linger and OnWorkerExit cannot say so, because the
 	// job's signature covers them. See TreatAsCronDoes.
 	FromCrontab bool `json:"from_crontab,omitzero" required:"false"`
@@ -168,6 +172,16 @@ type Run struct {
 	// Unknown keeps fields of newer releases.
 	Unknown map[string]any `json:",embed"`
 }
+
+// The bounds of Run.StuckAfter, and what applies without it.
+const (
+	LeastStuckAfter   = 10 * time.Second
+	MostStuckAfter    = job.MaxDuration
+	DefaultStuckAfter = 10 * time.Minute
+)
+
+// StuckLimit returns how long the attempt takes before it counts as stuck.
+func (r *Run) StuckLimit() time.Duration { return cmp.Or(r.StuckAfter, DefaultStuckAfter) }
 
 // RecordVersion returns the lowest version of a record that can hold r.
 func (r *Run) RecordVersion() int {

@@ -431,6 +431,7 @@ func (b *bounds) checkRunRun(v *run.Run) {
 	b.small("takeovers", v.Takeovers)
 	b.text("stop", string(v.Stop), maxReason)
 	b.text("host", string(v.Host), maxWho)
+	b.duration("stuck_after_ms", v.StuckAfter)
 	b.partition("shard", v.Shard)
 	b.action("", &v.Action)
 	b.word("on_lost", string(v.OnLost))
@@ -927,6 +928,8 @@ func (b *bounds) checkUsual(v *jobstate.Usual) {
 	for i := range v.Waited {
 		b.number("waited_s", int64(v.Waited[i]), 0, int64(job.MaxDuration/time.Second))
 	}
+	b.duration("trusted_ms", v.Trusted)
+	b.instant("trusted_at", v.TrustedAt)
 }
 
 func (b *bounds) checkOwed(v *jobstate.Owed) {

@@ -21,7 +21,7 @@ import (
 
 // TestRecordsOfTheReleaseKeepTheirBytes compares versions, signatures and records with those
 // that release b836665 made of the same jobs. Only the order of a run's keys is free, and
-// runs have gained due_offset_ms, unsigned_labels, uses_reserve and delay_costs_runs, which that release ignores. So it does with the start of
+// runs have gained due_offset_ms, unsigned_labels, uses_reserve, delay_costs_runs and stuck_after_ms, which that release ignores. So it does with the start of
 // a deadline that no rule asks for, and with a state's clock, creation and zone.
 func TestRecordsOfTheReleaseKeepTheirBytes(t *testing.T) {
 	set, err := jobfile.Parse([]jobfile.File{{Name: "jobs.yaml", Data: read(t, "testdata/released/jobs.yaml")}})
@@ -68,6 +68,8 @@ func recordsOf(t *testing.T, j job.Job, now time.Time) string {
 		effects.Enqueue[0].Run.UsesReserve = false
 		require.Equal(t, j.Overlap == job.OverlapSkip || j.Overlap == job.OverlapReplace || j.MaxUnfinished > 0, effects.Enqueue[0].Run.DelayCostsRuns)
 		effects.Enqueue[0].Run.DelayCostsRuns = false
+		require.Equal(t, j.ExpectedDuration > 0, effects.Enqueue[0].Run.StuckAfter > 0)
+		effects.Enqueue[0].Run.StuckAfter = 0
 		if j.Signature == "" && len(j.Secrets) > 0 {
 			require.Equal(t, j.Labels, effects.Enqueue[0].Run.UnsignedLabels)
 			effects.Enqueue[0].Run.UnsignedLabels = nil

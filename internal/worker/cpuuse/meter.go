@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/claim"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/telemetry/cgroup"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
@@ -41,6 +43,8 @@ type process struct {
 	pid, parent, group int
 	// own is its CPU time, and children that of its children that have ended.
 	own, children time.Duration
+	// resident is its memory in bytes, or 0 if that is unknown.
+	resident int
 	// runnable has the IDs of its threads that run or wait for a CPU.
 	runnable []int
 }
@@ -54,6 +58,8 @@ type Sample struct {
 	runnable map[int]int
 	// external has the CPU time of each container.
 	external map[string]time.Duration
+	// largest is the resident memory of the largest group.
+	largest int
 }
 
 // Reset forgets which processes are foreign. Call it after a pause, because their IDs may have been reused.
@@ -62,13 +68,15 @@ func (m *Meter) Reset() { m.foreign = nil }
 // Sample reads the commands. now is the worker's monotonic time.
 func (m *Meter) Sample(ctx context.Context, now time.Duration) Sample {
 	s := Sample{at: now, groups: map[int]time.Duration{}, runnable: map[int]int{}, external: map[string]time.Duration{}}
-	self := os.Getpid()
+	self, resident := os.Getpid(), map[int]int{}
 	for _, p := range m.ownProcesses(readProcesses(ctx, m.foreign), self) {
 		s.groups[p.group] += p.children
 		if p.pid == self { // its own work is not that of a command
 			continue
 		}
 		s.groups[p.group] += p.own
+		resident[p.group] += p.resident
+		s.largest = max(s.largest, resident[p.group])
 		for _, thread := range p.runnable {
 			s.runnable[thread] = p.group
 		}
@@ -118,6 +126,10 @@ func (m *Meter) ownProcesses(all []process, self int) (own []process) {
 // thread that is runnable in both samples counts as a whole CPU.
 func (m *Meter) Between(first, second Sample) claim.CPUUse {
 	use := claim.CPUUse{From: first.at, Available: float64(runtime.GOMAXPROCS(0))} // it follows the limit of a container
+	const keptFree = 0.05                                                          // for Belfry itself, and for running commands that grow
+	if total, free := cgroup.Memory("/"); total > 0 {
+		use.FreeMemory, use.Largest = job.Size(max(free-keptFree*total, 0)), job.Size(second.largest)
+	}
 	if m.cpus > 0 {
 		use.Available = min(use.Available, m.cpus)
 	}

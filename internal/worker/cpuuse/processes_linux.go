@@ -15,7 +15,7 @@ const (
 	statState, statParent, statGroup     = 0, 1, 2
 	statUser, statSystem                 = 11, 12
 	statChildrenUser, statChildrenSystem = 13, 14
-	statThreads                          = 17
+	statThreads, statResident            = 17, 21
 )
 
 // tick is the unit of the times in /proc, which is the same on all architectures that Go supports.
@@ -29,14 +29,14 @@ func readProcesses(_ context.Context, skip map[int]bool) (all []process) {
 			continue
 		}
 		stat, err := keeper.Stat(pid)
-		if err != nil || len(stat) <= statThreads { // it has ended
+		if err != nil || len(stat) <= statResident { // it has ended
 			continue
 		}
 		number := func(field int) int {
 			n, _ := strconv.Atoi(stat[field]) // the kernel writes numbers
 			return n
 		}
-		p := process{pid: pid, parent: number(statParent), group: number(statGroup)}
+		p := process{pid: pid, parent: number(statParent), group: number(statGroup), resident: number(statResident) * os.Getpagesize()}
 		p.own = time.Duration(number(statUser)+number(statSystem)) * tick
 		p.children = time.Duration(number(statChildrenUser)+number(statChildrenSystem)) * tick
 		switch {

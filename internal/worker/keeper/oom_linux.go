@@ -2,24 +2,43 @@ package keeper
 
 import (
 	"fmt"
+	"math"
 	"os"
 	"strconv"
 	"strings"
+	"sync"
+
+	"github.com/belfry-cron/belfry/internal/telemetry/cgroup"
 )
 
 // The kernel kills the process with the most memory, and adds a thousandth of all memory for each point of
-// oom_score_adj. commandOOMPoints lets a command lose a tie with Belfry, whose death would end all commands.
-// With many more, small commands would die before another program that leaks.
+// oom_score_adj. A command gets the points for ownSize, so that it dies before Belfry, whose death would end all
+// commands. With many more, small commands would die before another program that leaks.
 const (
-	commandOOMPoints = 10
-	maxOOMScore      = 1000
+	ownSize                    = 128 << 20
+	minOOMPoints, maxOOMPoints = 10, 500
+	maxOOMScore                = 1000
 )
+
+// oomPoints must not change while the process runs, because setOOMScore recognises Belfry's score by its value.
+var oomPoints = sync.OnceValue(func() int { //nolint:gochecknoglobals // see above
+	total, _ := cgroup.Memory("/")
+	return oomPointsFor(total)
+})
+
+// oomPointsFor returns the points of a command if there are so many bytes of memory, or 0 if that is unknown.
+func oomPointsFor(memory float64) int {
+	if memory == 0 {
+		return minOOMPoints
+	}
+	return min(max(int(math.Ceil(maxOOMScore*ownSize/memory)), minOOMPoints), maxOOMPoints)
+}
 
 // ordinaryOOMScore is the score that cron would give a command. It leaves out any protection that Belfry has.
 func ordinaryOOMScore() int { return max(oomScore("self"), 0) }
 
 // CommandOOMScore returns the oom_score_adj of a running command.
-func CommandOOMScore() int { return min(ordinaryOOMScore()+commandOOMPoints, maxOOMScore) }
+func CommandOOMScore() int { return min(ordinaryOOMScore()+oomPoints(), maxOOMScore) }
 
 // RaiseOOMScore gives a running command and its descendants their score. Those of a command that lingers may
 // outlive it unseen, so they get the ordinary one. Raising a score needs no privileges, but fails for a setuid program.

@@ -1,6 +1,9 @@
 package check
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Hang describes jobs that hang on workers with spare slots.
 type Hang struct {
@@ -9,6 +12,8 @@ type Hang struct {
 	Until time.Time
 	// Stuck is how long a worker may take to give a spare slot to a job.
 	Stuck time.Duration
+	// Burst is how much longer a job may wait that came due together with a run that hangs.
+	Burst time.Duration
 }
 
 // judgeHang requires that each other job goes on: once it has no run in progress in these slots, its next run
@@ -22,8 +27,43 @@ func (j *judge) judgeHang(all []*attempt) {
 		if hang.Hangs(a.h.job) || a.backfill || since.After(hang.Until) {
 			continue
 		}
-		if waited := j.calmFor(since, a.start); waited > hang.Stuck+j.e.Load.Dispatch {
+		// docs/operating/overload.md: a job that has "come due within a second of a stuck run … waits its turn, for up to ten minutes".
+		cameTogether := slices.ContainsFunc(all, func(b *attempt) bool {
+			hungMeanwhile := hang.Hangs(b.h.job) && b.start.Before(a.start) && b.end.After(since.Add(hang.Stuck))
+			return hungMeanwhile && b.notBefore.Sub(a.notBefore).Abs() < time.Second
+		})
+		limit := hang.Stuck + j.e.Load.Dispatch
+		if cameTogether && !j.dueAgain(all, a) {
+			limit += hang.Burst
+		}
+		if waited := j.calmFor(since, a.start); waited > limit {
 			j.addViolation(RuleFairShare, a.h, since, "its job had no slot for %s, while other jobs hung", waited)
+		}
+	}
+}
+
+// dueAgain reports whether the job of a came due again soon after it, and so left the burst of a.
+func (j *judge) dueAgain(all []*attempt, a *attempt) bool {
+	return slices.ContainsFunc(all, func(b *attempt) bool {
+		later := b.notBefore.Sub(a.notBefore)
+		return a.sameShare(b) && later > 0 && later < j.e.Load.Hang.Stuck
+	})
+}
+
+// judgeHealthyWaits requires that at most one command runs beyond the slots of a worker.
+func (j *judge) judgeHealthyWaits(all []*attempt) {
+	for _, w := range j.e.Load.Workers {
+		var ends []time.Time
+		for _, a := range all {
+			if a.worker != w.Name {
+				continue
+			}
+			ends = slices.DeleteFunc(ends, func(end time.Time) bool { return end.Before(a.start.Add(sameStep)) })
+			ends = append(ends, a.end)
+			j.counts.Backlog = max(j.counts.Backlog, a.start.Sub(a.ready))
+			if len(ends) > w.Slots+1 {
+				j.addViolation(RuleFairShare, a.h, a.start, "%d healthy commands ran on %d slots", len(ends), w.Slots)
+			}
 		}
 	}
 }

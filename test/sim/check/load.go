@@ -26,6 +26,8 @@ type Load struct {
 	Ended time.Time
 	// Hang, if set, is the cause. Its rule then replaces the others.
 	Hang *Hang
+	// Waiting is like Hang, for healthy jobs that keep to their usual durations.
+	Waiting bool
 }
 
 // Worker is a worker of a Load, which has partitions from Joined on.
@@ -76,6 +78,10 @@ func (j *judge) judgeLoad() {
 		for _, all := range pools {
 			j.judgeHang(all)
 		}
+		return
+	}
+	if j.e.Load.Waiting {
+		j.judgeHealthyWaits(pools[poolRuns])
 		return
 	}
 	for p, all := range pools {

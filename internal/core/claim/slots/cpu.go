@@ -1,9 +1,11 @@
 package slots
 
 import (
+	"math"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/claim/held"
+	"github.com/belfry-cron/belfry/internal/core/job"
 )
 
 // cpuUseFresh is how long after its end a measurement counts. The next one follows within about a second.
@@ -17,6 +19,8 @@ type CPUUse struct {
 	Used, Available float64
 	// Computing is the number of commands that have kept a CPU busy.
 	Computing int
+	// FreeMemory is what further commands may use, and Largest what the largest one uses. Both are 0 if unknown.
+	FreeMemory, Largest job.Size
 }
 
 // cpuReading is the verdict on the latest CPUUse.
@@ -24,7 +28,8 @@ type cpuReading struct {
 	from time.Duration
 	// foundIdle is when it arrived, and is not set unless the CPUs were mostly idle.
 	foundIdle held.Mark
-	computing int
+	// commandsThatFit is how many more commands like the largest the memory would hold.
+	commandsThatFit int
 }
 
 // idle reports whether the worker's commands are known to leave its CPUs mostly idle.
@@ -40,7 +45,10 @@ func (c *cpuReading) includes(h *held.Run) bool { return h.Slot.GrantedAt <= c.f
 func (p *Pools) NoteCPUUse(u CPUUse, now held.Now) {
 	commands := p.runs.fair.running + p.retries.fair.running + p.heavy.fair.running
 	idle := u.Used < u.Available/2 && u.Computing < commands
-	p.cpu = cpuReading{from: u.From, foundIdle: held.Mark{At: now.Mono, Set: idle}, computing: u.Computing}
+	p.cpu = cpuReading{from: u.From, foundIdle: held.Mark{At: now.Mono, Set: idle}, commandsThatFit: math.MaxInt}
+	if u.Largest > 0 {
+		p.cpu.commandsThatFit = int(u.FreeMemory / u.Largest)
+	}
 }
 
 // NeedsCPUUse reports whether some slots or the CPUs may be stuck, or will be by the end of a measurement.
@@ -49,8 +57,8 @@ func (p *Pools) NeedsCPUUse(now held.Now) bool {
 	soon := held.Now{Wall: now.Wall, Mono: now.Mono + measuringTakes}
 	for _, q := range p.commandPools() {
 		isWanted := q.fair.running+len(q.fair.turns) >= q.limits.slots
-		mostMayHang := isWanted && oldRunsFill(q, q.limits.most(), soon)
-		if mostMayHang || oldRunsFill(q, q.limits.open, soon) {
+		mayGetSpare := isWanted && hasStuckRun(q, soon)
+		if mayGetSpare || oldRunsFill(q, q.limits.open, soon) {
 			return true
 		}
 	}

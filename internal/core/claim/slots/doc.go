@@ -4,7 +4,8 @@
 //	order.go      the runs that are not due yet
 //	fair.go       whose turn it is
 //	grant.go      gives out the free slots
-//	limits.go     reserved and spare slots, for jobs without a run in progress
+//	limits.go     reserved slots, for jobs without a run in progress
+//	spare.go      further slots for those, while runs are stuck
 //	cpu.go        whether the worker's commands leave its CPUs idle
 //	capacity.go   CPU and memory
 //	lookahead.go  announcements ahead of a slot, for very short commands

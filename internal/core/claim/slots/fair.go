@@ -41,10 +41,11 @@ type share struct {
 	waiting  []*held.Run // ordered by compareDue
 	running  int
 	servedAt time.Time
-	// longest is how long its slowest successful run has held a slot.
-	longest time.Duration
-	index   int // in turns, -1 if it is not there
+	index    int // in turns, -1 if it is not there
 }
+
+// newest returns the waiting run that came due last. s must have one.
+func (s *share) newest() *held.Run { return s.waiting[len(s.waiting)-1] }
 
 func keyOf(h *held.Run) shareKey {
 	return shareKey{h.Record.Job, h.Record.Trigger == run.TriggerBackfill, h.Record.FromTimer()}

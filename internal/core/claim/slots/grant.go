@@ -22,18 +22,25 @@ type Turn struct {
 // announced yet, has reached its limit, or lacks CPU or memory.
 func (p *Pools) Grant(q *Pool, t Turn) []*held.Run {
 	now, inUse := t.Now, q.slotUse()
-	g := grants{q: q, turn: t, room: admission{pools: p}, spare: p.hasSpare(q, now), lookahead: q.lookahead(now)}
-	if p.mostHang(q, now) { // runs in spare slots could keep one that is announced ahead from ever starting
+	g := grants{q: q, turn: t, room: admission{pools: p}, lookahead: q.lookahead(now)}
+	if t.Scans || q.fair.waiting <= manyWaiting { // most of a burst may have to be passed over
+		g.spare = p.spareOf(q, now)
+	}
+	mayGetSpare := g.lookahead > 0 && q.limits.soft && hasStuckRun(q, now)
+	if mayGetSpare { // runs in spare slots could keep one that is announced ahead from ever starting
 		g.lookahead = 0
 	}
 	free := toAnnounce(q.limits.slots-inUse.taken, g.lookahead)
-	if g.spare {
-		free = p.spareSlots(q)
+	if g.spare.slots > 0 {
+		free = g.spare.slots
 		q.admitAnnounced()
 	}
 	free = min(free, inUse.mayAnnounce())
 	if t.Scans || free > 0 {
 		q.promote(t.Lead, now)
+	}
+	if g.spare.allOld {
+		g.further = q.furtherFor(&t)
 	}
 	granted := q.fair.grant(free, now, g.offer)
 	for _, h := range granted {
@@ -60,9 +67,10 @@ type grants struct {
 	q    *Pool
 	turn Turn
 	room admission
-	// spare says that the slots to give out are spare ones. Otherwise lookahead more runs may be announced than
-	// there are slots.
-	spare     bool
+	// If there are spare slots, only those are given out, and further is the job that may have one in any case.
+	// Otherwise lookahead more runs may be announced than there are slots.
+	spare     spare
+	further   *share
 	lookahead int
 	// withheld says that a job has reached its limit.
 	withheld bool
@@ -78,9 +86,9 @@ func (g *grants) offer(h *held.Run) bool {
 	first := q.fair.isIdle(h.Record.Job)
 	limit := limitFor(q, h.Record.Job, now)
 	switch {
-	case g.spare && first:
+	case g.spare.slots > 0 && first && g.getsSpare(q.fair.find(h)):
 		limit = noLimit
-	case g.spare, q.fair.running >= limit+g.lookahead:
+	case g.spare.slots > 0, q.fair.running >= limit+g.lookahead:
 		g.withheld = true
 		return false
 	case q.fair.running < limit:
@@ -95,6 +103,14 @@ func (g *grants) offer(h *held.Run) bool {
 		q.needed.Note(now.Mono)
 	}
 	return true
+}
+
+// getsSpare reports whether a job without a run in progress may have a spare slot.
+func (g *grants) getsSpare(job *share) bool {
+	if job == g.further {
+		return true
+	}
+	return !g.spare.onlyFurther && !g.spare.cameWithStuck(job, g.turn.Now)
 }
 
 // allows reports whether the waiting run h could use a slot now. It must be due within the lead, confirmed if

@@ -62,15 +62,11 @@ func (q *Pool) Adopt(h *held.Run) {
 	q.fair.addRunning(h)
 }
 
-// Ended frees the slot of h, whose attempt has just ended. succeeded says that it shows how long the job's runs take.
-func (q *Pool) Ended(h *held.Run, succeeded bool, now held.Now) {
+// Ended frees the slot of h, whose attempt has just ended.
+func (q *Pool) Ended(h *held.Run, now held.Now) {
 	q.turnover.add(now)
-	took := now.Mono - h.Slot.GrantedAt
-	if took < StuckAfter {
+	if now.Mono-h.Slot.GrantedAt < OldAfter {
 		q.short = shortEnd{job: h.Record.Job, end: held.Mark{At: now.Mono, Set: true}}
-	}
-	if s := q.fair.find(h); s != nil && succeeded {
-		s.longest = max(s.longest, took)
 	}
 	q.fair.remove(h)
 }

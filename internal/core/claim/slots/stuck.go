@@ -7,8 +7,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 )
 
-// A job that waits for a database looks like one whose runs are always slow. So heartbeats only name the runs
-// in stuck slots that take unusually long, and only if another job or a very late run has needed these slots.
+// Heartbeats only name stuck runs if another job or a very late run has needed their slots.
 
 // waitsTooLong is how long a run waits behind those of its own job before these are named. Its job is late by then.
 const waitsTooLong = time.Minute
@@ -45,15 +44,15 @@ func (p *Pools) stuckJobs(q *Pool, now held.Now) (jobs []member.StuckJob) {
 		blocksSlot := slotsStuck && neededSinceOld(q.needed, h)
 		blocksRoom := roomStuck && neededSinceOld(p.roomNeeded, h) && p.need(&h.Record) != use{}
 		blocks := blocksSlot || blocksRoom
-		if !blocks || !isOld(h, now) {
+		if !blocks || !isStuck(h, now) {
 			continue
 		}
-		age, usual := now.Mono-h.Slot.GrantedAt, max(StuckAfter, q.fair.find(h).longest)
+		age := now.Mono - h.Slot.GrantedAt
 		i, listed := index[h.Record.Job]
 		switch {
 		case listed:
 			jobs[i].Runs++
-		case age > 2*usual && len(jobs) < member.MaxLimitedJobs:
+		case len(jobs) < member.MaxLimitedJobs:
 			index[h.Record.Job] = len(jobs)
 			jobs = append(jobs, member.StuckJob{Job: h.Record.Job, Runs: 1, Oldest: h.Record.ID, Age: age.Milliseconds()})
 		}
@@ -63,5 +62,5 @@ func (p *Pools) stuckJobs(q *Pool, now held.Now) (jobs []member.StuckJob) {
 
 // neededSinceOld reports whether h was already old when another run last needed what it holds.
 func neededSinceOld(needed held.Mark, h *held.Run) bool {
-	return needed.Set && needed.At-h.Slot.GrantedAt >= StuckAfter
+	return needed.Set && needed.At-h.Slot.GrantedAt >= OldAfter
 }

@@ -24,6 +24,7 @@ func (rs *Runs) recordFor(j *store.Job, a *jobstate.Active, now time.Time) (r ru
 	}
 	r.UsesReserve = def.MaxParallel > 0 && def.Each == "" // with each, it counts hosts
 	r.DelayCostsRuns = def.Overlap == job.OverlapSkip || def.Overlap == job.OverlapReplace || def.MaxUnfinished > 0
+	r.StuckAfter = j.State.StuckAfter(def.ExpectedDuration)
 	r.FromCrontab = j.RunsAsUnderCron(root)
 	r.Action, envNames = actionFor(j, root)
 	if def.Signature == "" {

@@ -540,6 +540,12 @@ func (p *packer) packUsual(v *jobstate.Usual) {
 	if len(v.Waited) > 0 {
 		set |= 1 << 2
 	}
+	if v.Trusted != 0 {
+		set |= 1 << 3
+	}
+	if !v.TrustedAt.IsZero() {
+		set |= 1 << 4
+	}
 	p.bits(set)
 	if set&(1<<0) != 0 {
 		p.time(time.Time(v.Week))
@@ -555,6 +561,12 @@ func (p *packer) packUsual(v *jobstate.Usual) {
 		for i := range v.Waited {
 			p.int(int64(v.Waited[i]))
 		}
+	}
+	if set&(1<<3) != 0 {
+		p.duration(time.Duration(v.Trusted))
+	}
+	if set&(1<<4) != 0 {
+		p.time(time.Time(v.TrustedAt))
 	}
 }
 
@@ -945,6 +957,12 @@ func (u *unpacker) unpackUsual(v *jobstate.Usual) {
 		for i := range v.Waited {
 			v.Waited[i] = int(u.int())
 		}
+	}
+	if set&(1<<3) != 0 {
+		v.Trusted = time.Duration(u.duration())
+	}
+	if set&(1<<4) != 0 {
+		v.TrustedAt = time.Time(u.time())
 	}
 }
 

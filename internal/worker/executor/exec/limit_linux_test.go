@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/exec"
+	"github.com/belfry-cron/belfry/internal/worker/keeper"
 )
 
 // limiting returns an executor that can limit commands. It skips the test on hosts
@@ -66,12 +67,14 @@ func TestTheKernelChoosesCommandsFirst(t *testing.T) {
 	if own > 990 {
 		t.Skip("this process has the highest score already")
 	}
+	raised := keeper.CommandOOMScore()
+	require.GreaterOrEqual(t, raised, own+10)
 	file := filepath.Join(t.TempDir(), "pid")
-	script := fmt.Sprintf("until grep -qx %d /proc/$$/oom_score_adj; do sleep 0.01; done; cat /proc/self/oom_score_adj\n", own+10)
+	script := fmt.Sprintf("until grep -qx %d /proc/$$/oom_score_adj; do sleep 0.01; done; cat /proc/self/oom_score_adj\n", raised)
 	o, printed := runScript(t, newExecutor(t, exec.Options{}), script+daemon("setsid STAY >/dev/null 2>&1 &", file))
 	defer kill(t, number(t, file))
 	require.Equal(t, run.StateSucceeded, o.State)
-	require.Equal(t, fmt.Sprintln(own+10), printed, "the score of a child of the command")
+	require.Equal(t, fmt.Sprintln(raised), printed, "the score of a child of the command")
 	score, err := os.ReadFile(fmt.Sprintf("/proc/%d/oom_score_adj", number(t, file)))
 	require.NoError(t, err)
 	require.Equal(t, fmt.Sprintln(own), string(score), "the score of a daemon after its run")

@@ -1,0 +1,145 @@
+package slots
+
+import (
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/claim/held"
+)
+
+// Slots protect the machine and whatever the jobs use, such as a database. A command that hangs looks like one that
+// waits for a query, so only its job's past can tell them apart. A run that is stuck by that measure no longer counts
+// for the slots, and a job without a run in progress may start in its place.
+//
+// Runs that are not stuck yet may still wait for one that has no slot, as a parent does for its child. So there is one
+// further slot while all runs are old.
+
+const (
+	// MaxSpare bounds the runs beyond the slots and beyond the CPUs, in all pools together. Commands that hang
+	// still take memory and file descriptors.
+	MaxSpare = 64
+	// together is how close two due times are at most if they belong to one burst. A command that requests many runs
+	// takes a moment for that.
+	together = time.Second - time.Millisecond
+	// BurstWaits is how long a job waits its turn behind the stuck runs of its own burst.
+	BurstWaits = 10 * time.Minute
+)
+
+// isStuck reports whether the command of h has held its slot for far longer than its job's runs take.
+func isStuck(h *held.Run, now held.Now) bool {
+	return isOld(h, now) && now.Mono-h.Slot.GrantedAt >= h.Record.StuckLimit()
+}
+
+func hasStuckRun(q *Pool, now held.Now) bool {
+	return slices.ContainsFunc(q.taken, func(h *held.Run) bool { return isStuck(h, now) })
+}
+
+// idleFor reports whether the CPUs would allow a spare slot in q. Calls do not use them.
+func (p *Pools) idleFor(q *Pool, now held.Now) bool { return q == &p.calls || p.cpu.idle(now) }
+
+// spare is what a pool may give out beyond its slots.
+type spare struct {
+	slots int
+	// stuckDues has the due times of the stuck runs in the pool's own slots, in order.
+	stuckDues []time.Time
+	// allOld says that no run has started lately. onlyFurther says that the one slot is not that of a stuck run.
+	allOld, onlyFurther bool
+}
+
+// spareOf returns the spare slots that q has now. It has none until all of its own are taken.
+//
+// Heavy runs may take much memory without computing. So they only get spare slots if one job has all of theirs.
+func (p *Pools) spareOf(q *Pool, now held.Now) (s spare) {
+	slots, running := q.limits.slots, q.fair.running
+	if !q.limits.soft || running < max(slots, 1) || !p.idleFor(q, now) {
+		return spare{}
+	}
+	if q == &p.heavy && q.fair.mostOfOneJob() < slots {
+		return spare{}
+	}
+	young, stuck := running, 0
+	for i, h := range q.taken {
+		if isOld(h, now) {
+			young--
+		}
+		if !isStuck(h, now) {
+			continue
+		}
+		stuck++
+		if i < slots {
+			s.stuckDues = append(s.stuckDues, h.Record.NotBefore)
+		}
+	}
+	s.slots, s.allOld = slots+stuck-running, young == 0
+	if s.slots == 0 && s.allOld {
+		s.slots, s.onlyFurther = 1, true
+	}
+	if q != &p.calls { // the young commands may not have taken their memory yet
+		s.slots = min(s.slots, p.cpu.commandsThatFit-young)
+	}
+	if s.slots <= 0 {
+		return spare{}
+	}
+	s.slots = min(s.slots, p.spareLeft())
+	slices.SortFunc(s.stuckDues, time.Time.Compare)
+	return s
+}
+
+// cameWithStuck reports whether a job came due together with a stuck run. It then probably uses the same database, and
+// is part of the burst that the slots are there to spread out.
+func (s *spare) cameWithStuck(job *share, now held.Now) bool {
+	due := job.newest().Record.NotBefore
+	i, _ := slices.BinarySearchFunc(s.stuckDues, due.Add(-together), time.Time.Compare)
+	sameBurst := i < len(s.stuckDues) && !s.stuckDues[i].After(due.Add(together))
+	return sameBurst && job.waiting[0].Waited(now) < BurstWaits
+}
+
+// furtherFor returns the job that may have the further slot of q, or nil. That is the one that came due last, because
+// a child is newer than its parent. It must be newer than all runs with a slot.
+func (q *Pool) furtherFor(t *Turn) (last *share) {
+	for _, s := range q.fair.turns {
+		if !q.fair.isIdle(s.job) || !t.allows(s.waiting[0]) {
+			continue
+		}
+		if last == nil || compareDue(s.newest(), last.newest()) > 0 {
+			last = s
+		}
+	}
+	if last == nil {
+		return nil
+	}
+	cameTogether := slices.ContainsFunc(q.taken, func(h *held.Run) bool {
+		return h.TakesSlot() && h.Record.NotBefore.Equal(last.newest().Record.NotBefore)
+	})
+	if cameTogether && last.waiting[0].Waited(t.Now) < BurstWaits {
+		return nil
+	}
+	return last
+}
+
+// spareLeft returns how much of MaxSpare is unused.
+func (p *Pools) spareLeft() int {
+	left := MaxSpare
+	for _, q := range p.All() {
+		beyondCPUs := 0
+		for _, h := range q.taken {
+			if h.TakesSlot() && h.Slot.SpareCPU {
+				beyondCPUs++
+			}
+		}
+		left -= max(beyondCPUs, q.fair.running-q.limits.slots)
+	}
+	return max(0, left)
+}
+
+// reportSpare returns the field Spare of member.Slots. Shards keep backfills back from a worker without free
+// slots, and this tells them that a job's first run would start.
+func (p *Pools) reportSpare(q *Pool, unused int, now held.Now) int {
+	switch s := p.spareOf(q, now); {
+	case s.slots > 0:
+		return s.slots
+	case unused > 0 && p.cpu.idle(now) && !p.underPressure:
+		return min(unused, p.spareLeft())
+	}
+	return 0
+}
