@@ -14,8 +14,11 @@ VIRTUAL       := $(QUICK_VIRTUAL) $(LONG_VIRTUAL)
 # `test` runs a sample of these packages, and test-long all of their tests. The sample has a tenth of
 # the generated inputs and a few scripts. It leaves out the tests that call repo.Slow.
 SAMPLED := $(addprefix ./internal/,admin cli kafka/broker recovery server/history $(addprefix core/,claim importer job jobfile lint member schedule shard))
-# `make test SAMPLE=` leaves the sample out, for when test-long follows.
-SAMPLE ?= quick-sample
+
+# The packages that `test` and `test-long` leave out. The gate sets this, so that it runs each package once:
+# with the race detector, or else in full, or else in `test`.
+EXCEPT ?=
+NOT_IN_GATE_QUICK = $(RACED) $(addprefix ./internal/,admin cli server/history core/claim/... core/shard)
 
 # Only test-long runs these. The tests of internal/worker run there in real time, on real sockets and with real commands.
 LONG := ./test/... ./tools/... ./deploy ./examples/... ./cmd/... \
@@ -28,16 +31,16 @@ OWN_SUITE := $(addprefix ./test/e2e/,acls alerts clients compose containers cron
 
 # $(call except,A,B) lists the packages of the patterns A that have tests and are not in B.
 tested = $(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $(1))
-except = $(filter-out $(call tested,$(2)),$(call tested,$(1)))
+except = $(filter-out $(call tested,$(2) $(EXCEPT)),$(call tested,$(1)))
 
 .PHONY: test quick-real quick-sample quick-uncached quick-virtual quick-client
 test: build ## Run the quick tests; they only need Go.
-	@$(MAKE) --no-print-directory -k -j2 quick-real $(SAMPLE) quick-virtual quick-uncached quick-client
+	@$(MAKE) --no-print-directory -k -j2 quick-real quick-sample quick-virtual quick-uncached quick-client
 quick-real:
 	@$(WITH_BINARY) $(CACHED) $(call except,./...,$(LONG) $(SAMPLED) $(VIRTUAL) $(UNCACHED))
 # With -short, rapid makes a fifth of RAPID_CHECKS.
 quick-sample:
-	@$(WITH_BINARY) RAPID_CHECKS=50 $(CACHED) -short $(SAMPLED)
+	@$(WITH_BINARY) RAPID_CHECKS=50 $(CACHED) -short $(call except,$(SAMPLED),$(UNCACHED))
 quick-uncached:
 	@$(WITH_BINARY) $(GOTEST) $(UNCACHED)
 quick-virtual:
@@ -50,7 +53,7 @@ quick-client:
 test-long: build ## Run the slow tests: floods, simulations, whole processes, upgrades; they need Go and the git history.
 	@$(MAKE) --no-print-directory -k -j3 long-waiting long-computing long-virtual
 long-waiting:
-	@$(WITH_BINARY) $(GOTEST) -p 6 $(call except,./test/e2e/...,$(LONG_TIMED) $(OWN_SUITE)) ./internal/worker || failed=1; \
+	@$(WITH_BINARY) $(GOTEST) -p 6 $(call except,./test/e2e/... ./internal/worker,$(LONG_TIMED) $(OWN_SUITE)) || failed=1; \
 	$(WITH_BINARY) $(GOTEST) $(call except,$(SAMPLED) $(LONG),./test/e2e/... $(LONG_COMPUTING) $(VIRTUAL)) || failed=1; \
 	[ -n "$${BELFRY_TEST_SAMPLE:-}" ] || $(WITH_BINARY) $(GOTEST) $(LONG_TIMED); \
 	exit $${failed:-0}
