@@ -124,15 +124,15 @@ func (s *Script) Mark(succeed []int) (Marked, error) {
 }
 
 func preludeFor(steps []markedStep, succeed []int) string {
-	text := fmt.Sprintf(prelude, codeList(append([]int{sigpipeCode}, succeed...)))
+	parts := []string{fmt.Sprintf(prelude, codeList(append([]int{sigpipeCode}, succeed...)))}
 	isDefined := map[markKind]bool{}
 	for _, step := range steps {
 		if !isDefined[step.kind] {
-			text += step.kind.functions()
+			parts = append(parts, step.kind.functions())
 		}
 		isDefined[step.kind] = true
 	}
-	return "{ " + text + "} 2>&-; "
+	return "{ " + strings.Join(parts, "") + "} 2>&-; "
 }
 
 // FileText returns Text for a file, with the path of the report in it. Such a script may start itself again, as in

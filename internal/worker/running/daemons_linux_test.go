@@ -3,15 +3,16 @@ package running
 import (
 	"fmt"
 	"log/slog"
+	"os"
+	"os/exec"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/worker/executor/exec"
+	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/keeper"
 	"github.com/belfry-cron/belfry/internal/worker/status"
 )
@@ -20,16 +21,14 @@ import (
 type daemonBench struct {
 	*testing.T
 
-	runner   *Runner
-	file     string
-	executor *exec.Executor
-	runs     int
+	runner *Runner
+	file   string
+	runs   int
 }
 
 func newDaemonBench(t *testing.T) *daemonBench {
 	t.Helper()
-	b := &daemonBench{T: t, file: t.TempDir() + "/daemons", executor: exec.New(exec.Options{Name: t.Name()})}
-	t.Cleanup(func() { require.NoError(t, b.executor.Close()) })
+	b := &daemonBench{T: t, file: t.TempDir() + "/daemons"}
 	b.restart()
 	return b
 }
@@ -38,17 +37,21 @@ func (b *daemonBench) restart() {
 	b.runner = New(Config{Daemons: status.OpenDaemons(b.file, slog.New(slog.DiscardHandler))})
 }
 
-// run starts a daemon with linger, which needs no keeper. linger says how the runner sees the job.
+// run ends a run that has left a daemon, which is found as that of a command with linger is.
 func (b *daemonBench) run(linger bool, exitCode int) (run.Outcome, keeper.Daemon) {
 	b.runs++
 	r := run.Run{ID: run.ID(fmt.Sprint(b.file, b.runs)), Job: "mirror"}
-	text := fmt.Sprintf(`setsid sleep 600 >/dev/null 2>&1 & until grep -qa '^sleep' /proc/$!/cmdline && grep -qa BELFRY /proc/$!/environ; do :; done; exit %d`, exitCode)
-	r.Action = job.Action{Command: []string{"/bin/sh", "-c", text}, Linger: true}
-	o := b.executor.Run(b.Context(), NewAttempt(&r, "worker", nil, nil), func(string, []byte) {})
-	require.Len(b, o.Processes, 1)
-	daemon := keeper.Daemon(o.Processes[0])
-	b.Cleanup(func() { keeper.Stop([]keeper.Daemon{daemon}, 0) })
-	r.Linger, o.Daemons = linger, "sleep"
+	r.Linger = linger
+	cmd := exec.Command("sh", "-c", `setsid sleep 600 & until grep -qa '^sleep' /proc/$!/cmdline && grep -qa RUN= /proc/$!/environ; do :; done`)
+	cmd.Env = append(os.Environ(), "RUN="+string(r.ID))
+	started := time.Now()
+	require.NoError(b, cmd.Run())
+	left := keeper.LeftBy(cmd.Process.Pid, started, "RUN", string(r.ID))
+	b.Cleanup(func() { keeper.Stop(left, 0) })
+	require.Len(b, left, 1)
+	daemon := left[0]
+	o := run.Outcome{ExitCode: exitCode, Daemons: "sleep", Processes: []run.Process{run.Process(daemon)}}
+	executor.Ended(&o, "")
 	b.runner.countDaemons(&r, &o)
 	return o, daemon
 }

@@ -52,7 +52,7 @@ func newOutputFolder(prefix string, user *syscall.Credential, script string) (*o
 
 // writeScript writes the script file. Without a script, it only tests that the disk has room for outputs.
 func (f *outputFolder) writeScript(user *syscall.Credential, script string) error {
-	err := os.WriteFile(f.scriptPath(), []byte(cmp.Or(script, "\n")), 0o700) //nolint:gosec // a script may start itself
+	err := os.WriteFile(f.scriptPath(), []byte(cmp.Or(script, "\n")), 0o700) // a script may start itself
 	switch {
 	case err != nil:
 		return err
