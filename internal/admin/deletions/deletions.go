@@ -45,8 +45,13 @@ type Deletion struct {
 
 // Placeholder returns the one chunk that is shown in place of a deleted output. It says who deleted that, and when.
 func (d Deletion) Placeholder(id run.ID, attempt int) run.Output {
-	text := fmt.Appendf(nil, "belfry: %s deleted the output of this run at %s\n", d.By, d.At.UTC().Format("2006-01-02 15:04:05 UTC"))
+	text := fmt.Appendf(nil, "belfry: %s %s %s\n", d.By, placeholderText, d.At.UTC().Format("2006-01-02 15:04:05 UTC"))
 	return run.Output{V: topic.Version, Run: id, Attempt: max(attempt, 1), At: d.At, Stream: "stderr", Data: text, Last: true}
+}
+
+// IsPlaceholder reports whether a chunk stands for deleted output. Unlike the chunks of a worker, it has no fence.
+func IsPlaceholder(o *run.Output) bool {
+	return o.Fence == 0 && o.Last && bytes.HasPrefix(o.Data, []byte("belfry: ")) && bytes.Contains(o.Data, []byte(placeholderText))
 }
 
 // Set has the runs whose output is deleted.
@@ -147,3 +152,6 @@ func (all Set) mentionedIn(record []byte) bool {
 	}
 	return false
 }
+
+// placeholderText follows the name of whoever has deleted an output.
+const placeholderText = "deleted the output of this run at"

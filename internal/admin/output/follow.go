@@ -45,7 +45,7 @@ func Follow(ctx context.Context, source *runs.Source, f runs.Ref, attempt int, e
 	if last == 0 {
 		return end, nil // it was skipped or wrote nothing
 	}
-	if err := o.await(last, shown, patienceFor(&end, time.Now())); err != nil {
+	if err := o.await(last, shown, Patience(&end, time.Now())); err != nil {
 		return end, err
 	}
 	stop()
@@ -56,9 +56,9 @@ func Follow(ctx context.Context, source *runs.Source, f runs.Ref, attempt int, e
 	return end, nil
 }
 
-// patienceFor returns how long Follow waits for the last output of a run that has ended. A worker sends
+// Patience returns how long a follower waits for the last output of a run that has ended. A worker sends
 // output separately from its report of the end, so it may arrive up to 15 s later.
-func patienceFor(r *ledger.Run, now time.Time) time.Duration {
+func Patience(r *ledger.Run, now time.Time) time.Duration {
 	last, _ := r.Last()
 	if last.Outcome == nil || last.Outcome.OutputBytes == 0 {
 		return closingWait

@@ -1,8 +1,12 @@
 package output
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
+	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin/deletions"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -33,4 +37,54 @@ func (s *LogStart) Add(o *run.Output) (afterGap bool) {
 	}
 	s.Seen, s.Expired = true, o.Seq > 0
 	return s.Expired
+}
+
+// LogEnd finds out whether the output of each attempt is complete. The zero value is ready to use.
+type LogEnd struct {
+	// first is the attempt of the first chunk. LogStart reports what is missing before it.
+	first   int
+	closed  []int
+	deleted bool
+}
+
+// Add is called with each chunk of an output, in order.
+func (e *LogEnd) Add(o *run.Output) {
+	e.first = cmp.Or(e.first, o.Attempt)
+	e.deleted = e.deleted || deletions.IsPlaceholder(o)
+	if o.Last && !slices.Contains(e.closed, o.Attempt) {
+		e.closed = append(e.closed, o.Attempt)
+	}
+}
+
+// Reached reports whether r has ended, and the last chunk that it will ever write was added.
+func (e *LogEnd) Reached(r *ledger.Run) bool {
+	last := r.LastToWrite()
+	return r.Ended() && (last == 0 || e.deleted || slices.Contains(e.closed, last))
+}
+
+// Missing says in a sentence without a full stop which attempt of an ended run lacks the end of its output. It returns "" if
+// none does, or if r has not ended. Attempt 0 means all attempts.
+func (e *LogEnd) Missing(r *ledger.Run, attempt int) string {
+	if !r.Ended() || e.deleted {
+		return ""
+	}
+	for _, a := range slices.Backward(r.Attempts) {
+		wanted := attempt == 0 || attempt == a.Number
+		if !wanted || a.Number < e.first || a.Outcome == nil || slices.Contains(e.closed, a.Number) {
+			continue
+		}
+		switch {
+		case a.Outcome.State == run.StateLost && !a.StartedAt.IsZero():
+			return fmt.Sprintf("the output of attempt %d may be incomplete, because its worker was lost", a.Number)
+		case a.Outcome.OutputBytes > 0:
+			return fmt.Sprintf("the output of attempt %d is incomplete, because its end has not arrived", a.Number)
+		}
+	}
+	return ""
+}
+
+// Awaited reports whether more output of r may still arrive at now.
+func (e *LogEnd) Awaited(r *ledger.Run, now time.Time) bool {
+	mayLag := now.Sub(r.EndedAt) < outputLag && e.Missing(r, 0) != ""
+	return !r.Ended() || mayLag
 }

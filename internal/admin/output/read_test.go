@@ -33,8 +33,8 @@ func TestOutputThatAWorkerReportedIsWaitedForLonger(t *testing.T) {
 	wrote := &ledger.Run{EndedAt: end, Attempts: []ledger.Attempt{{Outcome: &run.Outcome{OutputBytes: 6}}}}
 	lost := &ledger.Run{EndedAt: end, Attempts: []ledger.Attempt{{}}}
 
-	require.Equal(t, outputLag, patienceFor(wrote, end))
-	require.Equal(t, outputLag, patienceFor(wrote, end.Add(-time.Hour)), "this machine's clock is behind")
-	require.Equal(t, closingWait, patienceFor(wrote, end.Add(time.Hour)), "the output may have expired")
-	require.Equal(t, closingWait, patienceFor(lost, end))
+	require.Equal(t, outputLag, Patience(wrote, end))
+	require.Equal(t, outputLag, Patience(wrote, end.Add(-time.Hour)), "this machine's clock is behind")
+	require.Equal(t, closingWait, Patience(wrote, end.Add(time.Hour)), "the output may have expired")
+	require.Equal(t, closingWait, Patience(lost, end))
 }

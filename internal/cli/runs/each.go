@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/output"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/admin/verdicts"
 	"github.com/belfry-cron/belfry/internal/admin/waits"
@@ -126,13 +127,30 @@ func (p *outputPrinter) follow(ctx context.Context, from admin.Inspector, ref ru
 		case r.IsParent():
 			return p.followHosts(ctx, from, runs.RefOf(&r), attempt)
 		case r.IsChild() || r.Ended() || len(r.Attempts) > 0:
-			return from.Follow(ctx, ref, attempt, p.show)
+			return p.followOne(ctx, from, ref, attempt)
 		}
 		if err := awaitPoll(ctx); err != nil {
 			return r, err
 		}
 	}
-	return from.Follow(ctx, ref, attempt, p.show)
+	return p.followOne(ctx, from, ref, attempt)
+}
+
+// followOne prints the output of a run that is not a parent until it has ended, and says if some of it is missing.
+func (p *outputPrinter) followOne(ctx context.Context, from admin.Inspector, ref runs.Ref, attempt int) (ledger.Run, error) {
+	var start output.LogStart
+	var end output.LogEnd
+	r, err := from.Follow(ctx, ref, attempt, func(o run.Output) error {
+		if afterGap := start.Add(&o); afterGap {
+			p.s.Note("%s", output.StartExpired)
+		}
+		end.Add(&o)
+		return p.show(o)
+	})
+	if missing := end.Missing(&r, attempt); missing != "" {
+		p.s.Note("%s", missing)
+	}
+	return r, err
 }
 
 // followHosts prints each host when it ends, so that one that hangs hides no other. A host that is

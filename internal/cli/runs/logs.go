@@ -76,7 +76,7 @@ func (c *LogsCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return c.delete(ctx, s, k.Writer, &r)
 	}
 	p := &outputPrinter{s: s, json: c.Output == "json", raw: c.Raw}
-	if c.Follow && !r.Ended() {
+	if c.Follow && followable(&r) {
 		_, err = p.follow(ctx, k.Reader, f, c.Attempt)
 		return err
 	}
@@ -84,8 +84,10 @@ func (c *LogsCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return p.showHosts(ctx, k.Reader, f, c.Attempt)
 	}
 	var start output.LogStart
+	var end output.LogEnd
 	err = k.Reader.Output(ctx, f, c.Attempt, func(o run.Output) error {
 		start.Add(&o)
+		end.Add(&o)
 		return p.show(o)
 	})
 	if err != nil {
@@ -97,7 +99,15 @@ func (c *LogsCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if p.chunks == 0 {
 		return c.noOutput(&r)
 	}
+	if missing := end.Missing(&r, c.Attempt); missing != "" {
+		s.Note("%s", missing)
+	}
 	return nil
+}
+
+// followable reports whether more output of a run may arrive. The last of it can come after the run has ended.
+func followable(r *ledger.Run) bool {
+	return new(output.LogEnd).Awaited(r, time.Now())
 }
 
 // find returns the run that the argument means. Eight or more characters of an ID mean a run

@@ -235,7 +235,7 @@ const (
 	StateDead      State = "dead"
 )
 
-// Final reports whether s is a final state.
+// Final reports whether an attempt in state s has ended. Its run may still be retried: ledger.Run.Ended says whether that has ended.
 func (s State) Final() bool {
 	switch s {
 	case StateQueued, StateClaimed, StateStarted, StateWaiting:

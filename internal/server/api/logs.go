@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/auth"
@@ -24,19 +25,14 @@ import (
 	"github.com/belfry-cron/belfry/internal/server/ingest"
 )
 
-const (
-	// appearWait is how long to wait for a run that was just requested.
-	appearWait = 10 * time.Second
-	// closingWait is how long to wait for the end of the output after a run has
-	// ended. If its worker was lost, the end never comes.
-	closingWait = 2 * time.Second
-)
+// appearWait is how long to wait for a run that was just requested.
+const appearWait = 10 * time.Second
 
 type logsInput struct {
 	RunNamed
 	Attempt int    `query:"attempt" minimum:"0" maximum:"1000000" doc:"Only output of this attempt."`
 	Format  string `query:"format" enum:"text,chunks" default:"text" doc:"text: the output as written. chunks: its records, one per line."`
-	Follow  bool   `query:"follow" doc:"Follow the output until the run has ended, as server-sent events: output with a record, and finally end with the run."`
+	Follow  bool   `query:"follow" doc:"Follow the output until the run has ended, as server-sent events: output with a record, and finally end with the run. If output is missing, warning comes before end."`
 	LastID  string `header:"Last-Event-Id" maxLength:"100" doc:"Continue after this event."`
 }
 
@@ -128,7 +124,9 @@ func (s *server) wholeLog(ctx context.Context, hc huma.Context, in *logsInput, d
 		return // it was never enqueued and wrote nothing
 	}
 	var start output.LogStart
+	var end output.LogEnd
 	err := s.Kafka.WithHistory(s.History).Output(ctx, runs.OutputRefOf(&d.Run), in.Attempt, func(o run.Output) error {
+		end.Add(&o)
 		afterGap := start.Add(&o)
 		if afterGap && in.Format != "chunks" { // chunks have their numbers
 			w.Header().Add("Warning", warningHeader(output.StartExpired))
@@ -152,6 +150,9 @@ func (s *server) wholeLog(ctx context.Context, hc huma.Context, in *logsInput, d
 	if err != nil {
 		s.Log.Warn("the download of a run's output was interrupted. The stored output is not affected, so the client can try again", "run", d.Run.ID, "error", err)
 		panic(http.ErrAbortHandler) // so that the reader notices
+	}
+	if missing := end.Missing(&d.Run, in.Attempt); missing != "" && start.Seen && in.Format != "chunks" {
+		_, _ = fmt.Fprintf(w, "\n[belfry: %s]\n", missing) // the client may have disconnected
 	}
 	if !start.Seen && in.Attempt == 0 && in.Format != "chunks" && output.WroteOutput(&d.Run) {
 		w.Header().Add("Warning", warningHeader(output.OutputExpired))
@@ -189,7 +190,7 @@ type following struct {
 	in    *logsInput
 	id    run.ID
 	after chunk // the last chunk sent
-	last  int   // the last attempt whose output was complete
+	seen  output.LogEnd
 }
 
 func (s *server) followLog(hc huma.Context, in *logsInput, d history.RunDetail, after chunk) {
@@ -222,9 +223,7 @@ func (s *server) followLog(hc huma.Context, in *logsInput, d history.RunDetail, 
 
 // send sends a chunk unless it was sent before.
 func (f *following) send(ctx context.Context, o run.Output) error {
-	if o.Last {
-		f.last = max(f.last, o.Attempt)
-	}
+	f.seen.Add(&o)
 	if !f.after.before(&o) || f.in.Attempt != 0 && o.Attempt != f.in.Attempt {
 		return nil
 	}
@@ -247,12 +246,12 @@ func (f *following) run(ctx context.Context, live *ingest.Live, ends *ingest.Lis
 		return
 	}
 	for {
-		if ended && f.last >= end.Run.LastToWrite() {
-			_ = f.st.send("", "end", end.Run) // the client may have disconnected
+		if f.seen.Reached(&end.Run) {
+			f.finish(&end.Run)
 			return
 		}
 		if ended && closing == nil {
-			limit := time.NewTimer(closingWait)
+			limit := time.NewTimer(output.Patience(&end.Run, f.s.Now()))
 			defer limit.Stop()
 			closing = limit.C
 		}
@@ -260,7 +259,7 @@ func (f *following) run(ctx context.Context, live *ingest.Live, ends *ingest.Lis
 		case <-ctx.Done():
 			return
 		case <-closing:
-			_ = f.st.send("", "end", end.Run) // as above
+			f.finish(&end.Run)
 			return
 		case <-tick.C:
 			err = f.st.live()
@@ -279,6 +278,14 @@ func (f *following) run(ctx context.Context, live *ingest.Live, ends *ingest.Lis
 			return
 		}
 	}
+}
+
+// finish sends the ended run, after a warning if its output is incomplete. The client may have disconnected.
+func (f *following) finish(r *ledger.Run) {
+	if missing := f.seen.Missing(r, f.in.Attempt); missing != "" {
+		_ = f.st.send("", "warning", map[string]string{"warning": missing})
+	}
+	_ = f.st.send("", "end", r)
 }
 
 // ended reports whether the run has ended.
