@@ -55,7 +55,7 @@ func conceptsOf(ctx context.Context, tx *sql.Tx, words []string) ([]concept, err
 
 // isFiller reports whether a word says nothing about the subject, like "how", or the examples in "run job B after 10 minutes".
 func isFiller(word string) bool {
-	return slices.Contains(strings.Fields(stopWords), word) || regexp.MustCompile(`^([a-z]|\d\d?([ap]m)?)$`).MatchString(word)
+	return slices.Contains(strings.Fields(stopWords), word) || regexp.MustCompile(`^([a-gi-z]|\d\d?([ap]m)?)$`).MatchString(word)
 }
 
 func firstConcept(ctx context.Context, tx *sql.Tx, words []string) (concept, error) {

@@ -21,6 +21,8 @@ func AuditWords(r *audit.Record) string {
 		return "deleted"
 	case audit.JobPause:
 		return "paused"
+	case audit.JobPauseAfterFailures:
+		return "paused after failed runs"
 	case audit.JobResume:
 		return "resumed"
 	case audit.JobHold:
@@ -38,7 +40,9 @@ func AuditWords(r *audit.Record) string {
 	case audit.ClockAccept:
 		return "accepted the schedulers' time"
 	case audit.TargetTest:
-		return "sent a test notice to " + NameIn(r.After)
+		return "requested a test notice to " + NameIn(r.After)
+	case audit.TargetTestFailed:
+		return "could not deliver the test notice to " + NameIn(r.After)
 	case audit.ChangeFailed:
 		return "could not store the previous change"
 	case audit.WorkerDrain:
@@ -71,6 +75,9 @@ func AuditWords(r *audit.Record) string {
 	case audit.TokenRevoke:
 		return "revoked a token"
 	case audit.HostAdd:
+		if len(r.Before) > 0 {
+			return "made a new join file for host " + NameIn(r.After)
+		}
 		return "added host " + NameIn(r.After)
 	case audit.HostRenew:
 		return "renewed host " + NameIn(r.After)

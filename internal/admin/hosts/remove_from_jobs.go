@@ -10,6 +10,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin/change"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/admin/states"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/audit"
@@ -42,5 +43,8 @@ func RemoveFromJobs(ctx context.Context, author *change.Author, host string) (na
 	if len(requests) == 0 {
 		return nil, nil
 	}
-	return names, author.WriteRequests(ctx, requests...)
+	if err := author.WriteRequests(ctx, requests...); err != nil {
+		return names, err
+	}
+	return names, members.NewWriter(author).EndDrain(ctx, host, false)
 }

@@ -208,7 +208,7 @@ func (s *Writer) Renew(ctx context.Context, name string, endsAt time.Time) error
 	return s.write(ctx, audit.HostRenew, name, &h)
 }
 
-// Remove ends the access of a host, also on its open connections, deletes its record, and returns what that
+// Remove ends the access of a host, also on its open connections, deletes its record, ends its drain, and returns what that
 // said. With keepUser, it leaves the Kafka user and its ACLs to an administrator.
 func (s *Writer) Remove(ctx context.Context, name string, keepUser bool) (host.Host, error) {
 	h, err := s.find(name)
@@ -221,7 +221,10 @@ func (s *Writer) Remove(ctx context.Context, name string, keepUser bool) (host.H
 	if err := s.write(ctx, audit.HostRemove, name, nil); err != nil {
 		return h, err
 	}
-	return h, s.awaitUp(ctx, &h, false)
+	if err := s.awaitUp(ctx, &h, false); err != nil {
+		return h, err
+	}
+	return h, members.NewWriter(s.author).EndDrain(ctx, name, true)
 }
 
 // removeCommand returns the command that removes a host, for errors that advise it.

@@ -43,6 +43,21 @@ func (w *Writer) Undrain(ctx context.Context, worker string) error {
 	return w.sendDrain(ctx, audit.WorkerUndrain, worker, cluster)
 }
 
+// EndDrain ends the drain of a host that was removed, if it has one. Unless its access was revoked, a worker that is
+// still live stays drained, because it would start runs again.
+func (w *Writer) EndDrain(ctx context.Context, worker string, revoked bool) error {
+	roster, err := Read(ctx, w.author.Topics, Filter{All: true})
+	if err != nil {
+		return fmt.Errorf("checking whether %s is drained: %w", worker, err)
+	}
+	drain, listed := member.FindDrain(roster.Drained, worker), roster.Worker(worker)
+	couldStartRuns := !revoked && listed != nil && listed.Status == member.StatusLive
+	if drain == nil || couldStartRuns || !w.author.Who.Scope.Covers(drain.Cluster, nil) {
+		return nil
+	}
+	return w.sendDrain(ctx, audit.WorkerUndrain, worker, drain.Cluster)
+}
+
 // findWorker returns all members and the cluster of the named worker, if the principal may operate all jobs of that cluster.
 // It also finds a drained worker whose heartbeats have expired. An unknown one gives a *NoWorkerError.
 func (w *Writer) findWorker(ctx context.Context, name string) (roster member.Roster, cluster string, err error) {

@@ -9,19 +9,42 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/audit"
 )
 
-// AuditTest checks that a principal may send a test notice to a target, and writes the audit record of that. It
+// TestLog writes the audit records of one test notice.
+type TestLog struct {
+	Topics *scan.Topics
+	Who    access.Principal
+	Target string
+
+	begun bool
+}
+
+// Begin checks that the principal may send a test notice, and writes the audit record of the request. It
 // must succeed before the notice is sent, because a test can wake up whoever is on call.
-func AuditTest(ctx context.Context, topics *scan.Topics, who access.Principal, target string) error {
-	who = who.For(access.Operator)
-	if err := who.May(access.Operator); err != nil {
+func (l *TestLog) Begin(ctx context.Context) error {
+	l.Who = l.Who.For(access.Operator)
+	if err := l.Who.May(access.Operator); err != nil {
 		return err
 	}
-	fields, err := change.AuditFields(map[string]any{"name": target})
+	err := l.write(ctx, audit.TargetTest)
+	l.begun = err == nil
+	return err
+}
+
+// End adds a record if a test that has begun has failed with err. The record lacks the error, which
+// quotes the target.
+func (l *TestLog) End(ctx context.Context, err error) {
+	if l.begun && err != nil {
+		_ = l.write(ctx, audit.TargetTestFailed) // the caller reports the failure of the test
+	}
+}
+
+func (l *TestLog) write(ctx context.Context, action audit.Action) error {
+	fields, err := change.AuditFields(map[string]any{"name": l.Target})
 	if err != nil {
 		return err
 	}
-	author := change.NewAuthor(topics, who, change.Options{})
-	record, err := author.Audit(audit.Record{Action: audit.TargetTest, After: fields})
+	author := change.NewAuthor(l.Topics, l.Who, change.Options{})
+	record, err := author.Audit(audit.Record{Action: action, After: fields})
 	if err != nil {
 		return err
 	}

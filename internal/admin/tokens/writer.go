@@ -32,6 +32,11 @@ func (w *Writer) CreateToken(ctx context.Context, t access.Token) (access.Token,
 	if err != nil {
 		return access.Token{}, "", err
 	}
+	for _, cluster := range t.Scope.Clusters {
+		if err := job.CheckCluster(cluster); err != nil {
+			return access.Token{}, "", change.Invalid("", "clusters", err.Error(), "")
+		}
+	}
 	t, text, err := w.newToken(t, len(have))
 	if err != nil {
 		return access.Token{}, "", err

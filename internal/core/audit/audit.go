@@ -46,6 +46,12 @@ const (
 	ClockAccept   Action = "clock.accept"
 	TargetTest    Action = "target.test"
 
+	// TargetTestFailed follows a TargetTest whose notice the target has not accepted.
+	TargetTestFailed Action = "target.test_failed"
+	// JobPauseAfterFailures is not in Kafka, because schedulers may not write to the audit log. A server's
+	// history derives it from the job's state. After has the number of failures.
+	JobPauseAfterFailures Action = "job.pause_after_failures"
+
 	// ChangeFailed follows a record whose change Kafka has not confirmed. After has that record's ID and action.
 	ChangeFailed Action = "change.failed"
 

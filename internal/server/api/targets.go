@@ -44,10 +44,12 @@ func (s *server) targets() {
 			return nil, huma.Error404NotFound("this server sends no notices, because it was started without --notices")
 		}
 		var errAudit error
+		log := notices.TestLog{Topics: s.Kafka.Topics, Who: who, Target: in.Target}
 		err := s.Notices.AuditedTest(ctx, in.Target, func() error {
-			errAudit = notices.AuditTest(ctx, s.Kafka.Topics, who, in.Target)
+			errAudit = log.Begin(ctx)
 			return errAudit
 		})
+		log.End(ctx, err)
 		if errAudit != nil {
 			return nil, errAudit
 		}

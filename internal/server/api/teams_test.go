@@ -84,5 +84,5 @@ func TestATestNoticeIsAudited(t *testing.T) {
 	w.settled()
 	require.EqualValues(t, 2, received.Load())
 	require.Equal(t, 2, strings.Count(w.ask(as(access.Admin), "GET", "/api/v1/audit?by=shop", "").body, `"target.test"`))
-	require.Contains(t, w.ask(as(access.Admin), "GET", "/audit", "").body, "sent a test notice to pager")
+	require.Contains(t, w.ask(as(access.Admin), "GET", "/audit", "").body, "requested a test notice to pager")
 }

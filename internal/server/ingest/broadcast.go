@@ -28,6 +28,8 @@ type Filter struct {
 	Job     string
 	Cluster string
 	Run     run.ID
+	// Deletions asks for a Resync when the output of any run is deleted.
+	Deletions bool
 }
 
 func (f *Filter) matches(c *history.Change) bool {
@@ -200,6 +202,16 @@ func (t *Ingester) resync() {
 	id := t.id()
 	for l := range t.listeners {
 		l.offer(Event{ID: id, Resync: true})
+	}
+}
+
+// announceDeletion asks the listeners that may show deleted output to start over.
+func (t *Ingester) announceDeletion() {
+	id := t.id()
+	for l := range t.listeners {
+		if l.filter.Deletions {
+			l.offer(Event{ID: id, Resync: true})
+		}
 	}
 }
 

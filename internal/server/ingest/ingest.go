@@ -349,6 +349,7 @@ func (t *Ingester) publish(records []history.Record, folded *history.Folded) {
 	}
 	if folded.DeletesOutput { // a listener that reconnects would get the excerpts from the ring
 		t.forget(t.next)
+		t.announceDeletion()
 	}
 }
 

@@ -160,6 +160,12 @@ func (s sender) send(ctx context.Context, t *Target, header http.Header, body []
 	if blocked, ok := errors.AsType[notPublicError](err); ok {
 		return &sendError{message: blocked.Error()}
 	}
+	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
+		return &sendError{message: fmt.Sprintf("timeout: the target did not answer within %s", s.timeout)}
+	}
+	if errors.Is(err, io.EOF) {
+		return &sendError{message: "the target closed the connection without an answer; check the scheme and the port of its URL"}
+	}
 	if err != nil {
 		return &sendError{message: t.mask(redactURL(err), s.proxy)} // the error about a malformed response quotes it
 	}
@@ -170,7 +176,10 @@ func (s sender) send(ctx context.Context, t *Target, header http.Header, body []
 	}
 	text, _ := io.ReadAll(io.LimitReader(response.Body, maxResponse))
 	code, reason, _ := strings.Cut(response.Status, " ")
-	response.Status = strings.TrimSpace(code + " " + t.mask(reason, s.proxy))
+	if reason != http.StatusText(response.StatusCode) { // the standard words quote nothing
+		reason = t.mask(reason, s.proxy)
+	}
+	response.Status = strings.TrimSpace(code + " " + reason)
 	return checkResponse(response, []byte(t.mask(string(text), s.proxy)))
 }
 
@@ -178,9 +187,6 @@ func (s sender) send(ctx context.Context, t *Target, header http.Header, body []
 func redactURL(err error) string {
 	if inner := errors.Unwrap(err); inner != nil {
 		err = inner
-	}
-	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
-		return "timeout"
 	}
 	return err.Error()
 }

@@ -108,7 +108,7 @@ func (s *Site) sendChanges(r *http.Request, st *site.Stream, l *ingest.Listener)
 
 // changesFilter reads which changes concern a page.
 func changesFilter(v url.Values) ingest.Filter {
-	f := ingest.Filter{Job: v.Get("job"), Run: run.ID(v.Get("run"))}
+	f := ingest.Filter{Job: v.Get("job"), Run: run.ID(v.Get("run")), Deletions: true}
 	switch kind := history.Kind(v.Get("kind")); kind {
 	case history.KindMember, history.KindAudit, history.KindDead, history.KindNotice:
 		f.Kinds = []history.Kind{kind}

@@ -72,7 +72,10 @@ func TestLabelIsChosenOnce(t *testing.T) {
 		r.AddCookie(cookie)
 		return ask(t, h, r)
 	}
-	require.Equal(t, "/runs?label=team%3Dshop&state=failed", later("/runs?state=failed", http.Header{}).header.Get("Location"))
+	require.Equal(t, "/runs?label=team%3Dshop&state=failed", later("/runs?state=failed", http.Header{"Referer": {"http://example.com/audit"}}).header.Get("Location"))
+	shared := later("/runs?state=failed", http.Header{"Referer": {"http://chat.example/"}})
+	require.Equal(t, http.StatusOK, shared.status)
+	require.Equal(t, "All jobs", words(shared.one("summary.button")))
 	otherTab := http.Header{"Referer": {"http://example.com/?label=team%3Ddata"}}
 	require.Equal(t, "/runs?label=team%3Ddata", later("/runs", otherTab).header.Get("Location"))
 	require.Equal(t, http.StatusOK, later("/runs?job=a", http.Header{}).status)

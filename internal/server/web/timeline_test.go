@@ -36,12 +36,12 @@ func TestTimelineShowsOverlaps(t *testing.T) {
 
 	page := get(t, h, "/timeline?from=4h+ago")
 	require.Equal(t, []string{
-		"inside bad 12.50%+0.42%", "inside bad 12.99%+0.42%", "long good 0.00%+25.00%", "running busy 75.00%+25.00%",
-		"backfilled good 50.00%+25.00%",
+		"inside bad overlaps 12.5000%+0.4167%", "inside bad overlaps 12.9861%+0.4167%", "long good overlaps 0.0000%+25.0000%", "running busy 75.0000%+25.0000%",
+		"backfilled good 50.0000%+25.0000%",
 	}, bars(page))
 	require.Contains(t, words(page.one("[data-worker=a]")), "up to 2 at once")
 	require.Contains(t, words(page.one("[data-worker=b]")), "no overlap")
-	require.Equal(t, []string{"before good 50.00%+50.00%"}, bars(get(t, h, "/timeline?from=7h+ago&to=5h+ago&cluster=cluster-b")))
+	require.Equal(t, []string{"before good 50.0000%+50.0000%"}, bars(get(t, h, "/timeline?from=7h+ago&to=5h+ago&cluster=cluster-b")))
 	for _, query := range []string{"from=someday", "from=1h+ago&to=2h+ago"} {
 		require.Equal(t, http.StatusBadRequest, get(t, h, "/timeline?"+query).status, query)
 	}

@@ -182,6 +182,7 @@ func (w *town) output(id run.ID, j job.Job, attempt int, fence int64, from time.
 	w.t.Helper()
 	for i, o := range how.output {
 		o.V, o.Run, o.Attempt, o.Fence, o.Seq, o.At = topic.Version, id, attempt, fence, i, from.Add(time.Duration(i)*time.Millisecond)
+		o.Last = i == len(how.output)-1 && how.state.Final()
 		value, err := topic.EncodeOutput(o)
 		w.add(w.names.Output(j.Cluster), 0, string(id), value, err, o.At)
 	}

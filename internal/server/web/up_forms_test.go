@@ -127,8 +127,14 @@ func TestTokenForms(t *testing.T) {
 	require.Contains(t, words(wrong.one("[role=alert]")), `"soon" is not a duration`)
 	require.Equal(t, "editor", words(wrong.one("option[selected]")))
 
+	require.Contains(t, words(u.post("/tokens", url.Values{"name": {"x"}, "role": {"viewer"}, "clusters": {"Bad Name!"}, "expires": {"1d"}}).one("#mistake-clusters")), "not a valid cluster name")
+
 	form.Set("expires", "30d")
+	form.Set("seen", attr(wrong.one("input[name=seen]"), "value"))
 	made := u.post("/tokens", form)
+	require.Equal(t, made.text, u.post("/tokens", form).text, "a second click shows the same token")
+	form.Set("expires", "31d") // to this server it is another form, as a repetition is to a second server
+	require.Contains(t, words(u.post("/tokens", form).one("#mistake-name")), "You have already created")
 	require.Equal(t, "no-store", made.header.Get("Cache-Control"))
 	secret := words(made.one("#secret"))
 	id, ok := access.IDOf(secret)
@@ -188,17 +194,27 @@ func TestHostForms(t *testing.T) {
 	require.Regexp(t, `^web1 down web .* in 36[45] d`, words(u.post("/hosts/renew", url.Values{"host": {"web1"}}).one("#host-web1")))
 
 	require.Contains(t, words(u.post("/hosts", form).one("#confirm")), "--replace --grace 24h")
-	form.Del("labels") // as with "New join file…"
-	second := joinFile(u.agree(u.post("/hosts", form)))
+	afterNo := u.get(attr(u.post("/hosts", form).one("[data-close]"), "href"))
+	require.Equal(t, "role=web", attr(afterNo.one("input[placeholder=role=web]"), "value"))
+
+	form.Set("expires", "1000d")
+	u.agree(u.post("/hosts", form))
+	newFile := u.post("/hosts", url.Values{"host": {"web1"}})
+	second := joinFile(u.agree(newFile))
 	require.Equal(t, first.Labels, second.Labels)
 	require.NotEqual(t, first.Key, second.Key)
+	require.Equal(t, second.Key, joinFile(u.agree(newFile)).Key, "a repeated form gets the same file")
+	require.Regexp(t, `in (999|1000) d`, words(u.post("/hosts/renew", url.Values{"host": {"web1"}}).one("#host-web1")))
+	newFile = u.post("/hosts", url.Values{"host": {"web1"}})
 
 	asked := u.post("/hosts/remove", url.Values{"host": {"web1"}})
 	require.Contains(t, words(asked.one("#confirm")), "This is the last host of web.")
 	require.Len(t, u.get("/hosts").all("#host-web1"), 1, "nothing is removed before the answer")
 	require.Empty(t, u.agree(asked).all("#host-web1"))
 	require.Contains(t, words(u.agree(asked).one("#toast")), `there is no host "web1"`)
-	require.Regexp(t, "via web.* removed host web1 .*renewed host web1 .*added host web1", words(u.await("/audit", "removed host").one("tbody")))
+	require.Contains(t, words(u.agree(newFile).one("#toast")), "host web1 was removed")
+	require.Regexp(t, "via web.* removed host web1 .*made a new join file for host web1 .*renewed host web1 .*added host web1", words(u.await("/audit?subject=web1", "removed host").one("tbody")))
+	require.Empty(t, u.get("/audit?subject=web2").all("tbody"))
 }
 
 func TestOnlyAdminsManageTokensAndHosts(t *testing.T) {
@@ -221,4 +237,21 @@ func TestOnlyAdminsManageTokensAndHosts(t *testing.T) {
 	onKafka := post(t, as(root(), l.site), "/hosts", form)
 	require.Equal(t, http.StatusUnprocessableEntity, onKafka.status)
 	require.Contains(t, words(onKafka.one("#no-form")), "With an external Kafka, use belfry host add")
+}
+
+func TestAutomaticPauseAndRequeueAreShown(t *testing.T) {
+	t.Parallel()
+	u := newUpPages(t, `jobs: [{name: broken, pause_after_failures: 1, command: "echo 'error: no route' >&2; seq 30000; exit 1"}]`)
+	u.await("/", "fine")
+	u.post("/act", url.Values{"action": {"run"}, "job": {"broken"}})
+	require.Contains(t, words(u.await("/audit?job=broken", "paused after failed runs").one("tbody")), "belfry automatically")
+
+	found := u.await("/runs?text=no+route", "no route")
+	requeue := url.Values{"action": {"requeue-dead"}, "run": {attr(found.one("button[form=do-requeue-dead]"), "value")}}
+	require.Contains(t, words(u.post("/act", url.Values{"action": {"discard"}, "run": requeue["run"]}).one("#confirm")), "broken, due ")
+	u.post("/act", requeue)
+	for _, button := range u.await("/runs?job=broken", "requeued;").all("button[form=do-requeue-dead]") {
+		require.NotEqual(t, requeue.Get("run"), attr(button, "value"))
+	}
+	require.Equal(t, 1, strings.Count(u.get("/audit").text, "paused after failed runs"))
 }

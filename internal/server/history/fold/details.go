@@ -92,14 +92,15 @@ func rosterRow(s *jobstate.JobState) []any {
 
 // stateDetails has what a state adds to the tables beside runs. Most states add nothing.
 type stateDetails struct {
-	rows       map[string][]any // by detailTable
-	overdue    []jobstate.Deadline
-	paused     bool
-	unreadable bool // schedulers set the job aside
+	rows        map[string][]any // by detailTable
+	overdue     []jobstate.Deadline
+	paused      bool
+	adjustments jobstate.Adjustments
+	unreadable  bool // schedulers set the job aside
 }
 
 func stateDetailsOf(s *jobstate.JobState) stateDetails {
-	d := stateDetails{overdue: overdueOf(s), paused: s.Paused}
+	d := stateDetails{overdue: overdueOf(s), paused: s.Paused, adjustments: s.Adjustments}
 	for _, table := range detailTables() {
 		row := table.row(s)
 		if row == nil {
@@ -131,6 +132,9 @@ func (b *batch) storeDetails(id int64, d *stateDetails, at *model.Record) {
 	}
 	for i := range d.overdue {
 		w.storeDeadline(name, &d.overdue[i])
+	}
+	if d.adjustments.PausedAfterFailures > 0 {
+		b.notePauseAfterFailures(name, &d.adjustments, at)
 	}
 	delete(w.withDetails, name)
 	if has {

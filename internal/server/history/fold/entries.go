@@ -2,9 +2,11 @@ package fold
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -40,6 +42,23 @@ func (b *batch) writeEntries() {
 			string(kind), model.Micros(e.value.At), e.value.ID, e.value.Job, e.value.By, []byte(e.value.Record))
 		b.publish(model.Change{Kind: kind, Job: e.value.Job, Entry: &e.value}, e.at)
 	}
+}
+
+// notePauseAfterFailures adds an automatic pause to the audit log, unless an earlier state of the job has done so.
+func (b *batch) notePauseAfterFailures(name string, a *jobstate.Adjustments, state *model.Record) {
+	const author = "belfry"
+	noted := b.w.Query("SELECT count(*) FROM entries INDEXED BY entries_job WHERE kind = ? AND job = ? AND at = ? AND by = ?",
+		string(model.KindAudit), name, model.Micros(a.PausedAt), author).Int()
+	if noted > 0 {
+		return
+	}
+	id := state.Place().String()
+	body, err := topic.EncodeAudit(audit.Record{
+		ID: id, At: a.PausedAt, By: author, Action: audit.JobPauseAfterFailures, Job: name,
+		After: fmt.Appendf(nil, `{"failures":%d}`, a.PausedAfterFailures),
+	})
+	b.w.Check(err)
+	b.w.Exec("REPLACE INTO entries (kind, at, id, job, by, body) VALUES (?, ?, ?, ?, ?, ?)", string(model.KindAudit), model.Micros(a.PausedAt), id, name, author, body)
 }
 
 // noteDeadline stores the deadline of a record of the notices topic, if it has one. States have all

@@ -109,7 +109,10 @@ func RowOf(r *ledger.Run) RunRow {
 		ID: r.ID, Job: r.Job, Cluster: r.Cluster, Due: r.Due, Trigger: r.Trigger, State: r.State, Reason: r.Reason, MissedBy: r.MissedBy,
 		NotBefore: r.NotBefore, EndedAt: r.EndedAt, Duration: c.Duration, Lateness: c.Lateness,
 		Attempts: len(r.Attempts), ExitCode: c.Exit, Worker: c.Worker, Params: r.Params, TimerKey: r.TimerKey, Marked: r.Marked != nil, Orphaned: r.Orphaned,
-		Parent: r.Parent, Host: r.Host, Hosts: len(r.Hosts), HostResults: r.HostResults,
+		Parent: r.Parent, Host: r.Host, Hosts: len(r.Hosts), HostResults: r.HostResults, RunEnded: r.Ended(),
+	}
+	if r.SkippedForPause() {
+		row.Why = run.Words(r.Reason) + ", because of a pause"
 	}
 	if r.AwaitsNeeds() {
 		for _, need := range r.Unmet() {

@@ -125,6 +125,10 @@ type RunRow struct {
 	// Orphaned says that the run belongs to a deleted job of the same name.
 	Orphaned bool `json:"orphaned,omitzero"`
 
+	// RunEnded is ledger.Run.Ended. State may be that of a failed attempt which will be retried.
+	RunEnded bool `json:"-"`
+	// Requeued says that a dead run was requeued. Only searches set it.
+	Requeued bool `json:"-"`
 	// Wait says what the run waits for, unless it has started. Rows in changes do not have it.
 	Wait *waits.Wait `json:"wait,omitempty"`
 

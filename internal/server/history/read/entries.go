@@ -9,6 +9,10 @@ import (
 	"github.com/belfry-cron/belfry/internal/server/history/model"
 )
 
+// subjectOfEntry is the text in which entries.Filter.Subject searches. The sides of an edit have the name of a job.
+const subjectOfEntry = `(SELECT iif(r ->> '$.action' IN ('` + string(audit.JobPut) + `', '` + string(audit.JobDelete) + `'), '', lower(concat_ws(' ',
+	r ->> '$.after.name', r ->> '$.before.name', r ->> '$.after.hosts', r ->> '$.after.id', r ->> '$.before.id'))) FROM (SELECT CAST(body AS TEXT) r))`
+
 // Audit implements admin.Reader.
 func (d *Reader) Audit(ctx context.Context, f entries.Filter) (entries.Page, error) {
 	return d.entries(ctx, model.KindAudit, &f)
@@ -30,6 +34,7 @@ func (d *Reader) entries(ctx context.Context, kind model.Kind, f *entries.Filter
 	where.equal("by", f.By)
 	where.hasWords("lower(job)", f.JobPart)
 	where.hasWords("lower(by)", f.ByPart)
+	where.hasWords(subjectOfEntry, f.Subject)
 	if f.HostChanges {
 		where.and("job = '' AND CAST(body AS TEXT) ->> '$.action' IN (?, ?)", string(audit.HostAdd), string(audit.HostRemove))
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin/dead"
 	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/admin/periods"
 	"github.com/belfry-cron/belfry/internal/admin/phrase"
@@ -113,7 +114,7 @@ func (l *listing) page() RunPage {
 		if end.any && cursorAt(row).compare(end) < 0 {
 			break
 		}
-		if l.f.Text != "" && !new(l.keptTail(l.RunOf(row))).contains(l.f.Text) {
+		if l.f.Text != "" && !l.hasText(l.RunOf(row)) {
 			continue
 		}
 		if len(page.Runs) == l.limit {
@@ -219,7 +220,7 @@ func (l *listing) narrow(where *conditions) {
 		where.and("r.job IN (SELECT job FROM labels WHERE name = ? AND value = ?)", name, value)
 	}
 	if f.Text != "" {
-		where.and("EXISTS (SELECT 1 FROM tails t WHERE t.run = r.run)")
+		where.and("(r.state IN (?, ?) OR EXISTS (SELECT 1 FROM tails t WHERE t.run = r.run))", model.StateColumn(run.StateDead), model.StateColumn(run.StateCancelled))
 	}
 	if !f.WithSkips || f.Text != "" {
 		where.and("r.count IS NULL")
@@ -247,7 +248,21 @@ func (l *listing) shown(stored model.Row) model.RunRow {
 	}
 	row := model.RowOf(r)
 	row.Version, row.Wait = ranBy(l.definitions[r.Job], r).digest, l.waits.WaitOf(r)
+	if r.State == run.StateDead {
+		letter := dead.Letter{DeadLetter: run.DeadLetter{Run: &run.Run{ID: r.ID, Job: r.Job, Due: r.Due}}}
+		l.mark(&letter)
+		row.Requeued = letter.Requeued
+	}
 	return row
+}
+
+// hasText reports whether the searched text is in the stored output of a run, or in what its attempts quote. The
+// line that lists show as the cause of a failure can be long before the end of the output.
+func (l *listing) hasText(r *ledger.Run) bool {
+	quotes := func(a ledger.Attempt) bool {
+		return a.Outcome != nil && strings.Contains(searchable(a.Outcome.Cause()), searchable(l.f.Text))
+	}
+	return slices.ContainsFunc(r.Attempts, quotes) || new(l.keptTail(r)).contains(l.f.Text)
 }
 
 // contains reports whether a stream of the output contains text, ignoring case and

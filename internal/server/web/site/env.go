@@ -59,6 +59,7 @@ type Env struct {
 	Assets    static.Files
 
 	templates pageSet
+	sent      sentForms
 
 	mu    sync.Mutex
 	zones map[string]*time.Location

@@ -17,6 +17,13 @@ type Flash struct {
 	Details []string
 }
 
+func (f *Flash) localize(c view.Clock) {
+	f.Text = c.Localize(f.Text)
+	for i := range f.Details {
+		f.Details[i] = c.Localize(f.Details[i])
+	}
+}
+
 // maxFlash is the size limit of the text in bytes; it travels in a cookie.
 const maxFlash = 2600
 

@@ -64,6 +64,9 @@ func (s *Env) Show(w http.ResponseWriter, r *http.Request, rd Reader, status int
 		Frame: f, Reader: rd, Self: r.URL.RequestURI(), Role: rd.Who.Role, Theme: rd.theme, Zone: rd.Clock.Zone.String(), Now: rd.Clock.Moment(rd.Clock.Now),
 		Flash: takeFlash(w, r), Writable: s.Writer != nil,
 	}
+	if v.Flash != nil {
+		v.Flash.localize(rd.Clock)
+	}
 	if rd.Who.Role != "" {
 		v.Dead, v.Behind = s.waiting(r.Context(), rd), s.behind()
 		v.Menu, v.LabelForm = menuOf(rd, f.Nav), labelFormOf(r)

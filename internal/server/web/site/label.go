@@ -29,7 +29,7 @@ func labelOf(r *http.Request) string {
 	if before, err := url.Parse(r.Referer()); err == nil && before.Host == r.Host && before.Query().Has(labelKey) {
 		text = before.Query().Get(labelKey)
 	}
-	if query := r.URL.Query(); query.Has(labelKey) {
+	if query := r.URL.Query(); query.Has(labelKey) || isSharedFilter(r) {
 		text = query.Get(labelKey)
 	}
 	labels, err := ParseLabels(text)
@@ -37,6 +37,15 @@ func labelOf(r *http.Request) string {
 		return ""
 	}
 	return strings.TrimSpace(text)
+}
+
+// isSharedFilter reports whether a request opens a filtered list from outside of these pages, as a link in a chat does.
+// That address means all labels unless it names one, so that everybody sees the same.
+func isSharedFilter(r *http.Request) bool {
+	before, err := url.Parse(r.Referer())
+	fromHere := err == nil && before.Host == r.Host
+	followsLink := fromHere || r.Header.Get("Sec-Fetch-Site") == "same-origin"
+	return !followsLink && r.URL.RawQuery != "" && isLabelled(r.URL.Path)
 }
 
 // KeepLabel stores the label of an address in the cookie. If the address lacks the stored label, it
@@ -47,7 +56,7 @@ func KeepLabel(w http.ResponseWriter, r *http.Request) (redirect string) {
 	}
 	query, label := r.URL.Query(), labelOf(r)
 	switch {
-	case query.Has(labelKey):
+	case query.Has(labelKey), isSharedFilter(r):
 		c := &http.Cookie{Name: labelCookie, Value: url.QueryEscape(label), Path: "/", HttpOnly: true, SameSite: http.SameSiteLaxMode}
 		if label == "" {
 			c.MaxAge = -1

@@ -34,6 +34,9 @@
   }
   // Only a short success goes away by itself. Any other message may have a command to copy.
   const success = $("#toast .ok");
+  // The editor's text is saved, so Back shows the job as it is now.
+  if (main().dataset.page === "job" && $("#toast .note:not(.bad)")) sessionStorage.removeItem(sessionStorage.getItem("belfry-saving"));
+  sessionStorage.removeItem("belfry-saving");
   if (success && success.textContent.length < 100 && !$("details", success)) setTimeout(() => success.remove(), 8000);
   $("#toast .dismiss")?.addEventListener("click", (e) => {
     e.preventDefault();
@@ -116,28 +119,40 @@
   const whyNotSent = () => away === "login" ? "Your session has ended, so nothing was sent." : "The server does not answer, so nothing was sent.";
 
   // A form that leads to a new page is only sent if the server answers. The browser's error page would lose the input.
-  let checked = null, checking = false;
+  let checked = null, checking = false, sent = null;
+  addEventListener("pageshow", () => { sent = null; });
   addEventListener("submit", async (e) => {
     const form = e.target, { submitter } = e;
     if (form === checked || !form.closest("#main:not([data-page=login]), #dialog") || form.matches("[hx-post], [hx-get], #dialog [data-stays]")) return;
     e.preventDefault();
     e.stopImmediatePropagation();
-    if (checking) return; // a double click
+    if (checking || form === sent) return; // a second click
     checking = true;
     const answers = await probe();
     checking = false;
     if (!answers) return complain(whyNotSent());
+    if (form.method === "post") {
+      sent = form;
+      setTimeout(() => { sent = null; }, 10000); // the reader may have stopped the request
+    }
     checked = form;
     form.requestSubmit(submitter?.form === form ? submitter : null);
     checked = null;
   }, true);
   function complain(text) {
     const alert = Object.assign(document.createElement("p"), { className: "note bad", role: "alert", textContent: text });
+    if (text === whyNotSent()) alert.dataset.unsent = "";
     if (away === "login") alert.append(" ", loginLink());
     if (!$("#dialog").open) return $("#toast").replaceChildren(alert);
-    $("#asked .note.bad[role=alert]")?.remove();
+    $("#asked :is(.note.bad[role=alert], [data-unsent])")?.remove();
     $("#asked h1").after(alert);
   }
+  document.addEventListener("belfry:back", () => {
+    for (const alert of $$("[data-unsent]")) {
+      alert.className = "note warn";
+      alert.textContent = "The connection is back. Nothing was sent, so try again.";
+    }
+  });
   const loginLink = () => Object.assign(document.createElement("a"), { href: loginAddress(), target: "_blank", textContent: "Log in again in a new tab." });
 
   // htmx would follow the answer to an ended session at once, also while something is typed.
@@ -413,7 +428,9 @@
   $("#dialog").addEventListener("close", () => { if (!main().contains(document.activeElement)) focusAt(origin); });
   const acted = JSON.parse(sessionStorage.getItem("belfry-origin"));
   sessionStorage.removeItem("belfry-origin");
-  if (acted && $("#toast .note")) focusAt(acted.path === location.pathname ? acted.place : [["main", -1]]);
+  if (acted && $("#toast .note")) {
+    if (acted.path === location.pathname) focusAt(acted.place); else main().focus({ preventScroll: true });
+  }
 
   // An update keeps the focus, and leaves open what the reader has opened.
   let focused = [], opened = [];
@@ -442,7 +459,7 @@
   // A secret is only in the answer to its form. A refresh would remove it from the page, and a
   // reload would send the form again.
   if ($("#secret")) {
-    history.replaceState(null, "", location.href);
+    history.replaceState(null, "", $("#done").href);
     document.addEventListener("htmx:before:swap", (e) => e.preventDefault());
     $("[data-save]")?.addEventListener("click", (e) => {
       const href = URL.createObjectURL(new Blob([$("#secret").textContent], { type: "application/octet-stream" }));
@@ -527,7 +544,15 @@
   // The log of a run: follow, search, load earlier lines. A whole log is searched
   // here. Of a longer one the page has only a part, so the server searches it.
   let log = null, feed = null, openFeed = () => {};
+  // İ is the only letter whose lower case is longer, which would shift the matches after it.
+  const lower = (text) => text.replaceAll("İ", "i").toLowerCase();
+  // An update leaves the log alone, so a page that shows output which was deleted since is loaded again.
+  const openedDeleted = Boolean($("[data-deleted]"));
   function openLog() {
+    if ($("[data-deleted]") && !openedDeleted) {
+      $("#log")?.replaceChildren();
+      return location.reload();
+    }
     if ($("#log") === log) return;
     feed?.close();
     log = $("#log");
@@ -554,46 +579,62 @@
     // Whoever scrolls up wants to read: the log stays where it is.
     log.addEventListener("scroll", () => { if (follows && log.scrollHeight - log.scrollTop - log.clientHeight > 40) follow(false); }, { passive: true });
     function search(lines) {
-      const wanted = text.value.toLowerCase();
+      const wanted = lower(text.value);
       for (const line of lines) {
         if ($("[data-before], [data-after]", line)) continue;
         $$("mark", line).forEach((m) => m.replaceWith(...m.childNodes));
         line.normalize();
         const streamed = !stderr.checked || line.classList.contains("e");
-        const hit = streamed && line.textContent.toLowerCase().includes(wanted);
+        const hit = streamed && lower(line.textContent).includes(wanted);
         line.classList.toggle("out", !streamed || only.checked && !hit);
         if (hit && !line.classList.contains("unfinished")) count++;
         if (hit && wanted) paint(line, wanted);
       }
       if (!paged) tell(count + $$(".unfinished:has(mark)", log).length);
     }
+    // A match can span text nodes, as at a change of colour. Its parts after the first have data-rest.
     function paint(line, wanted) {
-      const walker = document.createTreeWalker(line, NodeFilter.SHOW_TEXT), nodes = [];
+      const all = lower(line.textContent), walker = document.createTreeWalker(line, NodeFilter.SHOW_TEXT), nodes = [];
       while (walker.nextNode()) nodes.push(walker.currentNode);
-      for (const node of nodes) {
-        let rest = node, at;
-        while ((at = rest.data.toLowerCase().indexOf(wanted)) >= 0) {
-          const hit = rest.splitText(at);
-          rest = hit.splitText(wanted.length);
-          const mark = document.createElement("mark");
+      let at = all.indexOf(wanted), offset = 0;
+      for (let node of nodes) {
+        const nodeEnd = offset + node.length;
+        while (at >= 0 && at < nodeEnd) {
+          const from = Math.max(at, offset), to = Math.min(at + wanted.length, nodeEnd);
+          const hit = node.splitText(from - offset), mark = document.createElement("mark");
+          node = hit.splitText(to - from);
+          mark.toggleAttribute("data-rest", from > at);
           hit.replaceWith(mark);
           mark.append(hit);
+          offset = to;
+          if (to < at + wanted.length) break;
+          at = all.indexOf(wanted, to);
         }
+        offset = nodeEnd;
       }
     }
     // load shows the lines before a position, or the last ones, and reports whether it did. how is "prepend",
     // "append" for the lines after the position, or "update" to repeat a search.
     let latest = null, matches = "";
+    async function fetchLines(query, signal) {
+      const answer = await fetch(`${log.dataset.lines}?${new URLSearchParams(query)}`, { signal });
+      if (!answer.ok || !answer.headers.has("Belfry-Matches")) throw new Error(answer.statusText);
+      const page = document.createElement("template");
+      page.innerHTML = await answer.text();
+      return { answer, page };
+    }
+    function ended() {
+      if (button) button.hidden = true;
+      log.dataset.ended = "1";
+    }
     async function load(position, how) {
       latest?.abort();
       const { signal } = latest = new AbortController();
-      const query = new URLSearchParams({ [how === "append" ? "after" : "before"]: position, text: text.value, stderr: stderr.checked ? "1" : "" });
+      const query = { [how === "append" ? "after" : "before"]: position, text: text.value, stderr: stderr.checked ? "1" : "" };
       try {
         if (how !== "update") told.textContent = "Loading…";
-        const answer = await fetch(`${log.dataset.lines}?${query}`, { signal });
-        if (!answer.ok || !answer.headers.has("Belfry-Matches")) throw new Error(answer.statusText);
-        const page = document.createElement("template");
-        page.innerHTML = await answer.text();
+        const { answer, page } = await fetchLines(query, signal);
+        if (how !== "prepend" && answer.headers.get("Belfry-Ended") === "true") ended();
         if (how === "update" && answer.headers.get("Belfry-Matches") === matches) return true;
         matches = answer.headers.get("Belfry-Matches");
         feed?.close();
@@ -619,15 +660,35 @@
         return false;
       }
     }
-    // The server's answer to a search does not include what the run prints later.
-    const own = log;
-    async function searchAgain() {
-      if (own !== log) return;
-      const unfinished = $("[data-unfinished]");
-      if (paged && filters() && !document.hidden && !away && told.textContent !== "Loading…") await load("", "update");
-      if (unfinished) setTimeout(searchAgain, 3000);
+    // extend adds what the run has printed after the last complete line. A log that is too long gets a button for that.
+    async function extend() {
+      const last = $$("[data-pos]:not(.unfinished)", log).at(-1)?.dataset.pos;
+      if (!last) return load("", "update");
+      const { signal } = latest = new AbortController();
+      try {
+        const { answer, page } = await fetchLines({ after: last }, signal);
+        if (log.childElementCount > mostLines && $("[data-pos]", page.content)) {
+          page.innerHTML = `<div class="note-line"><span><button type="button" data-after="${Number(last)}">Load later lines</button></span></div>`;
+        }
+        $$(".unfinished", log).forEach((line) => line.remove());
+        log.append(page.content);
+        end.hidden = !$("[data-after]", log);
+        if (answer.headers.get("Belfry-Ended") === "true") ended();
+        told.textContent = "";
+      } catch {
+        if (!signal.aborted) told.textContent = "The newest lines could not be loaded.";
+      }
     }
-    if (button) setTimeout(searchAgain, 3000);
+    // The server's pages do not include what the run prints later, so they are updated until its output has ended.
+    const own = log;
+    async function update() {
+      if (own !== log || log.dataset.ended) return;
+      if (paged && !document.hidden && !away && told.textContent !== "Loading…") {
+        if (filters()) await load("", "update"); else if (!$("[data-after]", log)) await extend();
+      }
+      setTimeout(update, 2000);
+    }
+    if (button) setTimeout(update, 2000);
     const unfilter = () => { text.value = ""; stderr.checked = false; };
     function showEnd() {
       unfilter();
@@ -676,7 +737,7 @@
     stderr.addEventListener("change", filter);
     text.addEventListener("keydown", (e) => {
       if (e.key !== "Enter") return;
-      const marks = $$("mark", log), at = marks.findIndex((m) => m.dataset.at);
+      const marks = $$("mark:not([data-rest])", log), at = marks.findIndex((m) => m.dataset.at);
       marks[at]?.removeAttribute("data-at");
       const next = marks[(at + 1) % marks.length];
       if (next) { next.dataset.at = "1"; next.scrollIntoView({ block: "center" }); }
@@ -711,8 +772,7 @@
       });
       feed.addEventListener("end", () => {
         feed.close();
-        button.hidden = true;
-        log.dataset.ended = "1";
+        ended();
         if (follows && $("[data-before]", log)) load(""); // for the numbers of its lines
       });
     };

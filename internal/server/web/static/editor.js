@@ -171,21 +171,28 @@
   });
   document.addEventListener("belfry:back", preview);
 
-  // If the server goes away during Save, the browser shows its error page. Back then restores the text.
-  const draft = "belfry-draft " + location.pathname;
-  if (performance.getEntriesByType("navigation")[0]?.type === "back_forward") text.value = sessionStorage.getItem(draft) ?? text.value;
-  sessionStorage.removeItem(draft);
+  // Back restores a text that was not saved, as after the browser's error page. The text keeps the version that it
+  // came from, so that saving it still finds a change by somebody else. The browser's own restoring would lose that.
+  const key = "belfry-draft " + location.pathname + location.search, seen = text.form.elements.seen;
+  const isUnsaved = () => text.value !== text.defaultValue || "unsaved" in text.dataset;
+  const cameBack = performance.getEntriesByType("navigation")[0]?.type === "back_forward";
+  const draft = new URLSearchParams(cameBack ? sessionStorage.getItem(key) ?? "" : "");
+  if (draft.has("seen")) {
+    seen.value = draft.get("seen");
+    view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: draft.get("text") } });
+    addEventListener("load", preview); // htmx has not started yet
+  }
+  sessionStorage.removeItem(key);
   let saving = false;
   text.form.addEventListener("submit", () => {
     saving = true;
-    sessionStorage.setItem(draft, text.value);
+    sessionStorage.setItem("belfry-saving", key);
+  });
+  addEventListener("pagehide", () => {
+    if (isUnsaved()) sessionStorage.setItem(key, new URLSearchParams({ text: text.value, seen: seen.value }));
   });
   addEventListener("beforeunload", (e) => {
-    if (!saving && (text.value !== text.defaultValue || "unsaved" in text.dataset)) e.preventDefault();
+    if (!saving && isUnsaved()) e.preventDefault();
     saving = false;
   });
-  // After Back, the browser puts the typed text into the text area again.
-  addEventListener("pageshow", () => setTimeout(() => {
-    if (text.value !== view.state.doc.toString()) view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: text.value } });
-  }));
 })();

@@ -79,6 +79,9 @@ func RunOf(r *history.RunRow, c view.Clock) Run {
 	if r.Marked {
 		row.Why = strings.TrimSuffix("marked as succeeded; "+row.Why, "; ")
 	}
+	if r.Requeued {
+		row.Why = strings.TrimSuffix("requeued; "+row.Why, "; ")
+	}
 	if r.Orphaned {
 		row.Why = strings.TrimSuffix("run of a deleted job with this name; "+row.Why, "; ")
 	}
@@ -91,7 +94,7 @@ func Runs(s *site.Env, runs []history.RunRow, rd site.Reader) (rows []Run) {
 		r := &runs[i]
 		row := RunOf(r, rd.Clock)
 		if s.Writer != nil && r.ID != "" && rd.OperatesJob(r.Job) {
-			row.Cancels, row.Requeues, row.Replays = !r.State.Final(), r.State == run.StateDead, r.State.Final() && r.Version != ""
+			row.Cancels, row.Requeues, row.Replays = !r.RunEnded, r.State == run.StateDead && !r.Requeued, r.RunEnded && r.Version != ""
 		}
 		rows = append(rows, row)
 	}

@@ -2,6 +2,7 @@ package view
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -151,4 +152,24 @@ func Lasting(d time.Duration) string {
 // AddDays returns the start of the day that is n days after that of at, in its zone.
 func AddDays(at time.Time, n int) time.Time {
 	return periods.StartOfDay(at.Year(), at.Month(), at.Day()+n, at.Location())
+}
+
+// utcTime matches the times that the messages of commands have, with the word before them.
+var utcTime = regexp.MustCompile(`(\S+ )?(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d)?)(?:Z| UTC)`)
+
+// Localize rewrites the UTC times in a message that commands print too. It leaves what is in quotes or follows
+// a flag, because that is a command to copy.
+func (c Clock) Localize(message string) string {
+	parts := strings.Split(message, `"`)
+	for i := 0; i < len(parts); i += 2 {
+		parts[i] = utcTime.ReplaceAllStringFunc(parts[i], func(found string) string {
+			m := utcTime.FindStringSubmatch(found)
+			at, err := time.Parse(time.DateTime, (m[2] + " " + m[3] + ":00")[:len(time.DateTime)])
+			if err != nil || strings.HasPrefix(m[1], "--") {
+				return found
+			}
+			return m[1] + c.Moment(at).Full
+		})
+	}
+	return strings.Join(parts, `"`)
 }

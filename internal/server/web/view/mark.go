@@ -108,7 +108,7 @@ func MemberMark(s member.Status) Mark {
 	case member.StatusSilent:
 		return Mark{Late, "silent"}
 	case member.StatusGone:
-		return Mark{Bad, "gone"}
+		return Mark{Bad, "down"}
 	case member.StatusLeft:
 		return Mark{Neutral, "left"}
 	}

@@ -52,6 +52,9 @@ func (s Pages) AskBackfill(ctx context.Context, r *http.Request, rd site.Reader)
 	if err != nil {
 		return site.Frame{}, err
 	}
+	if asked.job.Schedule == "" && asked.job.Follows() == "" {
+		return site.Frame{}, site.BadRequest(name + " has no schedule, so it has no due times to backfill. Use Run instead.")
+	}
 	today := rd.Clock.Now.In(zone)
 	return askPage("ask-backfill", "Backfill "+name, backfillForm{
 		Job: name, Zone: zone.String(), From: view.AddDays(today, -1).Format(time.DateOnly), To: today.Format(time.DateOnly),
@@ -145,6 +148,9 @@ func (f *backfillForm) read(zone *time.Location, now time.Time) (chains.Backfill
 	}
 	if toErr != nil {
 		return b, site.BadField("to", toErr.Error()+".")
+	}
+	if b.To.Before(b.From) {
+		return b, site.BadField("to", "The last day is before the first day. Swap the two.")
 	}
 	var err error
 	if b.Parallel, err = strconv.Atoi(f.Parallel); err != nil {

@@ -92,7 +92,8 @@ func (c *call) closedReport(l *dead.Letter) forms.Report {
 // requeueReport follows a requeue or a replay until its scheduler has decided.
 func (c *call) requeueReport(r *dead.Request) forms.Report {
 	report := forms.Report{Outcome: outcome.Requeue(r), Run: r.Run, Warnings: r.Warnings}
-	if r.Again {
+	overtaken := r.Err == nil && r.Run != "" && !c.FirstToSend(string(r.Run))
+	if r.Again || overtaken {
 		report.Outcome = outcome.About(r.Letter, outcome.NothingToDo, fmt.Sprintf("was already requeued as %.8s", r.Run))
 	}
 	if report.Result == outcome.Requested {

@@ -38,7 +38,7 @@ type confirmBody struct {
 
 // confirmPage returns the page that asks whether to apply a form, with the reader's input.
 func (s Pages) confirmPage(r *http.Request, rd site.Reader, f *form) site.Frame {
-	b := confirmOf(f)
+	b := confirmOf(f, rd.Clock)
 	if f.action.Name == "delete" {
 		b.Note += s.lostTimers(r.Context(), f)
 		b.Refusal = s.whyNeeded(r.Context(), f)
@@ -48,7 +48,7 @@ func (s Pages) confirmPage(r *http.Request, rd site.Reader, f *form) site.Frame 
 	return site.Frame{Page: "confirm", Title: f.action.label(), Body: b}
 }
 
-func confirmOf(f *form) confirmBody {
+func confirmOf(f *form, c view.Clock) confirmBody {
 	n := len(f.targets)
 	b := confirmBody{
 		Note: f.action.note, Keep: "No", Danger: f.action.danger, Count: n, Changed: f.confirm >= 0 && f.confirm != n, Overrides: f.overrides,
@@ -65,7 +65,7 @@ func confirmOf(f *form) confirmBody {
 		switch {
 		case hasBox[t.value()]:
 		case len(b.Names) < namedTargets:
-			b.Names = append(b.Names, t.Name())
+			b.Names = append(b.Names, t.label(c))
 		default:
 			b.More++
 		}

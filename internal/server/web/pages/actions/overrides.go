@@ -73,10 +73,10 @@ func nothingToDo(text string) forms.Report {
 }
 
 // closedLetters returns the runs that were already requeued or discarded.
-func closedLetters(f *form, _ view.Clock) (all []override) {
+func closedLetters(f *form, c view.Clock) (all []override) {
 	for i := range f.targets {
 		if t := &f.targets[i]; !t.letter.Open() {
-			all = append(all, override{Text: outcome.Closed(&t.letter).Text, target: t.value()})
+			all = append(all, override{Text: outcome.Closed(&t.letter).Text + ". It was due " + c.Short(t.find.Due), target: t.value()})
 		}
 	}
 	return all

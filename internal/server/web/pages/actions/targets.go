@@ -42,6 +42,18 @@ func (t *target) Name() string {
 	return t.job + " " + view.ShortID(t.find.ID)
 }
 
+// label names the target as lists do, which show the due time of a run and not its ID.
+func (t *target) label(c view.Clock) string {
+	if t.find.ID == "" {
+		return t.Name()
+	}
+	text := fmt.Sprintf("%s, due %s", t.job, c.Short(t.find.Due))
+	if key := cmp.Or(t.run.TimerKey, t.letter.TimerKey()); key != "" {
+		text += ", timer " + key
+	}
+	return fmt.Sprintf("%s (%s)", text, view.ShortID(t.find.ID))
+}
+
 // value returns what names the target in a form.
 func (t *target) value() string { return cmp.Or(string(t.find.ID), t.letter.ID, t.job, t.worker) }
 

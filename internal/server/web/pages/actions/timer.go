@@ -163,6 +163,23 @@ func (s Pages) CancelTimer(w http.ResponseWriter, r *http.Request) {
 		forms.Ask(s.Env, w, r, &q)
 		return
 	}
+	wasCancelled := s.isCancelled(r.Context(), name, key)
 	result, err := s.changeTimer(r.Context(), rd, name, run.TimerRequest{Type: run.TimerCancel, Key: key})
-	forms.Finish(w, r, view.TimersPath(name), timerText(&result, rd.Clock), err)
+	switch {
+	case err == nil && wasCancelled:
+		forms.Tell(s.Env, w, r, view.TimersPath(name), nothingToDo("Timer "+key+" was already cancelled"))
+	case err == nil && result.Result != timer.Cancelled:
+		forms.Tell(s.Env, w, r, view.TimersPath(name), nothingToDo(timerText(&result, rd.Clock)))
+	default:
+		forms.Finish(w, r, view.TimersPath(name), timerText(&result, rd.Clock), err)
+	}
+}
+
+// isCancelled reports whether a timer is known to be cancelled. A shard answers a second cancel like the first.
+func (s Pages) isCancelled(ctx context.Context, name, key string) bool {
+	if s.Direct == nil {
+		return false
+	}
+	list, _ := s.Direct.Timers(ctx, timers.Filter{Job: name, Key: key, Limit: 1}) // the cancel matters more than its description
+	return len(list.Timers) == 1 && list.Timers[0].State == timer.StateCancelled
 }

@@ -23,7 +23,7 @@ const (
 	// namedJobs is the number of jobs of a worker that get a row of their own, and maxTicks that of the
 	// times on the axis.
 	namedJobs, maxTicks = 20, 8
-	// narrowestBar keeps a short run visible, in percent of the period.
+	// narrowestBar is the width below which an attempt also gets a dot, in percent of the period.
 	narrowestBar = 0.3
 	// timelineStart is the start of the period unless the reader chooses one.
 	timelineStart = "6h ago"
@@ -66,6 +66,8 @@ type attemptBar struct {
 	Y           int
 	Tone        view.Tone
 	Title, Href string
+	Short       bool // its bar is too narrow to see
+	Overlaps    bool // another attempt ran on its worker at the same time
 }
 
 // Timeline shows when runs were running on each worker.
@@ -143,6 +145,29 @@ func tickText(at time.Time, step time.Duration) string {
 	return at.Format("15:04")
 }
 
+// placedAttempt is an attempt on a worker. beside is the job of one that ran there at the same time, or empty.
+type placedAttempt struct {
+	history.Attempt
+	beside string
+}
+
+// withOverlaps finds the overlaps among the attempts of a worker, which are sorted by their start.
+func withOverlaps(attempts []history.Attempt) []placedAttempt {
+	all := make([]placedAttempt, len(attempts))
+	var endsLast *placedAttempt
+	for i := range all {
+		a := &all[i]
+		a.Attempt = attempts[i]
+		if endsLast != nil && a.From.Before(endsLast.To) {
+			a.beside, endsLast.beside = endsLast.Job, cmp.Or(endsLast.beside, a.Job)
+		}
+		if endsLast == nil || a.To.After(endsLast.To) {
+			endsLast = a
+		}
+	}
+	return all
+}
+
 func workerRowsOf(attempts []history.Attempt, f *history.AttemptSearch, c view.Clock) (all []workerRows) {
 	slices.SortFunc(attempts, func(a, b history.Attempt) int { return cmp.Or(a.From.Compare(b.From), cmp.Compare(a.Run, b.Run)) })
 	byWorker := map[string][]history.Attempt{}
@@ -150,14 +175,15 @@ func workerRowsOf(attempts []history.Attempt, f *history.AttemptSearch, c view.C
 		byWorker[a.Worker] = append(byWorker[a.Worker], a)
 	}
 	for _, name := range slices.Sorted(maps.Keys(byWorker)) {
-		_, atOnce := lanesOf(byWorker[name])
-		all = append(all, workerRows{Name: name, AtOnce: atOnce, Rows: jobRowsOf(byWorker[name], f, c)})
+		placed := withOverlaps(byWorker[name])
+		_, atOnce := lanesOf(placed)
+		all = append(all, workerRows{Name: name, AtOnce: atOnce, Rows: jobRowsOf(placed, f, c)})
 	}
 	return all
 }
 
 // jobRowsOf gives a row to each of the jobs that ran the longest, by name, and a last one to the others.
-func jobRowsOf(attempts []history.Attempt, f *history.AttemptSearch, c view.Clock) (rows []jobRow) {
+func jobRowsOf(attempts []placedAttempt, f *history.AttemptSearch, c view.Clock) (rows []jobRow) {
 	took := map[string]time.Duration{}
 	for _, a := range attempts {
 		took[a.Job] += a.To.Sub(a.From)
@@ -166,7 +192,7 @@ func jobRowsOf(attempts []history.Attempt, f *history.AttemptSearch, c view.Cloc
 	named := jobs[:min(namedJobs, len(jobs))]
 	slices.Sort(named)
 	add := func(row jobRow, belongs func(job string) bool) {
-		own := slices.DeleteFunc(slices.Clone(attempts), func(a history.Attempt) bool { return !belongs(a.Job) })
+		own := slices.DeleteFunc(slices.Clone(attempts), func(a placedAttempt) bool { return !belongs(a.Job) })
 		lanes, count := lanesOf(own)
 		for i := range own {
 			row.Bars = append(row.Bars, attemptBarOf(&own[i], lanes[i], f, c))
@@ -184,7 +210,7 @@ func jobRowsOf(attempts []history.Attempt, f *history.AttemptSearch, c view.Cloc
 }
 
 // lanesOf puts attempts, which are sorted by their start, into as few lanes as their overlaps allow.
-func lanesOf(attempts []history.Attempt) (lanes []int, count int) {
+func lanesOf(attempts []placedAttempt) (lanes []int, count int) {
 	var ends []time.Time // of the last attempt in each lane
 	for _, a := range attempts {
 		lane := slices.IndexFunc(ends, func(end time.Time) bool { return !end.After(a.From) })
@@ -197,18 +223,21 @@ func lanesOf(attempts []history.Attempt) (lanes []int, count int) {
 	return lanes, len(ends)
 }
 
-func attemptBarOf(a *history.Attempt, lane int, f *history.AttemptSearch, c view.Clock) attemptBar {
+func attemptBarOf(a *placedAttempt, lane int, f *history.AttemptSearch, c view.Clock) attemptBar {
 	percent := func(at time.Time) float64 {
 		return min(100, max(0, 100*at.Sub(f.From).Seconds()/f.To.Sub(f.From).Seconds()))
 	}
-	x := min(percent(a.From), 100-narrowestBar)
+	x, width := percent(a.From), percent(a.To)-percent(a.From)
 	m := view.MarkOf(a.State)
 	title := fmt.Sprintf("%s: %s, from %s for %s", a.Job, m.Word, c.Short(a.From), view.Lasting(a.To.Sub(a.From)))
 	if a.Number > 1 {
 		title += fmt.Sprintf(" (attempt %d)", a.Number)
 	}
+	if a.beside != "" {
+		title += ", at the same time as " + a.beside
+	}
 	return attemptBar{
-		X: fmt.Sprintf("%.2f%%", x), Width: fmt.Sprintf("%.2f%%", max(narrowestBar, percent(a.To)-x)), Y: lane * laneHeight,
+		X: fmt.Sprintf("%.4f%%", x), Width: fmt.Sprintf("%.4f%%", width), Y: lane * laneHeight, Short: width < narrowestBar, Overlaps: a.beside != "",
 		Tone: m.Tone, Title: title, Href: "/runs/" + string(a.Run),
 	}
 }

@@ -34,10 +34,23 @@ func TestShortestJobsShareARow(t *testing.T) {
 	for i := range namedJobs + 2 {
 		attempts = append(attempts, history.Attempt{Job: fmt.Sprintf("job%02d", i), From: start, To: start.Add(time.Duration(i+1) * time.Minute)})
 	}
-	rows := jobRowsOf(attempts, &history.AttemptSearch{From: start, To: start.Add(time.Hour)}, view.Clock{Zone: time.UTC})
+	rows := jobRowsOf(withOverlaps(attempts), &history.AttemptSearch{From: start, To: start.Add(time.Hour)}, view.Clock{Zone: time.UTC})
 	require.Len(t, rows, namedJobs+1)
 	require.Equal(t, "job02", rows[0].Job)
 	others := rows[namedJobs]
 	require.Equal(t, 2, others.Others)
 	require.Equal(t, []int{0, laneHeight}, []int{others.Bars[0].Y, others.Bars[1].Y})
+}
+
+func TestOnlyRealOverlapsAreMarked(t *testing.T) {
+	start := time.Date(2026, 11, 25, 3, 0, 0, 0, time.UTC)
+	var attempts []history.Attempt
+	for i, seconds := range [][2]time.Duration{{0, 2}, {2, 4}, {5, 9}, {6, 7}, {8, 10}, {10, 11}} {
+		attempts = append(attempts, history.Attempt{Job: fmt.Sprint(i), From: start.Add(seconds[0] * time.Second), To: start.Add(seconds[1] * time.Second)})
+	}
+	var beside []string
+	for _, a := range withOverlaps(attempts) {
+		beside = append(beside, a.beside)
+	}
+	require.Equal(t, []string{"", "", "3", "2", "2", ""}, beside)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"net/url"
 	"slices"
 	"time"
 
@@ -29,7 +30,7 @@ type graphBody struct {
 	Cycles       []string
 	Chain        summary.ChainNote
 	Failure      *dueState // of the job itself, if its run has failed
-	Repairs      bool      // the reader may repair it
+	Repair       string    // the address of a repair from Due on, if the reader may start one
 	Drawing      drawing
 	Grid         dueGrid
 }
@@ -66,7 +67,10 @@ func (s Pages) Graph(ctx context.Context, r *http.Request, rd site.Reader) (site
 		return site.Frame{}, err
 	}
 	if own := states[name]; own.run.State == run.StateDead && own.run.Marked == nil {
-		b.Failure, b.Repairs = own, s.Writer != nil && rd.OperatesJob(name)
+		b.Failure = own
+	}
+	if b.Failure != nil && s.Writer != nil && rd.OperatesJob(name) {
+		b.Repair = view.Address("/ask/repair/"+name, url.Values{"since": {due.In(rd.Clock.Zone).Format(time.RFC3339)}})
 	}
 	layers := f.graph.Layers(names)
 	b.Drawing = draw(f.graph, layers, states, name, rd.Clock)

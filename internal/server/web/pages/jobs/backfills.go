@@ -38,6 +38,18 @@ type backfillRow struct {
 	Paused   bool
 }
 
+// backfillRow describes a backfill. Until it is done, its runs say more than its last report does.
+func (s Pages) backfillRow(ctx context.Context, job string, p run.Progress, c view.Clock) (row backfillRow, err error) {
+	mayHaveChanged := p.Phase == run.PhaseRunning || p.Unfinished() > 0 || p.Phase == run.PhasePaused
+	if mayHaveChanged {
+		p, err = s.History.CountBackfill(ctx, job, p)
+	}
+	if err != nil {
+		return row, fmt.Errorf("counting the runs of a backfill of %s: %w", job, err)
+	}
+	return backfillRowOf(&p, c), nil
+}
+
 func backfillRowOf(p *run.Progress, c view.Clock) backfillRow {
 	row := backfillRow{
 		ID: p.ID, Chain: p.Chain, From: c.Moment(p.From), To: c.Moment(p.To), At: c.Moment(p.At), By: p.By, Begun: p.Begun, Params: phrase.Pairs(p.Params),

@@ -173,7 +173,11 @@ func (s Pages) Job(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 		return site.Frame{}, fmt.Errorf("reading the backfills of %s: %w", name, err)
 	}
 	for i := range backfills[:min(jobBackfills, len(backfills))] {
-		b.Backfills = append(b.Backfills, backfillRowOf(&backfills[i], rd.Clock))
+		row, err := s.backfillRow(ctx, name, backfills[i], rd.Clock)
+		if err != nil {
+			return site.Frame{}, err
+		}
+		b.Backfills = append(b.Backfills, row)
 	}
 	if b.Edited, err = s.fileEditOf(ctx, rd, &row.Job); err != nil {
 		return site.Frame{}, err

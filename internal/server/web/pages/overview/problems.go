@@ -23,10 +23,22 @@ type problemLine struct {
 	Line    string
 	Details string // empty if the line says it all
 	Remedy  forms.Advice
+	// Since and Link are only set for stalled jobs.
+	Since view.Moment
+	Link  forms.Button
 	// count is the number of problems that the line stands for.
 	count int
 	// stalled lines are never folded, because no other list of the overview names their jobs.
 	stalled bool
+}
+
+// describeStall adds how long jobs have been stalled, and a link to what is in their way.
+func (l *problemLine) describeStall(g *status.StalledJobs, c view.Clock) {
+	l.stalled, l.Since = true, c.Moment(g.Since)
+	l.Link = forms.Button{Label: "Open " + g.Cause, Path: view.JobPath(g.Cause)}
+	if g.Run != "" {
+		l.Link = forms.Button{Label: "Open the run of " + g.Cause, Path: "/runs/" + string(g.Run)}
+	}
 }
 
 func countProblems(lines []problemLine) (n int) {
@@ -76,9 +88,13 @@ func (l *problemList) addLine(kind string, tone view.Tone, line, details string,
 // problemLines returns what a status reports beside its jobs, the most urgent kind first.
 func (s Pages) problemLines(summary *status.Status, rd site.Reader) []problemLine {
 	l := problemList{ofKind: map[string]int{}}
+	stalls := summary.Stalled // in the order of their problems
 	for i, p := range forms.ProblemRows(s.Env, summary, rd, "/") {
 		l.add(summary.Problems[i].Check, view.Bad, p.Problem, p.Remedy)
-		l.lines[i].stalled = summary.Problems[i].Check == status.StalledCheck
+		if summary.Problems[i].Check == status.StalledCheck {
+			l.lines[i].describeStall(&stalls[0], rd.Clock)
+			stalls = stalls[1:]
+		}
 	}
 	if e := summary.RetryError; e != nil {
 		line := view.Counted(summary.Counts.Retrying, "job") + " failed and will be retried"

@@ -10,6 +10,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin/output"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/auth"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -17,12 +18,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/server/web/site"
 )
 
-const (
-	// gather is how long lines are collected before they are sent together.
-	gather = 20 * time.Millisecond
-	// afterEnd is how long to wait for output after the run has ended.
-	afterEnd = 2 * time.Second
-)
+// gather is how long lines are collected before they are sent together.
+const gather = 20 * time.Millisecond
 
 // Follow streams the output of a run as lines of HTML: first the kept output, then
 // new output, and the event "end" after the run has ended. Each connection starts
@@ -57,11 +54,11 @@ func (s Pages) Follow(w http.ResponseWriter, r *http.Request) {
 	if live.Before() > 0 {
 		f.pending, f.lines.midway = append(f.pending, earlierLine()), true
 	}
-	// The run may have ended before we began to listen, so ask again.
-	if again, err := s.History.RunDetail(r.Context(), string(d.Row.ID)); err == nil && again.Row.State.Final() {
-		f.ended = time.After(afterEnd)
+	f.detail = func() (history.RunDetail, error) { return s.History.RunDetail(r.Context(), string(d.Row.ID)) }
+	f.now = s.Now
+	if f.readRun() == nil { // it may have ended before we began to listen
+		f.run(r.Context(), live, ends)
 	}
-	f.run(r.Context(), live, ends)
 }
 
 // follower sends lines to one reader.
@@ -73,12 +70,45 @@ type follower struct {
 	check   func() error     // whether the reader may see another attempt
 	due     <-chan time.Time // when to send what is pending
 	ended   <-chan time.Time // when to stop waiting for output
+
+	detail  func() (history.RunDetail, error)
+	now     func() time.Time
+	current ledger.Run
+	seen    output.LogEnd
+}
+
+// readRun looks at the run after a change. A failed attempt does not end it, because a retry may follow.
+func (f *follower) readRun() error {
+	d, err := f.detail()
+	if err != nil {
+		return err
+	}
+	f.current = d.Run
+	if d.Run.Ended() && f.ended == nil {
+		f.ended = time.After(output.Patience(&d.Run, f.now()))
+	}
+	return nil
+}
+
+// finish sends the rest of the output, and says if that is incomplete.
+func (f *follower) finish() {
+	f.pending = append(f.pending, f.lines.flush()...)
+	f.pending = append(f.pending, missingLines(&f.seen, &f.current)...)
+	if f.send() == nil {
+		_ = f.stream.Send("end", "", "1") // the reader may be gone
+	}
 }
 
 func (f *follower) run(ctx context.Context, live *ingest.Live, ends *ingest.Listener) {
 	pause := time.NewTicker(site.StreamPause)
 	defer pause.Stop()
 	for {
+		// A run without counted output gets the least patience too, because not every worker counts it.
+		complete := f.seen.Reached(&f.current) && f.current.LastToWrite() > 0
+		if complete && len(live.C()) == 0 {
+			f.finish()
+			return
+		}
 		select {
 		case <-ctx.Done():
 			return
@@ -89,6 +119,7 @@ func (f *follower) run(ctx context.Context, live *ingest.Live, ends *ingest.List
 			if chunk.Attempt != f.lines.attempt && f.check() != nil {
 				return
 			}
+			f.seen.Add(&chunk)
 			f.pending = append(f.pending, f.lines.add(chunk)...)
 			if f.due == nil {
 				f.due = time.After(gather)
@@ -97,18 +128,12 @@ func (f *follower) run(ctx context.Context, live *ingest.Live, ends *ingest.List
 			if f.send() != nil {
 				return
 			}
-		case e, ok := <-ends.C():
-			if ok && e.Change.Row != nil && e.Change.Row.State.Final() && f.ended == nil {
-				f.ended = time.After(afterEnd)
-			}
-			if !ok {
+		case _, ok := <-ends.C():
+			if !ok || f.readRun() != nil {
 				return
 			}
 		case <-f.ended:
-			f.pending = append(f.pending, f.lines.flush()...)
-			if f.send() == nil {
-				_ = f.stream.Send("end", "", "1") // the reader may be gone
-			}
+			f.finish()
 			return
 		case <-pause.C:
 			if f.stream.Heartbeat() != nil {
@@ -169,6 +194,9 @@ func (s Pages) Download(w http.ResponseWriter, r *http.Request) {
 	case s.Direct == nil, !start.Seen && out.notes:
 		out.writeTail(&d)
 	}
+	if missing := out.end.Missing(&d.Run, 0); missing != "" && out.attempt != 0 && err == nil {
+		out.noteGap(missing)
+	}
 }
 
 // logFile is a download. notes says that it marks the missing parts.
@@ -176,6 +204,7 @@ type logFile struct {
 	w       io.Writer
 	notes   bool
 	attempt int // of the last chunk
+	end     output.LogEnd
 }
 
 func (out *logFile) noteGap(text string) {
@@ -202,6 +231,7 @@ func (out *logFile) writeChunk(o *run.Output) error {
 		out.noteGap(fmt.Sprintf("attempt %d", o.Attempt))
 	}
 	out.attempt = o.Attempt
+	out.end.Add(o)
 	if o.CutBytes > 0 {
 		out.noteGap(fmt.Sprintf("%d bytes are missing here", o.CutBytes))
 	}

@@ -6,6 +6,8 @@ import (
 	"html/template"
 	"strings"
 
+	"github.com/belfry-cron/belfry/internal/admin/output"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/text/terminal"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -16,6 +18,8 @@ import (
 type logLine struct {
 	Class string // "e" of stderr, "c" of the rest of a line, noteLine of messages from Belfry
 	HTML  template.HTML
+	// Unfinished says that the line has no line break yet, and may still change.
+	Unfinished bool
 }
 
 // noteLine is the class of the lines that the command did not write.
@@ -126,6 +130,23 @@ func cutLine(bytes int64) logLine {
 	line := said(view.Size(bytes) + " are left out here: the command wrote more than is kept")
 	line.HTML = "<span data-cut>" + line.HTML + "</span>"
 	return line
+}
+
+// missingLines returns a line that says which output of an ended run is missing, or none.
+func missingLines(seen *output.LogEnd, r *ledger.Run) []logLine {
+	if missing := seen.Missing(r, 0); missing != "" {
+		return []logLine{said(missing)}
+	}
+	return nil
+}
+
+// endOfTail returns how complete the output is that the history keeps of a run.
+func endOfTail(t *history.Tail) *output.LogEnd {
+	var end output.LogEnd
+	for i := range t.Chunks {
+		end.Add(&t.Chunks[i])
+	}
+	return &end
 }
 
 // earlierLine stands for the part of a log that a page leaves out.

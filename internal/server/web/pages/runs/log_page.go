@@ -10,9 +10,11 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin/output"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
@@ -41,6 +43,7 @@ type logPage struct {
 	earlier, later   bool
 	missing          int64 // bytes of output that the log lacks
 	start            output.LogStart
+	end              output.LogEnd
 }
 
 // placedLine is a line with its place in the whole log.
@@ -89,6 +92,18 @@ func (p *logPage) add(lines []logLine) {
 	}
 }
 
+// addRest takes in the lines without a line break. If no more output is expected, it says which is missing.
+func (p *logPage) addRest(lines []logLine, r *ledger.Run, now time.Time) {
+	awaited := p.end.Awaited(r, now)
+	for i := range lines {
+		lines[i].Unfinished = awaited
+	}
+	p.add(lines)
+	if !awaited && p.position > 0 {
+		p.add(missingLines(&p.end, r))
+	}
+}
+
 func (p *logPage) selects(line logLine) bool {
 	if line.Class == noteLine {
 		return p.text == "" && !p.stderr
@@ -114,7 +129,11 @@ func (p *logPage) markup() []byte {
 		b = fmt.Appendf(b, `<div class="%s"><span><button type="button" data-before="%d">Load earlier lines</button></span></div>`, noteLine, p.lines[0].position)
 	}
 	for _, line := range p.lines {
-		b = fmt.Appendf(b, `<div class="%s" data-pos="%d" data-n="%d"><span>%s</span></div>`, line.Class, line.position, line.number, line.HTML)
+		class := line.Class
+		if line.Unfinished {
+			class += " unfinished"
+		}
+		b = fmt.Appendf(b, `<div class="%s" data-pos="%d" data-n="%d"><span>%s</span></div>`, class, line.position, line.number, line.HTML)
 	}
 	if p.later && len(p.lines) > 0 {
 		last := p.lines[len(p.lines)-1].position
@@ -124,7 +143,8 @@ func (p *logPage) markup() []byte {
 }
 
 // LogLines answers with a page of the whole log of a run, for the script of the run's page. Headers
-// say how many lines match, and whether some of them come after the page, and how much of the output was not kept.
+// say how many lines match, and whether some of them come after the page, how much of the output was not kept,
+// and whether more may still arrive.
 func (s Pages) LogLines(w http.ResponseWriter, r *http.Request) {
 	d, err := s.RunDetail(r.Context(), r.PathValue("id"))
 	var page *logPage
@@ -142,6 +162,7 @@ func (s Pages) LogLines(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("Belfry-Matches", strconv.Itoa(page.matches))
 	w.Header().Set("Belfry-Later", strconv.FormatBool(page.later))
+	w.Header().Set("Belfry-Ended", strconv.FormatBool(!page.end.Awaited(&d.Run, s.Now())))
 	var missing []string
 	if page.start.Expired {
 		missing = append(missing, "its beginning")
@@ -169,6 +190,7 @@ func (s Pages) readLog(ctx context.Context, d *history.RunDetail, page *logPage)
 				page.add([]logLine{said(output.StartExpired)})
 			}
 			page.missing += o.CutBytes
+			page.end.Add(&o)
 			page.add(lines.add(o))
 			if o.Last && o.Attempt == last.Number && o.Fence == last.Fence {
 				return errLogEnd
@@ -179,9 +201,11 @@ func (s Pages) readLog(ctx context.Context, d *history.RunDetail, page *logPage)
 			return fmt.Errorf("reading the output of run %s: %w", d.Row.ID, err)
 		}
 	}
-	if page.add(lines.flush()); page.position > 0 {
+	page.addRest(lines.flush(), &d.Run, s.Now())
+	if page.position > 0 {
 		return nil
 	}
+	page.end = *endOfTail(&d.Tail)
 	page.missing = d.Tail.Before
 	for i := range d.Tail.Chunks {
 		page.missing += d.Tail.Chunks[i].CutBytes
@@ -190,6 +214,7 @@ func (s Pages) readLog(ctx context.Context, d *history.RunDetail, page *logPage)
 		page.add([]logLine{said("the first " + view.Size(d.Tail.Before) + " are no longer kept")})
 	}
 	page.add(renderTail(d.Tail))
+	page.addRest(nil, &d.Run, s.Now())
 	if page.position == 0 && output.WroteOutput(&d.Run) {
 		page.add([]logLine{said(output.OutputExpired)})
 	}

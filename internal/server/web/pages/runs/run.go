@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin/deletions"
 	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/phrase"
@@ -77,6 +78,7 @@ type runBody struct {
 	Follows       bool // more may come
 	LogWanted     bool // there is output, or there may be
 	DeletesOutput bool
+	Deleted       bool // its output
 
 	TraceID string
 	Text    string // of the definition it ran by
@@ -135,10 +137,10 @@ func (s Pages) Run(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 		b.TraceID = d.Row.ID.TraceID(s.Installation).String()
 	}
 	operates := s.Writer != nil && rd.Operates() && rd.OperatesJob(d.Row.Job)
-	b.Cancels = operates && !d.Row.State.Final()
+	b.Cancels = operates && !d.Run.Ended()
 	b.Again = operates
 	b.DeletesOutput = operates && d.Run.Ended() && !d.Row.StartedAt.IsZero()
-	b.Replay = operates && d.Row.State.Final() && d.Definition != nil
+	b.Replay = operates && d.Run.Ended() && d.Definition != nil
 	if err := s.addNeeds(ctx, rd, &d.Run, &b); err != nil {
 		return site.Frame{}, err
 	}
@@ -158,20 +160,26 @@ func (s Pages) Run(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 			b.RunForm = view.RunFormPath(d.Row.Job, d.Run.Params)
 		}
 	}
-	if d.Row.State.Final() || s.Ingester == nil {
-		b.Log = renderTail(d.Tail)
-	} else {
-		b.Follows = true
-	}
-	b.LogWanted = b.Follows || len(b.Log) > 0
-	if over := max(0, len(b.Log)-LogPageLines); over > 0 || d.Tail.Before > 0 {
-		b.Log = slices.Insert(b.Log[over:], 0, earlierLine())
-	}
+	b.addLog(&d, s.Ingester != nil, rd.Clock.Now)
 	live := "run=" + string(d.Row.ID)
 	if d.Run.IsParent() || d.Row.State == run.StateDead { // its children change, or another run repeats it
 		live = "job=" + d.Row.Job
 	}
 	return site.Frame{Page: "run", Title: d.Row.Job + " " + rd.Clock.Short(d.Row.Due), Nav: "/runs", Live: live, Body: b}, nil
+}
+
+// addLog adds the end of the output, or has the page follow it if more may arrive and the server is live.
+func (b *runBody) addLog(d *history.RunDetail, live bool, now time.Time) {
+	end := endOfTail(&d.Tail)
+	b.Follows = live && end.Awaited(&d.Run, now)
+	b.Deleted = len(d.Tail.Chunks) > 0 && deletions.IsPlaceholder(&d.Tail.Chunks[0])
+	if !b.Follows && len(d.Tail.Chunks) > 0 {
+		b.Log = append(renderTail(d.Tail), missingLines(end, &d.Run)...)
+	}
+	b.LogWanted = b.Follows || len(b.Log) > 0
+	if over := max(0, len(b.Log)-LogPageLines); over > 0 || d.Tail.Before > 0 {
+		b.Log = slices.Insert(b.Log[over:], 0, earlierLine())
+	}
 }
 
 // addNeeds adds what the page says about the jobs up and down the chain, and the timeline.

@@ -18,10 +18,10 @@ import (
 
 // auditBody lists who changed what.
 type auditBody struct {
-	Job, By string
-	Rows    []auditRow
-	List    listing.List
-	People  listing.Picker
+	Job, By, Subject string
+	Rows             []auditRow
+	List             listing.List
+	People           listing.Picker
 }
 
 // auditRow is one change.
@@ -38,12 +38,12 @@ type auditRow struct {
 // Audit lists who changed what.
 func (s Pages) Audit(ctx context.Context, r *http.Request, rd site.Reader) (site.Frame, error) {
 	v := r.URL.Query()
-	b := auditBody{Job: v.Get("job"), By: v.Get("by"), List: listing.Of(r, "-time")}
+	b := auditBody{Job: v.Get("job"), By: v.Get("by"), Subject: v.Get("subject"), List: listing.Of(r, "-time")}
 	name, part, err := s.JobName(ctx, b.Job)
 	if err != nil {
 		return site.Frame{}, err
 	}
-	f := entries.Filter{Job: name, JobPart: part, ByPart: b.By, Page: paging.Page{After: v.Get("after"), Limit: listing.PageRows}}
+	f := entries.Filter{Job: name, JobPart: part, ByPart: b.By, Subject: b.Subject, Page: paging.Page{After: v.Get("after"), Limit: listing.PageRows}}
 	if b.List.Reordered() {
 		f.Limit = listing.SortedRows
 	}

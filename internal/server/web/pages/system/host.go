@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -17,17 +18,20 @@ import (
 // A host's page shows at most so many jobs and runs.
 const hostPageJobs, hostPageRuns = 500, 20
 
+// removalTakes is how long after its removal a host may still have sent a heartbeat.
+const removalTakes = 30 * time.Second
+
 // hostBody is a host with its jobs and its latest runs.
 type hostBody struct {
-	Name, Cluster string
-	Mark          view.Mark
-	Heartbeat     view.Moment
-	Drained       []forms.Advice
-	Actions       []forms.Button
-	Jobs          []hostJobLine
-	MoreJobs      int
-	Cut           bool // not all jobs were examined
-	Runs          []summary.Run
+	Name, Cluster      string
+	Mark               view.Mark
+	Heartbeat, Removed view.Moment
+	Drained            []forms.Advice
+	Actions            []forms.Button
+	Jobs               []hostJobLine
+	MoreJobs           int
+	Cut                bool // not all jobs were examined
+	Runs               []summary.Run
 }
 
 // hostJobLine is what a line of the host's crontab would say.
@@ -51,7 +55,15 @@ func (s Pages) Host(ctx context.Context, r *http.Request, rd site.Reader) (site.
 		return site.Frame{}, fmt.Errorf("reading the jobs of the host: %w", err)
 	}
 	worker := members.FindWorker(b.Name, all.Members)
-	if worker == nil && len(bound) == 0 {
+	removals, err := s.removals(ctx)
+	if err != nil {
+		return site.Frame{}, err
+	}
+	removedAt, removed := removals[b.Name]
+	if worker != nil && worker.HeardAt().After(removedAt.Add(removalTakes)) {
+		removed = false // it connects without a join file
+	}
+	if worker == nil && len(bound) == 0 && !removed {
 		return site.Frame{}, site.NotFound(fmt.Sprintf("There is no host %q.", b.Name))
 	}
 	for i := range bound[:min(len(bound), hostPageJobs)] {
@@ -60,6 +72,10 @@ func (s Pages) Host(ctx context.Context, r *http.Request, rd site.Reader) (site.
 	b.MoreJobs = len(bound) - len(b.Jobs)
 	if worker != nil {
 		b.Cluster, b.Mark, b.Heartbeat = worker.Cluster, view.WorkerMark(worker), rd.Clock.Moment(worker.HeardAt())
+	}
+	if removed {
+		b.Mark, b.Removed = view.Mark{Tone: view.Neutral, Word: "removed"}, rd.Clock.Moment(removedAt)
+	} else if worker != nil {
 		if err := s.addUnboundJobs(ctx, rd, &b, bound, all.Members); err != nil {
 			return site.Frame{}, err
 		}
@@ -67,7 +83,7 @@ func (s Pages) Host(ctx context.Context, r *http.Request, rd site.Reader) (site.
 	drain := member.FindDrain(all.Drained, b.Name)
 	if drain != nil {
 		b.Drained = forms.DrainNotes(s.Env, []member.Drain{*drain}, rd, r.URL.EscapedPath())
-	} else if worker != nil && rd.OperatesWorkers(worker.Cluster) {
+	} else if worker != nil && !removed && rd.OperatesWorkers(worker.Cluster) {
 		b.Actions = forms.ActionButton(s.Env, rd, "Drain…", "drain", "worker", b.Name, r.URL.EscapedPath())
 	}
 	page, err := s.SearchRuns(ctx, history.RunSearch{Worker: b.Name, Limit: hostPageRuns})

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin/change"
 	"github.com/belfry-cron/belfry/internal/admin/hosts"
@@ -35,7 +36,6 @@ type joinedBody struct {
 	// connection settings, which only the command line has.
 	Adds     bool
 	Clusters []string
-	Lasts    string
 	Form     url.Values
 	Problem  string
 }
@@ -49,12 +49,14 @@ type joinedRow struct {
 }
 
 // JoinedHosts lists the hosts that have a join file.
-func (s Pages) JoinedHosts(ctx context.Context, _ *http.Request, rd site.Reader) (site.Frame, error) {
-	return s.joinedPage(ctx, rd, url.Values{"expires": {joinFileLasts}}, "")
+func (s Pages) JoinedHosts(ctx context.Context, r *http.Request, rd site.Reader) (site.Frame, error) {
+	form := r.URL.Query() // after "No" to a taken name, it has what the reader had entered
+	form.Set("expires", cmp.Or(form.Get("expires"), joinFileLasts))
+	return s.joinedPage(ctx, rd, form, "")
 }
 
 func (s Pages) joinedPage(ctx context.Context, rd site.Reader, form url.Values, problem string) (site.Frame, error) {
-	b := joinedBody{Lasts: joinFileLasts, Form: form, Problem: problem}
+	b := joinedBody{Form: form, Problem: problem}
 	page := site.Frame{Page: "hosts", Title: "Hosts", Nav: "/hosts", Live: "kind=audit&members=" + s.MembersDigest(ctx), Poll: 10, Body: &b}
 	if err := rd.Who.MayAll(access.Admin); err != nil || s.Direct == nil {
 		return page, err
@@ -68,7 +70,8 @@ func (s Pages) joinedPage(ctx context.Context, rd site.Reader, form url.Values, 
 	b.Adds, b.Clusters = registry.Listener != nil && s.Hosts != nil, clusters.Offered(rd)
 	for _, h := range registry.Sorted() {
 		row := joinedRowOf(&h, members.FindWorker(h.Name, roster.Members), rd.Clock)
-		row.Problem, _ = registry.Problem(&h, rd.Clock.Now)
+		problem, _ := registry.Problem(&h, rd.Clock.Now)
+		row.Problem = rd.Clock.Localize(problem)
 		b.Rows = append(b.Rows, row)
 	}
 	return page, nil
@@ -84,7 +87,7 @@ func joinedRowOf(h *host.Host, worker *member.Listed, c view.Clock) joinedRow {
 	}
 	if h.Expired(c.Now) {
 		row.Mark = view.Mark{Tone: view.Bad, Word: "expired"}
-	} else if worker != nil && worker.Status == member.StatusLive {
+	} else if worker != nil {
 		row.Mark = view.WorkerMark(worker)
 	}
 	return row
@@ -112,24 +115,45 @@ func newHostOf(form url.Values, c view.Clock) (o hosts.NewHost, err error) {
 	return o, err
 }
 
+// replacementOf returns the host for "New join file…", which only replaces the credential. A file that has expired
+// is followed by one that is valid for as long as it was.
+func (s Pages) replacementOf(ctx context.Context, earlier *host.Host, now time.Time) hosts.NewHost {
+	o := hosts.NewHost{File: host.File{Name: earlier.Name, Cluster: earlier.Cluster, Labels: s.labelsOf(ctx, earlier)}, EndsAt: earlier.EndsAt}
+	if earlier.Expired(now) {
+		o.EndsAt = now.Add(earlier.EndsAt.Sub(earlier.MadeAt)).UTC().Round(time.Second)
+	}
+	return o
+}
+
 // AddHost lets a host join "belfry up", and shows its join file. If the name is taken, it first
-// asks whether to replace that host's file.
+// asks whether to replace that host's file. A form with only a name asks for a new file.
 func (s Pages) AddHost(w http.ResponseWriter, r *http.Request) {
-	ctx, rd := r.Context(), s.ReaderOf(r)
+	ctx, rd, form := r.Context(), s.ReaderOf(r), r.PostForm
 	writer, err := hosts.NewWriter(ctx, s.Hosts.Author(rd.Author()))
 	if err != nil {
 		s.Refuse(w, r, err)
 		return
 	}
-	o, err := newHostOf(r.PostForm, rd.Clock)
-	if writer.Registry.Listener == nil {
+	o, err := newHostOf(form, rd.Clock)
+	earlier, taken := writer.Registry.Hosts[o.File.Name]
+	onlyNewFile := !form.Has("expires")
+	meansEarlier := onlyNewFile || form.Has("confirm")
+	switch {
+	case writer.Registry.Listener == nil:
 		err = site.BadRequest("Hosts can only be added here if belfry up was started with --hosts-listen.")
+	case meansEarlier && !taken:
+		forms.Finish(w, r, "/hosts", "", fmt.Errorf("host %.80s was removed, so it did not get a new join file", o.File.Name))
+		return
+	case onlyNewFile:
+		o, err = s.replacementOf(ctx, &earlier, rd.Clock.Now), nil
 	}
-	if earlier, taken := writer.Registry.Hosts[o.File.Name]; taken && err == nil {
-		if !r.PostForm.Has("labels") { // "New join file…" only replaces the credential
-			o.File.Labels = s.labelsOf(ctx, &earlier)
+	if taken && err == nil {
+		q := replaceQuestion(&o, &earlier, rd.Clock)
+		if !onlyNewFile {
+			q.Back = view.Address("/hosts", url.Values{"host": form["host"], "cluster": form["cluster"], "labels": form["labels"], "expires": form["expires"]})
 		}
-		if q := replaceQuestion(&o.File); !q.Confirmed(r) {
+		if !q.Confirmed(r) {
+			form.Set("seen", rd.Clock.Moment(rd.Clock.Now).ISO)
 			s.askToRevoke(w, r, q, &writer.Registry, o.File.Name)
 			return
 		}
@@ -148,6 +172,7 @@ func (s Pages) AddHost(w http.ResponseWriter, r *http.Request) {
 		forms.ShowAgain(s.Env, w, r, rd, cmp.Or(errPage, atHostField(err)), page, "host", "cluster", "labels", "expires")
 		return
 	}
+	site.Changed(w)
 	b := secretBody{Secret: string(text), File: file.Name + ".join", Back: "/hosts"}
 	b.Command = "chmod 600 " + b.File + " && belfry worker --join " + b.File
 	b.Notes = []string{fmt.Sprintf("%s can join cluster %s at %s. %s", file.Name, file.Cluster, strings.Join(file.Brokers, ", "), expiryText(o.EndsAt, rd.Clock))}
@@ -199,13 +224,15 @@ func (s Pages) askToRevoke(w http.ResponseWriter, r *http.Request, q *forms.Ques
 	forms.Ask(s.Env, w, r, q)
 }
 
-func replaceQuestion(f *host.File) *forms.Question {
+// replaceQuestion asks whether to replace a join file. Its answer only counts for the file that the host has now.
+func replaceQuestion(o *hosts.NewHost, earlier *host.Host, c view.Clock) *forms.Question {
+	f := &o.File
 	labels := cmp.Or(phrase.Pairs(f.Labels), "none")
 	return &forms.Question{
-		Title: "Replace the join file of " + f.Name + "?", Verb: "Replace", Danger: true, Confirm: "1", Back: "/hosts",
+		Title: "Replace the join file of " + f.Name + "?", Verb: "Replace", Danger: true, Confirm: earlier.User, Back: "/hosts",
 		Notes: []string{
 			f.Name + " has already joined. Its current file stops working at once.",
-			"The new file is for cluster " + f.Cluster + ". Labels in the new file: " + labels + ".",
+			"The new file is for cluster " + f.Cluster + ". Labels in the new file: " + labels + ". " + expiryText(o.EndsAt, c),
 			"To keep the current file working while you install the new one, run this instead: " + host.RotateCommand(f.Name, f.Cluster),
 		},
 	}
@@ -222,6 +249,11 @@ func (s Pages) ChangeHost(w http.ResponseWriter, r *http.Request) {
 	switch r.PathValue("step") {
 	case "renew":
 		endsAt, _ := expiryOf(joinFileLasts, rd.Clock.Now) // the constant is valid
+		if h, joined := writer.Registry.Hosts[name]; joined && !h.Expired(endsAt) {
+			site.SetFlash(w, site.Flash{Tone: view.Neutral, Text: "The join file of " + name + " is valid for more than a year, and was not changed. " + expiryText(h.EndsAt, rd.Clock)})
+			site.GoTo(w, r, "/hosts")
+			return
+		}
 		err = writer.Renew(ctx, name, endsAt)
 		forms.Finish(w, r, "/hosts", "Renewed the join file of "+name+". "+expiryText(endsAt, rd.Clock), err)
 	case "remove":

@@ -120,6 +120,15 @@ func (s Pages) withoutRemoved(ctx context.Context, members []member.Listed) ([]m
 	if !slices.ContainsFunc(members, isDown) {
 		return members, nil
 	}
+	removedAt, err := s.removals(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(members, func(m member.Listed) bool { return isDown(m) && removedAt[m.ID].After(m.StartedAt) }), nil
+}
+
+// removals returns when hosts were removed, by name. It leaves out those that have joined again.
+func (s Pages) removals(ctx context.Context) (map[string]time.Time, error) {
 	page, err := s.Reader.Audit(ctx, entries.Filter{HostChanges: true, Page: paging.Page{Limit: listing.SortedRows}})
 	if err != nil {
 		return nil, fmt.Errorf("reading which hosts were removed: %w", err)
@@ -133,7 +142,7 @@ func (s Pages) withoutRemoved(ctx context.Context, members []member.Listed) ([]m
 			delete(removedAt, entries.NameIn(r.After))
 		}
 	}
-	return slices.DeleteFunc(members, func(m member.Listed) bool { return isDown(m) && removedAt[m.ID].After(m.StartedAt) }), nil
+	return removedAt, nil
 }
 
 // foldIdle moves the workers that have nothing to do out of the way, unless that would leave none.

@@ -78,10 +78,13 @@ func (s Pages) TestTarget(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	f := site.Flash{Tone: view.Good, Text: "Sent a test to " + name + "."}
-	audit := func() error { return notices.AuditTest(r.Context(), s.Direct.Topics, s.ReaderOf(r).Author(), name) }
-	if err := s.Notices.AuditedTest(r.Context(), name, audit); err != nil {
+	log := notices.TestLog{Topics: s.Direct.Topics, Who: s.ReaderOf(r).Author(), Target: name}
+	err := s.Notices.AuditedTest(r.Context(), name, func() error { return log.Begin(r.Context()) })
+	log.End(r.Context(), err)
+	if err != nil {
 		f = site.Flash{Tone: view.Bad, Text: "The test failed: " + err.Error() + "."}
 	}
+	site.Changed(w) // a test that has failed may still have arrived
 	site.SetFlash(w, f)
 	site.GoTo(w, r, "/notices")
 }

@@ -115,6 +115,9 @@ func tokenOf(form url.Values, now time.Time) (t access.Token, err error) {
 func (s Pages) CreateToken(w http.ResponseWriter, r *http.Request) {
 	rd := s.ReaderOf(r)
 	t, err := tokenOf(r.PostForm, rd.Clock.Now)
+	if err == nil {
+		err = s.refuseRepeat(r, rd, &t)
+	}
 	var secret string
 	if err == nil {
 		t, secret, err = s.WriterOf(rd).CreateToken(r.Context(), t)
@@ -124,12 +127,32 @@ func (s Pages) CreateToken(w http.ResponseWriter, r *http.Request) {
 		forms.ShowAgain(s.Env, w, r, rd, cmp.Or(errPage, err), page, "name", "expires", "clusters", "labels", "timers")
 		return
 	}
+	site.Changed(w)
 	rights := tokens.RightsText(t.Role, t.Scope)
 	b := secretBody{Secret: secret, Back: "/tokens", Notes: []string{"Role: " + rights + ". " + expiryText(t.EndsAt, rd.Clock)}}
 	if t.Role.Includes(access.Editor) && !t.Scope.Whole() {
 		b.Notes = append(b.Notes, "A scope does not limit secrets. This token's jobs can use all secrets of their workers, unless the workers' policy limits them. See docs/jobs/secrets.md.")
 	}
 	s.Show(w, r, rd, http.StatusOK, site.Frame{Page: "secret", Title: "Token for " + t.Name, Nav: "/tokens", Body: b})
+}
+
+// refuseRepeat returns an error if the reader has created a token like t since the form was shown. Unlike site.Env.Once,
+// that also finds a form that was first sent to another server, or before a restart.
+func (s Pages) refuseRepeat(r *http.Request, rd site.Reader, t *access.Token) error {
+	shown, err := time.Parse(time.RFC3339, r.PostFormValue("seen"))
+	hasKey := err == nil
+	if !hasKey {
+		return nil
+	}
+	all, err := s.Direct.Tokens(r.Context())
+	for i := range all {
+		other := &all[i]
+		alike := other.Name == t.Name && tokens.RightsText(other.Role, other.Scope) == tokens.RightsText(t.Role, t.Scope)
+		if alike && other.MadeBy == rd.Who.Name && other.MadeAt.After(shown) {
+			return site.BadField("name", "You have already created the token "+other.ID+" with this name and role. If you do not have its secret, rotate it. To create another one, send this form again.")
+		}
+	}
+	return err
 }
 
 func expiryText(at time.Time, c view.Clock) string {
@@ -178,6 +201,7 @@ func (s Pages) RotateToken(w http.ResponseWriter, r *http.Request) {
 		forms.Finish(w, r, "/tokens", "", err)
 		return
 	}
+	site.Changed(w)
 	notes := []string{
 		"Role: " + tokens.RightsText(rotated.Role, rotated.Scope) + ". " + expiryText(rotated.EndsAt, rd.Clock),
 		"The old token works until " + rd.Clock.Moment(rotated.ReplacedEndsAt).Full + ".",
