@@ -457,7 +457,7 @@ func TestScreenshots(t *testing.T) {
 		l := liveOf(t, busyHour(t, time.Now().UTC()))
 		p := b.open(t, l.url, look{"light", 1280, 860})
 		l.heartbeat(t)
-		picture(p, "/", folder+"/overview.png")
+		picture(p, "/?label=", folder+"/overview.png")
 	})
 	t.Run("graph", func(t *testing.T) {
 		l, _ := livePipeline(t)

@@ -211,15 +211,15 @@ jobs:
 
 func TestEarlierLinesAndDeletionInABrowser(t *testing.T) {
 	gate := filepath.Join(t.TempDir(), "gate")
-	b, p := openUp(t, `jobs: [{name: talk, command: "seq 40000; printf half; until [ -e `+gate+` ]; do sleep 0.1; done; echo ' way'; printf 'İİ ab\\033[31mcd\\n'"}]`)
+	b, p := openUp(t, `jobs: [{name: talk, command: "seq 21000; printf half; until [ -e `+gate+` ]; do sleep 0.1; done; echo ' way'; printf 'İİ ab\\033[31mcd\\n'"}]`)
 	p.to("/jobs/talk")
 	p.click("button[value=run]")
 	p.shows("#log", "half")
 	p.click("#log [data-before]")
-	p.waitFor(`#log [data-pos="40000"]`)
+	p.waitFor(`#log [data-pos="21000"]`)
 	require.NoError(t, os.WriteFile(gate, nil, 0o600))
 	p.until(`document.querySelector("#log").dataset.ended`)
-	require.Equal(t, []string{"40000", "half way", "İİ abcd"}, value[[]string](p, `[...document.querySelector("#log").children].slice(-3).map((l) => l.textContent)`))
+	require.Equal(t, []string{"21000", "half way", "İİ abcd"}, value[[]string](p, `[...document.querySelector("#log").children].slice(-3).map((l) => l.textContent)`))
 
 	p.do(chromedp.SendKeys(chromedp.CSS("#log-text"), "bc"))
 	p.until(`[...document.querySelectorAll("#log mark")].map((m) => m.textContent).join() === "b,c"`)

@@ -32,6 +32,9 @@
     $("#toast").replaceChildren(note);
     setTimeout(() => note.remove(), 2500);
   }
+  // A page that loads itself again keeps its message.
+  $("#toast").insertAdjacentHTML("beforeend", sessionStorage.getItem("belfry-toast") ?? "");
+  sessionStorage.removeItem("belfry-toast");
   // Only a short success goes away by itself. Any other message may have a command to copy.
   const success = $("#toast .ok");
   // The editor's text is saved, so Back shows the job as it is now.
@@ -551,6 +554,7 @@
   function openLog() {
     if ($("[data-deleted]") && !openedDeleted) {
       $("#log")?.replaceChildren();
+      sessionStorage.setItem("belfry-toast", $("#toast").innerHTML);
       return location.reload();
     }
     if ($("#log") === log) return;
