@@ -46,7 +46,7 @@ func Complete(ctx context.Context, grace time.Duration) (_ context.Context, done
 }
 
 // BeginWriting is called before each effect of a change, which must not happen after an error. It is not enough to
-// pass ctx on: Kafka's client sends a cancelled record if that joins the batch of another request.
+// pass ctx on: a caller that goes away between two records would leave half a change.
 func BeginWriting(ctx context.Context) error {
 	stage, inChange := ctx.Value(stageKey{}).(*atomic.Int32)
 	if !inChange || ctx.Err() != nil {

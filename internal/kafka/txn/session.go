@@ -107,7 +107,7 @@ func (s *Session) Commit(ctx context.Context, records []*kgo.Record) (Outcome, e
 }
 
 // Reset ends an empty transaction. After partitions were revoked, the client would otherwise
-// report no further revocation, and abort the next transaction.
+// abort the next transaction.
 func (s *Session) Reset(ctx context.Context) error {
 	if err := s.begin(); err != nil {
 		return err
@@ -140,8 +140,8 @@ func (s *Session) end(ctx context.Context, how kgo.TransactionEndTry) (Outcome, 
 		return Committed, nil
 	}
 
-	// franz-go also reports an abort when a commit got UNKNOWN_SERVER_ERROR, although that may have
-	// taken effect. It then asks for a new epoch, which it does not do after a real abort.
+	// The client does not ask for a new epoch after an abort that the coordinator has confirmed. If it has
+	// asked, the commit may have taken effect.
 	if err != nil || s.guard.inits.Load() > inits {
 		return s.guard.fail(Unknown, fmt.Errorf("ending a transaction: %w", cmp.Or(err, errUnconfirmed)))
 	}
