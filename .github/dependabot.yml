@@ -5,7 +5,7 @@ updates:
     directories: [/, /client, /test/bench/dedupe, /test/bench/river, /test/bench/schedule, /test/harness/otlp/receiver]
     schedule: {interval: weekly}
     groups: {go: {patterns: ["*"]}}
-    # The embedded broker sets kfake's unexported fields. CONTRIBUTING.md says how to update it.
+    # The embedded broker sets kfake's unexported fields. docs/internals/changes.md says how to update it.
     ignore: [{dependency-name: github.com/twmb/franz-go/pkg/kfake}]
   - package-ecosystem: github-actions
     directory: /

@@ -27,7 +27,7 @@ type file struct {
 func (f *file) line(format string, args ...any) { fmt.Fprintf(&f.text, format+"\n", args...) }
 
 func (f *file) fail(at field, advice string) {
-	f.err = errors.Join(f.err, fmt.Errorf("%s.%s %s (see \"Add a field to a job's state\" in CONTRIBUTING.md)", typeName(at.owner), at.Name(), advice))
+	f.err = errors.Join(f.err, fmt.Errorf("%s.%s %s (see \"Add a field to a job's state\" in docs/internals/changes.md)", typeName(at.owner), at.Name(), advice))
 }
 
 // function returns the name of the function that does something to a struct, and has it written once. In

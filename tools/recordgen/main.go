@@ -1,7 +1,7 @@
 // Command recordgen writes the code that follows from the struct tags of Belfry's records: the checks of their bounds,
 // and the copying, packing and clearing of a job's state. Run it with "make generate".
 //
-// CONTRIBUTING.md describes the tags. The code is generated because it runs for each record and each job, where
+// docs/internals/changes.md describes the tags. The code is generated because it runs for each record and each job, where
 // reflection would take several times as long.
 package main
 

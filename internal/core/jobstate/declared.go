@@ -10,7 +10,7 @@ import (
 
 //go:generate go run ../../../tools/recordgen
 
-// The exported functions in this file do to each field what its tags say. CONTRIBUTING.md describes the tags, and
+// The exported functions in this file do to each field what its tags say. docs/internals/changes.md describes the tags, and
 // state_gen.go has the code that follows from them. The unexported methods are the actions that tags name.
 
 // Snapshot returns a copy of st that later Steps do not change.

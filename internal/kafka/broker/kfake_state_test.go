@@ -44,7 +44,7 @@ func TestKfakeIsAsReviewed(t *testing.T) {
 	}
 	want, err := os.ReadFile(file)
 	require.NoError(t, err)
-	require.Equal(t, string(want), got.String(), "kfake has changed: see \"Update kfake\" in CONTRIBUTING.md")
+	require.Equal(t, string(want), got.String(), "kfake has changed: see \"Update kfake\" in docs/internals/changes.md")
 }
 
 func TestFileInterfacesAreThoseOfKfake(t *testing.T) {
