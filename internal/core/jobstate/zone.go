@@ -76,8 +76,22 @@ func (st *JobState) AddPlaceholders(dues []time.Time) {
 // TidyZone is called for a state that was just read. It removes the placeholders, and a Zone that release 0.12 has kept
 // unchanged while it went on deciding.
 func (st *JobState) TidyZone() {
-	st.Recent = slices.DeleteFunc(st.Recent, func(r Summary) bool { return r.Orphaned && r.EndedAt.IsZero() })
-	if !st.Zone.Through.IsZero() && !st.Zone.Through.Equal(st.Through) {
-		st.Zone, st.ZoneChange = Zone{}, nil
+	var lastPlaceholder time.Time
+	for _, r := range st.Recent {
+		if isPlaceholder(r) {
+			lastPlaceholder = instant.Latest(lastPlaceholder, r.Due)
+		}
+	}
+	st.Recent = slices.DeleteFunc(st.Recent, isPlaceholder)
+	written := st.Zone.Through
+	if written.IsZero() || written.Equal(st.Through) {
+		return
+	}
+	st.Zone, st.ZoneChange = Zone{}, nil
+	// An upgrade soon after a rollback: 0.12 has passed over some placeholders, and the others are still decided.
+	if lastPlaceholder.After(st.Through) && !st.Rescheduled.After(written) {
+		st.ZoneChange = &ZoneChange{At: st.Through, Through: st.Through, Shift: st.Through.Sub(lastPlaceholder)}
 	}
 }
+
+func isPlaceholder(r Summary) bool { return r.Orphaned && r.EndedAt.IsZero() }

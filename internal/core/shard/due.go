@@ -146,7 +146,7 @@ func whySkipped(j *store.Job, due time.Time) string {
 	reason := j.Exclusions.Reason(due)
 	dependantsMustSee := reason != "" && j.State.Links != nil
 	switch {
-	case repeatsLocalTime(j, due):
+	case j.RepeatsLocalTime(due):
 		return run.ReasonZoneData
 	case dependantsMustSee:
 		return reason

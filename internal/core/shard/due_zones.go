@@ -79,15 +79,3 @@ func moveSkip(j *store.Job, shift time.Duration) {
 	firstExtra := j.State.Through.Truncate(time.Second).Add(time.Second)
 	j.State.Adjustments.Skip = instant.Latest(skip.Add(-shift), firstExtra).UTC()
 }
-
-// repeatsLocalTime reports whether a due time was decided at an earlier instant, before the time zone data changed. A
-// follower leaves that to the job that it follows, which may have had the new data sooner.
-func repeatsLocalTime(j *store.Job, due time.Time) bool {
-	c := j.State.ZoneChange
-	if c == nil || c.Shift >= 0 || j.Follows() {
-		return false
-	}
-	earlier := due.Add(c.Shift)
-	decided := earlier.After(c.From) && !earlier.After(c.Through)
-	return decided && due.After(c.Through) && j.Schedule.Moves(due, c.Shift)
-}

@@ -65,9 +65,10 @@ import (
 //	moved                                a planned move began a minute ago, and ends in five
 //	stop | expire                        the owner saves the shard; Kafka deletes all events
 //	takeover [compacted] [aside=JOB]     built again from what was committed
-//	zones old|new [release]              the time zone data of the next owner; job … tz=NAME. With
+//	zones old|new|flag [release]         the time zone data of the next owner; job … tz=NAME. With
 //	                                     release, 0.12 has written the states. placeholders JOB prints
-//	                                     what that release passes over after a rollback
+//	                                     what that release passes over after a rollback, and pass-over JOB
+//	                                     lets it reach the first of those
 //	state JOB | timers JOB | wake        asked for, printed; also late_starts
 func TestScenarios(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
@@ -248,6 +249,8 @@ func (p *player) play() {
 		}
 	case "placeholders":
 		p.printPlaceholders(p.subject())
+	case "pass-over":
+		p.passOver(p.subject())
 	case "takeover":
 		p.takeOver()
 	case "state":

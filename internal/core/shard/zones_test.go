@@ -17,12 +17,16 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/time/tzdata"
 )
 
-// useZones chooses the time zone data of the next owner: "old" is that of release 0.12, and "new" the built-in data.
+// useZones chooses the time zone data of the next owner: "old" is that of release 0.12, "new" the built-in data,
+// and "flag" the built-in data through --zones.
 func (p *player) useZones(which string) {
 	p.t.Cleanup(func() { tzdata.Use(tzdata.Data{}) })
 	tzdata.Use(tzdata.Data{})
-	if which == "old" {
+	switch which {
+	case "old":
 		tzdata.Use(tzdata.Previous())
+	case "flag":
+		tzdata.Use(tzdata.BuiltIn())
 	}
 }
 
@@ -43,6 +47,14 @@ func (p *player) printPlaceholders(name string) {
 			p.say("0.12 passes over %s", p.stamp(r.Due))
 		}
 	}
+}
+
+// passOver changes the written state of a job as release 0.12 does at its first placeholder.
+func (p *player) passOver(name string) {
+	st := p.states[name]
+	first := slices.IndexFunc(st.Recent, func(r jobstate.Summary) bool { return r.Due.After(st.Through) })
+	st.Through = st.Recent[first].Due
+	p.states[name], p.unlikeWritten = st, true
 }
 
 // TestEachLocalTimeRunsOnce changes the time zone data back and forth during a day.

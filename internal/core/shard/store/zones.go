@@ -125,6 +125,18 @@ func (s *Store) previousZone(j *Job) *time.Location {
 	return cmp.Or(previous, zone)
 }
 
+// RepeatsLocalTime reports whether a due time was decided at an earlier instant, before the time zone data changed. A
+// follower leaves that to the job that it follows, which may have had the new data sooner.
+func (j *Job) RepeatsLocalTime(due time.Time) bool {
+	c := j.State.ZoneChange
+	if c == nil || c.Shift >= 0 || j.Follows() {
+		return false
+	}
+	earlier := due.Add(c.Shift)
+	decided := earlier.After(c.From) && !earlier.After(c.Through)
+	return decided && due.After(c.Through) && j.Schedule.Moves(due, c.Shift)
+}
+
 // repeatedByRollback returns the due times after Through that release 0.12 has for local times that are decided. It
 // knows nothing of Zone, so after a rollback it would run 09:00 in Vancouver again.
 func (s *Store) repeatedByRollback(j *Job) (dues []time.Time) {
@@ -133,12 +145,15 @@ func (s *Store) repeatedByRollback(j *Job) (dues []time.Time) {
 	}
 	through, previous := j.State.Through, s.previousZone(j)
 	shift := OffsetAt(j.Schedule.Location(), through) - OffsetAt(previous, through)
-	if shift <= 0 || !j.Schedule.MovesWith(shift) {
+	last := j.State.DecidedLocally().Add(shift)
+	if !last.After(through) || !j.Schedule.MovesWith(cmp.Or(shift, last.Sub(through))) {
 		return nil
 	}
-	times, last := j.Schedule.In(previous), j.State.DecidedLocally().Add(shift)
+	times := j.Schedule.In(previous)
 	for due, ok := times.Next(through); ok && !due.After(last); due, ok = times.Next(due) {
-		if times.Moves(due, shift) && !j.State.Knows(run.NewID(j.Name, due, "")) {
+		// With --zones, 0.12 has the same data, and would run what this owner is about to skip.
+		repeats := times.Moves(due, shift) || j.RepeatsLocalTime(due)
+		if repeats && !j.State.Knows(run.NewID(j.Name, due, "")) {
 			dues = append(dues, due)
 		}
 	}
