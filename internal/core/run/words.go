@@ -29,7 +29,7 @@ func (o *Outcome) remarks() (sentences []string) {
 	switch {
 	case o.Remarks.RanToEnd && o.Permanent:
 		sentences = append(sentences, "The script ran to its end, so it is not retried", acceptStep,
-			`To stop at a failed step and get retries, use "set -e", and "set -o pipefail" for pipes`)
+			`To stop at a failed step and get retries, use "set -e", with "set -o pipefail" for pipes and "|| exit" after a list with &&`)
 	case o.Remarks.RanToEnd:
 		sentences = append(sentences, "The script ran to its end", acceptStep)
 	}

@@ -207,8 +207,21 @@ func (p program) hasQuietDiff() bool {
 // probes reports whether p usually asks a question when it stands before &&. Without -p, mkdir takes a lock.
 func (p program) probes() bool {
 	isFlag := strings.HasPrefix(p.name, "$") && len(p.args) == 0
-	if p.usualName() == "mkdir" {
+	switch p.usualName() {
+	case "mkdir":
 		return !p.hasFlag("p") && !p.has("--parents")
+	case "git":
+		return among(p.subcommand(), "rev-parse show-ref")
+	case "curl": // as in: curl -sf -o /dev/null URL && echo up
+		return p.hasFlag("I") || p.has("--head", "/dev/null")
+	case "awk", "gawk", "mawk":
+		return strings.Contains(strings.Join(p.args, " "), "exit")
+	case "openssl":
+		return p.has("-checkend")
+	case "md5sum", "sha1sum", "sha256sum", "sha512sum":
+		return p.has("--status")
+	case "ssh-add":
+		return p.hasFlag("lL")
 	}
 	return isFlag || among(p.usualName(), "ping ping6 nc ncat netcat flock ls stat false")
 }

@@ -13,7 +13,7 @@ import (
 
 // standIns fail as the real programs do when something is missing.
 func standIns() map[string]string {
-	return map[string]string{"git": "exit 1", "ping": "exit 1", "nc": "exit 1", "flock": "exit 1", "pgrep": "exit 2"}
+	return map[string]string{"git": "exit 1", "ping": "exit 1", "nc": "exit 1", "flock": "exit 1", "pgrep": "exit 2", "curl": "exit 7", "openssl": "exit 1", "ssh-add": "exit 2"}
 }
 
 // TestRules has, for each rule, scripts that it must fail, with their failures, and scripts that it must leave green.
@@ -50,10 +50,15 @@ func TestRules(t *testing.T) {
 				"f() { fail 2; }; f && ok":    "1 fail 2",
 				": >a; mkdir -p a/b && ok":    "1 mkdir 1",
 				"missing-program && exec cat": "1 missing-program 127",
+				"git pull && ok":              "1 git pull 1",
+				"curl -sf -o list a && ok":    "1 curl 7",
+				"openssl enc -in a && ok":     "1 openssl 1",
 			},
 			healthy: []string{
 				"fail 2>/dev/null && ok", "(fail && ok) 2>/dev/null", "x=$(fail 2>/dev/null) && ok", "flag=false; $flag && ok", `"${flag:-false}" && ok`,
 				"ping -p 0 db && ok", "echo | nc db 80 && ok", "flock -n 9 && ok", "ls *.csv && ok", "stat x && ok", "false && ok", "mkdir . && ok",
+				"git rev-parse -q --verify a && ok", "curl -sf -o /dev/null a && ok", "curl -sfI a && ok", "echo | awk '{ exit 1 }' && ok",
+				"openssl x509 -checkend 9 && ok", "md5sum -c --status a && ok", "ssh-add -l && ok",
 				"for i in 1; do fail && ok && break; done", "for i in 1; do fail && { ok; continue; }; done", "fail && exit 0",
 				"fail && found=1", "fail && export found=1", "die() { exit 1; }; fail && die", "grep -q x /dev/null && ok",
 				"up() { ping db; }; up && ok", "leads() { if fail; then return 0; fi; return 1; }; leads && ok", "fail && ok || ok",
