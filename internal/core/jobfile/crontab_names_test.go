@@ -23,6 +23,7 @@ func TestCrontabNameHasNoPassword(t *testing.T) {
 		"PGPASSWORD=@@ pg_dump shop", "sudo -u db mysql -p@@", "sh -c 'mysql -p@@ shop'", "sshpass -p @@ ssh -p 22 nas",
 		"curl -u bob:@@ http://shop/", "psql postgres://bob:@@@db/shop", "curl 'http://a/?token=@@&b=c'",
 		`curl -H "Authorization: Bearer @@" http://a/`, "redis-cli -a @@ save",
+		"echo @@ | gpg --passphrase-fd 0 -c dump", "echo '@@' | docker login -u bob --password-stdin",
 	} {
 		name := nameOfLine(t, strings.Replace(command, "@@", "hunter22", 1))
 		require.NotContains(t, name, "hunter", command)

@@ -154,7 +154,7 @@ func (b *Bounded) Finish(o *run.Outcome, now time.Time) {
 	if o.State != run.StateSucceeded {
 		o.StderrLine = o.CauseIn(string(b.stderr.bytes()))
 	} else if o.Status == "" {
-		o.StderrLine = b.firstError.finish(&b.stderr)
+		o.StderrLine = withoutPasswords(b.firstError.finish(&b.stderr))
 	}
 }
 

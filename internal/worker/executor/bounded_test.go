@@ -229,6 +229,7 @@ func TestSuccessKeepsItsFirstError(t *testing.T) {
 		progress + "dump: error: refused\n" + progress:           "dump: error: refused",
 		strings.Repeat(progress, 10) + "dump: error: no newline": "dump: error: no newline",
 		progress + "warning: cannot set the time\n":              "",
+		"error: cannot reach postgres://bob:hunter22@db/shop\n":  "error: cannot reach postgres://bob:***@db/shop",
 	} {
 		b := executor.NewBounded(executor.Limits{}, func(run.Output) {})
 		b.Write(executor.Stdout, []byte("error: only on stdout\n"), time.Time{})

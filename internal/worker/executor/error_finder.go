@@ -2,8 +2,10 @@ package executor
 
 import (
 	"bytes"
+	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/text/redact"
 )
 
 // searchedBytes is how much of the beginning of stderr is searched for an error. That bounds the processor time.
@@ -41,4 +43,12 @@ func (f *errorFinder) finish(end *ring) string {
 	}
 	_, wholeLines, _ := bytes.Cut(end.bytes(), []byte("\n"))
 	return run.ErrorLine(string(wholeLines))
+}
+
+// withoutPasswords masks the passwords in the addresses of a line, because lists of runs show that line.
+func withoutPasswords(line string) string {
+	for _, password := range redact.PasswordsInAddresses(line) {
+		line = strings.ReplaceAll(line, password, "***")
+	}
+	return line
 }

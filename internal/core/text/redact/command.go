@@ -10,6 +10,8 @@ var (
 	// shellWord matches a word with its quoted parts. A quote that is not closed reaches to the end.
 	shellWord  = regexp.MustCompile(`(?:[^\s'";|&\\]|\\.|'[^']*'?|"[^"]*"?)+|[;|&]`)
 	longOption = regexp.MustCompile(`^--?[a-z][a-z_-]+$`)
+	// pipedPassword matches an echo whose words the next program reads as a password.
+	pipedPassword = regexp.MustCompile(`\b(echo|printf) [^|;&$]*(\| *[^|;&]*(--passphrase-fd|--password-stdin|-pass stdin|sudo -S|chpasswd|kinit))`)
 	// credentialHeader matches a header of HTTP up to its value.
 	credentialHeader = regexp.MustCompile(`(?i)^['"]?[\w-]*(authorization|token|api-?key|secret)[\w-]*: *((bearer|basic|token) +)?`)
 )
@@ -40,6 +42,7 @@ func passwordOptions() []passwordOption {
 // WithoutPasswords returns a line for a shell without the passwords that it seems to contain. References such as
 // $PASSWORD stay.
 func WithoutPasswords(line string) string {
+	line = pipedPassword.ReplaceAllString(line, "$1 $2")
 	var result strings.Builder
 	var before []string // the words of the present command
 	end := 0
