@@ -58,8 +58,9 @@ type Sample struct {
 	runnable map[int]int
 	// external has the CPU time of each container.
 	external map[string]time.Duration
-	// largest is the resident memory of the largest group.
-	largest int
+	// largest is the resident memory of the largest group, and free what further commands may use. Both are zero if
+	// the machine's memory is unknown.
+	largest, free job.Size
 }
 
 // Reset forgets which processes are foreign. Call it after a pause, because their IDs may have been reused.
@@ -68,7 +69,7 @@ func (m *Meter) Reset() { m.foreign = nil }
 // Sample reads the commands. now is the worker's monotonic time.
 func (m *Meter) Sample(ctx context.Context, now time.Duration) Sample {
 	s := Sample{at: now, groups: map[int]time.Duration{}, runnable: map[int]int{}, external: map[string]time.Duration{}}
-	self, resident := os.Getpid(), map[int]int{}
+	self, resident, largest := os.Getpid(), map[int]int{}, 0
 	for _, p := range m.ownProcesses(readProcesses(ctx, m.foreign), self) {
 		s.groups[p.group] += p.children
 		if p.pid == self { // its own work is not that of a command
@@ -76,10 +77,16 @@ func (m *Meter) Sample(ctx context.Context, now time.Duration) Sample {
 		}
 		s.groups[p.group] += p.own
 		resident[p.group] += p.resident
-		s.largest = max(s.largest, resident[p.group])
+		largest = max(largest, resident[p.group])
 		for _, thread := range p.runnable {
 			s.runnable[thread] = p.group
 		}
+	}
+	// Some memory stays free for Belfry itself, and for running commands that grow.
+	const keptFree = 0.05
+	total, free := cgroup.Memory("/")
+	if total > 0 {
+		s.free, s.largest = job.Size(max(free-keptFree*total, 0)), job.Size(largest)
 	}
 	ctx, cancel := context.WithTimeout(ctx, executorsWait)
 	defer cancel()
@@ -126,10 +133,7 @@ func (m *Meter) ownProcesses(all []process, self int) (own []process) {
 // thread that is runnable in both samples counts as a whole CPU.
 func (m *Meter) Between(first, second Sample) claim.CPUUse {
 	use := claim.CPUUse{From: first.at, Available: float64(runtime.GOMAXPROCS(0))} // it follows the limit of a container
-	const keptFree = 0.05                                                          // for Belfry itself, and for running commands that grow
-	if total, free := cgroup.Memory("/"); total > 0 {
-		use.FreeMemory, use.Largest = job.Size(max(free-keptFree*total, 0)), job.Size(second.largest)
-	}
+	use.FreeMemory, use.Largest = second.free, second.largest
 	if m.cpus > 0 {
 		use.Available = min(use.Available, m.cpus)
 	}
