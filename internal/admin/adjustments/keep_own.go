@@ -56,7 +56,8 @@ func (w *Writer) keepPause(ctx context.Context, h *Request, q *requests.Draft, j
 	}
 
 	// A deployment that takes longer than planned repeats its command, to move the end of its own pause.
-	repeats := h.Reason != "" && own.note.Reason == h.Reason && own.note.Group == h.Group
+	isIdentified := h.Reason != "" || h.Group != ""
+	repeats := isIdentified && own.note.Reason == h.Reason && own.note.Group == h.Group
 	if repeats && !own.lastsThrough(until) {
 		return true
 	}

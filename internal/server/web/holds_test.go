@@ -91,6 +91,25 @@ func TestPauseOfAGroupLeavesOwnPauses(t *testing.T) {
 	require.Regexp(t, "Resumed 1 of 3 jobs.*pay/a was left out.*pay/b was left out", words(u.agree(asked).one("#toast")))
 }
 
+func TestFormForOneJobAsksAgainAboutANewPause(t *testing.T) {
+	t.Parallel()
+	u := newUpPages(t, payJobs)
+	u.await("/", "are fine")
+	first := u.post("/act", oneJob("pause", "pay/a"))
+	u.agree(first)
+	require.Empty(t, u.agree(first).all("#new-pause"), "a second click")
+	page := u.await("/jobs/pay/a", "unless the pause ends")
+	action, resume := formOf(page.one("button[value=resume]").Parent)
+	resume.Set("action", "resume")
+	change := u.post("/act", oneJob("pause", "pay/a"))
+
+	u.answer(oneJob("pause", "pay/a"), "reason", "keep off")
+	require.Contains(t, words(u.agree(change).one("#new-pause")), "keep off")
+	asked := u.post(action, resume)
+	require.Contains(t, words(asked.one("#new-pause")), "keep off")
+	require.Contains(t, words(u.agree(asked).one("#toast")), "pay/a is resumed")
+}
+
 func TestHeldJobsAreShownAndReleasedTogether(t *testing.T) {
 	t.Parallel()
 	u := newUpPages(t, payJobs)

@@ -122,6 +122,13 @@ func TestBackInTheEditorKeepsAnotherChange(t *testing.T) {
 	p.click("#save")
 	p.waitFor("#conflict")
 	p.forgive("409")
+
+	// Back leads to the text before the refusal, which still has its old version.
+	p.do(chromedp.Evaluate[chromedp.Void](`history.back()`))
+	p.until(`!document.querySelector("#conflict") && document.querySelector("#text")?.value.includes("timeout: 9m")`)
+	p.click("#save")
+	p.waitFor("#conflict")
+	p.forgive("409")
 }
 
 // slowLink returns the address of a proxy that delays each request and each answer by 100 ms.

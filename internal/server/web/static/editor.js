@@ -173,7 +173,9 @@
 
   // Back restores a text that was not saved, as after the browser's error page. The text keeps the version that it
   // came from, so that saving it still finds a change by somebody else. The browser's own restoring would lose that.
-  const key = "belfry-draft " + location.pathname + location.search, seen = text.form.elements.seen;
+  // The answer to a refused Save has the same address but the newer version, so it must not replace that text.
+  const prefix = "unsaved" in text.dataset ? "belfry-refused " : "belfry-draft ";
+  const key = prefix + location.pathname + location.search, seen = text.form.elements.seen;
   const isUnsaved = () => text.value !== text.defaultValue || "unsaved" in text.dataset;
   const cameBack = performance.getEntriesByType("navigation")[0]?.type === "back_forward";
   const draft = new URLSearchParams(cameBack ? sessionStorage.getItem(key) ?? "" : "");

@@ -41,6 +41,8 @@ func Upcoming(compiler *job.Compiler, j *job.Job, holds jobs.Omissions, c view.C
 		row := DueTime{Due: c.Moment(u.At), Note: dueNote(u)}
 		if reason := holds.Reason(u.At, c.Now); reason != "" {
 			row.Note = omissionNote(run.Reason(reason))
+		} else if holds.Indefinite() {
+			row.Note = "skipped, unless the pause ends before"
 		}
 		there := u.At.In(compiled.Location())
 		if here := u.At.In(c.Zone); offsetOf(there) != offsetOf(here) {

@@ -32,6 +32,9 @@ type form struct {
 	group   string    // how the jobs were selected; empty for one job
 	release []string  // the holds that a resume also ends
 
+	// pauseChanged says that the one job has another pause than the reader saw.
+	pauseChanged bool
+
 	overrides []override
 	leftOut   map[string]bool // by the values of targets
 }
@@ -57,7 +60,8 @@ func (s Pages) Act(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	asks := f.confirm >= 0 || f.action.Asks || len(f.targets) > 1 || f.group != "" || len(f.overrides) > 0 || r.PostForm.Has("ask")
-	if asks && f.confirm != len(f.targets) {
+	unconfirmed := asks && f.confirm != len(f.targets)
+	if unconfirmed || f.pauseChanged {
 		s.Show(w, r, rd, http.StatusOK, s.confirmPage(r, rd, &f))
 		return
 	}
@@ -126,6 +130,7 @@ func (s Pages) form(r *http.Request, rd site.Reader) (form, error) {
 		f.release = v["release"]
 	}
 	f.findOverrides(v, rd.Clock)
+	f.pauseChanged = f.replacesUnseenPause(v)
 	if f.action.Name == "pause" && f.hold != "" {
 		f.leftOut = nil // a hold leaves pauses as they are
 	}

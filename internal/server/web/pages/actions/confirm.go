@@ -27,6 +27,8 @@ type confirmBody struct {
 	Lead              string // the sentence above them
 	Holds             []holdBox
 	Dependants        string // which other jobs a pause skips
+	PausedAt          string // identifies the pause of the one job
+	NewPause          string // describes it, if it has changed since the reader was asked
 	Group             string
 	Action            string
 	Field             string // of the targets

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin/adjustments"
@@ -59,6 +60,31 @@ func pausedJobs(f *form, c view.Clock) (all []override) {
 // hasRequestedPause reports whether a job has a pause that a request can end or replace.
 func (t *target) hasRequestedPause() bool {
 	return t.status.Pause != nil && !t.status.Pause.InDefinition
+}
+
+// pausedAt returns the value of the field paused_at, which identifies the pause of a job. It is empty if there is none.
+func (t *target) pausedAt() string {
+	if !t.hasRequestedPause() {
+		return ""
+	}
+	return strconv.FormatInt(t.status.Pause.At.UnixMilli(), 10)
+}
+
+// replacesUnseenPause reports whether a form for one job would end or replace a pause that was made after it was shown.
+func (f *form) replacesUnseenPause(posted url.Values) bool {
+	isPlainPause := f.action.Name == "pause" && f.hold == ""
+	changesPause := isPlainPause || f.action.Name == "resume"
+	if !changesPause || f.group != "" || !posted.Has("paused_at") {
+		return false
+	}
+	t := &f.targets[0]
+	if !t.hasRequestedPause() || t.pausedAt() == posted.Get("paused_at") {
+		return false
+	}
+	// A second click finds the pause that the first has made.
+	p, hasEnd := t.status.Pause, posted.Get("until") != ""
+	repeats := isPlainPause && p.Reason == f.reason && p.Until.IsZero() != hasEnd
+	return !repeats
 }
 
 // pausesToKeep returns the jobs whose pauses a pause of several would replace.
@@ -143,6 +169,10 @@ func (c *call) resume(ctx context.Context, t *target) (report forms.Report, err 
 
 // describePauses adds to the question about a pause or a resume what else it affects.
 func (s Pages) describePauses(ctx context.Context, b *confirmBody, f *form, c view.Clock) {
+	b.PausedAt = f.targets[0].pausedAt()
+	if f.pauseChanged {
+		b.NewPause = f.targets[0].status.Pause.Text(c.Short)
+	}
 	switch f.action.Name {
 	case "resume":
 		if f.group != "" {

@@ -137,7 +137,8 @@ func (s Pages) Job(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 		return site.Frame{}, err
 	}
 	if b.Current {
-		b.Upcoming, b.Links = summary.Upcoming(links.Compiler(), def, row.Omissions, rd.Clock), neighboursOf(links.Graph, def, rd)
+		omissions := append(jobs.Omissions{jobs.OmissionOf(def, row.Paused, row.Adjustments)}, row.Omissions...) // with a pause without an end
+		b.Upcoming, b.Links = summary.Upcoming(links.Compiler(), def, omissions, rd.Clock), neighboursOf(links.Graph, def, rd)
 		markHeld(b.Upcoming, row.NamedHolds)
 		if err := s.addPending(ctx, def.Name, &b, rd.Clock); err != nil {
 			return site.Frame{}, err
