@@ -36,7 +36,7 @@ const chainJobs = `
 // binary finishes it, and then restores a backup that the release has made at that point.
 func TestUpgradeOfAChain(t *testing.T) {
 	t.Parallel()
-	for _, r := range Releases() {
+	for _, r := range sampledReleases() {
 		if !r.Needs {
 			continue
 		}

@@ -42,7 +42,7 @@ calendars:
 func eachReleaseWithHolds(t *testing.T, test func(t *testing.T, c *cluster)) {
 	t.Helper()
 	t.Parallel()
-	for _, r := range Releases() {
+	for _, r := range sampledReleases() {
 		if !r.Holds {
 			continue
 		}

@@ -44,7 +44,7 @@ allow: [127.0.0.1]
 // This tree's binary continues with the same files of hooks and targets.
 func TestUpgradeWithHooks(t *testing.T) {
 	t.Parallel()
-	for _, r := range Releases() {
+	for _, r := range sampledReleases() {
 		if !r.Hooks {
 			continue
 		}

@@ -37,7 +37,7 @@ type timerInfo struct {
 // The hosts keep their join files, and one of them its release.
 func TestUpgradeWithHosts(t *testing.T) {
 	t.Parallel()
-	for _, r := range Releases() {
+	for _, r := range sampledReleases() {
 		if !r.Hosts {
 			continue
 		}

@@ -13,7 +13,7 @@ import (
 func eachReleaseWithNamedHolds(t *testing.T, test func(t *testing.T, old version)) {
 	t.Helper()
 	t.Parallel()
-	for _, r := range Releases() {
+	for _, r := range sampledReleases() {
 		if !r.NamedHolds {
 			continue
 		}

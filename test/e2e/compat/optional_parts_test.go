@@ -15,7 +15,7 @@ import (
 func eachReleaseWithOptionalParts(t *testing.T, test func(t *testing.T, old version)) {
 	t.Helper()
 	t.Parallel()
-	for _, r := range Releases() {
+	for _, r := range sampledReleases() {
 		if !r.OptionalParts {
 			continue
 		}

@@ -31,7 +31,7 @@ const failingTimers = 110
 // a replay that has not started, and a request that no scheduler has read. This tree's binary runs each of them once.
 func TestUpgradeWithParkedRetries(t *testing.T) {
 	t.Parallel()
-	for _, r := range Releases() {
+	for _, r := range sampledReleases() {
 		if !r.EnvFiles {
 			continue
 		}

@@ -67,7 +67,7 @@ func current() version {
 	return version{r, os.Getenv(site.BinaryVariable)}
 }
 
-// sampledReleases returns the releases for the tests of job files: all of them,
+// sampledReleases returns the releases for the tests of one feature: all of them,
 // or only the last one in `make suite NAME=long-sample`.
 func sampledReleases() []Release {
 	if repo.InSample() {

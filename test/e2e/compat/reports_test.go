@@ -17,7 +17,7 @@ const reportedJobs = `
 // an incident that says who was told of which deadline.
 func TestUpgradeWithReports(t *testing.T) {
 	t.Parallel()
-	for _, r := range Releases() {
+	for _, r := range sampledReleases() {
 		if !r.Reports {
 			continue
 		}

@@ -16,7 +16,7 @@ import (
 func eachReleaseWithStalls(t *testing.T, test func(t *testing.T, c *cluster)) {
 	t.Helper()
 	t.Parallel()
-	for _, r := range Releases() {
+	for _, r := range sampledReleases() {
 		if !r.Stalls {
 			continue
 		}

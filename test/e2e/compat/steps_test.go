@@ -10,7 +10,7 @@ import (
 // a deleted job had. The dead letter of that job must stay the deleted job's.
 func TestUpgradeWithSteps(t *testing.T) {
 	t.Parallel()
-	for _, r := range Releases() {
+	for _, r := range sampledReleases() {
 		if !r.Steps {
 			continue
 		}
