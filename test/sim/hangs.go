@@ -96,8 +96,8 @@ func (w *world) hang(o *Overload) *check.Hang {
 	// Each wave of hung runs must become stuck before the next gets its slots, of which there are at least two. The hung
 	// jobs may all be first in line.
 	const measuring = 5 * time.Second
-	waves := time.Duration(1 + o.Hung/2)
-	return &check.Hang{Hangs: isHung, Until: w.real(hangEnds), Stuck: waves*slots.OldAfter + measuring, Burst: slots.BurstWaits}
+	waves := 1 + o.Hung/2
+	return &check.Hang{Hangs: isHung, Until: w.real(hangEnds), Stuck: time.Duration(waves)*slots.OldAfter + measuring, Burst: slots.BurstWaits}
 }
 
 // measureCPUs tells the state after a second what the commands have asked of the worker's two CPUs.

@@ -40,14 +40,14 @@ type ProblemRow struct {
 // ProblemRows returns the problems of a status with their buttons, which lead back to next.
 func ProblemRows(s *site.Env, status *status.Status, rd site.Reader, next string) (rows []ProblemRow) {
 	for _, p := range status.Problems {
-		rows = append(rows, ProblemRow{rd.Clock.Localize(p.Problem), AdviceOf(s, status.Actions.Of(p.Remedy), rd, next)})
+		rows = append(rows, ProblemRow{rd.Clock.Localise(p.Problem), AdviceOf(s, status.Actions.Of(p.Remedy), rd, next)})
 	}
 	return rows
 }
 
 // AdviceOf adds a button for each action that the reader may use. After an action, the reader returns to next.
 func AdviceOf(s *site.Env, given advice.Advice, rd site.Reader, next string) Advice {
-	a := Advice{Text: rd.Clock.Localize(given.Text)}
+	a := Advice{Text: rd.Clock.Localise(given.Text)}
 	for _, action := range given.Actions {
 		b := buttonFor(action, next)
 		allowed := rd.Who.For(b.role).May(b.role) == nil

@@ -18,9 +18,9 @@ type Flash struct {
 }
 
 func (f *Flash) localize(c view.Clock) {
-	f.Text = c.Localize(f.Text)
+	f.Text = c.Localise(f.Text)
 	for i := range f.Details {
-		f.Details[i] = c.Localize(f.Details[i])
+		f.Details[i] = c.Localise(f.Details[i])
 	}
 }
 

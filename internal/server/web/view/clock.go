@@ -157,9 +157,9 @@ func AddDays(at time.Time, n int) time.Time {
 // utcTime matches the times that the messages of commands have, with the word before them.
 var utcTime = regexp.MustCompile(`(\S+ )?(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d)?)(?:Z| UTC)`)
 
-// Localize rewrites the UTC times in a message that commands print too. It leaves what is in quotes or follows
+// Localise rewrites the UTC times in a message that commands print too. It leaves what is in quotes or follows
 // a flag, because that is a command to copy.
-func (c Clock) Localize(message string) string {
+func (c Clock) Localise(message string) string {
 	parts := strings.Split(message, `"`)
 	for i := 0; i < len(parts); i += 2 {
 		parts[i] = utcTime.ReplaceAllStringFunc(parts[i], func(found string) string {

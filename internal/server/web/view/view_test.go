@@ -106,9 +106,9 @@ func TestAddressesInADescriptionAreLinks(t *testing.T) {
 	}
 }
 
-func TestLocalize(t *testing.T) {
+func TestLocalise(t *testing.T) {
 	c := Clock{Zone: time.FixedZone("JST", 9*3600)}
 	require.Equal(t,
 		`a expires at Sat 9 Jan 2027 21:00:00 JST, b on Sat 9 Jan 2027 21:30:00 JST. Run "belfry pause a --until 2027-01-09T12:00:00Z", or add --from 2027-01-09T12:00:00Z`,
-		c.Localize(`a expires at 2027-01-09T12:00:00Z, b on 2027-01-09 12:30 UTC. Run "belfry pause a --until 2027-01-09T12:00:00Z", or add --from 2027-01-09T12:00:00Z`))
+		c.Localise(`a expires at 2027-01-09T12:00:00Z, b on 2027-01-09 12:30 UTC. Run "belfry pause a --until 2027-01-09T12:00:00Z", or add --from 2027-01-09T12:00:00Z`))
 }

@@ -63,7 +63,7 @@ func chainQuestion(o *chains.Options, plan *chains.Plan, c view.Clock) *forms.Qu
 		q.Notes = []string{"There is nothing to run."}
 	}
 	for _, warning := range plan.Warnings {
-		q.Notes = append(q.Notes, "Note that "+c.Localize(warning)+".")
+		q.Notes = append(q.Notes, "Note that "+c.Localise(warning)+".")
 	}
 	return q
 }

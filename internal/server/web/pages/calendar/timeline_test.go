@@ -45,8 +45,9 @@ func TestShortestJobsShareARow(t *testing.T) {
 func TestOnlyRealOverlapsAreMarked(t *testing.T) {
 	start := time.Date(2026, 11, 25, 3, 0, 0, 0, time.UTC)
 	var attempts []history.Attempt
-	for i, seconds := range [][2]time.Duration{{0, 2}, {2, 4}, {5, 9}, {6, 7}, {8, 10}, {10, 11}} {
-		attempts = append(attempts, history.Attempt{Job: fmt.Sprint(i), From: start.Add(seconds[0] * time.Second), To: start.Add(seconds[1] * time.Second)})
+	for i, seconds := range [][2]int{{0, 2}, {2, 4}, {5, 9}, {6, 7}, {8, 10}, {10, 11}} {
+		from, to := time.Duration(seconds[0])*time.Second, time.Duration(seconds[1])*time.Second
+		attempts = append(attempts, history.Attempt{Job: fmt.Sprint(i), From: start.Add(from), To: start.Add(to)})
 	}
 	var beside []string
 	for _, a := range withOverlaps(attempts) {

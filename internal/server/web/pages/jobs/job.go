@@ -144,12 +144,9 @@ func (s Pages) Job(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 			return site.Frame{}, err
 		}
 	}
-	if row.Blocked != nil && row.Blocked.LastLost != "" {
-		lost, err := s.RunIfKept(ctx, row.Blocked.LastLost)
-		if err != nil {
-			return site.Frame{}, err
-		}
-		b.LostToPause = lost.SkippedForPause()
+	b.LostToPause, err = s.lostToPause(ctx, &row)
+	if err != nil {
+		return site.Frame{}, err
 	}
 	if b.Repairs, err = s.offersRepair(ctx, &b); err != nil {
 		return site.Frame{}, err
@@ -242,6 +239,18 @@ func commandLine(command []string) string {
 		words = append(words, w)
 	}
 	return strings.Join(words, " ")
+}
+
+// lostToPause reports whether the last run that a blocked job has lost was skipped because of a pause.
+func (s Pages) lostToPause(ctx context.Context, row *history.JobRow) (bool, error) {
+	if row.Blocked == nil || row.Blocked.LastLost == "" {
+		return false, nil
+	}
+	lost, err := s.RunIfKept(ctx, row.Blocked.LastLost)
+	if err != nil {
+		return false, err
+	}
+	return lost.SkippedForPause(), nil
 }
 
 // ruleRow is a rule of a job's notify.

@@ -71,7 +71,7 @@ func (s Pages) joinedPage(ctx context.Context, rd site.Reader, form url.Values, 
 	for _, h := range registry.Sorted() {
 		row := joinedRowOf(&h, members.FindWorker(h.Name, roster.Members), rd.Clock)
 		problem, _ := registry.Problem(&h, rd.Clock.Now)
-		row.Problem = rd.Clock.Localize(problem)
+		row.Problem = rd.Clock.Localise(problem)
 		b.Rows = append(b.Rows, row)
 	}
 	return page, nil
