@@ -57,13 +57,15 @@ type Filter struct {
 	Since           time.Time
 	// HostChanges selects the audit records that add or remove a host. Only the history applies it.
 	HostChanges bool
+	// AutomaticPauses adds the pauses after failed runs, which only a history has.
+	AutomaticPauses bool
 	// Subject is a search in the names of hosts, workers, tokens and targets, and in the IDs of tokens. Only the history applies it.
 	Subject string
 	paging.Page
 }
 
 // Match reports whether an entry has the job, the author and the time that the
-// filter asks for. It ignores the page, HostChanges and Subject.
+// filter asks for. It ignores the page, and what only the history applies.
 func (f *Filter) Match(e *Entry) bool {
 	hasParts := phrase.HasWords(e.Job, f.JobPart) && phrase.HasWords(e.By, f.ByPart)
 	jobMatches := f.Job == "" || e.Job == f.Job

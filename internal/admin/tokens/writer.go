@@ -33,7 +33,8 @@ func (w *Writer) CreateToken(ctx context.Context, t access.Token) (access.Token,
 		return access.Token{}, "", err
 	}
 	for _, cluster := range t.Scope.Clusters {
-		if err := job.CheckCluster(cluster); err != nil {
+		err := job.CheckCluster(cluster)
+		if err != nil && cluster != "" { // "--cluster ," makes a token for no cluster
 			return access.Token{}, "", change.Invalid("", "clusters", err.Error(), "")
 		}
 	}

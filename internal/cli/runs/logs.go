@@ -78,6 +78,10 @@ func (c *LogsCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	p := &outputPrinter{s: s, json: c.Output == "json", raw: c.Raw}
 	if c.Follow && followable(&r) {
 		_, err = p.follow(ctx, k.Reader, f, c.Attempt)
+		// The run had ended, and the output that it has reported has not come, as when its topic was deleted.
+		if err == nil && r.Ended() && p.chunks == 0 {
+			return c.noOutput(&r)
+		}
 		return err
 	}
 	if r.IsParent() {

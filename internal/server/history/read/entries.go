@@ -35,6 +35,9 @@ func (d *Reader) entries(ctx context.Context, kind model.Kind, f *entries.Filter
 	where.hasWords("lower(job)", f.JobPart)
 	where.hasWords("lower(by)", f.ByPart)
 	where.hasWords(subjectOfEntry, f.Subject)
+	if kind == model.KindAudit && !f.AutomaticPauses { // commands and the API list what Kafka has
+		where.and("(by != 'belfry' OR CAST(body AS TEXT) ->> '$.action' IS NOT ?)", string(audit.JobPauseAfterFailures))
+	}
 	if f.HostChanges {
 		where.and("job = '' AND CAST(body AS TEXT) ->> '$.action' IN (?, ?)", string(audit.HostAdd), string(audit.HostRemove))
 	}

@@ -47,6 +47,7 @@ func (s Pages) Audit(ctx context.Context, r *http.Request, rd site.Reader) (site
 	if b.List.Reordered() {
 		f.Limit = listing.SortedRows
 	}
+	f.AutomaticPauses = true
 	page, err := s.Reader.Audit(ctx, f)
 	if err != nil {
 		return site.Frame{}, fmt.Errorf("reading the audit: %w", err)
