@@ -59,7 +59,8 @@ func (e *LogEnd) Add(o *run.Output) {
 // Reached reports whether r has ended, and the last chunk that it will ever write was added.
 func (e *LogEnd) Reached(r *ledger.Run) bool {
 	last := r.LastToWrite()
-	return r.Ended() && (last == 0 || e.deleted || slices.Contains(e.closed, last))
+	nothingToCome := last == 0 || e.deleted || slices.Contains(e.closed, last)
+	return r.Ended() && nothingToCome
 }
 
 // Missing says in a sentence without a full stop which attempt of an ended run lacks the end of its output. It returns "" if

@@ -227,7 +227,15 @@ func (f *finder) state(ctx context.Context, name string, due time.Time) (*dueSta
 // a due time several. An unfinished run comes first, then a success, then the latest that was not skipped.
 func deciding(rows []history.RunRow, due time.Time) (best *history.RunRow) {
 	rank := func(r *history.RunRow) int {
-		return slices.Index([]bool{r.ID != "" && !r.RunEnded, r.State == run.StateSucceeded || r.Marked, r.State != run.StateSkipped, true}, true)
+		switch {
+		case r.ID != "" && !r.RunEnded:
+			return 0
+		case r.State == run.StateSucceeded || r.Marked:
+			return 1
+		case r.State != run.StateSkipped:
+			return 2
+		}
+		return 3
 	}
 	for i := range rows {
 		r := &rows[i]
