@@ -13,6 +13,7 @@
 //	no_success.go  expect_success_within has passed
 //	done_by.go     done_by has passed, or cannot be met
 //	missed.go      which skipped due times count against the job
+//	missing.go     which due times a job still lacks after it has recovered
 //
 // The evidence is the job's state. After each step, the shard calls Job.Update, which records in that state
 // what has begun to hold, whether or not the job has notify rules. Package notice sends the Conditions

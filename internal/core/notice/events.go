@@ -15,13 +15,16 @@ import (
 // a copy of the Watch from before then.
 func (j Job) Succeeded(a *jobstate.Active, ev *run.Event, before *jobstate.Watch, now time.Time) Result {
 	s := j.sender(now)
+	if j.State.Links != nil && !a.IsChild() && !health.Failing(j.State) {
+		s.forgetWhoWasTold()
+	}
 	if !j.Watched() || a.IsChild() {
 		return s.Result
 	}
 	success := health.AboutEnd(job.WhenSucceeded, a, ev)
 	success.State = run.StateSucceeded
 	ended := before.Open
-	s.StateChanged = len(before.Overdue) > 0 // servers copy that from the state
+	s.StateChanged = s.StateChanged || len(before.Overdue) > 0 // servers copy that from the state
 	if j.State.Watches(a) {
 		s.send(success)
 	}

@@ -146,6 +146,9 @@ func (s *sender) resolve(incidents []jobstate.Incident, success health.Condition
 			success.Since = open.Since
 		}
 	}
+	missing, waiting := health.Missing(s.State, success.Since)
+	success.Missing, success.MissingCut = missing[:min(len(missing), run.MaxMissing)], len(missing) > run.MaxMissing
+	success.Blocks = waiting
 	wanted := s.targetsOf(&success)
 	for _, target := range told {
 		if slices.Contains(wanted, target) {
@@ -158,6 +161,20 @@ func (s *sender) resolve(incidents []jobstate.Incident, success health.Condition
 		success.Muted = wanted
 	}
 	s.write(success)
+}
+
+// forgetWhoWasTold runs when the job is no longer failing. The targets of its failures then take them for resolved, so
+// the dependants that these still block must send their own notices. They get the change with their next answers.
+func (s *sender) forgetWhoWasTold() {
+	for i := range s.State.Links.Results {
+		e := &s.State.Links.Results[i]
+		if e.Result == run.ResultPending || e.Failure == nil || len(e.Failure.Told) == 0 {
+			continue
+		}
+		e.Failure = new(*e.Failure)
+		e.Failure.Told = nil
+		s.StateChanged = true
+	}
 }
 
 // closeIncidents resolves all open incidents of a job that is deleted or has lost its notify rules. No later success

@@ -68,7 +68,11 @@ type Notice struct {
 	// Host is the first host on which a run of a job with each is late or long.
 	Host string `json:"host,omitempty" bound:"maxWho"`
 
-	// Blocks lists the jobs that need a success of the failed run. Failure is the failed run of
+	// Missing, on a recovered notice, has the first due times that the job still lacks. MissingCut says that there are more.
+	Missing    []Missing `json:"missing,omitempty" bound:"run.MaxMissing"`
+	MissingCut bool      `json:"missing_cut,omitzero"`
+
+	// Blocks lists the jobs that need a success of the failed run, or of the missing ones. Failure is the failed run of
 	// another job that this one waits for.
 	Blocks  []string `json:"holds_up,omitempty" bound:"job.MaxDependants,job.MaxName"`
 	Failure *Failure `json:"failure,omitempty"`
@@ -96,6 +100,21 @@ type Notice struct {
 	Error    string `json:"error,omitempty" bound:"maxText"`
 
 	Unknown map[string]any `json:",embed"`
+}
+
+// MaxMissing limits Notice.Missing, so that the notice fits into a line or two of a chat.
+const MaxMissing = 3
+
+// Missing is a due time without a success, or the consecutive ones up to Through.
+type Missing struct {
+	Due     time.Time `json:"due"`
+	Through time.Time `json:"through,omitzero"`
+	Result  Result    `json:"result" bound:"word" doc:"failed, skipped, or pending for a run that is blocked."`
+}
+
+// Covers reports whether due is one of the due times of m.
+func (m Missing) Covers(due time.Time) bool {
+	return due.Equal(m.Due) || Range{From: m.Due, To: m.Through}.Contains(due)
 }
 
 // MaxNoticeDescription is how much of a job's description a notice carries, in bytes. It leaves room for

@@ -41,6 +41,9 @@ func NoticeWordsWith(n *Notice, clock func(time.Time) string) string {
 	if n.TimerKey != "" {
 		text += fmt.Sprintf(". The timer is %q", n.TimerKey)
 	}
+	if len(n.Missing) > 0 {
+		text += ". Still missing: " + missingWords(n, clock)
+	}
 	if len(n.Blocks) > 0 {
 		text += ". This blocks " + JobList(n.Blocks)
 	}
@@ -51,6 +54,25 @@ func NoticeWordsWith(n *Notice, clock func(time.Time) string) string {
 		text += fmt.Sprintf(". This happened %d more times since the last notice", n.Suppressed)
 	}
 	return text + n.Outcome.causeClause(n.Reason)
+}
+
+// missingWords lists the due times that a job still lacks, as in "the run due at 01:00 (failed), and more".
+func missingWords(n *Notice, clock func(time.Time) string) string {
+	var all []string
+	for _, m := range n.Missing {
+		runs, why := "the run due at "+clock(m.Due), string(m.Result)
+		if m.Through.After(m.Due) {
+			runs = "runs due from " + clock(m.Due) + " to " + clock(m.Through)
+		}
+		if m.Result == ResultPending {
+			why = "blocked"
+		}
+		all = append(all, runs+" ("+why+")")
+	}
+	if n.MissingCut {
+		all = append(all, "and more")
+	}
+	return strings.Join(all, ", ")
 }
 
 // ReasonUndelivered begins the reason of the dead letter of a notice. The target follows.

@@ -105,6 +105,12 @@ func (p *player) printNotice(n run.Notice) {
 	if n.LockHolder != "" {
 		add("holder=%s", n.LockHolder)
 	}
+	for _, m := range n.Missing {
+		add("missing=%s:%s", p.stamp(m.Due), m.Result)
+	}
+	if n.MissingCut {
+		add("and more")
+	}
 	if len(n.Blocks) > 0 {
 		add("holds up %s", strings.Join(n.Blocks, ","))
 	}

@@ -111,6 +111,9 @@ func (t *Target) emailOf(notices []run.Notice, outputs mailOutputs, from origin,
 	}
 	named := worst(notices)
 	subject := fmt.Sprintf("[Belfry] %s: %s", truncate(named.Job, maxSubjectJob), strings.ReplaceAll(string(named.When), "_", " "))
+	if len(named.Missing) > 0 {
+		subject += ", but runs are missing"
+	}
 	if len(notices) > 1 {
 		subject += fmt.Sprintf(", and %d more", len(notices)-1)
 	}

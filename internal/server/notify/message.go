@@ -190,7 +190,7 @@ func (t *Target) slack(notices []run.Notice, from origin) ([]request, error) {
 		}
 		n.Outcome = n.Outcome.WithoutOutput()
 		words := inert(escape.Replace(chatWords(&n))) // Mattermost finds a bare @channel
-		fmt.Fprintf(&b, "%s *%s*: %s\n", emoji(n.When), escape.Replace(n.Job), words)
+		fmt.Fprintf(&b, "%s *%s*: %s\n", emoji(&n), escape.Replace(n.Job), words)
 		b.WriteString(inert(escape.Replace(chatAbout(&n))))
 		if href, text := from.link(&n); href != "" {
 			fmt.Fprintf(&b, "<%s|%s>\n", escape.Replace(href), text)
@@ -203,11 +203,13 @@ func (t *Target) slack(notices []run.Notice, from origin) ([]request, error) {
 	return []request{{nil, body}}, err
 }
 
-func emoji(when job.When) string {
+func emoji(n *run.Notice) string {
 	switch {
-	case when.Lasts():
+	case n.When.Lasts():
 		return "❗"
-	case when == job.WhenOutput:
+	case len(n.Missing) > 0:
+		return "⚠️"
+	case n.When == job.WhenOutput:
 		return "📄"
 	}
 	return "✅"

@@ -53,6 +53,9 @@ func Notices(ctx context.Context, s *site.Env, rd site.Reader, name string, reco
 
 func noticeRowOf(n *run.Notice, settled map[string]run.Notice, c view.Clock) Notice {
 	row := Notice{At: c.Moment(n.At), Job: n.Job, Host: n.AboutHost(), Run: n.Run, Mark: WhenMark(n.When), Text: run.NoticeWordsWith(n, c.Short)}
+	if len(n.Missing) > 0 {
+		row.Mark.Tone = view.Late
+	}
 	for _, target := range slices.Sorted(slices.Values(n.To)) {
 		one := delivery{Target: target, Mark: view.Mark{Tone: view.Wait, Word: "sending"}}
 		switch became := settled[target]; became.Type {
