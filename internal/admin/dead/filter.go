@@ -24,7 +24,8 @@ type Filter struct {
 	Reason   string    // a substring; ignores the case of ASCII letters
 	Since    time.Time // written at this time or later
 	Waiting  bool      // only open letters
-	// WithoutDeletedJobs leaves out the failed runs of jobs that no longer exist. It is not sent to a server.
+	// WithoutDeletedJobs leaves out the failed runs of jobs that no longer exist, also if another job has the name now.
+	// It is not sent to a server.
 	WithoutDeletedJobs bool
 	// WithoutMarks allows a backend to leave out the marks, for which it would read the events.
 	WithoutMarks bool

@@ -35,10 +35,14 @@ func mark(ctx context.Context, t *scan.Topics, letters []*letterRef) error {
 	}
 	since = since.Add(-scan.BeforeDue)
 	shards := t.ShardsOfJobs(maps.Keys(s.jobs))
+	s.anyJob = slices.ContainsFunc(letters, (*letterRef).ofDeletedJob)
+	if s.anyJob {
+		shards = t.ShardOf("")
+	}
 	if err := t.SearchSince(ctx, t.Names.Events(), shards, since, s.mayConcern, s.take); err != nil {
 		return fmt.Errorf("reading what became of the dead runs: %w", err)
 	}
-	cut, err := t.Truncated(ctx, shards, since)
+	cut, err := t.Truncated(ctx, t.ShardsOfJobs(maps.Keys(s.jobs)), since)
 	for _, l := range letters {
 		p := topic.Partition(l.job, t.Shards)
 		first, found := s.first[p]
@@ -52,6 +56,8 @@ func mark(ctx context.Context, t *scan.Topics, letters []*letterRef) error {
 // settlements collects what events decide about the dead runs of some jobs.
 type settlements struct {
 	jobs map[string]bool
+	// anyJob says that some of these are deleted. Their runs may have been requeued to any other job.
+	anyJob bool
 	// ledger has the repetitions of dead runs, and the dead runs with their due times. unsettled has all other dead runs.
 	ledger    *ledger.Ledger
 	unsettled map[dueTime][]deadRun
@@ -98,7 +104,8 @@ func (s *settlements) mayConcern(value []byte) bool {
 	}
 	head, unreadable := topic.PeekEvent(value)
 	isReport := head.Is(run.EventClaimed) || head.Is(run.EventStarting) || head.Is(run.EventFinished)
-	return unreadable == nil && !isReport && s.jobs[string(head.Job)]
+	wanted := s.anyJob || s.jobs[string(head.Job)]
+	return unreadable == nil && !isReport && wanted
 }
 
 // beginsAsReport reports whether an encoded event is a worker's report of a claim, a start or an end. These are three of

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin/deletions"
-	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -31,9 +30,23 @@ type letterRef struct {
 	subject run.ID
 	job     string // empty unless the letter is about a run
 	due     time.Time
+	fence   int64
 	marks   ledger.Marks
 	expired bool
+	// jobDeleted is set by findDeletedJobs.
+	jobDeleted bool
 }
+
+// refOf returns a reference to a letter, without its place and its marks.
+func refOf(l *Letter) *letterRef {
+	ref := &letterRef{id: l.ID, at: l.At, subject: l.Subject()}
+	if l.Run != nil {
+		ref.job, ref.due, ref.fence = l.Run.Job, l.Run.Due, l.Run.Fence
+	}
+	return ref
+}
+
+func (l *letterRef) ofDeletedJob() bool { return l.jobDeleted }
 
 // cursor returns the position of the letter in a list that is sorted by time, as Letter.Cursor does.
 func (l *letterRef) cursor() paging.Cursor { return paging.Cursor{Micros: l.at.UnixMicro(), ID: l.id} }
@@ -55,11 +68,13 @@ func Read(ctx context.Context, t *scan.Topics, f Filter) (Page, error) {
 	if err != nil {
 		return Page{}, fmt.Errorf("reading the dead letters: %w", err)
 	}
-	if f.WithoutDeletedJobs {
-		refs, err = withoutDeletedJobs(ctx, t, refs)
-		if err != nil {
+	if f.WithoutDeletedJobs || f.Waiting || !f.WithoutMarks { // mark needs that too
+		if err := findDeletedJobs(ctx, t, refs); err != nil {
 			return Page{}, err
 		}
+	}
+	if f.WithoutDeletedJobs {
+		refs = slices.DeleteFunc(refs, (*letterRef).ofDeletedJob)
 	}
 	if f.Waiting {
 		if err := mark(ctx, t, refs); err != nil {
@@ -116,24 +131,6 @@ func findLetters(ctx context.Context, t *scan.Topics, f *Filter) ([]*letterRef, 
 	return refs, nil
 }
 
-// withoutDeletedJobs removes the letters about runs of jobs that no longer exist.
-func withoutDeletedJobs(ctx context.Context, t *scan.Topics, refs []*letterRef) ([]*letterRef, error) {
-	names := map[string]bool{}
-	for _, l := range refs {
-		if l.job != "" {
-			names[l.job] = true
-		}
-	}
-	stored, err := jobs.DefinitionsOf(ctx, t, slices.Collect(maps.Keys(names)))
-	if err != nil {
-		return nil, err
-	}
-	return slices.DeleteFunc(refs, func(l *letterRef) bool {
-		_, exists := stored[l.job]
-		return l.job != "" && !exists
-	}), nil
-}
-
 // letterIndex collects the letters for a filter.
 type letterIndex struct {
 	names  topic.Names
@@ -163,10 +160,8 @@ func (x *letterIndex) add(place topic.Position, l *Letter) {
 		x.closed[s.Dead] = append(x.closed[s.Dead], s)
 		return
 	}
-	ref := &letterRef{id: l.ID, at: l.At, place: place, matches: x.f.Match(l), subject: l.Subject()}
-	if l.Run != nil {
-		ref.job, ref.due = l.Run.Job, l.Run.Due
-	}
+	ref := refOf(l)
+	ref.place, ref.matches = place, x.f.Match(l)
 	first := x.byID[l.ID]
 	isEarliest := first == nil || l.At.Before(first.at)
 	mayHideOthers := l.Topic != "" // of the letters about one record, the earliest counts even if it does not match

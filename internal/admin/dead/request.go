@@ -86,6 +86,9 @@ func ReadDecisions(ctx context.Context, from runs.Reader, requests []Request, be
 			continue
 		}
 		open[r.Run] = append(open[r.Run], r)
+		if r.Job != r.Letter.Job && filter.Job != "" { // all go to the same job
+			filter.Job = r.Job
+		}
 		if r.Letter.Run.Host != "" {
 			filter.Host = runs.AllHosts
 		}

@@ -17,7 +17,7 @@ type SettleOptions struct {
 	Discard bool
 	// IgnoreNeeds lets the new runs start without their needs.
 	IgnoreNeeds bool
-	// To is the job that gets the timers which have not fired, in place of their own.
+	// To is the job that gets the timers which have not fired and the runs of deleted jobs, in place of their own.
 	To string
 	// DryRun writes nothing. SettleDead then returns the results that it would have, or change.ErrWouldSend.
 	DryRun bool
@@ -35,7 +35,7 @@ func (s *Settled) Why() string {
 	case ok:
 		return refused.Reason
 	case errors.As(s.Err, new(*jobs.NotFoundError)):
-		return "its job has been deleted"
+		return `its job has been deleted. To repeat it under another job, use "belfry dead requeue --to JOB"`
 	case s.Err != nil:
 		return s.Err.Error()
 	}

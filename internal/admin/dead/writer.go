@@ -52,6 +52,8 @@ type settling struct {
 	batches map[string]*requests.TimerBatch
 	// resent has the timers whose letters are requeued.
 	resent map[timer.Name]*run.TimerRequest
+	// moves has the letters about runs of deleted jobs, if they go to another job.
+	moves map[string]*letterRef
 	// pauseChecked has the jobs that warnOfPause has looked at.
 	pauseChecked map[string]bool
 	// cannotClose says that Kafka's ACLs forbid closing the letters without a run.
@@ -85,6 +87,9 @@ func (w *Writer) SettleDead(ctx context.Context, letters []Letter, o SettleOptio
 	}
 	if err == nil && !o.Discard {
 		b.later, err = timers.ReadLaterRequests(ctx, w.author.Topics, failures, o.To)
+	}
+	if err == nil && !o.Discard && o.To != "" {
+		b.moves, err = readMoves(ctx, w.author.Topics, letters, o.To)
 	}
 	if err != nil {
 		return nil, err
@@ -133,19 +138,41 @@ func (b *settling) add(ctx context.Context, l *Letter) (requests.Receipt, error)
 		return b.resendTimer(ctx, l)
 	case l.Run == nil:
 		return refuseLetter(l, "it has neither a run nor a readable request for a timer, so it can only be discarded")
+	case b.moves[l.ID] != nil:
+		return b.moveRun(ctx, l)
 	case b.o.To != "" && b.o.To != l.Job:
-		return refuseLetter(l, "only a timer that has not fired can go to another job")
+		return refuseLetter(l, "only a timer that has not fired, or a run of a deleted job, can go to another job")
 	}
-	r := l.Run
-	return b.addRequest(ctx, requests.Draft{Action: audit.RunRequeue, Dead: r, Request: run.Request{
-		Type: run.RequestRequeue, ID: run.RequeueID(r.ID, l.SkippedRequeues), Once: true, Job: r.Job, Run: r.ID, Due: r.Due, IgnoreNeeds: b.o.IgnoreNeeds,
-	}})
+	return b.addRequest(ctx, b.requeueOf(l.Run, l.SkippedRequeues))
+}
+
+// requeueOf returns the request that repeats a dead run, after so many of its requeues were skipped.
+func (b *settling) requeueOf(r *run.Run, skipped int) requests.Draft {
+	return requests.Draft{Action: audit.RunRequeue, Dead: r, Request: run.Request{
+		Type: run.RequestRequeue, ID: run.RequeueID(r.ID, skipped), Once: true, Job: r.Job, Run: r.ID, Due: r.Due, IgnoreNeeds: b.o.IgnoreNeeds,
+	}}
+}
+
+// moveRun gathers the request that repeats the run of a deleted job under the job that the user has chosen.
+func (b *settling) moveRun(ctx context.Context, l *Letter) (requests.Receipt, error) {
+	q := b.requeueOf(l.Run, b.moves[l.ID].marks.SkippedRequeues)
+	q.Request.Job, q.Moved = b.o.To, true
+	sent, err := b.addRequest(ctx, q)
+	if errors.As(err, new(*jobs.NotFoundError)) {
+		return refuseLetter(l, noSuchJob(b.o.To))
+	}
+	return sent, err
+}
+
+// noSuchJob says that the job to which a letter should go does not exist.
+func noSuchJob(name string) string {
+	return fmt.Sprintf(`there is no job %q; create that job, or choose another with "belfry dead requeue --to JOB"`, name)
 }
 
 // addRequest checks and gathers the request that requeues or discards the run of a letter. For a job with needs or
 // hosts it writes at once, because the checks of that job's next letter must see this request.
 func (b *settling) addRequest(ctx context.Context, q requests.Draft) (requests.Receipt, error) {
-	if q.Dead != nil && q.Dead.TimerKey != "" {
+	if q.Dead != nil && q.Dead.TimerKey != "" && q.Dead.Job == q.Request.Job {
 		q.Batch = b.batches[q.Dead.Job]
 	}
 	j, sent, err := b.sender.Preparer.Complete(ctx, &q)
@@ -159,24 +186,24 @@ func (b *settling) addRequest(ctx context.Context, q requests.Draft) (requests.R
 		err = b.flush(ctx)
 	}
 	sent.Warnings = append(sent.Warnings, b.sender.Stranded(ctx, &q.Request)...)
-	sent.Warnings = append(sent.Warnings, b.warnOfPause(ctx, q.Dead)...)
+	sent.Warnings = append(sent.Warnings, b.warnOfPause(ctx, q.Request.Job, q.Dead)...)
 	return sent, err
 }
 
 // warnOfPause returns a warning if the run of a timer is requeued while its job is paused,
 // because it runs anyway. It warns once for each job. dead may be nil.
-func (b *settling) warnOfPause(ctx context.Context, dead *run.Run) []string {
-	if dead == nil || dead.TimerKey == "" || b.pauseChecked[dead.Job] {
+func (b *settling) warnOfPause(ctx context.Context, name string, dead *run.Run) []string {
+	if dead == nil || dead.TimerKey == "" || b.pauseChecked[name] {
 		return nil
 	}
-	b.pauseChecked[dead.Job] = true
+	b.pauseChecked[name] = true
 	ctx, cancel := context.WithTimeout(ctx, requests.CountWait)
 	defer cancel()
-	st, _ := b.sender.Advisor.State(ctx, dead.Job) // an error only costs the warning
+	st, _ := b.sender.Advisor.State(ctx, name) // an error only costs the warning
 	if !st.Paused {
 		return nil
 	}
-	return []string{dead.Job + " is paused, but its requeued timers run anyway"}
+	return []string{name + " is paused, but its requeued timers run anyway"}
 }
 
 // SameDelivery reports whether a letter is about the same delivery of a webhook as r, which its sender has repeated. Such
@@ -210,7 +237,7 @@ func (b *settling) resendTimer(ctx context.Context, l *Letter) (requests.Receipt
 	case isInvalid:
 		return refuseLetter(l, strings.ReplaceAll(wrong.Problems.Error(), "\n", "; "))
 	case errors.As(err, new(*jobs.NotFoundError)):
-		return refuseLetter(l, fmt.Sprintf(`there is no job %q; create that job, or choose another with "belfry dead requeue --to JOB"`, r.Job))
+		return refuseLetter(l, noSuchJob(r.Job))
 	case err != nil:
 		return requests.Receipt{}, err
 	}
@@ -272,6 +299,9 @@ func (b *settling) readJobs(ctx context.Context, letters []Letter) error {
 	definitions := map[string]topic.Job{}
 	for i := range letters {
 		definitions[letters[i].Job] = topic.Job{}
+	}
+	if b.o.To != "" {
+		definitions[b.o.To] = topic.Job{}
 	}
 	found, err := jobs.DefinitionsOf(ctx, b.author.Topics, slices.Collect(maps.Keys(definitions)))
 	maps.Copy(definitions, found)

@@ -30,7 +30,7 @@ func concernsTimers(c Change) bool {
 	return c.Kind == Removed || c.Kind == Changed && (slices.Contains(c.Fields, "params") || slices.Contains(c.Fields, "timers"))
 }
 
-// StateWarnings returns, by job, what changes would do to pending timers, and that a deletion ends a pause or a hold. These
+// StateWarnings returns, by job, what changes would do to pending timers, and which failures, pauses or holds a deletion drops. These
 // are in the job's state, so comparing definitions does not show them. Every way of editing a job should call it.
 func StateWarnings(ctx context.Context, author *change.Author, changes ...Change) map[string]string {
 	changes = slices.DeleteFunc(slices.Clone(changes), func(c Change) bool { return !concernsTimers(c) })
@@ -42,6 +42,10 @@ func StateWarnings(ctx context.Context, author *change.Author, changes ...Change
 		only = changes[0].Name
 	}
 	stored, errStates := scan.AdvisoryScan(ctx, author.Topics, states.Read, only)
+	var dropped map[string]string
+	if !errors.Is(errStates, scan.ErrAdvisoryTimeout) { // a second read would take as long
+		dropped = droppedFailures(ctx, author, changes, stored.Jobs)
+	}
 	warnings := map[string]string{}
 	for i := range changes {
 		c := &changes[i]
@@ -52,7 +56,7 @@ func StateWarnings(ctx context.Context, author *change.Author, changes ...Change
 			warning = "its pending timers were not checked: " + err.Error()
 		}
 		if c.Kind == Removed {
-			warning = joinWarnings(warning, deletionWarning(new(stored.Jobs[c.Name])))
+			warning = joinWarnings(warning, dropped[c.Name], deletionWarning(new(stored.Jobs[c.Name])))
 		}
 		if warning != "" {
 			warnings[c.Name] = warning

@@ -81,8 +81,11 @@ func About(l *dead.Letter, r Result, what string) Outcome {
 // dead one, such as its parameters or hosts. It is "" if there is nothing.
 func Inherited(r *dead.Request) string {
 	text := ""
+	if r.Run != "" && r.Job != "" && r.Letter.Job != "" && r.Job != r.Letter.Job {
+		text = " of " + r.Job
+	}
 	if r.Decided != nil && r.Decided.Trigger == run.TriggerReplay {
-		text = ", with the definition that it replayed"
+		text += ", with the definition that it replayed"
 	}
 	if len(r.Hosts) > 0 {
 		text += ", only on " + ledger.HostList(r.Hosts)

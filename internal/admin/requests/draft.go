@@ -13,6 +13,7 @@ type Draft struct {
 	Key      string
 	Fields   map[string]any
 	Dead     *run.Run    // the run that the request repeats, if it comes from a dead letter
+	Moved    bool        // Dead is of a deleted job, and the user has chosen the request's job in its place
 	Batch    *TimerBatch // set if it requeues one of many timers
 	Again    bool        // the request was sent before
 	Differs  bool        // that earlier request has asked for something else

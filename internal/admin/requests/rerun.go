@@ -70,6 +70,9 @@ func (p *Preparer) PrepareRerun(ctx context.Context, q *Draft, current *job.Job)
 	if err != nil {
 		return err
 	}
+	if q.Moved { // both were about the deleted job
+		original.Chain, original.Definition = nil, nil
+	}
 	if q.each = current.Each != ""; q.each {
 		r.Hosts = original.Hosts
 	}
@@ -95,7 +98,10 @@ func (p *Preparer) PrepareRerun(ctx context.Context, q *Draft, current *job.Job)
 // and Kafka deletes it sooner than the run. Without it, the result has just the run's parameters if the run is known to have
 // had nothing else of its own, like a scheduled one. Otherwise the error is a *runs.RerunError.
 func (p *Preparer) originalRequest(ctx context.Context, q *Draft, current *job.Job) (run.Request, error) {
-	r := &q.Request
+	r := q.Request
+	if q.Moved {
+		r.Job = q.Dead.Job
+	}
 	if r.Run == run.NewID(r.Job, r.Due, "") {
 		return run.Request{}, nil
 	}

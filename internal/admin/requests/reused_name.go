@@ -3,6 +3,7 @@ package requests
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -14,6 +15,9 @@ import (
 // checks this again, so a state that cannot be read is no error.
 func (p *Preparer) refuseRunOfDeletedJob(ctx context.Context, q *Draft) error {
 	r := &q.Request
+	if q.Moved {
+		return p.checkMove(ctx, q.Dead)
+	}
 	created := p.creationOf(ctx, r.Job)
 	var owned bool
 	switch {
@@ -32,7 +36,17 @@ func (p *Preparer) refuseRunOfDeletedJob(ctx context.Context, q *Draft) error {
 	if owned {
 		return nil
 	}
-	return &runs.RerunError{Run: r.Run, Reason: `its job was deleted, and the present job with this name is another one. To start that job, use "belfry run"`}
+	return &runs.RerunError{Run: r.Run, Reason: fmt.Sprintf(`its job was deleted, and the present job with this name is another one. `+
+		`To start that job, use "belfry run". To give it this run's work, use "belfry dead requeue %.8s --to %s"`, r.Run, r.Job)}
+}
+
+// checkMove returns a *runs.RerunError unless the principal may give the run of a deleted job to another job. That job gets
+// the run's parameters, so the principal's scope must cover the definition that the run had.
+func (p *Preparer) checkMove(ctx context.Context, dead *run.Run) error {
+	if p.runs.CoversOrphan(ctx, p.author.Who, dead.Job, dead.ID) {
+		return nil
+	}
+	return &runs.RerunError{Run: dead.ID, Denied: true, Reason: "its deleted job was outside of your scope"}
 }
 
 // creationOf returns when the present job of that name was created, which tells its runs from those of a deleted namesake.

@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/advice"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
@@ -111,7 +112,7 @@ func troubleOf(ctx context.Context, from Reader, j *jobs.JobState, c Condition, 
 	case ConditionLate:
 		t.Why = WhyLate(j)
 	case ConditionFailing:
-		page, err := from.DeadLetters(ctx, dead.Filter{Job: t.Job, OnlyRuns: true, WithoutMarks: true, Page: paging.Page{Limit: 1}})
+		page, err := lastFailure(ctx, from, j)
 		if err != nil {
 			return t, fmt.Errorf("reading why %s fails: %w", t.Job, err)
 		}
@@ -190,4 +191,19 @@ func addNotes(v *Survey, s *Status) {
 	}
 	s.Held, s.Counts.Held, s.Counts.Forgotten = v.Held.Groups(), v.Held.Jobs, v.Held.Forgotten
 	s.RetryError = runs.CommonRetryError(v.Retries, v.Facts.Now)
+}
+
+// lastFailure returns a page with the latest dead letter of a failing job. A run of a deleted job of the same name may have
+// failed later. Leaving those out costs a read of the job's state, so that is only done if the job does not know the letter.
+func lastFailure(ctx context.Context, from Reader, j *jobs.JobState) (dead.Page, error) {
+	f := dead.Filter{Job: j.Job.Job.Name, OnlyRuns: true, WithoutMarks: true, Page: paging.Page{Limit: 1}}
+	page, err := from.DeadLetters(ctx, f)
+	if err != nil || len(page.Letters) == 0 {
+		return page, err
+	}
+	if slices.ContainsFunc(j.FailuresInRow, func(r jobstate.Summary) bool { return r.ID == page.Letters[0].Subject() }) {
+		return page, nil
+	}
+	f.WithoutDeletedJobs = true
+	return from.DeadLetters(ctx, f)
 }

@@ -66,7 +66,7 @@ func (s *Source) apply(ctx context.Context, set jobfile.Set, skipped []Skipped, 
 	}
 	s.recalls.Go(func() { s.warnOfOldRuns(ctx, changes) })
 	for name, warning := range timers {
-		s.log.Warn("a job change affects pending timers. Check them with belfry timer list", "job", name, "what", warning)
+		s.log.Warn("a job change affects pending timers or failed runs. Check them with belfry timer list and belfry dead list", "job", name, "what", warning)
 	}
 	s.applied = origins
 	s.metrics.writes.Add(float64(len(changes)))

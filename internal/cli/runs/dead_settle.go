@@ -23,7 +23,7 @@ import (
 type deadRequeueCmd struct {
 	deadRuns
 	Again bool   `help:"Requeue the runs with these IDs even if they were already requeued or discarded, or their timers have since been changed." xor:"again"`
-	To    string `placeholder:"JOB" help:"Recreate refused or deleted timers on this job instead of their original one, for example after a rename." xor:"again"`
+	To    string `placeholder:"JOB" help:"Give the failed runs of a deleted job, and refused or deleted timers, to this job, for example after a rename." xor:"again"`
 
 	ResendTimers bool `help:"Also recreate the jobs' timers that could not be set or were deleted with the job. --to and --timer-key imply this."`
 	IgnoreNeeds  bool `help:"Do not wait for the jobs that it depends on. The values that they usually pass to it (outputs) are not set."`

@@ -46,7 +46,7 @@ type bulkInput struct {
 	Body struct {
 		Runs    []string   `json:"runs,omitempty" maxItems:"1000" doc:"IDs of dead runs. Alternatively, use the filter fields."`
 		Letters []string   `json:"letters,omitempty" maxItems:"1000" doc:"IDs of dead letters, as an alternative to runs. A dead letter need not have a run. The response lists each in asked or refused, in the same order."`
-		To      string     `json:"to,omitempty" maxLength:"200" doc:"For a requeue, the job that gets the timers which have not fired."`
+		To      string     `json:"to,omitempty" maxLength:"200" doc:"For a requeue, the job that gets the runs of deleted jobs, and the timers which have not fired."`
 		Job     *string    `json:"job,omitempty" maxLength:"200" doc:"Dead runs of this job."`
 		Cluster *string    `json:"cluster,omitempty" maxLength:"100" doc:"Dead runs of this cluster."`
 		Reason  *string    `json:"reason,omitempty" maxLength:"200" doc:"Runs that failed for this reason."`

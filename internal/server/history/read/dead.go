@@ -101,6 +101,11 @@ const (
 		AND NOT EXISTS (SELECT 1 FROM runs WHERE run = d.run) AND NOT ` + settled + ")"
 )
 
+// ofNamesake is the condition that a letter d about a run is of a deleted job whose name another has taken. It is the
+// negation of run.Creation.Owns. Most names had no run before their job, and their letters need not be decoded.
+const ofNamesake = `EXISTS (SELECT 1 FROM creations c WHERE c.name = d.job AND (c.fence > 0 OR d.at < c.at)
+	AND coalesce(nullif(json_extract(CAST(d.body AS TEXT), '$.run_record.fence'), 0) <= c.fence, d.at < c.at))`
+
 func deadConditions(f *dead.Filter) *conditions {
 	where := &conditions{}
 	where.equal("d.job", f.Job)
@@ -119,7 +124,7 @@ func deadConditions(f *dead.Filter) *conditions {
 		where.and("instr(lower(d.reason), lower(?)) > 0", f.Reason)
 	}
 	if f.WithoutDeletedJobs {
-		where.and("(+d.run IS NULL OR EXISTS (SELECT 1 FROM jobs j WHERE j.name = d.job AND j.digest IS NOT NULL))")
+		where.and("(+d.run IS NULL OR EXISTS (SELECT 1 FROM jobs j WHERE j.name = d.job AND j.digest IS NOT NULL) AND NOT " + ofNamesake + ")")
 	}
 	where.and("d.at >= ?", model.Micros(f.Since))
 	if f.Waiting {

@@ -19,7 +19,7 @@ func (s Pages) offersRepair(ctx context.Context, b *jobBody) (bool, error) {
 	if !b.Operates || !dueTimesMatter {
 		return false, nil
 	}
-	letter, err := s.Reader.DeadLetters(ctx, dead.Filter{Job: def.Name, OnlyRuns: true, Waiting: true, Page: paging.Page{Limit: 1}})
+	letter, err := s.Reader.DeadLetters(ctx, dead.Filter{Job: def.Name, OnlyRuns: true, Waiting: true, WithoutDeletedJobs: true, Page: paging.Page{Limit: 1}})
 	return b.Row.FailuresInRow > 0 || b.Row.Blocked != nil || len(letter.Letters) > 0, err
 }
 

@@ -221,7 +221,7 @@ func (s Pages) addCause(ctx context.Context, rd site.Reader, t *problemJob, j *h
 		return err
 	}
 	t.Since, t.Why = rd.Clock.Moment(j.LastSuccess), failingWhy(j)
-	letters, err := s.Reader.DeadLetters(ctx, dead.Filter{Job: t.Name, OnlyRuns: true, Page: paging.Page{Limit: 1}})
+	letters, err := s.Reader.DeadLetters(ctx, dead.Filter{Job: t.Name, OnlyRuns: true, WithoutDeletedJobs: true, Page: paging.Page{Limit: 1}})
 	if err != nil {
 		return fmt.Errorf("reading why %s fails: %w", t.Name, err)
 	}
