@@ -88,7 +88,7 @@ func TestChainLeadsToTheFailure(t *testing.T) {
 	report := b.waits("report", needOf(load, run.ResultPending, &passed), run.NeedStatus{Job: "removed", Result: run.ResultNone, Verdict: run.VerdictWait})
 
 	c := b.chain(report)
-	require.Equal(t, "report waits (besides audit) for load, which waits for extract, which failed at 9m0s: no", c.Sentence)
+	require.Equal(t, "report waits for load, which waits for extract, which failed at 9m0s: no. report also waits for audit", c.Sentence)
 	require.Equal(t, b.ago(-60), c.Until)
 	require.Len(t, c.Steps, 3)
 	require.Contains(t, c.Steps[1], "belfry dead requeue "+string(extract.ID[:8]))

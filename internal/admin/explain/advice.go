@@ -36,6 +36,10 @@ type adviceFacts struct {
 	objection advice.Advice
 	// origins are the jobs with which a run of its pipeline must begin.
 	origins []string
+	// fork is the first job of the chain that is blocked by several of its needs, or "". forkSince is the earliest due time
+	// that is in the way of those which the chain does not follow.
+	fork      string
+	forkSince time.Time
 	// hostsGone says that the hosts on which it has failed were removed, so that nothing can run it again.
 	hostsGone bool
 }
@@ -46,7 +50,7 @@ func (c *Chain) gather(ctx context.Context, from admin.Reader, held, cause *ledg
 	f, last := &c.facts, &c.Blockers[len(c.Blockers)-1]
 	f.requested = held.Trigger == run.TriggerManual
 	if held.Ended() {
-		if c.Repeat, _, err = repeatOf(ctx, from, c.Job, c.Due); err != nil {
+		if c.Repeat, _, err = repeatOf(ctx, from, c.Job, c.Due, held.EndedAt); err != nil {
 			return err
 		}
 		f.lost = held.LostToNeeds() && !f.requested && held.DiscardedAt.IsZero()
@@ -73,7 +77,7 @@ func (c *Chain) gather(ctx context.Context, from admin.Reader, held, cause *ledg
 		return nil
 	}
 	var outputs map[string]string
-	if last.Repeat, outputs, err = repeatOf(ctx, from, last.Job, due); last.Repeat != nil && last.Repeat.Succeeded {
+	if last.Repeat, outputs, err = repeatOf(ctx, from, last.Job, due, last.failedAt()); last.Repeat != nil && last.Repeat.Succeeded {
 		f.lacking = slices.DeleteFunc(slices.Clone(f.outputs), func(name string) bool { _, ok := outputs[name]; return ok })
 	}
 	return err
@@ -190,23 +194,34 @@ func dueTimesAmong(j *jobs.JobStatus, jobs *job.Graph) (times needs.DueTimes) {
 }
 
 // repeatOf looks for another run of a job's due time, so that the advice does not suggest repeating it twice.
-// It returns an unfinished one, or else the latest success with its outputs, or nil.
-func repeatOf(ctx context.Context, from admin.Reader, name string, due time.Time) (found *Repeat, outputs map[string]string, err error) {
+// It returns an unfinished one, or else the latest success with its outputs, or nil. A success only counts if it came after
+// the given time: a failed recomputation is not made up for by the run whose result it was meant to replace.
+func repeatOf(ctx context.Context, from admin.Reader, name string, due, after time.Time) (found *Repeat, outputs map[string]string, err error) {
 	list, err := from.Runs(ctx, runs.Filter{Job: name, Since: due})
-	var ended time.Time
 	for i := range list.Runs {
 		switch r := &list.Runs[i]; {
-		case !r.Due.Equal(due):
+		case !r.Due.Equal(due), r.OtherParams, r.Orphaned:
 		case !r.Ended():
 			return &Repeat{Run: r.ID}, nil, err
-		case (r.State == run.StateSucceeded || r.Marked != nil) && r.EndedAt.After(ended):
-			found, outputs, ended = &Repeat{Run: r.ID, Succeeded: true}, r.Outputs(), r.EndedAt
+		case hasSucceeded(r) && resultAt(r).After(after):
+			found, outputs, after = &Repeat{Run: r.ID, Succeeded: true}, r.Outputs(), resultAt(r)
 		}
 	}
 	if errors.As(err, new(*jobs.NotFoundError)) {
 		err = nil
 	}
 	return found, outputs, err
+}
+
+// failedAt returns when the upstream run has failed or was skipped, or zero if it has not or that is unknown.
+func (b *Blocker) failedAt() time.Time {
+	switch {
+	case b.Result != run.ResultFailed && b.Result != run.ResultSkipped:
+		return time.Time{}
+	case b.EndedAt.IsZero() && b.Failure != nil:
+		return b.Failure.At
+	}
+	return b.EndedAt
 }
 
 // skipped reports whether a run of the chain was already skipped because of its dependency.

@@ -81,6 +81,9 @@ func (c *Chain) repairSpec(b *Blocker) chain.Spec {
 		name, _ = c.dependant(len(c.Blockers) - 1)
 	}
 	since := instant.Earliest(c.facts.period.From, c.Due) // a stand-in is due later
+	if f := &c.facts; f.fork != "" {                      // a repair of a blocked job begins with all that it waits for
+		name, since = f.fork, instant.Sooner(since, f.forkSince)
+	}
 	return chain.Spec{Kind: chain.Repair, Jobs: []string{name}, From: since}
 }
 

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // MaxBlockers is how many jobs FollowChain follows.
@@ -91,6 +93,7 @@ func (c *Chain) follow(ctx context.Context, from admin.Reader, r *ledger.Run) (*
 			return r, err
 		}
 		b := blockerOf(r, unmet)
+		c.facts.noteOtherBlockers(r, unmet[1:])
 		past := b.Job == r.Job                                  // depends_on_past, which is no cycle
 		if f := b.Failure; past && f != nil && f.Job == b.Job { // however many due times wait in between
 			b.Run, b.Due, b.Result = f.Run, f.Due, run.ResultFailed
@@ -109,6 +112,20 @@ func (c *Chain) follow(ctx context.Context, from admin.Reader, r *ledger.Run) (*
 		path = append(path, b.Job)
 	}
 	return r, nil
+}
+
+// noteOtherBlockers records the needs that also block r, so that the suggested repair covers them too.
+func (f *adviceFacts) noteOtherBlockers(r *ledger.Run, others []run.NeedStatus) {
+	for _, need := range others {
+		if need.Job == "" || !need.Blocked {
+			continue
+		}
+		f.fork = cmp.Or(f.fork, r.Job)
+		f.forkSince = instant.Sooner(f.forkSince, need.Due)
+		if need.Failure != nil {
+			f.forkSince = instant.Sooner(f.forkSince, need.Failure.Due)
+		}
+	}
 }
 
 // dependant returns the job and the due time that the blocker with index i holds up: the

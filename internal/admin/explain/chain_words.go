@@ -36,6 +36,22 @@ func (c *Chain) Text(clock func(time.Time) string) string {
 	if len(c.Blockers) == 0 {
 		return ""
 	}
+	text := c.pathText(clock)
+	for i := range c.Blockers {
+		name, _ := c.dependant(i)
+		var others []string
+		for _, other := range c.Blockers[i].Others {
+			others = append(others, waits.NeedName(name, other))
+		}
+		if len(others) > 0 {
+			text += ". " + name + " also waits for " + run.JobList(others)
+		}
+	}
+	return text
+}
+
+// pathText returns the sentence that leads from the held run to the cause.
+func (c *Chain) pathText(clock func(time.Time) string) string {
 	var steps []string
 	for i := range c.Blockers {
 		name, due := c.dependant(i)
@@ -77,10 +93,6 @@ func (b *Blocker) step(dependant string, due time.Time, clock func(time.Time) st
 	} else if b.Due.After(due) && !due.IsZero() {
 		name += " (its run of " + clock(b.Due) + " replaces a missed run)"
 	}
-	var others []string
-	for _, other := range b.Others {
-		others = append(others, waits.NeedName(dependant, other))
-	}
 	switch {
 	case b.Skip == run.ReasonMissingOutput:
 		return "was skipped because its command uses a missing output of " + name
@@ -92,8 +104,6 @@ func (b *Blocker) step(dependant string, due time.Time, clock func(time.Time) st
 		return "was skipped because it runs only after a failure of " + name
 	case b.Skip != "":
 		return "was skipped because of " + name
-	case len(b.Others) > 0:
-		return "waits (besides " + run.JobList(others) + ") for " + name
 	}
 	return "waits for " + name
 }
@@ -131,7 +141,7 @@ func (b *Blocker) cause(clock func(time.Time) string) string {
 	case run.ResultUnknown:
 		return "has no recorded result for that time"
 	case run.ResultNone:
-		return "has no recorded due time that early"
+		return "has no run for that time or an earlier one, as when a job is new"
 	case run.ResultNoJob:
 		return "does not exist"
 	case run.ResultRefused:

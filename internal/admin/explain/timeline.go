@@ -32,7 +32,7 @@ func Timeline(r *ledger.Run, span func(time.Duration) string) []Step {
 	}
 	for _, n := range r.Notes {
 		nextAttemptTells := n.Type == run.EventRetrying && n.Attempt < len(r.Attempts)
-		needsTell := n.Type == run.EventDeferred && n.Reason == run.ReasonNeeds
+		needsTell := beginsWait(n)
 		wasOnTime := n.Type == run.EventClockSetBack && n.Reason == run.ClockWasBehind
 		if !nextAttemptTells && !needsTell && !wasOnTime {
 			all = append(all, Step{At: n.At, Event: n.Type, Title: noteWord(n.Type), Detail: noteText(n)})
@@ -56,12 +56,19 @@ func attemptSteps(r *ledger.Run, a *ledger.Attempt, span func(time.Duration) str
 		started.Title, started.Detail = "began", runs.HostsText(len(r.Hosts))
 		return []Step{started}
 	}
-	if late, ok := a.Lateness(); ok {
+	late, hasStarted := a.Lateness()
+	if hasStarted {
 		started.Detail = LatenessText(late, span)
 	}
 	scheduled := Step{At: a.EnqueuedAt, Event: run.EventEnqueued, Title: "scheduled"}
 	if wait := a.NotBefore.Sub(r.Due); wait >= time.Millisecond {
 		scheduled.Detail = "to start " + span(wait) + " after the due time"
+		if a.Number == 1 && len(r.Needs) > 0 && !r.Trigger.Repeats() {
+			scheduled.Detail += ", having waited for its dependencies"
+		}
+		if hasStarted { // "52ms late" would contradict the line before
+			started.Detail = span(max(late, 0)) + " after the planned start"
+		}
 	}
 	all := []Step{scheduled, {At: a.ClaimedAt, Event: run.EventClaimed, Title: "assigned", Detail: "to worker " + a.Worker}, started}
 	if a.Outcome != nil {

@@ -54,6 +54,25 @@ func followChain(ctx context.Context, from admin.Reader, v *verdict, zone *time.
 	return err
 }
 
+// findLastNeeds sets the WaitedFor of v.
+func findLastNeeds(ctx context.Context, from admin.Reader, v *verdict, zone *time.Location) (err error) {
+	if v.Entry.Run != nil {
+		v.WaitedFor, err = explain.LastNeeds(ctx, from, v.Entry.Run, cmdutil.ClockIn(zone), render.Span)
+	}
+	return err
+}
+
+// printTakeOver says which backfill or repair has included a run that was already waiting. The run only has the ID of
+// its job's part, which a repair does not print, so this looks for the chain while Kafka has its requests.
+func printTakeOver(ctx context.Context, s *cmdutil.Session, from admin.Inspector, backfill string) {
+	status, err := from.Chain(ctx, backfill)
+	if err != nil {
+		s.Printf("  the run was already waiting when a backfill or a repair included its due time\n")
+		return
+	}
+	s.Printf("  the run was already waiting when the %s %.8s included its due time\n", status.Kind, status.ID)
+}
+
 func printChain(s *cmdutil.Session, c *explain.ExplainedChain, zone *time.Location) {
 	s.Printf("  %s\n", render.OneLine(c.Sentence))
 	if !c.Until.IsZero() {

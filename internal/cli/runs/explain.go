@@ -37,7 +37,7 @@ type ExplainCmd struct {
 func (ExplainCmd) Help() string {
 	return "Lists each due time with its run, or with the reason why there is none. A run that has not started says what it waits for. " +
 		"If a run waits for its dependencies or was skipped because of one, explain follows the chain to the cause and says what you can do. " +
-		"In a list, it does so for the latest such run.\n\nExamples:\n\n    belfry explain backup\n    belfry explain 3f9a2c41\n" +
+		"In a list, it does so for the latest such run. For one run that its dependencies have delayed, it names the one that came last.\n\nExamples:\n\n    belfry explain backup\n    belfry explain 3f9a2c41\n" +
 		"    belfry explain backup --at 03:00\n    belfry explain backup --since 168h -o json"
 }
 
@@ -72,6 +72,8 @@ type verdict struct {
 	Hosts []waits.WaitingRun `json:"hosts,omitempty"`
 	// Chain is set if explain has followed the needs of the run.
 	Chain *explain.ExplainedChain `json:"chain,omitempty"`
+	// WaitedFor is set if a single due time is explained, and its needs have delayed its run.
+	WaitedFor []explain.LastNeed `json:"waited_for,omitempty"`
 }
 
 // state returns the exact verdict for a pipe, and its everyday word for people.
@@ -118,24 +120,28 @@ func (c *ExplainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if x.Invalid != "" {
 		s.Note("the job's definition is invalid, so its due times are unknown: %s", x.Invalid)
 	}
+	shown := s.ShownZone(zone)
+	if c.At != "" { // the answer is in the zone of the question
+		shown = zone
+	}
 	for _, r := range x.Refused {
-		s.Note("request %s (%s, by %s at %s) was refused: %s", r.Request, r.Type, render.OrDash(r.AskedBy), render.When(r.At), run.Words(r.Reason))
+		s.Note("request %s (%s, by %s at %s) was refused: %s", r.Request, r.Type, render.OrDash(r.AskedBy), render.WhenIn(r.At, shown), run.Words(r.Reason))
 	}
 	if x.Aside != "" {
 		s.Note("%s", cmdutil.SetAside(c.Job, x.Aside))
 	}
 	noteAction(s, &x)
 	noteLostCommands(ctx, s, k.Reader, &x)
-	if err := notePause(ctx, s, k.Reader, &x, s.ShownZone(zone)); err != nil {
+	if err := notePause(ctx, s, k.Reader, &x, shown); err != nil {
 		return err
 	}
 	if c.At != "" {
 		return c.explainOne(ctx, s, k.Reader, &x, at.In(zone))
 	}
-	if err := c.explainAll(ctx, s, k.Reader, &x, s.ShownZone(zone)); err != nil {
+	if err := c.explainAll(ctx, s, k.Reader, &x, shown); err != nil {
 		return err
 	}
-	if now.In(zone).Format("-0700") != now.In(s.ShownZone(zone)).Format("-0700") {
+	if now.In(zone).Format("-0700") != now.In(shown).Format("-0700") {
 		s.Note("times are local; the job's schedule and --at use %s", zone)
 	}
 	return noteEarlierBlocked(ctx, s, k.Reader, &x, since)
@@ -379,7 +385,7 @@ func verdictRow(v *verdict, zone *time.Location) []any {
 }
 
 // explainOne prints everything about the requested due time. All times get the zone of local.
-func (c *ExplainCmd) explainOne(ctx context.Context, s *cmdutil.Session, from admin.Reader, x *verdicts.Explained, local time.Time) error {
+func (c *ExplainCmd) explainOne(ctx context.Context, s *cmdutil.Session, from admin.Inspector, x *verdicts.Explained, local time.Time) error {
 	verdicts := worded(x, local.Location())
 	if len(verdicts) == 0 {
 		neighbour := ""
@@ -390,6 +396,9 @@ func (c *ExplainCmd) explainOne(ctx context.Context, s *cmdutil.Session, from ad
 	}
 	for i := range verdicts {
 		if err := followChain(ctx, from, &verdicts[i], local.Location()); err != nil {
+			return err
+		}
+		if err := findLastNeeds(ctx, from, &verdicts[i], local.Location()); err != nil {
 			return err
 		}
 	}
@@ -407,6 +416,9 @@ func (c *ExplainCmd) explainOne(ctx context.Context, s *cmdutil.Session, from ad
 		} else if v.Why != "" {
 			s.Printf("  %s\n", v.Why)
 		}
+		for _, need := range v.WaitedFor {
+			s.Printf("  %s\n", render.OneLine(need.Text))
+		}
 		if v.DoubleStart != "" {
 			s.Printf("  warning: %s\n", v.DoubleStart)
 		}
@@ -421,7 +433,7 @@ func (c *ExplainCmd) explainOne(ctx context.Context, s *cmdutil.Session, from ad
 			s.Printf("  run %s (%s) on %s\n", v.Entry.Run.ID, render.OrDash(string(v.Entry.Run.Trigger)), render.OrDash(v.Entry.Run.Cluster))
 			printRunValues(s, v.Entry.Run)
 			if r := v.Entry.Run; r.Backfill != "" && r.Trigger != run.TriggerBackfill {
-				s.Printf("  adopted by backfill %s while it waited\n", r.Backfill)
+				printTakeOver(ctx, s, from, r.Backfill)
 			}
 			if r := v.Entry.Run; r.IsChild() {
 				s.Printf("  the part of run %s on host %s\n", render.Short(r.Parent), r.Host)

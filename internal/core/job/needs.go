@@ -99,8 +99,10 @@ func (c *Checker) needs(j *Job) {
 		switch {
 		case need.Job == "":
 			c.fail(field, "is missing", "the name of another job")
+		case strings.Contains(need.Job, "*"):
+			c.fail(field, "a dependency cannot be a pattern", "list each job by its name")
 		case !OnlyAlphanumeric(need.Job, "._-/"):
-			c.fail(field, Quote(need.Job)+" is not a valid job name", "")
+			c.fail(field, "the value is not a valid job name", "a name has only letters, digits and . _ - /")
 		case need.Job == j.Name:
 			c.fail(field, "a job cannot need itself", "depends_on_past: true makes a due time wait until the previous one has succeeded")
 		case slices.ContainsFunc(j.Needs[:i], func(n Need) bool { return n.Job == need.Job }):

@@ -35,6 +35,7 @@ func TestBadNeedsAreRefused(t *testing.T) {
 		"needs: [a]":                        "4:13: needs[0].job: a job cannot need itself",
 		"needs: [b, {job: b, on: failure}]": `4:22: needs[1].job: names "b" twice`,
 		"needs: [{on: failure}]":            "needs[0].job: is missing",
+		"needs: ['extract/*']":              "a dependency cannot be a pattern",
 		"needs: ['b, c']":                   "is not a valid job name",
 		"needs: [[b]]":                      "needs[0]: expected a mapping",
 		"needs: [{job: b, on: failur}]":     "needs[0].on: expected one of success, failure, always",
