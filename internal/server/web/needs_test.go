@@ -150,6 +150,20 @@ func TestGraphShowsTheDueTimesThatCount(t *testing.T) {
 	}
 }
 
+func TestGraphShowsTheDueTimeAfterAManualRun(t *testing.T) {
+	w := newPipeline(newTown(t, noon()))
+	manual := w.last.Add(2 * time.Minute)
+	w.run(job.Job{Name: "extract", Cluster: "cluster-a"}, manual, way{state: run.StateSucceeded, trigger: run.TriggerManual})
+	h := w.handler(root())
+	for _, path := range []string{"/graph/extract", "/graph/extract?due=2026-11-25T12:05"} {
+		p := get(t, h, path)
+		require.Equal(t, "failed due 12:00 extract", words(p.one("#node-extract")), path)
+		require.Equal(t, "waiting due 12:00 load", words(p.one("#node-load")), path)
+	}
+	next := attr(get(t, h, "/graph/extract").one("[rel=next]"), "href")
+	require.Equal(t, "succeeded due 12:02 extract", words(get(t, h, next).one("#node-extract")))
+}
+
 func TestGridLinksEachDueTime(t *testing.T) {
 	w := newPipeline(newTown(t, noon()))
 	again := run.Event{Type: run.EventEnqueued, Job: "extract", Run: run.NewID("extract", w.last, "again"), Due: w.last, At: w.now, Attempt: 1, Trigger: run.TriggerRequeue}

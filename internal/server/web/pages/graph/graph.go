@@ -55,7 +55,7 @@ func (s Pages) Graph(ctx context.Context, r *http.Request, rd site.Reader) (site
 	}
 	names, left := f.graph.Around(name, MaxJobs)
 	b := graphBody{Job: name, Chosen: text != "", Alone: len(names) == 1, Left: left, Cycles: cyclesThrough(f.graph, names)}
-	due, err := b.choose(ctx, f, at)
+	due, err := b.choose(ctx, f, at, bound.First)
 	if err != nil {
 		return site.Frame{}, err
 	}
@@ -82,8 +82,9 @@ func (s Pages) Graph(ctx context.Context, r *http.Request, rd site.Reader) (site
 
 // choose returns the job's latest due time at or before an instant, or zero, and sets the
 // addresses of its neighbours. A job without runs gets its first due time, unless a time was chosen.
-func (b *graphBody) choose(ctx context.Context, f *finder, at time.Time) (time.Time, error) {
-	due, err := f.latest(ctx, b.Job, at, anyRun)
+// named is the beginning of the time that the address names, or zero.
+func (b *graphBody) choose(ctx context.Context, f *finder, at, named time.Time) (time.Time, error) {
+	due, err := f.shown(ctx, b.Job, at, named)
 	if err != nil {
 		return due, err
 	}

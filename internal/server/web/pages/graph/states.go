@@ -185,6 +185,26 @@ func (f *finder) latest(ctx context.Context, name string, at time.Time, keep fun
 	return time.Time{}, err
 }
 
+// shown returns the due time that the page shows for an instant, or zero. A manual run gives no due time its result, and its
+// success would hide a failure that blocks the pipeline. So a job with a schedule only shows such a run, or a requeue of it,
+// if the address names its second, or if the job has no other.
+func (f *finder) shown(ctx context.Context, name string, at, named time.Time) (time.Time, error) {
+	newest, err := f.latest(ctx, name, at, anyRun)
+	isNamed := at.Sub(named) <= time.Second && !newest.Before(named)
+	if err != nil || isNamed || f.times(name).Schedule == nil {
+		return newest, err
+	}
+	page, err := f.rows(ctx, name, time.Time{}, at)
+	if err != nil {
+		return newest, err
+	}
+	scheduled, err := f.latest(ctx, name, at, func(r *history.RunRow) bool {
+		requested := func(other history.RunRow) bool { return other.Trigger == run.TriggerManual && other.Due.Equal(r.Due) }
+		return r.Trigger == run.TriggerSchedule || !slices.ContainsFunc(page.Runs, requested)
+	})
+	return cmp.Or(scheduled, newest), err
+}
+
 // first returns the first due time of a job at or after from, or zero. keep selects among its runs. If
 // no schedule gives one, it searches the runs up to through.
 func (f *finder) first(ctx context.Context, name string, from, through time.Time, keep func(*history.RunRow) bool) (time.Time, error) {
@@ -225,6 +245,7 @@ func (f *finder) state(ctx context.Context, name string, due time.Time) (*dueSta
 
 // deciding returns the row that says what became of a due time, or nil. Requeues and backfills give
 // a due time several. An unfinished run comes first, then a success, then the latest that was not skipped.
+// The runs of a deleted job of the same name do not count.
 func deciding(rows []history.RunRow, due time.Time) (best *history.RunRow) {
 	rank := func(r *history.RunRow) int {
 		switch {
@@ -240,7 +261,8 @@ func deciding(rows []history.RunRow, due time.Time) (best *history.RunRow) {
 	for i := range rows {
 		r := &rows[i]
 		covers := r.Due.Equal(due) || r.Skip != nil && r.Due.Before(due) && !r.Skip.Through.Before(due)
-		if covers && (best == nil || cmp.Or(cmp.Compare(rank(r), rank(best)), best.EndedAt.Compare(r.EndedAt)) < 0) {
+		better := best == nil || cmp.Or(cmp.Compare(rank(r), rank(best)), best.EndedAt.Compare(r.EndedAt)) < 0
+		if covers && better && !r.Orphaned {
 			best = r
 		}
 	}
