@@ -50,7 +50,11 @@ type graphNode struct {
 
 // Run shows the graph.
 func (c *GraphCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	if _, err := os.Stat(c.Job); err == nil && len(c.Files) == 0 && jobfile.IsFileName(c.Job) {
+	info, err := os.Stat(c.Job)
+	exists := err == nil
+	noJobName := strings.HasSuffix(c.Job, "/") || strings.HasPrefix(c.Job, ".") || strings.HasPrefix(c.Job, "/")
+	namesFiles := noJobName || jobfile.IsFileName(c.Job)
+	if exists && namesFiles && len(c.Files) == 0 {
 		c.Files, c.Job = []string{c.Job}, ""
 	}
 	g, err := c.graph(ctx, s)
@@ -59,7 +63,11 @@ func (c *GraphCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	names := g.Linked()
 	if c.Job != "" {
-		if g.Job(c.Job) == nil && len(g.Dependants(c.Job)) == 0 {
+		unknown := g.Job(c.Job) == nil && len(g.Dependants(c.Job)) == 0
+		if unknown && exists && info.IsDir() {
+			return cmdutil.NotFound(`there is no job %q. To read the folder of that name, run "belfry graph -f %[1]s"`, c.Job)
+		}
+		if unknown {
 			return cmdutil.NotFound("there is no job %q; \"belfry graph\" without a job shows all dependencies", c.Job)
 		}
 		names, _ = g.Around(c.Job, math.MaxInt)

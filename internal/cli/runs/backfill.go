@@ -31,6 +31,7 @@ func (BackfillCmd) Help() string {
 	return "The word start can be left out. \"belfry help backfill start\" says more about its flags:\n\n" +
 		"    --from TIME              the start of the period (included)\n" +
 		"    --to TIME                the end of the period (included)\n" +
+		"    --label KEY=VALUE        select the jobs with this label\n" +
 		"    --only-missed            leave out what has succeeded or is in progress\n" +
 		"    --downstream             also backfill the jobs that depend on the named ones\n" +
 		"    --ignore-needs           do not wait for other jobs\n" +
@@ -43,13 +44,12 @@ func (BackfillCmd) Help() string {
 type backfillStartCmd struct {
 	cmdutil.BackendFlags
 	cmdutil.OutputFlag
-	Jobs       []string `arg:"" name:"job" help:"Names of the jobs. Times are read in the zone of the first."`
-	From       string   `required:"" placeholder:"TIME" help:"The first day or time: 2026-11-01, \"2026-11-01 06:00\" or yesterday in the job's time zone, \"6h ago\", or 2026-11-01T06:00:00Z."`
-	To         string   `required:"" placeholder:"TIME" help:"The last day or time, which is included, or now."`
-	OnlyMissed bool     `name:"only-missed" help:"Leave out due times that have a successful or unfinished run."`
-	Parallel   int      `default:"4" help:"How many runs may be unfinished at a time, at most 20."`
-	DryRun     bool     `name:"dry-run" help:"Only show what would run."`
-	Follow     bool     `short:"f" help:"Show each run as it ends; the exit code is 5 unless all succeed."`
+	chainJobs
+	From       string `required:"" placeholder:"TIME" help:"The first day or time: 2026-11-01, \"2026-11-01 06:00\" or yesterday in the job's time zone, \"6h ago\", or 2026-11-01T06:00:00Z."`
+	To         string `required:"" placeholder:"TIME" help:"The last day or time, which is included, or now."`
+	OnlyMissed bool   `name:"only-missed" help:"Leave out due times that have a successful or unfinished run."`
+	Parallel   int    `default:"4" help:"How many runs may be unfinished at a time, at most 20."`
+	Follow     bool   `short:"f" help:"Show each run as it ends; the exit code is 5 unless all succeed."`
 
 	IncludeUnknown bool `help:"With --only-missed, also include runs whose results are unknown after 'belfry restore' or 'belfry recover'. They may run a second time."`
 	paramFlag
@@ -58,9 +58,10 @@ type backfillStartCmd struct {
 
 func (backfillStartCmd) Help() string {
 	return "Runs the due times of a past period, except those that calendars and blackouts exclude. " +
-		"Regular scheduled runs go first. See docs/jobs/backfill.md.\n\n" +
+		"Regular scheduled runs go first. See docs/jobs/backfill.md.\n\n" + cmdutil.BulkHelp + "\n\n" +
 		"Examples:\n\n    belfry backfill reports/hourly --from 2026-01-01 --to 2026-01-31 --dry-run\n" +
 		"    belfry backfill start reports/hourly --from 2026-01-01 --to 2026-01-31 --only-missed --parallel 8\n" +
+		"    belfry backfill 'extract/*' --from yesterday --to yesterday\n" +
 		"    belfry backfill orders customers --from yesterday --to now --downstream --follow"
 }
 
@@ -74,6 +75,9 @@ func (c *backfillStartCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
+	if err := c.resolve(ctx, s, k.Reader, "backfill", true); err != nil {
+		return err
+	}
 	zone, err := zoneOfJob(ctx, k.Reader, c.Jobs[0])
 	if err != nil {
 		return err
@@ -102,7 +106,7 @@ func (c *backfillStartCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if s.NoteAll(asked.Warnings); err != nil || !c.Follow || asked.Backfill == "" {
 		return err
 	}
-	return watchChain(ctx, k, asked.Backfill, outputPrinter{s: s})
+	return watchChain(ctx, k, asked.Backfill, outputPrinter{s: s}, zone)
 }
 
 func (c *backfillStartCmd) request(ctx context.Context, to admin.Starter, o *chains.BackfillOptions) (chains.BackfillResult, error) {

@@ -39,7 +39,7 @@ func (c *ChainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	defer k.Close()
 	if c.Follow {
-		return watchChain(ctx, k, c.ID, outputPrinter{s: s, json: c.Output == "json", raw: c.Raw})
+		return watchChain(ctx, k, c.ID, outputPrinter{s: s, json: c.Output == "json", raw: c.Raw}, time.Local)
 	}
 	status, err := k.Reader.Chain(ctx, c.ID)
 	if err != nil {
@@ -69,12 +69,14 @@ const blockedFor = 3 * time.Second
 type chainWatcher struct {
 	from  admin.Inspector
 	out   outputPrinter
+	zone  *time.Location
 	shown map[run.ID]bool
 }
 
-// watchChain shows the steps of a chain until it is over, and returns its result as an error.
-func watchChain(ctx context.Context, from *admin.Backend, id string, out outputPrinter) error {
-	w, s := chainWatcher{from.Reader, out, map[run.ID]bool{}}, out.s
+// watchChain shows the steps of a chain until it is over, and returns its result as an error. zone is the one
+// in which the command has printed its other times.
+func watchChain(ctx context.Context, from *admin.Backend, id string, out outputPrinter, zone *time.Location) error {
+	w, s := chainWatcher{from.Reader, out, zone, map[run.ID]bool{}}, out.s
 	ctx = cmdutil.Following(ctx, s)
 	defer func() {
 		if ctx.Err() != nil {
@@ -125,7 +127,7 @@ func (w *chainWatcher) show(ctx context.Context, status *chain.Status) error {
 				w.out.s.Note("%s", fate(w.out.s, &end))
 			case !r.State.Unfinished():
 				w.shown[r.ID] = true
-				w.out.s.Note("run %s of %s, due %s: %s", render.Short(r.ID), step.Job, render.When(r.Due), r.State.Words())
+				w.out.s.Note("run %s of %s, due %s: %s", render.Short(r.ID), step.Job, render.WhenIn(r.Due, w.zone), r.State.Words())
 			}
 		}
 	}

@@ -1,7 +1,6 @@
 package runs
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,21 +14,18 @@ import (
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/chain"
-	"github.com/belfry-cron/belfry/internal/core/time/tzdata"
 )
 
 // RepairCmd is "belfry repair".
 type RepairCmd struct {
 	cmdutil.BackendFlags
 	cmdutil.OutputFlag
-	Jobs          []string `arg:"" name:"job" help:"The job that failed, or one that is blocked or has lost a due time."`
-	Since         string   `placeholder:"TIME" help:"Leave out earlier due times: 2026-11-01, \"2026-11-01 06:00\" or yesterday in the job's time zone, or \"6h ago\"."`
-	ExcludePaused bool     `help:"Leave out the due times that a pause has skipped."`
-	IncludeMissed bool     `help:"Also run what the first jobs of the pipeline skipped, for example during an outage."`
-	Parallel      int      `default:"1" help:"How many runs of each job may be unfinished at a time, at most 20. With 1, due times run in order."`
-	DryRun        bool     `help:"Only show what would run."`
-	Yes           bool     `short:"y" help:"Do not ask for confirmation."`
-	Follow        bool     `short:"f" help:"Show each run as it ends; the exit code is 5 unless all succeed."`
+	chainJobs
+	Since         string `placeholder:"TIME" help:"Leave out earlier due times: 2026-11-01, \"2026-11-01 06:00\" or yesterday in the job's time zone, or \"6h ago\"."`
+	ExcludePaused bool   `help:"Leave out the due times that a pause has skipped."`
+	IncludeMissed bool   `help:"Also run what the first jobs of the pipeline skipped, for example during an outage."`
+	Parallel      int    `default:"1" help:"How many runs of each job may be unfinished at a time, at most 20. With 1, due times run in order."`
+	Follow        bool   `short:"f" help:"Show each run as it ends; the exit code is 5 unless all succeed."`
 }
 
 func (RepairCmd) Help() string {
@@ -38,7 +34,8 @@ func (RepairCmd) Help() string {
 		"What has succeeded or is in progress does not run again, so you can repeat the command.\n\n" +
 		"If the job is itself blocked, the repair begins with the failed or skipped runs that it waits for. " +
 		"On a terminal, it asks for confirmation if there are more than 20 runs, or any that were skipped during a pause. See docs/jobs/chains.md.\n\n" +
-		"Examples:\n\n    belfry repair extract\n    belfry repair extract --since yesterday --dry-run\n    belfry repair report --follow"
+		cmdutil.BulkHelp + "\n\n" +
+		"Examples:\n\n    belfry repair extract\n    belfry repair extract --since yesterday --dry-run\n    belfry repair report --follow\n    belfry repair 'extract/*'"
 }
 
 // Run shows and requests the repair.
@@ -48,34 +45,40 @@ func (c *RepairCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
+	if err := c.resolve(ctx, s, k.Reader, "repair", false); err != nil {
+		return err
+	}
+	zone, err := zoneOfJob(ctx, k.Reader, c.Jobs[0])
+	if errors.As(err, new(*jobs.NotFoundError)) && c.Since == "" { // a server's history may lack a new job; the request checks it
+		zone, err = time.UTC, nil
+	}
+	if err != nil {
+		return err
+	}
 	o := chains.Options{Kind: chain.Repair, Jobs: c.Jobs, ExcludePaused: c.ExcludePaused, IncludeMissed: c.IncludeMissed}
 	o.Parallel, o.DryRun = c.Parallel, c.DryRun
 	if c.Since != "" {
-		zone, err := zoneOfJob(ctx, k.Reader, c.Jobs[0])
-		if err != nil {
-			return err
-		}
 		since, err := periods.ParseLimit(c.Since, zone, time.Now())
 		if err != nil {
 			return cmdutil.UsageError(fmt.Errorf("--since: %w", err))
 		}
 		o.From = since.First
 	}
-	if err := c.approve(ctx, s, k, o); err != nil {
+	if err := c.approve(ctx, s, k, o, zone); err != nil {
 		return err
 	}
 	plan, err := k.Writer.StartChain(ctx, o)
 	if err != nil {
 		return err
 	}
-	if err := c.print(s, &plan); err != nil || !c.Follow || plan.Chain == "" {
+	if err := c.print(s, &plan, zone); err != nil || !c.Follow || plan.Chain == "" {
 		return err
 	}
-	return watchChain(ctx, k, plan.Chain, outputPrinter{s: s, json: c.Output == "json"})
+	return watchChain(ctx, k, plan.Chain, outputPrinter{s: s, json: c.Output == "json"}, zone)
 }
 
 // approve asks before a large repair, and before one that runs what a pause may have called off.
-func (c *RepairCmd) approve(ctx context.Context, s *cmdutil.Session, k *admin.Backend, o chains.Options) error {
+func (c *RepairCmd) approve(ctx context.Context, s *cmdutil.Session, k *admin.Backend, o chains.Options, zone *time.Location) error {
 	if c.Yes || c.DryRun || !s.TypedAtPrompt() {
 		return nil
 	}
@@ -86,7 +89,7 @@ func (c *RepairCmd) approve(ctx context.Context, s *cmdutil.Session, k *admin.Ba
 		return err
 	}
 	for _, part := range plan.Parts {
-		s.Note("would run %s of %s, from %s", cmdutil.Counted(part.DueTimes, "due time"), part.Job, render.When(part.First[0]))
+		s.Note("would run %s of %s, from %s", cmdutil.Counted(part.DueTimes, "due time"), part.Job, render.WhenIn(part.First[0], zone))
 	}
 	s.NoteAll(plan.Warnings)
 	if ok, err := s.Confirm(ctx, "Continue?", false); ok || err != nil {
@@ -95,15 +98,14 @@ func (c *RepairCmd) approve(ctx context.Context, s *cmdutil.Session, k *admin.Ba
 	return errors.New("nothing was done")
 }
 
-func (c *RepairCmd) print(s *cmdutil.Session, plan *chains.Plan) error {
+func (c *RepairCmd) print(s *cmdutil.Session, plan *chains.Plan, zone *time.Location) error {
 	if c.Output == "json" {
 		return s.PrintJSON(plan)
 	}
 	t := render.NewTable("JOB", "DUE", "PARAMETERS…")
 	for _, part := range plan.Parts {
-		zone, _ := tzdata.Load(part.Zone)
 		for _, at := range part.First {
-			t.Add(part.Job, render.WhenIn(at, cmp.Or(zone, time.UTC)), phrase.Pairs(part.Params))
+			t.Add(part.Job, render.WhenIn(at, zone), phrase.Pairs(part.Params))
 		}
 		if more := part.DueTimes - len(part.First); more > 0 {
 			t.Add(part.Job, fmt.Sprintf("and %d more", more), "")

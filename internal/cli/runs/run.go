@@ -120,7 +120,7 @@ func (c *RunCmd) runChain(ctx context.Context, s *cmdutil.Session, k *admin.Back
 	}
 	noteChain(s, plan.Chain, plan.Warnings)
 	if c.Follow {
-		return watchChain(ctx, k, plan.Chain, outputPrinter{s: s, json: c.Output == "json", raw: c.Raw})
+		return watchChain(ctx, k, plan.Chain, outputPrinter{s: s, json: c.Output == "json", raw: c.Raw}, time.Local)
 	}
 	return c.Each(ctx, s, "run", statuses, func(j *jobs.JobStatus) (cmdutil.JobResult, error) {
 		return c.result(new(plan.ReceiptOf(j.Job.Job.Name))), nil
