@@ -125,6 +125,7 @@ type Broker struct {
 	cleaning      sync.Mutex       // held during a step
 	erased        map[string]int64 // bounds.erased by the partition's folder; guarded by cleaning
 	idle          idleProducers
+	moving        sync.Mutex // held while movingFile is in use
 }
 
 // Start repairs what a crash has left in the data folder and starts the broker.

@@ -39,7 +39,7 @@ func (b *Broker) logCommit(e repair.CommitEntry) error {
 	if err := b.Err(); err != nil {
 		return err
 	}
-	err := b.failure.check(b.space.write(func() error { return b.commits.Append(e) }))
+	err := b.failure.check(b.space.write(func() error { return b.appendCommit(e) }))
 	switch {
 	case err == nil:
 		b.unlogged.end()
@@ -48,6 +48,20 @@ func (b *Broker) logCommit(e repair.CommitEntry) error {
 		b.o.Log.Error("cannot write to the data folder, so transactions do not finish and runs do not start. Check its disk", "error", err)
 	}
 	return err
+}
+
+// appendCommit appends to the commit log, if necessary after it has moved the log into a spare file.
+func (b *Broker) appendCommit(e repair.CommitEntry) error {
+	err := b.commits.Append(e)
+	if !b.space.needsSpare(err) {
+		return err
+	}
+	moved := false
+	b.commits.Paused(func() { moved = b.moveToSpare(b.commits.Path, 0) })
+	if !moved || b.Err() != nil {
+		return err
+	}
+	return b.commits.Append(e)
 }
 
 // coordinatorUnavailable returns an answer that makes clients retry, or nil for a request that is never refused.

@@ -28,7 +28,8 @@
 //   - After a failed write or sync, the broker writes and answers nothing more
 //     (failure.go, kfake_files.go).
 //   - If the disk is nearly full, the broker accepts no more records, but
-//     open transactions can still be committed (space.go).
+//     open transactions can still be committed (space.go). It first uses the space
+//     that it has set aside (set_aside.go, spare_files.go).
 //
 // The documentation lists these limits:
 //

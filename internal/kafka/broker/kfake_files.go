@@ -76,7 +76,7 @@ func (c checkedFS) OpenFile(name string, flag int, perm os.FileMode) (kfakeFile,
 	if flag == os.O_RDONLY {
 		return c.kfakeFS.OpenFile(name, flag, perm)
 	}
-	f := &checkedFile{fs: c}
+	f := &checkedFile{fs: c, path: name, flag: flag}
 	err := c.change(func() (err error) {
 		f.kfakeFile, err = c.kfakeFS.OpenFile(name, flag, perm)
 		return err
@@ -90,6 +90,9 @@ func (c checkedFS) OpenFile(name string, flag int, perm os.FileMode) (kfakeFile,
 // Rename adds the syncs that kfake leaves out when it replaces a state log by a compacted one.
 func (c checkedFS) Rename(from, to string) error {
 	rename := func() error { return c.kfakeFS.Rename(from, to) }
+	if filepath.Base(to) == disk.TopicsFile {
+		defer c.b.makePartitionFolders()
+	}
 	if filepath.Ext(to) != ".log" {
 		return c.change(rename)
 	}
@@ -117,16 +120,48 @@ func (c checkedFS) MkdirAll(path string, perm fs.FileMode) error {
 // checkedFile is a file that kfake has opened for writing.
 type checkedFile struct {
 	kfakeFile
-	fs checkedFS
+	fs   checkedFS
+	path string
+	flag int
 }
 
 func (f *checkedFile) Write(p []byte) (written int, err error) {
-	err = f.fs.change(func() error {
+	write := func() error {
 		n, err := f.kfakeFile.Write(p[written:])
 		written += n
 		return err
+	}
+	err = f.fs.change(func() error {
+		err := write()
+		if !f.fs.b.space.needsSpare(err) {
+			return err
+		}
+		moved := f.fs.b.moveToSpare(f.path, len(p)-written)
+		if !moved {
+			return err
+		}
+		f.reopen()
+		if f.fs.b.Err() != nil {
+			return err
+		}
+		return write()
 	})
 	return written, err
+}
+
+// reopen is called after a spare file has replaced f. It stops the broker if it fails, because writes to the old file would be lost.
+func (f *checkedFile) reopen() {
+	b := f.fs.b
+	_ = f.kfakeFile.Close() // moveToSpare has synced it
+	file, err := f.fs.kfakeFS.OpenFile(f.path, f.flag&^os.O_TRUNC|os.O_APPEND, 0o600)
+	if err != nil {
+		b.failure.set(err)
+		return
+	}
+	f.kfakeFile = file
+	if filepath.Ext(f.path) == ".dat" {
+		b.closeActiveReaders()
+	}
 }
 
 // Truncate implements kfakeFile.

@@ -127,6 +127,24 @@ func (b *Broker) restoreSizes() {
 	})
 }
 
+// closeActiveReaders runs on the broker's goroutine, after a spare file has replaced an active segment. kfake may have
+// opened the old file for reading before its first write, and would use it again once the segment has ended.
+func (b *Broker) closeActiveReaders() {
+	for _, partitions := range field(reflect.ValueOf(b.cluster), "data", "tps").Seq2() {
+		for _, data := range partitions.Seq2() {
+			all := field(data, "segments")
+			if all.Len() == 0 {
+				continue
+			}
+			reader := field(all.Index(all.Len()-1), "readFile")
+			if file, open := reflect.TypeAssert[io.Closer](reader); open {
+				_ = file.Close() // it was only read
+				reader.SetZero()
+			}
+		}
+	}
+}
+
 // errChanged means that a client has deleted records or the topic during a rewrite.
 var errChanged = errors.New("the partition has changed meanwhile")
 

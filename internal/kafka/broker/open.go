@@ -74,7 +74,7 @@ func (b *Broker) prepareLogs() error {
 	if err := b.synced.Update(b.data(), disk.SyncPath); err != nil {
 		return err
 	}
-	for _, name := range []string{repair.CommitLogFile, repair.SyncedEntryFile, repair.SyncedEndsFile} {
+	for _, name := range []string{repair.CommitLogFile, repair.SyncedEntryFile, repair.SyncedEndsFile, movingFile} {
 		if err := disk.RemoveIfExists(filepath.Join(b.data(), name)); err != nil {
 			return err
 		}
@@ -91,6 +91,7 @@ func (b *Broker) prepareLogs() error {
 // beginWriting prepares what must be on disk before the first request. kfake must have loaded the folder.
 func (b *Broker) beginWriting() error {
 	b.checkFiles()
+	b.makePartitionFolders()
 	topics, err := disk.ReadTopics(b.data())
 	if err != nil {
 		return err

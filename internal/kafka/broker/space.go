@@ -234,6 +234,11 @@ func (s *space) write(do func() error) error {
 	}
 }
 
+// needsSpare reports whether a write has failed with err because root has filled the disk, so that only a spare file helps.
+func (s *space) needsSpare(err error) bool {
+	return errors.Is(err, unix.ENOSPC) && s.aside.usesSpares() && rootUsesReserve(s.dir, s.aside.rootReserve)
+}
+
 // confirmFull reports whether the disk is full, after a write has said so. Any goroutine may call it.
 func (s *space) confirmFull() bool {
 	free, err := freeSpace(s.dir)

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -27,6 +28,7 @@ func TestMain(m *testing.M) {
 type installation struct {
 	t                   testing.TB
 	dir, belfry, listen string
+	user                *syscall.Credential // nil for the user of the test
 }
 
 func newInstallation(t testing.TB, belfry string) *installation {
@@ -45,6 +47,9 @@ func (in *installation) read(name string) string {
 func (in *installation) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, in.belfry, args...)
 	cmd.Dir, cmd.Env = in.dir, []string{"PATH=" + os.Getenv("PATH"), "HOME=" + in.dir, "TMPDIR=" + in.dir}
+	if in.user != nil {
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: in.user}
+	}
 	return cmd
 }
 
@@ -92,7 +97,7 @@ func (in *installation) up(name string, bad *baddisk.Disk, flags ...string) (cmd
 func (in *installation) apply(ctx context.Context, name, fields string) error {
 	file := fmt.Sprintf("jobs: [{name: %s, cluster: cluster-a, on_lost: fail, command: 'echo $BELFRY_JOB $BELFRY_DUE $(date +%%s%%N) >>%s', %s}]",
 		name, in.path("journal"), fields)
-	require.NoError(in.t, os.WriteFile(in.path(name+".yaml"), []byte(file), 0o600))
+	require.NoError(in.t, os.WriteFile(in.path(name+".yaml"), []byte(file), 0o644))
 	_, err := in.run(ctx, "apply", "-f", name+".yaml")
 	return err
 }

@@ -149,6 +149,13 @@ func (l *CommitLog) Append(e CommitEntry) error {
 	return f.Close()
 }
 
+// Paused calls do while nothing else writes or replaces the log's file.
+func (l *CommitLog) Paused(do func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	do()
+}
+
 // CurrentEnd describes the log up to its last entry.
 func (l *CommitLog) CurrentEnd() CommitLogEnd {
 	l.mu.Lock()
