@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/telemetry/cgroup"
 )
@@ -20,11 +21,25 @@ const (
 	maxOOMScore                = 1000
 )
 
-// oomPoints must not change while the process runs, because setOOMScore recognises Belfry's score by its value.
-var oomPoints = sync.OnceValue(func() int { //nolint:gochecknoglobals // see above
-	total, _ := cgroup.Memory("/")
-	return oomPointsFor(total)
-})
+// measuredPoints spares each start of a command the reading of the memory limits.
+var measuredPoints struct { //nolint:gochecknoglobals // the limits are those of the process
+	sync.Mutex
+	points int
+	at     time.Time
+}
+
+// oomPoints follows a limit that changes while Belfry runs, as with "docker update". A daemon whose run began
+// before such a change keeps its raised score, because setOOMScore recognises Belfry's score by its value.
+func oomPoints() int {
+	m := &measuredPoints
+	m.Lock()
+	defer m.Unlock()
+	if time.Since(m.at) > time.Second {
+		total, _ := cgroup.Memory("/")
+		m.points, m.at = oomPointsFor(total), time.Now()
+	}
+	return m.points
+}
 
 // oomPointsFor returns the points of a command if there are so many bytes of memory, or 0 if that is unknown.
 func oomPointsFor(memory float64) int {

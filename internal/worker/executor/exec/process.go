@@ -70,6 +70,7 @@ func (p *process) attend(ctx context.Context) (keeper.End, ending) {
 		defer timer.Stop()
 		overdue = timer.C
 	}
+	p.raiseOOMScore() // a command can fill the memory before the first sample
 	sample := time.NewTimer(firstSample)
 	defer sample.Stop()
 	for {
@@ -112,8 +113,8 @@ func (p *process) renewDeadline() {
 
 func (p *process) pastDeadline() bool { return !p.deadline.IsZero() && !time.Now().Before(p.deadline) }
 
-// sample measures the memory of the tree, which cannot be done after its end. The first call also raises its score
-// for the kernel's choice of a victim. Doing that at the start would slow down short commands.
+// sample measures the memory of the tree, which cannot be done after its end. The first call also raises the
+// score of the children that the command was just starting when its own was raised.
 func (p *process) sample() {
 	p.killsBefore, p.killsSampled = p.killsSampled, p.kills.within(sampleEvery)
 	if p.pid == 0 { // the keeper died during the start
@@ -121,9 +122,16 @@ func (p *process) sample() {
 	}
 	p.memory.add(p.members())
 	if !p.sampled {
-		keeper.RaiseOOMScore(p.pid, p.attempt.Linger)
+		p.raiseOOMScore()
 	}
 	p.sampled = true
+}
+
+// raiseOOMScore makes the kernel choose the command before Belfry when memory runs out.
+func (p *process) raiseOOMScore() {
+	if p.pid != 0 {
+		keeper.RaiseOOMScore(p.pid, p.attempt.Linger)
+	}
 }
 
 // members returns the processes of the tree. Without a cgroup it misses orphans.
