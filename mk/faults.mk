@@ -10,13 +10,18 @@ EXPERIMENT ?=
 PAIRS ?= 0
 
 .PHONY: chaos
-chaos: ## Break Kafka and Belfry on purpose and see who feels it; EXPERIMENT=broker-killed PAIRS=5 CHAOS=-short (root; apt: iproute2 iptables libfaketime prometheus prometheus-alertmanager).
+chaos: ## Break Kafka and Belfry on purpose and see who feels it; EXPERIMENT=broker-killed PAIRS=5 CHAOS=-short (root; apt: iproute2 iptables libfaketime postgresql prometheus prometheus-alertmanager).
 	$(GO) run ./test/faults/chaos -pairs $(PAIRS) $(CHAOS) $(EXPERIMENT)
 
 .PHONY: chaos-short
 chaos-short: build ## Three experiments in short form, in under five minutes.
 	rm -rf bin/chaos-short # chaos would reuse the figures of an earlier build
 	$(WITH_BINARY) $(GO) run ./test/faults/chaos -out bin/chaos-short -pairs 1 -short -busy broker-killed scheduler-killed worker-killed
+
+.PHONY: chaos-greedy
+chaos-greedy: build
+	rm -rf bin/chaos-greedy # chaos would reuse the figures of an earlier build
+	$(WITH_BINARY) $(GO) run ./test/faults/chaos -out bin/chaos-greedy -pairs 1 -alone $(CHAOS) $(basename $(notdir $(wildcard test/faults/chaos/experiments/greedy-jobs*.yaml)))
 
 .PHONY: chaos-containers
 chaos-containers: ## Stop, kill and pause the containers of Kafka and ZooKeeper (20 minutes); first: make images IMAGES="kafka-zookeeper scheduler worker".

@@ -56,6 +56,7 @@ func verbs() map[string]verb {
 		"flood":     {only: jobsOf, settings: []string{aNumber}, attack: flood},
 		"crowd":     {only: jobsOf, attack: crowd},
 		"compute":   {only: jobsOf, settings: []string{aNumber}, attack: compute},
+		"query":     {only: jobsOf, settings: []string{aNumber}, attack: query},
 		"fail":      {only: jobsOf, settings: []string{aPercent}, attack: fail},
 		"grow":      {only: queueOf, settings: []string{aNumber}, attack: grow},
 		"hang":      {only: stateOf, attack: hang},

@@ -331,7 +331,8 @@ func (a *arm) method(ctx context.Context, f *figures) (err error) {
 			if parseGoal(step.words()) != nil || !whole && step.Tolerance.Range[0] > 0 {
 				continue
 			}
-			f.Expected = append(f.Expected, expectation{What: step.Name, Tolerance: step.Tolerance.String(), From: since, Until: testbed.Now(), activity: step})
+			untimed := step.words()[0] == "refused" // a busy machine is no reason to exceed the slots
+			f.Expected = append(f.Expected, expectation{What: step.Name, Tolerance: step.Tolerance.String(), From: since, Until: testbed.Now(), Untimed: untimed, activity: step})
 			continue
 		}
 		since, whole = testbed.Now(), step.pause() <= a.o.pause

@@ -50,6 +50,7 @@ func (a *arm) observe(ctx context.Context) {
 		}
 		a.lookAtDesk(&s)
 		s.Computing = a.computing()
+		s.Refused = a.queries("refused")
 		s.Processes = a.processes()
 		s.Shutdowns, alive = max(0, alive-s.Processes), s.Processes
 		a.mu.Lock()

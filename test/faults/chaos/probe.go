@@ -27,6 +27,8 @@ type second struct {
 
 	// Computing is the most commands of the attack compute that ran on one worker.
 	Computing int `json:"computing,omitempty"`
+	// Refused counts the queries of the attack query that the database has refused so far.
+	Refused int `json:"refused,omitempty"`
 
 	// Messages counts those that Kafka acknowledged to test/faults/verify.
 	Messages int `json:"messages"`
@@ -87,6 +89,7 @@ func probes() map[string]probe {
 		"timer-late":  {of: func(s *second) float64 { return s.TimerLate }, worst: most},
 		"backlog":     {of: func(s *second) float64 { return float64(s.Backlog) }, worst: most},
 		"computing":   {of: func(s *second) float64 { return float64(s.Computing) }, worst: most},
+		"refused":     {of: func(s *second) float64 { return float64(s.Refused) }, worst: most},
 		"earliness":   {of: func(s *second) float64 { return s.Early }, worst: most},
 		"servers":     {of: func(s *second) float64 { return float64(s.Servers) }, worst: least},
 		"woken":       {of: func(s *second) float64 { return float64(s.Woken) }, worst: most},

@@ -69,6 +69,11 @@ func (s *Site) Start(name string, args ...string) (*Process, error) {
 	return s.launch(name, append(slices.Clone(args), "--name", name))
 }
 
+// StartProgram starts a program of Binaries in the same way, with just these arguments.
+func (s *Site) StartProgram(name string, args ...string) (*Process, error) {
+	return s.launch(name, args)
+}
+
 // Up starts `belfry up` in the same way, with its output in up.log.
 func (s *Site) Up(args ...string) (*Process, error) {
 	return s.launch("up", append([]string{"up"}, args...))
