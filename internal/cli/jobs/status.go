@@ -84,10 +84,17 @@ func (c *StatusCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 // watch prints the status until ctx ends. It outlasts errors, because it is used when things go wrong.
 func (c *StatusCmd) watch(ctx context.Context, s *cmdutil.Session, from admin.Inspector, summary status.Status) (err error) {
 	redraws := s.OutTTY && c.Output != "json"
+	zones := cmdutil.OutdatedZonesOf(ctx, from) // it reads all jobs, and only changes with a restart or an edit
 	for last := ""; ; {
 		if seen := fingerprint(&summary); redraws || seen != last {
 			if last, err = seen, c.frame(s, &summary, redraws); err != nil {
 				return err
+			}
+			if zones != "" {
+				s.Note("%s", zones)
+			}
+			if !redraws { // a pipe keeps what was printed
+				zones = ""
 			}
 		}
 		select {
