@@ -89,12 +89,14 @@ func zoneOr(name string, other *time.Location) (*time.Location, error) {
 
 // upcoming is the answer of next about one job.
 type upcoming struct {
-	Job      string    `json:"job"`
-	Schedule string    `json:"schedule,omitempty"`
-	Follows  string    `json:"follows,omitempty"`
-	Timezone string    `json:"timezone,omitempty"`
-	Paused   bool      `json:"paused,omitzero"`
-	Due      []dueTime `json:"due"`
+	Job      string `json:"job"`
+	Schedule string `json:"schedule,omitempty"`
+	Follows  string `json:"follows,omitempty"`
+	Timezone string `json:"timezone,omitempty"`
+	Paused   bool   `json:"paused,omitzero"`
+	// HeldFor names the holds during which no run of the job starts.
+	HeldFor []string  `json:"held_for,omitempty"`
+	Due     []dueTime `json:"due"`
 	// Pending are the job's first runs that Due does not include. Incomplete says what the whole answer leaves out.
 	Pending    []jobs.PendingRun `json:"pending,omitempty"`
 	Incomplete []string          `json:"incomplete,omitempty"`
@@ -311,7 +313,7 @@ func (c *NextCmd) named(jobs []job.Job) ([]job.Job, error) {
 
 func (c *NextCmd) upcoming(j *job.Job, compiler *job.Compiler) (upcoming, error) {
 	origin := originOf(j, compiler)
-	u := upcoming{Job: j.Name, Schedule: j.Schedule, Follows: j.Follows(), Timezone: origin.Timezone, Paused: j.Paused, Due: []dueTime{}}
+	u := upcoming{Job: j.Name, Schedule: j.Schedule, Follows: j.Follows(), Timezone: origin.Timezone, Paused: j.Paused, HeldFor: c.live.holds[j.Name], Due: []dueTime{}}
 	jobZone, _ := periods.ZoneOf(origin) // DueTimes reports an unknown zone
 	zone, err := zoneOr(c.Timezone, cmp.Or(jobZone, time.UTC))
 	if err != nil {

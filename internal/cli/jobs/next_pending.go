@@ -30,7 +30,8 @@ const soon = "when possible"
 // empty for job files.
 type liveState struct {
 	omissions map[string]jobs.Omission
-	pending   []jobs.PendingRun // in the window, by time
+	holds     map[string][]string // the names of the holds of each job
+	pending   []jobs.PendingRun   // in the window, by time
 	// notes name the pauses and skips, and gaps say what the answer leaves out.
 	notes, gaps []string
 }
@@ -83,6 +84,7 @@ func (l *liveState) noteUnprocessed(ctx context.Context, from admin.Reader) {
 func (l *liveState) readStates(ctx context.Context, from admin.Inspector, f jobs.Filter, selected map[string]bool, w plan.Window, now time.Time) error {
 	states, err := from.JobStates(ctx, f)
 	l.omissions = map[string]jobs.Omission{}
+	l.holds = map[string][]string{}
 	var held []string
 	for i := range states.Jobs {
 		j := &states.Jobs[i]
@@ -96,6 +98,9 @@ func (l *liveState) readStates(ctx context.Context, from admin.Inspector, f jobs
 		}
 		if len(j.NamedHolds) > 0 {
 			held = append(held, name)
+		}
+		for _, h := range j.NamedHolds {
+			l.holds[name] = append(l.holds[name], h.Name)
 		}
 		l.pending = append(l.pending, j.PendingRuns(now)...)
 		if j.PendingTimers > 0 && err == nil {

@@ -37,6 +37,7 @@ type dueJob struct {
 	Follows  string    `json:"follows,omitempty"`
 	Timezone string    `json:"timezone"`
 	Paused   bool      `json:"paused,omitzero"`
+	HeldFor  []string  `json:"held_for,omitempty"`
 	First    time.Time `json:"first"`
 	Last     time.Time `json:"last"`
 	Count    int       `json:"count"`
@@ -196,6 +197,7 @@ func (c *NextCmd) dueJob(j *job.Job, compiler *job.Compiler, zone *time.Location
 	in := periods.DueIn(due, c.span, maxCounted)
 	bound := phrase.AtLeast(in.Count+in.Excluded, maxCounted)
 	row := dueJob{Job: j.Name, Schedule: j.Schedule, Follows: j.Follows(), Timezone: originOf(j, compiler).Timezone, Paused: j.Paused, Excluded: in.Excluded}
+	row.HeldFor = c.live.holds[j.Name]
 	if j.Paused {
 		row.note = "paused"
 	}
