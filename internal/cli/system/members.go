@@ -49,7 +49,7 @@ func (c *MembersCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	t.Rename("HOLDS", "RUNS")
 	for _, m := range a.Members {
 		t.Add(m.ID, string(m.Role), string(m.Status), render.OrDash(m.Cluster), render.OrDash(numbers(m.Shards)),
-			render.Wording{Piped: slots(m.Role, m.Runs), Shown: render.OrDash(members.Load(&m.Heartbeat))}, otherSlots(&m, m.Retries), otherSlots(&m, m.Heavy), holds(&m), render.Span(time.Since(m.HeardAt()))+" ago", render.OrDash(m.Host), render.OrDash(m.Version), render.OrDash(m.Zones),
+			render.Wording{Piped: slots(m.Role, m.Runs), Shown: shownLoad(&m)}, otherSlots(&m, m.Retries), otherSlots(&m, m.Heavy), holds(&m), render.Span(time.Since(m.HeardAt()))+" ago", render.OrDash(m.Host), render.OrDash(m.Version), render.OrDash(m.Zones),
 			otherSlots(&m, m.Calls), render.OrDash(m.ExecutorList()), render.OrDash(string(member.NewSelector(m.Labels))))
 	}
 	if err := s.Table(t, "no schedulers or workers are running. Start \"belfry scheduler\" and \"belfry worker\""); err != nil {
@@ -88,6 +88,15 @@ func slots(r member.Role, s member.Slots) string {
 		return "-"
 	}
 	return fmt.Sprintf("%d of %d free", s.Free, s.Total)
+}
+
+// shownLoad says how busy a member is. That is not known of one that is not live, whose last heartbeat may be that of a
+// drain that has since ended.
+func shownLoad(m *member.Listed) string {
+	if m.Status != member.StatusLive && !m.Drained {
+		return "-"
+	}
+	return render.OrDash(members.Load(&m.Heartbeat))
 }
 
 // otherSlots returns the cell for a worker's retry, heavy or call slots. A worker that is drained or

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // Roster is the members as people are shown them.
@@ -68,6 +69,9 @@ func (v *View) Roster(shards int32, all bool, now time.Time) Roster {
 			r.Unowned = append(r.Unowned, shard)
 		}
 	}
+	if len(r.Unowned) == 0 {
+		silenceUnreachedDrains(members)
+	}
 	r.Drained = DrainsOf(members, len(r.Unowned) == 0)
 	for i := range members {
 		r.add(&members[i], all)
@@ -75,6 +79,26 @@ func (v *View) Roster(shards int32, all bool, now time.Time) Roster {
 	slices.Sort(r.Zones)
 	slices.SortStableFunc(r.Members, func(x, y Listed) int { return strings.Compare(string(x.Role), string(y.Role)) })
 	return r
+}
+
+// silenceUnreachedDrains marks a worker as silent if it still says that it is drained, although no scheduler does, and
+// has missed a heartbeat. That is so after "host remove": the host has lost its access, and never learns that its drain has ended.
+func silenceUnreachedDrains(members []Member) {
+	var listed []Drain
+	var latest time.Time // of the schedulers' heartbeats
+	for i := range members {
+		if m := &members[i]; m.Role == RoleScheduler && m.Status == StatusLive {
+			listed = append(listed, m.Drains...)
+			latest = instant.Latest(latest, m.At.Add(-m.ahead))
+		}
+	}
+	for i := range members {
+		m := &members[i]
+		onlyOwnWord := m.Status == StatusLive && m.Drained && FindDrain(listed, m.ID) == nil
+		if onlyOwnWord && latest.Sub(m.At.Add(-m.ahead)) > IdleEvery+SchedulerEvery {
+			m.Status = StatusSilent
+		}
+	}
 }
 
 // add lists a member if it lives, is drained or is outvoted, or if all are wanted.

@@ -48,3 +48,22 @@ func TestRoster(t *testing.T) {
 	living["left"] = member.StatusLeft
 	require.Equal(t, living, statuses(v.Roster(3, true, now)))
 }
+
+// A removed host cannot learn that its drain has ended, so its last heartbeat still has it.
+func TestRosterEndsTheDrainOfAWorkerThatIsOutOfReach(t *testing.T) {
+	now := time.Unix(1_795_000_000, 0)
+	var v member.View
+	for _, b := range []member.Heartbeat{
+		{ID: "s", Role: member.RoleScheduler, At: now, Shards: []int32{0}, Drains: []member.Drain{{Worker: "listed"}}},
+		{ID: "listed", Role: member.RoleWorker, At: now.Add(-3 * time.Second), Drained: true},
+		{ID: "in-touch", Role: member.RoleWorker, At: now.Add(-member.IdleEvery), Drained: true},
+		{ID: "removed", Role: member.RoleWorker, At: now.Add(-3 * time.Second), Drained: true},
+	} {
+		b.Incarnation, b.Seq = 1, 1
+		v.Observe(0, b)
+	}
+	r := v.Roster(1, false, now)
+	require.Equal(t, []member.Drain{{Worker: "in-touch"}, {Worker: "listed"}}, r.Drained)
+	require.False(t, r.Worker("removed").Drained)
+	require.Len(t, v.Roster(2, false, now).Drained, 3, "a shard without an owner may have the drain")
+}
