@@ -47,6 +47,9 @@ func TestWhyHasRemarks(t *testing.T) {
 	step := &run.Outcome{State: run.StateFailed, Reason: "step_failed: line 1: mkdir exited with 1", Permanent: true, Remarks: run.Remarks{RanToEnd: true}}
 	require.Equal(t, `line 1: mkdir exited with 1. The script ran to its end, so it is not retried. If the step may fail, end its statement with "|| true". `+
 		`To stop at a failed step and get retries, use "set -e", with "set -o pipefail" for pipes and "|| exit" after a list with &&`, run.Why(run.ReasonPermanent, step))
+	step.Remarks.InLoopList = true
+	require.Contains(t, run.Why(run.ReasonPermanent, step), `run it before the loop, as in "list=$(step) || exit"`)
+	require.NotContains(t, run.Why(run.ReasonPermanent, step), `use "set -e"`)
 
 	failure := &run.Outcome{State: run.StateFailed, ExitCode: 1, Remarks: run.Remarks{Redirected: "run.log on worker a", EarlierDaemons: "ssh-agent"}}
 	require.Equal(t, "exit code 1. The output went to run.log on worker a. Daemons from earlier runs of this job are still running (ssh-agent)", run.Why("", failure))

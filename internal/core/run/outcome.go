@@ -79,6 +79,8 @@ type Outcome struct {
 type Remarks struct {
 	// RanToEnd says that the script went on after its failed step, and exited with a code of success.
 	RanToEnd bool `json:"ran_to_end,omitzero"`
+	// InLoopList says that this step makes the list of a for, where "set -e" does not stop the script.
+	InLoopList bool `json:"in_loop_list,omitzero"`
 	// Redirected says where a failed command has sent its output, as in "run.log on worker a".
 	Redirected string `json:"redirected,omitempty" bound:"maxText"`
 	// EarlierDaemons names the daemons that earlier runs of the job had left on the worker, if the attempt has failed.

@@ -27,6 +27,9 @@ func (o *Outcome) remarks() (sentences []string) {
 	add("The command printed an error: %s", o.PrintedError())
 	add("The output went to %s", o.Remarks.Redirected)
 	switch {
+	case o.Remarks.InLoopList && o.Permanent:
+		sentences = append(sentences, "The script ran to its end, so it is not retried", `If the step may fail, write $(step || true)`,
+			`To stop at the step and get retries, run it before the loop, as in "list=$(step) || exit", because "set -e" ignores the list of a for`)
 	case o.Remarks.RanToEnd && o.Permanent:
 		sentences = append(sentences, "The script ran to its end, so it is not retried", acceptStep,
 			`To stop at a failed step and get retries, use "set -e", with "set -o pipefail" for pipes and "|| exit" after a list with &&`)

@@ -86,6 +86,8 @@ type Step struct {
 	// InLastPipe says that the step is a stage of the pipe with which the script ends, outside any loop.
 	// Nothing runs after it.
 	InLastPipe bool
+	// InLoopList says that the step makes the list of a for, where "set -e" does not stop the script.
+	InLoopList bool
 
 	offset int
 }

@@ -460,6 +460,6 @@ func (m *marker) stepAt(s *syntax.Stmt, name string, kind markKind) markedStep {
 		place.from = min(place.from, spanOf(r).from)
 		place.to = max(place.to, spanOf(r.Word).to)
 	}
-	step := Step{Line: int(s.Pos().Line()), Program: name, InLastPipe: m.ending.lastPipe[s], offset: place.from}
+	step := Step{Line: int(s.Pos().Line()), Program: name, InLastPipe: m.ending.lastPipe[s], InLoopList: m.inLoopList, offset: place.from}
 	return markedStep{Step: step, span: place, kind: kind}
 }

@@ -96,7 +96,8 @@ func (s *Script) OutputFiles(step *Step) (files []string) {
 		if step != nil {
 			hasFailed = isForAll || m.leadsTo(stmt, step.offset)
 		}
-		mayHaveFailed := hasFailed || step == nil && mayEndEarly
+		mayHaveEnded := step == nil && mayEndEarly
+		mayHaveFailed := hasFailed || mayHaveEnded
 		writesText := among(commandName(stmt), "echo printf cat date :")
 		switch {
 		case mayHaveFailed && isFile(to.stderr):

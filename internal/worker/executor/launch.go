@@ -101,6 +101,7 @@ func (l *Launch) FailStep(a *Attempt, o *run.Outcome, report []byte) {
 		return
 	}
 	l.failed = &step
+	o.Remarks.InLoopList = ranToEnd && step.InLoopList
 	o.Reason = run.Detailed(run.ReasonStepFailed, fmt.Sprintf("line %d: %s exited with %d", step.Line, step.Program, code))
 	wouldRepeatWork := ranToEnd && !step.InLastPipe
 	o.Permanent = o.Permanent || wouldRepeatWork || slices.Contains(a.ExitCodes.NoRetry, code)

@@ -30,6 +30,12 @@ func (s *commands) failedSteps(t *testing.T) {
 	o, _ := s.run(t.Context(), t, c)
 	require.Equal(t, run.Remarks{RanToEnd: true, Redirected: "/tmp/$$.log on worker " + c.Identity.Worker}, o.Remarks)
 
+	o, _ = s.run(t.Context(), t, s.shell("set -e; for x in $(sh -c 'exit 3'); do :; done"))
+	require.Equal(t, run.Remarks{RanToEnd: true, InLoopList: true}, o.Remarks)
+	o, _ = s.run(t.Context(), t, s.shell("list=$(sh -c 'exit 3') || exit; for x in $list; do :; done"))
+	require.Equal(t, run.StateFailed, o.State)
+	require.False(t, o.Permanent, "that is the advice")
+
 	c = s.shell("sh -c 'exit 3' | cat")
 	o, _ = s.run(t.Context(), t, c)
 	require.Equal(t, run.StateFailed, o.State)
