@@ -38,16 +38,21 @@ type backfillRow struct {
 	Paused   bool
 }
 
-// backfillRow describes a backfill. Until it is done, its runs say more than its last report does.
+// backfillRow describes a backfill. Unless all of its runs have succeeded, they say more than its last report does.
 func (s Pages) backfillRow(ctx context.Context, job string, p run.Progress, c view.Clock) (row backfillRow, err error) {
-	mayHaveChanged := p.Phase == run.PhaseRunning || p.Unfinished() > 0 || p.Phase == run.PhasePaused
+	mayHaveChanged := p.Phase == run.PhaseRunning || p.Phase == run.PhasePaused || p.Succeeded < p.Begun
+	waiting := 0
 	if mayHaveChanged {
-		p, err = s.History.CountBackfill(ctx, job, p)
+		p, waiting, err = s.History.CountBackfill(ctx, job, p)
 	}
 	if err != nil {
 		return row, fmt.Errorf("counting the runs of a backfill of %s: %w", job, err)
 	}
-	return backfillRowOf(&p, c), nil
+	row = backfillRowOf(&p, c)
+	if waiting > 0 {
+		row.Words += fmt.Sprintf(", %d waiting in a later repair or backfill", waiting)
+	}
+	return row, nil
 }
 
 func backfillRowOf(p *run.Progress, c view.Clock) backfillRow {
