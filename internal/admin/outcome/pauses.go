@@ -28,10 +28,17 @@ func GroupToResume(selection string, statuses []jobs.JobStatus) string {
 	return ""
 }
 
-// SkippedDependants names the other jobs whose runs are skipped while these jobs are paused. It returns "" if there are none.
-func SkippedDependants(g *job.Graph, paused []string) string {
+// SkippedDependants names the other jobs whose runs a pause of the selected jobs skips, or returns "". selected has the
+// statuses before the pause. Jobs that are already paused do not count, because the pause changes nothing for their dependants.
+func SkippedDependants(g *job.Graph, selected []jobs.JobStatus) string {
+	var queue []string
+	for i := range selected {
+		if !selected[i].Paused {
+			queue = append(queue, selected[i].Job.Job.Name)
+		}
+	}
 	skipped := map[string]bool{}
-	for queue := slices.Clone(paused); len(queue) > 0; queue = queue[1:] {
+	for ; len(queue) > 0; queue = queue[1:] {
 		waitsForResult := func(n job.Need) bool { return n.Job == queue[0] && n.On != job.OnAlways }
 		for _, name := range g.Dependants(queue[0]) {
 			if !skipped[name] && slices.ContainsFunc(g.Needs(name), waitsForResult) {
@@ -40,8 +47,8 @@ func SkippedDependants(g *job.Graph, paused []string) string {
 			}
 		}
 	}
-	for _, name := range paused {
-		delete(skipped, name)
+	for i := range selected {
+		delete(skipped, selected[i].Job.Job.Name)
 	}
 	if len(skipped) == 0 {
 		return ""

@@ -36,7 +36,17 @@ func TestSkippedDependants(t *testing.T) {
 		{Name: "clean", Needs: []job.Need{{Job: "extract", On: job.OnAlways}}},
 		{Name: "after-clean", Needs: []job.Need{{Job: "clean"}}},
 	})
-	require.Equal(t, "the pause also skips the dependent runs of load and report", SkippedDependants(g, []string{"extract"}))
-	require.Equal(t, "the pause also skips the dependent runs of report", SkippedDependants(g, []string{"extract", "load"}))
-	require.Empty(t, SkippedDependants(g, []string{"report"}))
+	selected := func(names ...string) []jobs.JobStatus {
+		all := make([]jobs.JobStatus, len(names))
+		for i, name := range names {
+			all[i].Job.Job.Name = name
+		}
+		return all
+	}
+	alreadyPaused := selected("extract", "clean")
+	alreadyPaused[0].Paused = true
+	require.Equal(t, "the pause also skips the dependent runs of after-clean", SkippedDependants(g, alreadyPaused))
+	require.Equal(t, "the pause also skips the dependent runs of load and report", SkippedDependants(g, selected("extract")))
+	require.Equal(t, "the pause also skips the dependent runs of report", SkippedDependants(g, selected("extract", "load")))
+	require.Empty(t, SkippedDependants(g, selected("report")))
 }

@@ -106,6 +106,14 @@ func ParseNext(text string, zone *time.Location, now time.Time) (time.Time, erro
 	return at, err
 }
 
+// ParseEnd is like ParseNext for the end of a pause, a hold or a mute. It also takes a duration from now, such as 2h.
+func ParseEnd(text string, zone *time.Location, now time.Time) (time.Time, error) {
+	if d, ok := ParseSpan(strings.TrimSpace(text)); ok {
+		return now.Add(d).Round(time.Second), nil // as it is printed
+	}
+	return ParseNext(text, zone, now)
+}
+
 // parseNext reads a time like ParseBound, but moves a weekday, a time of day or a day without a year
 // forward to its next occurrence. ParseNext adds the error with examples.
 func parseNext(text string, zone *time.Location, now time.Time) (time.Time, error) {

@@ -109,7 +109,7 @@ func noteDependants(ctx context.Context, s *cmdutil.Session, from admin.Inspecto
 		s.Note("warning: the pause also skips the runs of dependent jobs, which could not be listed: %v", err)
 		return
 	}
-	if text := outcome.SkippedDependants(jobs.GraphOf(linked), names); text != "" {
+	if text := outcome.SkippedDependants(jobs.GraphOf(linked), paused); text != "" {
 		s.Note("%s", text)
 	}
 }

@@ -2,6 +2,9 @@ package web
 
 import (
 	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"testing"
 
@@ -91,6 +94,47 @@ func TestPauseOfAGroupLeavesOwnPauses(t *testing.T) {
 	require.Regexp(t, "Resumed 1 of 3 jobs.*pay/a was left out.*pay/b was left out", words(u.agree(asked).one("#toast")))
 }
 
+func TestPauseOfAGroupLeavesOutJobsThatTheirFilesPause(t *testing.T) {
+	t.Parallel()
+	u := newUpPages(t, payJobs+`  - {name: pay/off, paused: true, schedule: "0 * * * *", command: "true"}
+  - {name: ledger, labels: {team: books}, needs: [pay/off], command: "true"}
+`)
+	u.await("/jobs", "ledger")
+	asked := u.post("/act", payTeam("pause"))
+	require.Equal(t, "Pause 3 jobs?", words(asked.one("h1")))
+	require.Contains(t, words(asked.one("#in-definition")), "pay/off")
+	require.Equal(t, "The pause also skips the dependent runs of books.", words(asked.one("#dependants")))
+	require.Contains(t, words(u.answer(payTeam("pause"), "until", "2h").one("#toast")), "Paused 3 of 4 jobs.")
+	require.Contains(t, words(u.get("/jobs/pay/a").one("#paused")), "until")
+
+	u.answer(payTeam("resume"))
+	u.answer(oneJob("pause", "pay/a"))
+	require.Empty(t, u.post("/act", payTeam("pause")).all("#dependants"), "pay/a keeps its pause")
+}
+
+// A repair takes over the blocked runs of a dependant's backfill, which its shard then counts as ended.
+func TestBackfillCardAgreesWithItsChainAfterARepair(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	u := newUpPages(t, `jobs:
+  - {name: extract, schedule: "0 0 1 1 *", working_dir: `+dir+`, command: 'test -e "${BELFRY_DUE%%-*}"'}
+  - {name: load, needs: [extract], command: "true"}
+`)
+	fix := func(year string) { require.NoError(t, os.WriteFile(filepath.Join(dir, year), nil, 0o600)) }
+	fix("2021")
+	u.await("/jobs", "load")
+	u.agree(u.post("/ask/backfill/extract", url.Values{"from": {"2021-01-01"}, "to": {"2023-01-02"}, "parallel": {"4"}, "downstream": {"1"}}))
+	chain := regexp.MustCompile(`/chains/[\w-]+`).FindString(u.await("/jobs/load", "1 run started, 1 succeeded").text)
+	u.await(chain, "3 of 3 done: 1 succeeded, 2 failed")
+	fix("2022")
+	action, repair := formOf(u.get("/ask/repair/extract").one("form.stack"))
+	repair.Set("confirm", "4")
+	u.post(action, repair)
+	u.await(chain, "2 of 3 done: 2 succeeded, 1 blocked")
+	u.await("/jobs/load", "2 runs started, 2 succeeded, 1 waiting in a later repair")
+	u.await("/jobs/extract", "3 runs started, 2 succeeded, 1 failed")
+}
+
 func TestFormForOneJobAsksAgainAboutANewPause(t *testing.T) {
 	t.Parallel()
 	u := newUpPages(t, payJobs)
@@ -122,6 +166,7 @@ func TestHeldJobsAreShownAndReleasedTogether(t *testing.T) {
 	require.Len(t, u.get("/jobs?health=ok").all("td.name"), 1)
 	overview := u.await("/", "Nothing is due.")
 	require.Contains(t, words(overview.one("#left-held")), "books, pay/a, pay/b and pay/c")
+	require.NotContains(t, words(overview.one("details.problem")), "End the hold for all", "the button must be visible while its row is closed")
 	require.Contains(t, words(u.agree(u.press(overview.one("#problems"))).one("#toast")), "Ended the hold of 3 jobs.")
 
 	hold()

@@ -134,6 +134,9 @@ func (s Pages) form(r *http.Request, rd site.Reader) (form, error) {
 	if f.action.Name == "pause" && f.hold != "" {
 		f.leftOut = nil // a hold leaves pauses as they are
 	}
+	for _, name := range f.pausedInDefinition() {
+		f.leftOut[name] = true
+	}
 	if f.seen == "" && f.action.Name != "delete" { // the confirmation then has a key, and counts once
 		f.seen = rd.Clock.Moment(rd.Clock.Now).ISO
 	}
@@ -145,7 +148,7 @@ func (f *form) readUntil(text string, c view.Clock) error {
 	if strings.TrimSpace(text) == "" {
 		return nil
 	}
-	until, err := periods.ParseNext(text, c.Zone, c.Now)
+	until, err := periods.ParseEnd(text, c.Zone, c.Now)
 	if err != nil {
 		return site.BadField("until", err.Error()+".")
 	}

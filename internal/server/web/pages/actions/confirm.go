@@ -26,6 +26,7 @@ type confirmBody struct {
 	Overrides         []override
 	Lead              string // the sentence above them
 	Holds             []holdBox
+	InDefinition      string // the jobs that a pause leaves out, because their definitions pause them
 	Dependants        string // which other jobs a pause skips
 	PausedAt          string // identifies the pause of the one job
 	NewPause          string // describes it, if it has changed since the reader was asked
@@ -57,15 +58,15 @@ func confirmOf(f *form, c view.Clock) confirmBody {
 		Action: f.action.Name, Field: f.action.Noun, Seen: f.seen, Reason: f.reason, Hold: f.hold, Next: f.next, Group: f.group,
 		Lead: "These are left out, unless you tick them:",
 	}
-	hasBox := map[string]bool{}
+	namedApart := setOf(f.pausedInDefinition())
 	for _, o := range f.overrides {
-		hasBox[o.target] = true
+		namedApart[o.target] = true
 	}
 	for i := range f.targets {
 		t := &f.targets[i]
 		b.Values = append(b.Values, t.value())
 		switch {
-		case hasBox[t.value()]:
+		case namedApart[t.value()]:
 		case len(b.Names) < namedTargets:
 			b.Names = append(b.Names, t.label(c))
 		default:
@@ -74,7 +75,7 @@ func confirmOf(f *form, c view.Clock) confirmBody {
 	}
 	b.Verb = f.action.verb + " " + view.Counted(len(b.Names)+b.More, f.action.Noun)
 	b.Title = b.Verb + "?"
-	if n == 1 {
+	if n == 1 && len(f.pausedInDefinition()) == 0 {
 		b.Title, b.Verb = f.action.verb+" "+f.targets[0].Name()+"?", f.action.label()
 	}
 	switch {

@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/outcome"
 	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/listing"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
@@ -85,6 +86,19 @@ func (f *form) replacesUnseenPause(posted url.Values) bool {
 	p, hasEnd := t.status.Pause, posted.Get("until") != ""
 	repeats := isPlainPause && p.Reason == f.reason && p.Until.IsZero() != hasEnd
 	return !repeats
+}
+
+// pausedInDefinition returns the jobs of a group that a pause does not change, because they have paused: true.
+// A hold applies to them too.
+func (f *form) pausedInDefinition() (names []string) {
+	changesPauses := f.action.Name == "pause" && f.hold == ""
+	for i := range f.targets {
+		p := f.targets[i].status.Pause
+		if changesPauses && f.group != "" && p != nil && p.InDefinition {
+			names = append(names, f.targets[i].job)
+		}
+	}
+	return names
 }
 
 // pausesToKeep returns the jobs whose pauses a pause of several would replace.
@@ -183,6 +197,9 @@ func (s Pages) describePauses(ctx context.Context, b *confirmBody, f *form, c vi
 		if t := &f.targets[0]; f.group == "" && t.hasRequestedPause() {
 			b.describeChange(t, f.confirm < 0, c)
 		}
+		if names := f.pausedInDefinition(); len(names) > 0 {
+			b.InDefinition = run.JobList(names)
+		}
 		b.Dependants = s.skippedDependants(ctx, f)
 	}
 }
@@ -217,9 +234,9 @@ func (s Pages) skippedDependants(ctx context.Context, f *form) string {
 	if err != nil {
 		return "" // the pause matters more than its description
 	}
-	names := make([]string, len(f.targets))
+	statuses := make([]jobs.JobStatus, len(f.targets))
 	for i := range f.targets {
-		names[i] = f.targets[i].job
+		statuses[i] = f.targets[i].status
 	}
-	return outcome.SkippedDependants(links.Graph, names)
+	return outcome.SkippedDependants(links.Graph, statuses)
 }

@@ -26,6 +26,8 @@ type problemLine struct {
 	// Since and Link are only set for stalled jobs.
 	Since view.Moment
 	Link  forms.Button
+	// Buttons are shown below the line, also while it is closed. Such a line is never folded.
+	Buttons []forms.Button
 	// count is the number of problems that the line stands for.
 	count int
 	// stalled lines are never folded, because no other list of the overview names their jobs.
@@ -51,7 +53,7 @@ func countProblems(lines []problemLine) (n int) {
 // foldProblems returns the lines to show, and those to fold.
 func foldProblems(lines []problemLine) (shown, folded []problemLine) {
 	for i := range lines {
-		if i < shownProblems || lines[i].stalled {
+		if i < shownProblems || lines[i].stalled || len(lines[i].Buttons) > 0 {
 			shown = append(shown, lines[i])
 		} else {
 			folded = append(folded, lines[i])
@@ -120,7 +122,8 @@ func (l *problemList) addHold(g *status.HeldJobs, buttons []forms.Button, c view
 	if g.Forgotten {
 		tone, line = view.Late, line+", and may be forgotten"
 	}
-	l.addLine("hold", tone, line, g.Text(c.Now, c.Short), forms.Advice{Text: `to end the hold, run "` + g.Command() + `"`, Buttons: buttons})
+	l.addLine("hold", tone, line, g.Text(c.Now, c.Short), forms.Advice{Text: `to end the hold, run "` + g.Command() + `"`})
+	l.lines[len(l.lines)-1].Buttons = buttons
 }
 
 func (l *problemList) addExpiring(expiring *status.Expiring, c view.Clock) {
