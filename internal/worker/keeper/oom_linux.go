@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -13,47 +14,78 @@ import (
 )
 
 // The kernel kills the process with the most memory, and adds a thousandth of all memory for each point of
-// oom_score_adj. A command gets the points for ownSize, so that it dies before Belfry, whose death would end all
+// oom_score_adj. A command gets the points for Belfry's own size, so that it dies before Belfry, whose death would end all
 // commands. With many more, small commands would die before another program that leaks.
 const (
-	ownSize                    = 128 << 20
 	minOOMPoints, maxOOMPoints = 10, 500
 	maxOOMScore                = 1000
+	// growthMargin allows for what Belfry grows by while a command runs.
+	growthMargin = 1.25
 )
 
-// measuredPoints spares each start of a command the reading of the memory limits.
-var measuredPoints struct { //nolint:gochecknoglobals // the limits are those of the process
+// ownSizes are the sizes to which Belfry's own is rounded up. They are few, because the keeper must tell the scores that
+// the worker has set from those that programs have chosen, and only has their values.
+func ownSizes() []float64 {
+	return []float64{128 << 20, 192 << 20, 256 << 20, 384 << 20, 512 << 20, 1 << 30, 2 << 30}
+}
+
+// roundedSize returns the one of ownSizes for a process with so many resident bytes.
+func roundedSize(resident float64) float64 {
+	sizes := ownSizes()
+	i, _ := slices.BinarySearch(sizes, resident*growthMargin)
+	return sizes[min(i, len(sizes)-1)]
+}
+
+// measured spares each start of a command the reading of the memory limits.
+var measured struct { //nolint:gochecknoglobals // these are facts of the process
 	sync.Mutex
-	points int
-	at     time.Time
+	own, total float64
+	at         time.Time
 }
 
-// oomPoints follows a limit that changes while Belfry runs, as with "docker update". A daemon whose run began
-// before such a change keeps its raised score, because setOOMScore recognises Belfry's score by its value.
-func oomPoints() int {
-	m := &measuredPoints
-	m.Lock()
-	defer m.Unlock()
-	if time.Since(m.at) > time.Second {
-		total, _ := cgroup.Memory("/")
-		m.points, m.at = oomPointsFor(total), time.Now()
+// memorySizes returns the rounded size of this process, and all memory that it may use or 0. It follows a limit that
+// changes while Belfry runs, as with "docker update". A daemon whose run began before that keeps its raised score.
+func memorySizes() (own, total float64) {
+	measured.Lock()
+	defer measured.Unlock()
+	if time.Since(measured.at) > time.Second {
+		measured.total, _ = cgroup.Memory("/")
+		measured.own, measured.at = roundedSize(residentBytes()), time.Now()
 	}
-	return m.points
+	return measured.own, measured.total
 }
 
-// oomPointsFor returns the points of a command if there are so many bytes of memory, or 0 if that is unknown.
-func oomPointsFor(memory float64) int {
-	if memory == 0 {
+// residentBytes returns the size of this process as the kernel counts it, which includes the pages of its program.
+func residentBytes() float64 {
+	text, _ := os.ReadFile("/proc/self/statm")
+	var virtual, resident int
+	_, _ = fmt.Sscan(string(text), &virtual, &resident) // without the file, the least size applies
+	return float64(resident) * float64(os.Getpagesize())
+}
+
+// oomPointsFor returns the points of a command if Belfry has own bytes of total, which is 0 if that is unknown.
+func oomPointsFor(own, total float64) int {
+	if total == 0 {
 		return minOOMPoints
 	}
-	return min(max(int(math.Ceil(maxOOMScore*ownSize/memory)), minOOMPoints), maxOOMPoints)
+	return min(max(int(math.Ceil(maxOOMScore*own/total)), minOOMPoints), maxOOMPoints)
 }
 
 // ordinaryOOMScore is the score that cron would give a command. It leaves out any protection that Belfry has.
 func ordinaryOOMScore() int { return max(oomScore("self"), 0) }
 
 // CommandOOMScore returns the oom_score_adj of a running command.
-func CommandOOMScore() int { return min(ordinaryOOMScore()+oomPoints(), maxOOMScore) }
+func CommandOOMScore() int { return raisedOOMScore(memorySizes()) }
+
+func raisedOOMScore(own, total float64) int {
+	return min(ordinaryOOMScore()+oomPointsFor(own, total), maxOOMScore)
+}
+
+// isFromBelfry reports whether a process has inherited its score from Belfry, or Belfry may have raised it.
+func isFromBelfry(score int) bool {
+	_, total := memorySizes()
+	return score == oomScore("self") || slices.ContainsFunc(ownSizes(), func(own float64) bool { return score == raisedOOMScore(own, total) })
+}
 
 // RaiseOOMScore gives a running command and its descendants their score. Those of a command that lingers may
 // outlive it unseen, so they get the ordinary one. Raising a score needs no privileges, but fails for a setuid program.
@@ -70,8 +102,7 @@ func RaiseOOMScore(pid int, lingers bool) {
 // setOOMScore changes the score of a process, unless that has chosen its own, as with choom.
 func setOOMScore(pid, score int) {
 	now := oomScore(strconv.Itoa(pid))
-	isFromBelfry := now == oomScore("self") || now == CommandOOMScore()
-	if isFromBelfry && now != score {
+	if now != score && isFromBelfry(now) {
 		_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), []byte(strconv.Itoa(score)), 0)
 	}
 }

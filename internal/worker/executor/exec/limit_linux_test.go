@@ -16,7 +16,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/exec"
-	"github.com/belfry-cron/belfry/internal/worker/keeper"
 )
 
 // limiting returns an executor that can limit commands. It skips the test on hosts
@@ -67,14 +66,15 @@ func TestTheKernelChoosesCommandsFirst(t *testing.T) {
 	if own > 990 {
 		t.Skip("this process has the highest score already")
 	}
-	raised := keeper.CommandOOMScore()
-	require.GreaterOrEqual(t, raised, own+10)
 	file := filepath.Join(t.TempDir(), "pid")
-	script := fmt.Sprintf("until grep -qx %d /proc/$$/oom_score_adj; do sleep 0.01; done; cat /proc/self/oom_score_adj\n", raised)
+	script := fmt.Sprintf("until [ $(cat /proc/$$/oom_score_adj) -gt %d ]; do sleep 0.01; done; cat /proc/self/oom_score_adj\n", own)
 	o, printed := runScript(t, newExecutor(t, exec.Options{}), script+daemon("setsid STAY >/dev/null 2>&1 &", file))
 	defer kill(t, number(t, file))
 	require.Equal(t, run.StateSucceeded, o.State)
-	require.Equal(t, fmt.Sprintln(raised), printed, "the score of a child of the command")
+	raised, err := strconv.Atoi(strings.TrimSpace(printed))
+	require.NoError(t, err)
+	require.GreaterOrEqual(t, raised, own+10, "the score of a child of the command")
+	require.LessOrEqual(t, raised, own+500)
 	score, err := os.ReadFile(fmt.Sprintf("/proc/%d/oom_score_adj", number(t, file)))
 	require.NoError(t, err)
 	require.Equal(t, fmt.Sprintln(own), string(score), "the score of a daemon after its run")
