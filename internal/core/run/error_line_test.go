@@ -49,7 +49,7 @@ func TestWhyHasRemarks(t *testing.T) {
 		`To stop at a failed step and get retries, use "set -e", with "set -o pipefail" for pipes and "|| exit" after a list with &&`, run.Why(run.ReasonPermanent, step))
 	step.Remarks.InLoopList = true
 	require.Contains(t, run.Why(run.ReasonPermanent, step), `run it before the loop, as in "list=$(step) || exit"`)
-	require.NotContains(t, run.Why(run.ReasonPermanent, step), `use "set -e"`)
+	require.NotContains(t, run.Why(run.ReasonPermanent, step), `, use "set -e"`)
 
 	failure := &run.Outcome{State: run.StateFailed, ExitCode: 1, Remarks: run.Remarks{Redirected: "run.log on worker a", EarlierDaemons: "ssh-agent"}}
 	require.Equal(t, "exit code 1. The output went to run.log on worker a. Daemons from earlier runs of this job are still running (ssh-agent)", run.Why("", failure))

@@ -122,7 +122,7 @@ func TestBackfillCardAgreesWithItsChainAfterARepair(t *testing.T) {
 `)
 	fix := func(year string) { require.NoError(t, os.WriteFile(filepath.Join(dir, year), nil, 0o600)) }
 	fix("2021")
-	u.await("/jobs", "load")
+	u.await("/jobs/load", "extract")
 	u.agree(u.post("/ask/backfill/extract", url.Values{"from": {"2021-01-01"}, "to": {"2023-01-02"}, "parallel": {"4"}, "downstream": {"1"}}))
 	chain := regexp.MustCompile(`/chains/[\w-]+`).FindString(u.await("/jobs/load", "1 run started, 1 succeeded").text)
 	u.await(chain, "3 of 3 done: 1 succeeded, 2 failed")

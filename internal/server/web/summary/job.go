@@ -34,6 +34,7 @@ type Job struct {
 	Wait              string // what an overdue run waits for
 	Strip             charts.Strip
 	Next, LastSuccess view.Moment
+	AfterHold         bool // the next run waits for a hold
 	Paused            bool
 	InFile            bool   // only an edit resumes it
 	Asks              bool   // a run needs a form for its parameters
@@ -56,7 +57,7 @@ func JobOf(j *history.JobRow, c view.Clock) Job {
 		l.Holds = append(l.Holds, j.NamedHolds[i].Name)
 	}
 	if len(l.Holds) > 0 { // the due time will pass without a run
-		l.Next = view.Moment{}
+		l.AfterHold, l.Next = !l.Next.Zero(), view.Moment{}
 	}
 	for _, key := range slices.Sorted(maps.Keys(def.Labels)) {
 		l.Labels = append(l.Labels, key+"="+def.Labels[key])
