@@ -17,8 +17,8 @@ import (
 // oom_score_adj. A command gets the points for Belfry's own size, so that it dies before Belfry, whose death would end all
 // commands. With many more, small commands would die before another program that leaks.
 const (
-	minOOMPoints, maxOOMPoints = 10, 500
-	maxOOMScore                = 1000
+	minOOMPoints = 10
+	maxOOMScore  = 1000
 	// growthMargin allows for what Belfry grows by while a command runs.
 	growthMargin = 1.25
 )
@@ -68,7 +68,7 @@ func oomPointsFor(own, total float64) int {
 	if total == 0 {
 		return minOOMPoints
 	}
-	return min(max(int(math.Ceil(maxOOMScore*own/total)), minOOMPoints), maxOOMPoints)
+	return min(max(int(math.Ceil(maxOOMScore*own/total)), minOOMPoints), maxOOMScore)
 }
 
 // ordinaryOOMScore is the score that cron would give a command. It leaves out any protection that Belfry has.

@@ -15,6 +15,7 @@ func TestACommandCountsAsJustLargerThanBelfry(t *testing.T) {
 	}{
 		{60 * mib, 384 * mib, 334},
 		{148 * mib, 384 * mib, 500},
+		{205 * mib, 384 * mib, 1000},
 		{148 * mib, 4096 * mib, 47},
 		{600 * mib, 4096 * mib, 250},
 		{9000 * mib, 16384 * mib, 125},

@@ -74,7 +74,6 @@ func TestTheKernelChoosesCommandsFirst(t *testing.T) {
 	raised, err := strconv.Atoi(strings.TrimSpace(printed))
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, raised, own+10, "the score of a child of the command")
-	require.LessOrEqual(t, raised, own+500)
 	score, err := os.ReadFile(fmt.Sprintf("/proc/%d/oom_score_adj", number(t, file)))
 	require.NoError(t, err)
 	require.Equal(t, fmt.Sprintln(own), string(score), "the score of a daemon after its run")

@@ -48,6 +48,8 @@ type process struct {
 	// sampled says that sample has run.
 	sampled bool
 	memory  memorySamples
+	// oomScore is the score for commands when this one last got it.
+	oomScore int
 	// deadline is when the keeper kills the command, or zero.
 	deadline time.Time
 	// neverLoaded says that the command was stopped while its launcher waited for a file system.
@@ -121,7 +123,7 @@ func (p *process) sample() {
 		return
 	}
 	p.memory.add(p.members())
-	if !p.sampled {
+	if !p.sampled || keeper.CommandOOMScore() > p.oomScore { // Belfry may have grown
 		p.raiseOOMScore()
 	}
 	p.sampled = true
@@ -130,6 +132,7 @@ func (p *process) sample() {
 // raiseOOMScore makes the kernel choose the command before Belfry when memory runs out.
 func (p *process) raiseOOMScore() {
 	if p.pid != 0 {
+		p.oomScore = keeper.CommandOOMScore()
 		keeper.RaiseOOMScore(p.pid, p.attempt.Linger)
 	}
 }
