@@ -38,7 +38,8 @@ func crowd(v *victim, _ []string) action {
 		f.Add(greedy+"hanging-3", schedule, hang, 0, "max_parallel: 10")
 		f.Add(greedy+"talkative", schedule, "yes a line of a job that logs too much | head -c 8M", 0, "overlap: skip, output_limit: 16Mi")
 		// Each process is smaller than Belfry, so that the kernel would choose Belfry by size.
-		f.Add(greedy+"hungry", schedule, "for i in $(seq 40); do dd if=/dev/zero bs=12M count=1 2>/dev/null | sleep 5 & done; wait", 0, "overlap: skip")
+		// A killed dd would be a failed step, while the journal has the exit code 0.
+		f.Add(greedy+"hungry", schedule, "for i in $(seq 40); do { dd if=/dev/zero bs=12M count=1 2>/dev/null || true; } | sleep 5 & done; wait", 0, "overlap: skip")
 		return a.Apply(ctx, greedy+"jobs.yaml", f.String())
 	}
 	var hosts []site.Cgroup
