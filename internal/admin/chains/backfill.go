@@ -16,7 +16,8 @@ type BackfillOptions struct {
 	Parallel   int       `json:"parallel,omitempty" minimum:"0" maximum:"20" doc:"Maximum number of unfinished runs of the backfill; 0 means 4, or 1 for a repair."`
 	DryRun     bool      `json:"dry_run,omitempty" doc:"Only return what would run."`
 
-	IncludeUnknown bool `json:"include_unknown,omitzero" doc:"With only_missed, also run the due times that may have run before a restore or a recovery."`
+	IncludeUnknown  bool `json:"include_unknown,omitzero" doc:"With only_missed, also run the due times that may have run without a record, as before a restore or under a deleted job of the same name."`
+	CurrentSchedule bool `json:"current_schedule,omitzero" doc:"Use the current schedule, instead of those that the job had in the time range."`
 	// Params are values for the job's parameters, for all runs of the backfill.
 	Params map[string]string `json:"params,omitempty"`
 	// Key is an idempotency key, as in requests.RunOptions.

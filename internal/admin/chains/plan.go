@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin/change"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
@@ -42,6 +44,7 @@ func (w *Writer) checkChain(o *Options) error {
 	only(o.IncludeMissed, "include_missed", chain.Repair)
 	only(o.IncludeUnknown, "include_unknown", chain.Backfill)
 	add(o.IncludeUnknown && !o.OnlyMissed, "include_unknown", "needs only_missed", "without both, all due times run, also those that have succeeded")
+	only(o.CurrentSchedule, "current_schedule", chain.Backfill)
 	only(!o.From.IsZero(), "from", chain.Backfill, chain.Repair)
 	only(!o.To.IsZero(), "to", chain.Backfill)
 	if o.Kind == chain.Backfill {
@@ -56,43 +59,68 @@ func (w *Writer) checkChain(o *Options) error {
 	return nil
 }
 
+// A plan right after an apply waits until a scheduler has recorded the schedule that the edit has replaced. It
+// reads the facts again at most editTries times.
+const (
+	editTries = 10
+	editPause = 300 * time.Millisecond
+)
+
 // planChain reads the definitions, states and earlier runs of the jobs concerned, and lets package chain decide
 // what each job must run. It returns those facts with the plan, and writes nothing.
-func (w *Writer) planChain(ctx context.Context, o *Options) (f *chain.Facts, plan chain.Plan, err error) {
-	if f, err = w.sender.Preparer.Facts(ctx, o.Jobs...); err != nil {
-		return nil, plan, err
+func (w *Writer) planChain(ctx context.Context, o *Options) (*chain.Facts, chain.Plan, error) {
+	for try := 1; ; try++ {
+		f, spec, err := w.readChain(ctx, o)
+		if err != nil {
+			return nil, chain.Plan{}, err
+		}
+		awaitsEdit := o.Kind != chain.Run && slices.ContainsFunc(slices.Collect(maps.Keys(f.States)), f.Outdated)
+		if !awaitsEdit || try == editTries {
+			plan, err := chain.Make(f, spec)
+			return f, plan, change.AsInvalid(err)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(editPause):
+		}
 	}
+}
+
+// readChain returns the facts for a chain, and what it asks for.
+func (w *Writer) readChain(ctx context.Context, o *Options) (*chain.Facts, chain.Spec, error) {
 	spec := chain.Spec{
 		Kind: o.Kind, Jobs: o.Jobs, From: o.From, To: o.To, Downstream: o.Downstream, OnlyMissed: o.OnlyMissed,
 		Parallel: o.Parallel, Params: o.Params, Env: o.Env, IgnoreNeeds: o.IgnoreNeeds, ExcludePaused: o.ExcludePaused,
-		IncludeMissed: o.IncludeMissed, IncludeUnknown: o.IncludeUnknown,
+		IncludeMissed: o.IncludeMissed, IncludeUnknown: o.IncludeUnknown, CurrentSchedule: o.CurrentSchedule,
+	}
+	f, err := w.sender.Preparer.Facts(ctx, o.Jobs...)
+	if err != nil {
+		return nil, spec, err
 	}
 	if spec.To.After(f.Now) && !spec.From.After(f.Now) { // or each shard would end it by its own clock
 		spec.To = f.Now
 	}
 	if err := w.checkMembers(f, &spec); err != nil {
-		return nil, plan, err
+		return nil, spec, err
 	}
-	reads := spec.Reads(f)
-	if err = requests.ReadFacts(ctx, w.author.Topics, f, reads); errors.Is(err, requests.ErrTooManyRuns) {
-		return nil, plan, change.Invalid("", "from", requests.ErrTooManyRuns.Error(), "choose a later time")
-	} else if err != nil {
-		return nil, plan, err
+	err = requests.ReadFacts(ctx, w.author.Topics, f, &spec)
+	if errors.Is(err, requests.ErrTooManyRuns) {
+		return nil, spec, change.Invalid("", "from", requests.ErrTooManyRuns.Error(), "choose a later time")
 	}
-	if err := w.addExpiredRuns(ctx, f, &spec, reads); err != nil {
-		return nil, plan, err
+	if err != nil {
+		return nil, spec, err
 	}
-	plan, err = chain.Make(f, spec)
-	return f, plan, change.AsInvalid(err)
+	return f, spec, w.addExpiredRuns(ctx, f, &spec)
 }
 
 // addExpiredRuns adds the runs that only a history still has to the facts for a backfill of missed
 // due times. It returns an error if part of the period is known to neither Kafka nor the history,
 // because a due time that has succeeded could then run again.
-func (w *Writer) addExpiredRuns(ctx context.Context, f *chain.Facts, spec *chain.Spec, reads chain.Reads) error {
+func (w *Writer) addExpiredRuns(ctx context.Context, f *chain.Facts, spec *chain.Spec) error {
 	if spec.Kind != chain.Backfill || !spec.OnlyMissed {
 		return nil
 	}
+	reads := spec.Reads(f)
 	for _, name := range spec.Members(f.Graph) {
 		complete, err := w.runs.CompletePeriod(ctx, f.Ledger, name, run.Range{From: spec.From, To: reads[name].To})
 		if err != nil {

@@ -42,7 +42,7 @@ func Backfills(ctx context.Context, t *scan.Topics, jobName string) ([]Backfill,
 	if err != nil {
 		return nil, err
 	}
-	f.States = stored
+	f.SetStates(stored)
 	for name, st := range stored {
 		for i := range st.Backfills {
 			b := Backfill{Job: name, Progress: st.Backfills[i].Progress}
@@ -88,6 +88,9 @@ func Status(ctx context.Context, t *scan.Topics, prefix string) (chain.Status, e
 		if q.At.Before(since) {
 			since = q.At
 		}
+	}
+	if err := requests.ReadStates(ctx, t, f, reads); err != nil {
+		return chain.Status{}, err
 	}
 	if err := requests.ReadResults(ctx, t, f, reads, since); err != nil {
 		return chain.Status{}, err

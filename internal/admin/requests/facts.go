@@ -55,10 +55,13 @@ func NewFacts(ctx context.Context, t *scan.Topics, now time.Time, names ...strin
 	return chain.NewFacts(jobs.GraphOfRecords(definitions), now), err
 }
 
-// ReadFacts adds to f the states, runs and earlier requests of the jobs in reads, each for its period.
-// Package chain needs them to know which due times have a result or are under way.
-func ReadFacts(ctx context.Context, t *scan.Topics, f *chain.Facts, reads chain.Reads) error {
-	since := f.Now
+// ReadFacts adds to f the states, runs and earlier requests that the plan for spec needs. Package chain needs
+// them to know which due times the jobs have had, and which of them have a result or are under way.
+func ReadFacts(ctx context.Context, t *scan.Topics, f *chain.Facts, spec *chain.Spec) error {
+	if err := ReadStates(ctx, t, f, spec.Reads(f)); err != nil {
+		return err
+	}
+	reads, since := spec.Reads(f), f.Now // the earlier schedules in the states may change the periods
 	for _, period := range reads {
 		if period.From.Before(since) {
 			since = period.From
@@ -73,18 +76,25 @@ func ReadFacts(ctx context.Context, t *scan.Topics, f *chain.Facts, reads chain.
 	}, func(q *run.Request) { f.Requests[q.Job] = append(f.Requests[q.Job], *q) })
 }
 
-// ReadResults adds to f the states of the jobs in reads, and their runs in the periods given there, from the
-// events written since a time. It returns ErrTooManyRuns rather than exhaust the memory.
-func ReadResults(ctx context.Context, t *scan.Topics, f *chain.Facts, reads chain.Reads, since time.Time) error {
+// ReadStates adds to f the states of the jobs in reads.
+func ReadStates(ctx context.Context, t *scan.Topics, f *chain.Facts, reads chain.Reads) error {
 	wanted := func(name string) bool { _, ok := reads[name]; return ok }
 	stored, err := states.ReadShards(ctx, t, t.ShardsOfJobs(maps.Keys(reads)), wanted)
 	if err != nil {
 		return err
 	}
-	f.States, f.Gaps = stored.Jobs, map[string]run.Gaps{}
+	f.SetStates(stored.Jobs)
+	f.Gaps = map[string]run.Gaps{}
 	for name := range reads {
 		f.Gaps[name] = stored.Gaps[topic.Partition(name, t.Shards)]
 	}
+	return nil
+}
+
+// ReadResults adds to f the runs of the jobs in reads, in the periods given there, from the events written since
+// a time. It returns ErrTooManyRuns rather than exhaust the memory.
+func ReadResults(ctx context.Context, t *scan.Topics, f *chain.Facts, reads chain.Reads, since time.Time) error {
+	wanted := func(name string) bool { _, ok := reads[name]; return ok }
 	runs := map[run.ID]bool{}
 	ofWantedJob := func(e topic.EventHead) bool { return wanted(string(e.Job)) }
 	return t.EachEvent(ctx, t.ShardsOfJobs(maps.Keys(reads)), since, "", ofWantedJob, func(e run.Event) error {

@@ -48,7 +48,7 @@ func (s *Sender) Stranded(ctx context.Context, r *run.Request) []string {
 	}
 	f, err := s.Preparer.Facts(ctx, r.Job)
 	spec := chain.Spec{Kind: chain.Repair, Jobs: []string{r.Job}, From: period.From}
-	if err != nil || f.Graph.Job(r.Job) == nil || ReadFacts(ctx, s.Author.Topics, f, spec.Reads(f)) != nil {
+	if err != nil || f.Graph.Job(r.Job) == nil || ReadFacts(ctx, s.Author.Topics, f, &spec) != nil {
 		return nil
 	}
 	return chain.Stranded(f, r.Job, period, !repairs)

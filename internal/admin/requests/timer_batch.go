@@ -99,5 +99,5 @@ func (p *Preparer) readNeeds(ctx context.Context, name string, from, to time.Tim
 		return nil, err
 	}
 	spec := chain.Spec{Kind: chain.Backfill, Jobs: []string{name}, From: from, To: to}
-	return f, ReadFacts(ctx, p.author.Topics, f, spec.Reads(f))
+	return f, ReadFacts(ctx, p.author.Topics, f, &spec)
 }

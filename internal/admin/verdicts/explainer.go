@@ -18,7 +18,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
-	"github.com/belfry-cron/belfry/internal/core/schedule"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -33,18 +33,18 @@ type Explainer struct {
 
 // definition is the current definition of a job.
 type definition struct {
-	Name  string
-	Job   *topic.Job // nil if there is no such job
-	Times *schedule.Schedule
-	Zone  *time.Location // UTC if the job has no schedule
+	Name string
+	Job  *topic.Job // nil if there is no such job
+	// Graph has the job, and those that it follows.
+	Graph *job.Graph
 	// Invalid is the error if the definition is invalid and has no due times.
 	Invalid error
 }
 
-// definition reads the current definition of a job with its schedule and zone. A missing or
+// definition reads the current definition of a job, and of those that it follows. A missing or
 // invalid job is no error, because its earlier runs can still be explained.
 func (ex *Explainer) definition(ctx context.Context, name string) (definition, error) {
-	d := definition{Name: name, Zone: time.UTC}
+	d := definition{Name: name, Graph: job.GraphOf(nil)}
 	j, err := jobs.Definition(ctx, ex.Runs.Topics, name)
 	if errors.As(err, new(*jobs.NotFoundError)) {
 		return d, nil
@@ -53,29 +53,35 @@ func (ex *Explainer) definition(ctx context.Context, name string) (definition, e
 		return d, err
 	}
 	d.Job = &j
-	if j.Job.Follows() == "" {
-		d.Times, d.Invalid = j.Job.Compile()
-	} else if err := ex.inherit(ctx, &d); err != nil {
+	if d.Graph, err = jobs.FollowedGraph(ctx, ex.Jobs, &j.Job); err != nil {
 		return d, err
 	}
-	if d.Times != nil {
-		d.Zone = d.Times.Location()
+	if j.Job.Follows() == "" {
+		_, d.Invalid = j.Job.Compile()
+	} else if cycles := d.Graph.Cycles(); len(cycles) > 0 {
+		d.Invalid = fmt.Errorf("these dependencies form a cycle: %s", strings.Join(cycles[0], " → "))
 	}
 	return d, nil
 }
 
-// inherit gives d, a job without a schedule, the due times of the job that it
-// follows. It marks d as invalid if those jobs form a cycle.
-func (ex *Explainer) inherit(ctx context.Context, d *definition) error {
-	g, err := jobs.FollowedGraph(ctx, ex.Jobs, &d.Job.Job)
-	if err != nil {
-		return err
+// names returns the name of the job, and of those that it follows.
+func (d *definition) names() []string {
+	names := []string{d.Name}
+	if d.Job == nil {
+		return names
 	}
-	d.Times, _, d.Invalid = job.NewCompiler().Among(g.Job).DueTimes(&d.Job.Job)
-	if cycles := g.Cycles(); len(cycles) > 0 {
-		d.Invalid = fmt.Errorf("these dependencies form a cycle: %s", strings.Join(cycles[0], " → "))
+	for _, followed := range job.NewCompiler().Among(d.Graph.Job).Followed(&d.Job.Job) {
+		names = append(names, followed.Name)
 	}
-	return nil
+	return names
+}
+
+// dueTimes returns those that the job has and has had. A missing or invalid job has none.
+func (d *definition) dueTimes(stored map[string]jobstate.JobState) past.DueTimes {
+	if d.Job == nil || d.Invalid != nil {
+		return past.DueTimes{}
+	}
+	return past.Of(&d.Job.Job, job.NewCompiler().Among(d.Graph.Job), func(name string) *past.Record { return new(stored[name]).Earlier() })
 }
 
 // Explain says what has happened to each due time of a job in a span: its run, why it was skipped, or why nothing is
@@ -90,12 +96,16 @@ func (ex *Explainer) Explain(ctx context.Context, name string, s Span) (Explaine
 	if err != nil {
 		return Explained{}, err
 	}
-	stored, err := states.Read(ctx, ex.Runs.Topics, name)
+	stored, err := states.ReadNamed(ctx, ex.Runs.Topics, slices.Values(def.names()))
 	if err != nil {
 		return Explained{}, err
 	}
 	if s.AsDeleted {
-		def, stored.Jobs = definition{Name: name, Zone: time.UTC}, nil
+		def, stored.Jobs = definition{Name: name}, nil
+	}
+	times, zone := def.dueTimes(stored.Jobs), time.UTC
+	if times.Schedule != nil {
+		zone = times.Schedule.Location()
 	}
 	l, hasEvents, err := ledgerOfSpan(ctx, ex.Runs.Topics, name, s)
 	if err != nil {
@@ -106,20 +116,21 @@ func (ex *Explainer) Explain(ctx context.Context, name string, s Span) (Explaine
 		return Explained{}, err
 	}
 	hasEvents = hasEvents || len(keptSkips) > 0 || len(l.Entries(name, s.From, s.To)) > 0
-	x := Explained{Job: name, Definition: def.Job, Zone: def.Zone.String(), Aside: stored.Jobs[name].Aside, Refused: l.Refusals(name)}
+	x := Explained{Job: name, Definition: def.Job, Zone: zone.String(), Aside: stored.Jobs[name].Aside, Refused: l.Refusals(name)}
 	x.Postponed = def.Job != nil && postpones(&def.Job.Job, new(stored.Jobs[name]))
-	x.Period = periods.New(s.From, s.To, def.Zone)
+	x.Period = periods.New(s.From, s.To, zone)
 	if def.Job == nil && !hasEvents {
 		return Explained{}, &jobs.NotFoundError{Job: name, Since: s.From}
 	}
 	if def.Invalid != nil {
 		x.Invalid = def.Invalid.Error()
 	}
-	if def.Times != nil {
-		x.Next, _ = def.Times.Next(s.To)
+	if next := times.Next(s.To); !next.IsZero() {
+		x.Next = next.In(zone)
 	}
 	e := explanation{def: def, now: ex.Runs.Topics.CurrentTime(), through: stored.Jobs[name].Through, ledger: l, keptSkips: keptSkips, aside: x.Aside, hidden: s.Hidden}
-	e.rescheduled = stored.Jobs[name].Rescheduled
+	x.Created = stored.Jobs[name].Created.At
+	e.times, e.zone, e.created = times, zone, x.Created
 	e.gaps = stored.Gaps[topic.Partition(name, ex.Runs.Topics.Shards)]
 	x.Verdicts = e.verdicts(s.From, s.To, s.Limit)
 	for i := range x.Verdicts {

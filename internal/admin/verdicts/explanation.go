@@ -1,10 +1,12 @@
 package verdicts
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -16,8 +18,10 @@ type explanation struct {
 	through time.Time // all due times up to this one were decided
 	ledger  *ledger.Ledger
 	gaps    run.Gaps
-	// rescheduled is when the job's schedule last changed. A job that follows another gets a new one without being applied.
-	rescheduled time.Time
+	times   past.DueTimes
+	zone    *time.Location
+	// created is when the job was first applied, or zero if that is not recorded.
+	created time.Time
 	// keptSkips are those that only the history has.
 	keptSkips []ledger.Skip
 	// aside is the reason why the job is set aside, or empty.
@@ -32,7 +36,7 @@ func eventless(v *Verdict) bool { return v.Run == nil && v.Skip == nil }
 const MaxDueTimes = 1_000_000
 
 // verdicts returns what has happened to the due times between from and to, oldest first. It merges those in the ledger with
-// those that only the current schedule has. It keeps the newest ones, at most limit, or all if limit is 0.
+// those that only its schedules have. It keeps the newest ones, at most limit, or all if limit is 0.
 func (e *explanation) verdicts(from, to time.Time, limit int) []Verdict {
 	entries := e.ledger.Entries(e.def.Name, from, to)
 	for i := range e.keptSkips {
@@ -82,24 +86,19 @@ func appendVerdict(all []Verdict, v Verdict) []Verdict {
 	return all
 }
 
-// due returns the due times of the job's current schedule between from and
-// to. Of those in the future, it only has the first.
+// due returns the due times that the job has had between from and to. Of those in the future, it only has the first.
 func (e *explanation) due(from, to time.Time) []time.Time {
-	if e.def.Times == nil {
-		return nil
-	}
 	var all []time.Time
 	at := from.Add(-time.Nanosecond)
 	for range MaxDueTimes {
-		next, ok := e.def.Times.Next(at)
-		if !ok || next.After(to) {
+		at = e.times.Next(at)
+		if at.IsZero() || at.After(to) {
 			break
 		}
-		all = append(all, next)
-		if next.After(e.now) {
+		all = append(all, at.In(e.zone))
+		if at.After(e.now) {
 			break
 		}
-		at = next
 	}
 	return all
 }
@@ -128,12 +127,7 @@ func (e *explanation) unrecorded(due time.Time) Fate {
 	return Undecided
 }
 
-// predatesSchedule reports whether a due time of the current schedule is from before the job had that schedule.
+// predatesSchedule reports whether a due time is from before the job existed, or from a time whose schedule is not known.
 func (e *explanation) predatesSchedule(due time.Time) bool {
-	if e.def.Job == nil {
-		return false
-	}
-	follows := e.def.Job.Job.Follows() != ""
-	predatesFollowedSchedule := follows && due.Before(e.rescheduled)
-	return due.Before(e.def.Job.AppliedAt) || predatesFollowedSchedule
+	return due.Before(cmp.Or(e.created, e.def.Job.AppliedAt)) || !e.times.Known(due)
 }

@@ -22,6 +22,8 @@ type Explained struct {
 	Definition *topic.Job `json:"definition,omitempty"`
 	Zone       string     `json:"timezone"`
 	Invalid    string     `json:"invalid,omitempty"`
+	// Created is when the job was first applied. It is zero if a release up to 0.11 has created it.
+	Created time.Time `json:"created,omitzero"`
 	// Aside is the reason why the job is set aside, or empty.
 	Aside string `json:"set_aside,omitempty"`
 	// Postponed says that due times stay undecided because too many runs wait.
@@ -61,8 +63,8 @@ const (
 	Undecided Fate = "undecided"
 	// SetAside: no scheduler will decide it while the job is set aside.
 	SetAside Fate = "set_aside"
-	// Superseded: it was due before the current definition was applied, or before the schedule
-	// that the job follows was changed, and there are no events about it.
+	// Superseded: it was due before the job existed, or under a schedule that is not recorded,
+	// and there are no events about it.
 	Superseded Fate = "superseded"
 	// Forgotten: it was decided, but the events have been deleted.
 	Forgotten Fate = "forgotten"

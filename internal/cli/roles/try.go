@@ -20,6 +20,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/cli/jobs"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/text/suggest"
 	"github.com/belfry-cron/belfry/internal/worker"
@@ -106,6 +107,8 @@ func (c *TryCmd) firstAttempt(s *cmdutil.Session, j *job.Job, all map[string]*jo
 		r.LockFence = 1
 	}
 	r.TimerKey = c.TimerKey
+	times, except, _ := job.NewCompiler().Among(func(name string) *job.Job { return all[name] }).DueTimes(j) // j is valid
+	r.SetPreviousDue(past.DueTimes{Schedule: times, Except: except})
 	if err := run.CheckTimerKey(c.TimerKey); err != nil && c.TimerKey != "" {
 		return r, fmt.Errorf("--timer-key: %w", err)
 	}

@@ -51,7 +51,8 @@ type backfillStartCmd struct {
 	Parallel   int    `default:"4" help:"How many runs may be unfinished at a time, at most 20."`
 	Follow     bool   `short:"f" help:"Show each run as it ends; the exit code is 5 unless all succeed."`
 
-	IncludeUnknown bool `help:"With --only-missed, also include runs whose results are unknown after 'belfry restore' or 'belfry recover'. They may run a second time."`
+	IncludeUnknown  bool `help:"With --only-missed, also include runs whose results are unknown, as after 'belfry restore' or the deletion of a job. They may run a second time."`
+	CurrentSchedule bool `help:"Use the current schedule, instead of the schedules that the job had in the period."`
 	paramFlag
 	needsFlags
 }
@@ -92,7 +93,7 @@ func (c *backfillStartCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	b := chains.BackfillOptions{From: from.First, To: to.Last, OnlyMissed: c.OnlyMissed, Parallel: c.Parallel, DryRun: c.DryRun, Params: c.Param}
 	b.NeedsOptions = requests.NeedsOptions(c.needsFlags)
-	b.IncludeUnknown = c.IncludeUnknown
+	b.IncludeUnknown, b.CurrentSchedule = c.IncludeUnknown, c.CurrentSchedule
 	asked, err := c.request(ctx, k.Writer, &b)
 	if err != nil {
 		return err

@@ -149,8 +149,8 @@ func (c *ExplainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 
 // explainAll lists the due times, and follows the chain of the latest run that its needs hold up.
 func (c *ExplainCmd) explainAll(ctx context.Context, s *cmdutil.Session, from admin.Inspector, x *verdicts.Explained, zone *time.Location) error {
-	if len(x.Verdicts) > 0 && x.Verdicts[0].Fate == verdicts.Superseded && c.Output != "json" { // the job did not have these due times
-		x.Verdicts = x.Verdicts[1:]
+	if c.Output != "json" { // the job did not have these due times
+		x.Verdicts = slices.DeleteFunc(x.Verdicts, func(v verdicts.Verdict) bool { return v.Fate == verdicts.Superseded })
 	}
 	if over := len(x.Verdicts) - c.Limit; c.Limit > 0 && over > 0 {
 		x.Verdicts = x.Verdicts[over:]
@@ -343,6 +343,9 @@ func words(v *verdicts.Verdict, x *verdicts.Explained, zone *time.Location) (bec
 }
 
 func whySuperseded(v *verdicts.Verdict, x *verdicts.Explained, zone *time.Location) string {
+	if v.Due.Before(x.Created) {
+		return "before " + render.WhenIn(x.Created, zone) + ", when the job was created"
+	}
 	last := cmp.Or(v.Through, v.Due)
 	if last.Before(x.Definition.AppliedAt) {
 		return "before " + render.WhenIn(x.Definition.AppliedAt, zone) + ", when the current definition was applied"

@@ -87,7 +87,8 @@ func (p *pass) pauseReason(r *Run) run.Reason {
 
 // whyExcluded returns the calendar or the blackout that excludes the due time of r, or "".
 func (p *pass) whyExcluded(r *Run) run.Reason {
-	if !r.rights.Calendar || r.Retry {
+	ofBackfill := r.rights.Last // the calendars of that time have chosen its due times
+	if !r.rights.Calendar || r.Retry || ofBackfill {
 		return ""
 	}
 	return run.Reason(p.Except.Reason(r.Due))

@@ -30,6 +30,9 @@ func (s Spec) Command() string {
 	if s.IncludeUnknown {
 		words = append(words, "--include-unknown")
 	}
+	if s.CurrentSchedule {
+		words = append(words, "--current-schedule")
+	}
 	if s.IncludeMissed {
 		words = append(words, "--include-missed")
 	}

@@ -49,6 +49,8 @@ func (p *planner) backfillDue(r *run.Request) ([]time.Time, error) {
 	return p.withoutUnknown(name, slices.DeleteFunc(covered.sorted(), func(due time.Time) bool {
 		found := p.resultOf(name, due)
 		switch {
+		case p.again[name][due]:
+			return false
 		case found.state == Succeeded && p.lacksHosts(name, due):
 			return false
 		case ranAlike[due]:
@@ -57,6 +59,8 @@ func (p *planner) backfillDue(r *run.Request) ([]time.Time, error) {
 			// Ignoring needs does not help a run that waits for something else, such as the end of a blackout.
 			startsWithoutNeeds := r.IgnoreNeeds && found.run.AwaitsNeeds()
 			return !startsWithoutNeeds && !p.releases(name, due)
+		case found.reason == run.ReasonUpstreamNotDue && p.dueTimes(name).Known(due): // it heard late of a new calendar
+			return false
 		case found.state == NotNeeded:
 			return !p.first(name) && !p.needsPlanned(name, due)
 		}
@@ -74,7 +78,10 @@ func (p *planner) inPeriod(j *job.Job) ([]time.Time, error) {
 	switch {
 	case len(due) > 0:
 		return due, nil
-	case p.dueTimes(j.Name).Schedule != nil:
+	case !p.CurrentSchedule && p.currentScheduleHasOne(j.Name):
+		return nil, problem("from", "there is nothing to backfill in this period",
+			j.Name+" had another schedule then. --current-schedule uses the one that it has now")
+	case p.dueTimes(j.Name).Exist():
 		return nil, problem("from", "there is nothing to backfill in this period",
 			fmt.Sprintf("%s has no past scheduled run from %s to %s, or its calendars exclude them", j.Name, p.clock(j.Name, p.From), p.clock(j.Name, p.To)))
 	case j.Follows() != "":

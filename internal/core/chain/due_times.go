@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
@@ -31,14 +31,29 @@ func setOf(due []time.Time) dueSet {
 
 func (s dueSet) sorted() []time.Time { return slices.SortedFunc(maps.Keys(s), time.Time.Compare) }
 
-// dueTimes returns those of a job. A missing or invalid job has none.
-func (f *Facts) dueTimes(name string) needs.DueTimes {
+// dueTimes returns those that a job has and has had. A missing or invalid job has none.
+func (f *Facts) dueTimes(name string) past.DueTimes {
 	times, known := f.times[name]
 	if j := f.Graph.Job(name); !known && j != nil {
-		times.Schedule, times.Except, _ = f.compiler.DueTimes(j)
+		times = past.Of(j, f.compiler, f.earlier)
 		f.times[name] = times
 	}
 	return times
+}
+
+// earlier returns the earlier schedules of a job.
+func (f *Facts) earlier(name string) *past.Record {
+	st := f.States[name]
+	if f.Outdated(name) { // the edit may have replaced the schedule
+		return st.Earlier().Missing(f.Now)
+	}
+	return st.Earlier()
+}
+
+// Outdated reports whether no scheduler has seen the latest edit of a job yet.
+func (f *Facts) Outdated(name string) bool {
+	j, version := f.Graph.Job(name), f.States[name].Version
+	return j != nil && version != "" && version != j.Version()
 }
 
 // Zone returns the time zone of a job's due times.
@@ -49,9 +64,7 @@ func (f *Facts) Zone(name string) *time.Location {
 	return time.UTC
 }
 
-func (f *Facts) isDue(name string, at time.Time) bool {
-	return f.dueTimes(name).Next(at.Add(-1)).Equal(at)
-}
+func (f *Facts) isDue(name string, at time.Time) bool { return f.dueTimes(name).Has(at) }
 
 // dueAtOrBefore returns zero if there is no such due time.
 func (f *Facts) dueAtOrBefore(name string, at time.Time) time.Time {
@@ -67,18 +80,13 @@ func (f *Facts) dueAtOrBefore(name string, at time.Time) time.Time {
 // between returns the past due times of a job in a period, and at most one more than MaxDueTimes.
 func (f *Facts) between(name string, from, to time.Time) (due []time.Time) {
 	times := f.dueTimes(name)
-	if times.Schedule == nil {
-		return nil
-	}
 	to = instant.Earliest(to, f.Now)
-	for at, ok := times.Schedule.Next(from.Add(-1)); ok && !at.After(to); at, ok = times.Schedule.Next(at) {
+	for at := times.Next(from.Add(-1)); !at.IsZero() && !at.After(to); at = times.Next(at) {
 		if f.examined++; f.examined > maxExamined || len(due) > MaxDueTimes {
 			f.examined = maxExamined + 1
 			break
 		}
-		if times.Except.Reason(at) == "" {
-			due = append(due, at.UTC())
-		}
+		due = append(due, at)
 	}
 	return due
 }
@@ -97,7 +105,7 @@ func (f *Facts) needsOf(name string) []job.Need {
 }
 
 // ranges returns the periods that contain exactly these due times.
-func ranges(times needs.DueTimes, due []time.Time) (all []run.Range) {
+func ranges(times past.DueTimes, due []time.Time) (all []run.Range) {
 	for _, at := range due {
 		if last := len(all) - 1; last >= 0 && times.Next(all[last].To).Equal(at) {
 			all[last].To = at

@@ -8,7 +8,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
-	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
@@ -32,7 +32,7 @@ type Facts struct {
 	HiddenSkip func(*ledger.Skip) bool
 
 	compiler *job.Compiler
-	times    map[string]needs.DueTimes
+	times    map[string]past.DueTimes
 	results  map[string]*results
 	courses  map[run.ID]course
 	// folded counts the events about runs, and examined the due times that were looked at.
@@ -43,8 +43,15 @@ type Facts struct {
 func NewFacts(g *job.Graph, now time.Time) *Facts {
 	return &Facts{
 		Now: now, Graph: g, Ledger: ledger.New(ledger.Options{}), Backfills: map[string]run.Event{}, Requests: map[string][]run.Request{},
-		compiler: job.NewCompiler().Among(g.Job), times: map[string]needs.DueTimes{}, results: map[string]*results{}, courses: map[run.ID]course{},
+		compiler: job.NewCompiler().Among(g.Job), times: map[string]past.DueTimes{}, results: map[string]*results{}, courses: map[run.ID]course{},
 	}
+}
+
+// SetStates sets the states of the jobs, which have their earlier schedules.
+func (f *Facts) SetStates(states map[string]jobstate.JobState) {
+	f.States = states
+	clear(f.times)
+	clear(f.results)
 }
 
 // Fold adds the next event.
@@ -110,8 +117,9 @@ func (r Reads) Add(name string, from, to time.Time) {
 	r[name] = run.Range{From: from, To: to}
 }
 
-// Reads returns what Make needs to know. f only has to have the definitions.
+// Reads returns what Make needs to know. The jobs follow from the definitions in f, and their periods also from the states.
 func (s *Spec) Reads(f *Facts) Reads {
+	f = s.view(f)
 	own, all := Reads{}, Reads{}
 	for _, name := range s.Members(f.Graph) {
 		switch s.Kind {

@@ -41,6 +41,8 @@ type Spec struct {
 	IncludeMissed bool
 	// IncludeUnknown makes OnlyMissed also run the due times that may have run without a record.
 	IncludeUnknown bool
+	// CurrentSchedule makes a backfill use the current schedules of its jobs, instead of those that they had in its period.
+	CurrentSchedule bool
 }
 
 // Members returns the first jobs and, if they are asked for, those downstream. Each comes after its needs.
@@ -86,6 +88,8 @@ type planner struct {
 	// planned are the due times that will run, by job. covered also has those that OnlyMissed leaves out.
 	planned, covered map[string]dueSet
 	leftOut          map[string]bool
+	// again are the due times that OnlyMissed repeats although they have succeeded, by job.
+	again map[string]dueSet
 	// lacksResult says that a planned run would wait for a result that no run will give.
 	lacksResult bool
 	// trials are the plans of the commands that were considered as advice.
@@ -96,7 +100,7 @@ type planner struct {
 
 func newPlanner(f *Facts, s Spec) *planner {
 	return &planner{
-		Facts: f, Spec: s, planned: map[string]dueSet{}, covered: map[string]dueSet{}, leftOut: map[string]bool{}, trials: map[string]map[string]dueSet{},
+		Facts: s.view(f), Spec: s, planned: map[string]dueSet{}, covered: map[string]dueSet{}, leftOut: map[string]bool{}, trials: map[string]map[string]dueSet{},
 	}
 }
 
@@ -105,8 +109,11 @@ func Make(f *Facts, s Spec) (Plan, error) { return newPlanner(f, s).plan() }
 
 func (p *planner) plan() (Plan, error) {
 	plan := p.runOrBackfill
-	if p.Kind == Repair {
+	switch {
+	case p.Kind == Repair:
 		plan = p.repair
+	case p.Kind == Backfill && p.Downstream:
+		plan = p.recompute
 	}
 	err, total := plan(), 0
 	for i := range p.Parts {
@@ -180,7 +187,7 @@ func (p *planner) leavesOut(name string) bool {
 		p.warnPaused(name)
 	case i >= 0:
 		p.warn("%s is left out, because it needs %s", name, all[i].Job)
-	case p.Kind == Backfill && p.dueTimes(name).Schedule == nil:
+	case p.Kind == Backfill && !p.dueTimes(name).Exist():
 		p.warn("%s is left out, because it has no due times", name)
 	default:
 		return false
@@ -230,7 +237,11 @@ func (p *planner) add(r run.Request, due []time.Time) error {
 		if p.Kind == Backfill {
 			r.From, r.To, r.Parallel = instant.Earliest(p.From, first).UTC(), instant.Latest(p.To, last).UTC(), p.Parallel
 		}
+		if len(p.again[r.Job]) > 0 { // the shard would leave out the successes
+			r.OnlyMissed = false
+		}
 		r.Ranges = ranges(times, due)
+		r.Past = p.pastOf(&r)
 		if len(r.Ranges) == 1 && !r.OnlyMissed && times.Next(r.From.Add(-1)).Equal(first) && times.Next(last).After(instant.Earliest(r.To, p.Now)) {
 			r.Ranges = nil
 		}
@@ -245,9 +256,22 @@ func (p *planner) add(r run.Request, due []time.Time) error {
 	return nil
 }
 
+// standsByItself reports whether the plan is one request that no other run must wait for, and so needs no chain.
+func (p *planner) standsByItself() bool {
+	if len(p.Parts) != 1 || p.Kind == Repair || p.Parts[0].Request.Job != p.Jobs[0] {
+		return false
+	}
+	if p.Kind != Backfill || !p.Downstream {
+		return true
+	}
+	r := &p.Parts[0].Request
+	dependantsMustWait := len(p.Graph.Dependants(r.Job)) > 0 && p.counts(r.Job, nil, r.Params)
+	return !p.OnlyMissed && !dependantsMustWait
+}
+
 // link tells each new run or backfill which of its neighbours take part.
 func (p *planner) link() error {
-	if len(p.Parts) == 1 && p.Kind != Repair && p.Parts[0].Request.Job == p.Jobs[0] && (!p.Downstream || !p.OnlyMissed) {
+	if p.standsByItself() {
 		r := &p.Parts[0].Request
 		if needed := len(p.Graph.Dependants(r.Job)) > 0 || p.Graph.Job(r.Job).DependsOnPast; needed && p.Kind == Backfill && !p.counts(r.Job, nil, r.Params) {
 			p.warn("this backfill does not use the default parameters, so it does not unblock runs that need %s", r.Job)

@@ -269,7 +269,7 @@ func (r *repairer) addRequeue(was result) {
 	q := run.Request{Job: was.run.Job, Run: was.run.ID, Due: was.run.Due.UTC()}
 	if original := r.requestedAt(q.Job, q.Due); original != nil {
 		q.IgnoreNeeds = original.IgnoreNeeds
-	} else if r.dueTimes(q.Job).Except.Reason(q.Due) != "" {
+	} else if r.dueTimes(q.Job).Excludes(q.Due) != "" || r.skipsNoDueTime(was) {
 		return
 	}
 	for n, taken := 0, was.run.Ended(); taken; n++ { // the ID that a requeue of its dead letter has
@@ -281,6 +281,13 @@ func (r *repairer) addRequeue(was result) {
 	} else {
 		delete(r.planned[q.Job], q.Due)
 	}
+}
+
+// skipsNoDueTime reports whether a result is the skip of a time that was never due. A follower records those if it
+// hears late of a new schedule.
+func (f *Facts) skipsNoDueTime(was result) bool {
+	times := f.dueTimes(was.run.Job)
+	return was.run.State == run.StateSkipped && times.Known(was.run.Due) && !times.Has(was.run.Due)
 }
 
 // warnOfRequested names the latest run of each first job if that failed and is no due time.

@@ -8,13 +8,13 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// After an edit, a job's past due times are those of the ledger, not those of its schedule. A run
-// needs what was really due, unless a backfill replaces that (needs.Results.Replace).
+// Where a job's earlier schedule is not known, or a backfill has replaced it, the ledger has runs at other times than
+// the job's due times. A run needs those too, unless a backfill replaces them (needs.Results.Replace).
 
 // wasDue reports whether a schedule has made r due, and it counts.
 func (f *Facts) wasDue(r *ledger.Run) bool {
 	withdrawn := r.Ended() && saysNotDue(r.Reason)
-	return r.ID == run.NewID(r.Job, r.Due, "") && f.dueTimes(r.Job).Except.Reason(r.Due) == "" && !withdrawn
+	return r.ID == run.NewID(r.Job, r.Due, "") && f.dueTimes(r.Job).Excludes(r.Due) == "" && !withdrawn
 }
 
 func saysNotDue(reason string) bool {
@@ -27,7 +27,7 @@ func (f *Facts) endsOf(s *ledger.Skip) []time.Time {
 	if s.Count == 0 || saysNotDue(s.Reason) {
 		return nil
 	}
-	excluded := func(due time.Time) bool { return f.dueTimes(s.Job).Except.Reason(due) != "" }
+	excluded := func(due time.Time) bool { return f.dueTimes(s.Job).Excludes(due) != "" }
 	return slices.DeleteFunc([]time.Time{s.Due.UTC(), s.Through.UTC()}, excluded)
 }
 
@@ -39,9 +39,9 @@ func (f *Facts) recorded(name string, from, to time.Time) []time.Time {
 	return all[begin:end]
 }
 
-// neverDue reports whether a due time of a job's schedule is from before that schedule, and gets no run.
+// neverDue reports whether a due time of a job's schedule is only a guess, and gets no run.
 func (f *Facts) neverDue(name string, at time.Time, planned dueSet) bool {
-	return at.Before(f.States[name].Rescheduled) && !planned[at] && f.resultOf(name, at).state == unknown
+	return !f.dueTimes(name).Known(at) && !planned[at] && f.resultOf(name, at).state == unknown
 }
 
 // replaces reports whether the plan runs a due time in place of all up to the next one.

@@ -132,6 +132,23 @@ type results struct {
 	coming []run.Range
 	// others are the runs that decide no due time.
 	others []*ledger.Run
+	// strays are the times, in order, at which a schedule or a backfill has run the job although they are no due times.
+	strays []time.Time
+	// predecessor says whether each due time of a deleted job of the same name has run, and predecessorRan is the last that has.
+	predecessor    map[time.Time]bool
+	predecessorRan time.Time
+}
+
+// notePredecessor notes a run of a deleted job of the same name.
+func (rs *results) notePredecessor(r *ledger.Run) {
+	if r.Trigger == run.TriggerManual {
+		return
+	}
+	due, ran := r.Due.UTC(), stateOf(r).in(Succeeded, Running)
+	rs.predecessor[due] = rs.predecessor[due] || ran
+	if ran {
+		rs.predecessorRan = instant.Latest(rs.predecessorRan, due)
+	}
 }
 
 // spanAt returns the series of skips that has a due time, or nil.
@@ -147,7 +164,7 @@ func (f *Facts) resultsOf(name string) *results {
 	if rs := f.results[name]; rs != nil {
 		return rs
 	}
-	rs := &results{byDue: map[time.Time]result{}, first: f.Now, coming: f.coming(name)}
+	rs := &results{byDue: map[time.Time]result{}, predecessor: map[time.Time]bool{}, first: f.Now, coming: f.coming(name)}
 	f.results[name] = rs
 	runs := map[time.Time][]result{}
 	for _, e := range f.Ledger.Entries(name, time.Time{}, f.Now) { // those of one due time are in the order of the log
@@ -155,6 +172,7 @@ func (f *Facts) resultsOf(name string) *results {
 			continue
 		}
 		if e.Run != nil && !e.Run.BelongsTo(f.States[name].Created) {
+			rs.notePredecessor(e.Run)
 			continue
 		}
 		if e.Run == nil || e.Run.Trigger != run.TriggerManual {
@@ -176,6 +194,9 @@ func (f *Facts) resultsOf(name string) *results {
 		if f.originOf(name, e.Run.Trigger, e.Run.Backfill, e.Run.OtherParams).OtherParams {
 			rs.others = append(rs.others, e.Run)
 			continue
+		}
+		if f.isStray(e.Run) {
+			rs.strays = append(rs.strays, e.Due.UTC())
 		}
 		chained := f.courses[e.Run.ID].role == needs.Replaces
 		runs[e.Due.UTC()] = append(runs[e.Due.UTC()], result{stateOf(e.Run), e.Run, e.Run.Outputs(), run.BareReason(e.Run.Reason), chained, nil})

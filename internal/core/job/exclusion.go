@@ -79,6 +79,17 @@ func (x *Exclusions) Own() Excluded {
 	return x.source
 }
 
+// All returns the calendars and blackouts of the job, and of those that it follows.
+func (x *Exclusions) All() (all []Excluded) {
+	if x == nil {
+		return nil
+	}
+	for _, above := range x.above {
+		all = append(all, above.source)
+	}
+	return PassOn(all, x.source)
+}
+
 // Blackout returns the reason of a blackout that contains an instant, or "". It lasts at least until end.
 func (x *Exclusions) Blackout(at time.Time) (reason string, end time.Time) {
 	if x == nil {
@@ -190,7 +201,7 @@ func (cs *Calendars) Exclusions(j *Job, zone *time.Location) (*Exclusions, error
 	if j.ExceptOn, x.except, err = cs.ready(j.ExceptOn); err != nil {
 		return nil, err
 	}
-	x.source = j.excluded()
+	x.source = j.Excluded()
 	names := make([]string, len(j.OnlyOn))
 	for i, c := range j.OnlyOn {
 		names[i] = c.Name

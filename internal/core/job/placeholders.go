@@ -19,7 +19,9 @@ const (
 )
 
 // commonPlaceholders returns the names that every job has.
-func commonPlaceholders() []string { return []string{"job", "run_id", "due", "due_local", "due_date"} }
+func commonPlaceholders() []string {
+	return []string{"job", "run_id", "due", "due_local", "due_date", "previous_due", "previous_due_date", "trigger"}
+}
 
 // PlaceholderVariable returns the variable in which a command would find the value of a placeholder, or "".
 func PlaceholderVariable(name string) string {

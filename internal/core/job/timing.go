@@ -40,7 +40,8 @@ func (e Excluded) Job() *Job {
 
 func (e Excluded) isEmpty() bool { return len(e.OnlyOn)+len(e.ExceptOn)+len(e.Blackouts) == 0 }
 
-func (j *Job) excluded() Excluded { return Excluded{j.OnlyOn, j.ExceptOn, j.Blackouts} }
+// Excluded returns the calendars and blackouts of j.
+func (j *Job) Excluded() Excluded { return Excluded{j.OnlyOn, j.ExceptOn, j.Blackouts} }
 
 // MaxInherited limits the bytes of the calendars and blackouts that a job inherits, because its state
 // is one record. Those of any one job fit.
@@ -53,14 +54,19 @@ func PassOn(inherited []Excluded, own Excluded) []Excluded {
 	if own.isEmpty() || repeated {
 		return inherited
 	}
-	all, size := slices.Concat(inherited, []Excluded{own}), 0
-	for _, e := range all {
-		encodedSizes(e.Job(), "", func(_ string, n int) { size += n })
-	}
-	if size > MaxInherited {
+	all := slices.Concat(inherited, []Excluded{own})
+	if SizeOfExcluded(all) > MaxInherited {
 		return inherited
 	}
 	return all
+}
+
+// SizeOfExcluded returns about how many bytes calendars and blackouts take in a record.
+func SizeOfExcluded(all []Excluded) (size int) {
+	for _, e := range all {
+		encodedSizes(e.Job(), "", func(_ string, n int) { size += n })
+	}
+	return size
 }
 
 // Inherit returns the due times of a follower: the schedule of a timing, and the exclusions of j and of the
@@ -74,7 +80,12 @@ func (c *Compiler) Inherit(j *Job, t Timing, followed []Excluded) (*schedule.Sch
 		x, err := c.exclusions(Excluded{Blackouts: j.Blackouts}, zone.location)
 		return nil, x, err
 	}
-	s, err := c.checker.compile(&Job{Schedule: t.Schedule, Seconds: true}, zone.location)
+	return c.InheritIn(zone.location, j, t.Schedule, followed)
+}
+
+// InheritIn is like Inherit, for a schedule in canonical form and a zone that need not have a name.
+func (c *Compiler) InheritIn(zone *time.Location, j *Job, canonical string, followed []Excluded) (*schedule.Schedule, *Exclusions, error) {
+	s, err := c.checker.compile(&Job{Schedule: canonical, Seconds: true}, zone)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -127,7 +138,7 @@ func (c *Compiler) DueTimes(j *Job) (*schedule.Schedule, *Exclusions, error) {
 	origin := j
 	var followed []Excluded
 	for _, origin = range c.Followed(j) {
-		followed = append(followed, origin.excluded())
+		followed = append(followed, origin.Excluded())
 	}
 	s, err := c.Schedule(origin)
 	if err != nil || s == nil {
@@ -138,7 +149,7 @@ func (c *Compiler) DueTimes(j *Job) (*schedule.Schedule, *Exclusions, error) {
 
 // exclude returns s with the exclusions of j and of the jobs that it follows.
 func (c *Compiler) exclude(s *schedule.Schedule, j *Job, followed []Excluded) (*schedule.Schedule, *Exclusions, error) {
-	x, err := c.exclusions(j.excluded(), s.Location())
+	x, err := c.exclusions(j.Excluded(), s.Location())
 	if err != nil {
 		return nil, nil, err
 	}

@@ -14,7 +14,7 @@ const VariablePrefix = "BELFRY_"
 func (j *Job) OwnVariables() []string {
 	names := []string{
 		"BELFRY_JOB", "BELFRY_RUN_ID", "BELFRY_ATTEMPT", "BELFRY_DUE", "BELFRY_DUE_LOCAL", "BELFRY_DUE_DATE", "BELFRY_FENCE", "BELFRY_CLUSTER",
-		"BELFRY_WORKER",
+		"BELFRY_WORKER", "BELFRY_PREVIOUS_DUE", "BELFRY_PREVIOUS_DUE_DATE", "BELFRY_TRIGGER",
 	}
 	if j.Timers != nil {
 		names = append(names, "BELFRY_TIMER_KEY")

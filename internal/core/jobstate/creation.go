@@ -22,7 +22,7 @@ func (st *JobState) Create(def *job.Job, at time.Time) {
 	for i := range st.Recent {
 		st.Recent[i].Orphaned = true
 	}
-	st.Usual = nil
+	st.Usual, st.Past = nil, nil
 	if l := st.Links; l != nil { // the dependants stay, because they need whichever job has the name
 		l.Lost = nil
 		l.ForgetResults(def.DependsOnPast, at)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
@@ -31,15 +32,17 @@ type JobState struct {
 	Through time.Time `json:"through,omitzero" reset:"now" clock:"keep" delete:"keep"`
 
 	// Floor is the value that Through had after the job's last edit. A later edit never moves Through back beyond it,
-	// because the due times of the schedule before that edit are no longer known.
+	// because the schedule before that edit has decided those due times.
 	Floor time.Time `json:"floor,omitzero" reset:"keep" clock:"keep" delete:"keep"`
 
 	// Clock lets the job continue after a clock that was ahead has been corrected.
 	Clock Clock `json:"clock,omitzero" reset:"fields" clock:"fields" delete:"keep" copy:"shared"`
 
-	// Rescheduled is when an edit or a deletion last replaced a schedule under which the job had runs. The due times
-	// from before then are no longer known.
+	// Rescheduled is when an edit or a deletion last replaced a schedule under which the job had runs.
 	Rescheduled time.Time `json:"rescheduled,omitzero" reset:"keep" clock:"keep" delete:"keep"`
+
+	// Past has the job's earlier schedules, or is nil. See Earlier.
+	Past *past.Record `json:"past,omitzero" reset:"keep" clock:"correctPast" delete:"clear" copy:"shared"`
 
 	// Zone says which local time Through is. ZoneChange is nil unless other time zone data has moved the job's due times.
 	Zone       Zone        `json:"zone,omitzero" reset:"clear" clock:"keep" delete:"clear"`

@@ -199,6 +199,7 @@ func resetInJobState(v *JobState, now time.Time) {
 func clockInJobState(v *JobState, now time.Time) {
 	clockInRunCreation(&v.Created, now)
 	clockInClock(&v.Clock, now)
+	v.correctPast(now)
 	for i := range v.Held {
 		clockInNamedHold(&v.Held[i], now)
 	}
@@ -227,6 +228,7 @@ func clockInJobState(v *JobState, now time.Time) {
 
 func deleteInJobState(v *JobState, now time.Time) {
 	v.Version = ""
+	v.Past = nil
 	v.Zone = Zone{}
 	v.ZoneChange = nil
 	v.Paused = false

@@ -50,9 +50,10 @@ type Unmet struct {
 	// Status is a digest of the need's status as an event last reported it, or "" before the first answer.
 	Status   string       `json:"status,omitempty" bound:"word"`
 	Blockage run.Blockage `json:"hold,omitzero"`
-	// Run is the unfinished run of Job that the need waits for, if that is known. Excused is as in run.Answer.
-	Run     run.ID `json:"run,omitempty"`
-	Excused int    `json:"excused,omitzero" bound:"small"`
+	// Run is the unfinished run of Job that the need waits for, if that is known. Excused and Recomputed are as in run.Answer.
+	Run        run.ID `json:"run,omitempty"`
+	Excused    int    `json:"excused,omitzero" bound:"small"`
+	Recomputed int    `json:"recomputed,omitzero" bound:"small"`
 	// Known and KnownResult are as in run.Query. Chain is that of a backfill from which another has adopted the run.
 	Known       bool       `json:"known,omitzero"`
 	KnownResult run.Result `json:"known_result,omitempty" bound:"word"`
@@ -74,6 +75,19 @@ func NearestNeed(f *run.Failure) string {
 
 // Blocked reports whether w does not start unless somebody acts.
 func (w *Waiting) Blocked() bool { return w.Blockage().Depth > 0 }
+
+// Recomputed returns how many jobs up the chain a backfill repeats what w needs. It is zero if none does, or if w is blocked.
+func (w *Waiting) Recomputed() (depth int) {
+	if w.Blocked() {
+		return 0
+	}
+	for _, u := range w.Unmet {
+		if u.Recomputed > 0 {
+			depth = min(cmp.Or(depth, u.Recomputed), u.Recomputed)
+		}
+	}
+	return depth
+}
 
 // Blockage combines the blockages of all unmet needs of w. Depth is that of the nearest obstacle, or zero if w is not
 // blocked. Busy says that w is blocked, but that other upstream runs are still under way.

@@ -15,6 +15,8 @@ type Zone struct {
 	Through    time.Time     `json:"through"`
 	Offset     time.Duration `json:"offset_ms"`
 	NextOffset time.Duration `json:"next_offset_ms"`
+	// Since is when Offset began to apply, or zero.
+	Since time.Time `json:"since,omitzero"`
 }
 
 // ZoneChange says that other time zone data has moved the due times of a job. It is never changed in place.

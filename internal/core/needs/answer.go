@@ -36,6 +36,10 @@ type Job struct {
 	ExpectedEnd func(run.ID) run.Estimate
 	// Excused returns run.Answer.Excused for an unfinished run. It may be nil.
 	Excused func(run.ID) int
+	// ToRecompute returns the first due time of the period that the backfill of a chain has yet to begin, or zero.
+	ToRecompute func(run.Range) time.Time
+	// Recomputed returns run.Answer.Recomputed for a run that waits for a pending entry. It may be nil.
+	Recomputed func(*Entry) int
 }
 
 // Answer sends the answers that have changed, and forgets the queries that need no more. It reports
@@ -104,6 +108,12 @@ func (u *Upstream) evaluate(j *Job, need job.Need, q *OpenQuery) (entry Entry, v
 		return *blocked, run.VerdictWait, true
 	}
 	entry, verdict = u.Results.Evaluate(need, &q.Query, j.Times)
+	takesOldSuccess := q.Chain == "" && verdict == run.VerdictMet && entry.Succeeded()
+	if takesOldSuccess {
+		if due := j.toRecompute(&entry, &q.Query); !due.IsZero() {
+			return Entry{Due: due, Result: run.ResultPending}, run.VerdictWait, true
+		}
+	}
 	if !q.Repeat {
 		return entry, verdict, true
 	}
@@ -137,6 +147,23 @@ func (u *Upstream) aboutToBeReleased(j *Job, need job.Need, q *run.Query) *Entry
 		}
 	}
 	return nil
+}
+
+// toRecompute returns a due time that q needs, and that a chain is about to repeat. It returns zero if there is none.
+// A run that became due after the chain was planned is no part of it, and would keep a result from the old inputs.
+func (j *Job) toRecompute(e *Entry, q *run.Query) time.Time {
+	if len(j.Next) == 0 {
+		return time.Time{}
+	}
+	needed := j.neededOf(e, q)
+	if q.Previous {
+		needed.From = j.Times.Previous(q.Due)
+		needed.To = needed.From
+	}
+	if !q.After.IsZero() {
+		needed.From = instant.Earliest(needed.From, q.After.Add(1))
+	}
+	return j.ToRecompute(needed)
 }
 
 // neededOf returns the due time that q needs, up to its stand-in if e is that of one.
@@ -201,6 +228,7 @@ func (j *Job) answerWith(e Entry, verdict run.Verdict, on job.On, q *run.Query) 
 		a.Blockage = j.blockageBy(&e, q)
 		a.Excused = j.excuseOf(&e)
 		a.Status.Blocked = a.Blockage.Depth > 0
+		a.Recomputed = j.recomputed(&e, q)
 		if expected := j.ExpectedEnd(e.Run); e.Result == run.ResultPending && expected.At.Sub(q.Due) >= time.Minute {
 			a.Expected = expected
 		}
@@ -214,6 +242,18 @@ func (j *Job) answerWith(e Entry, verdict run.Verdict, on job.On, q *run.Query) 
 	}
 	a.Status.Blocked = on == job.OnSuccess && e.Result == run.ResultSkipped && !e.skippedByDesign(q.Exact)
 	return a
+}
+
+// recomputed returns run.Answer.Recomputed for a run that waits for e.
+func (j *Job) recomputed(e *Entry, q *run.Query) int {
+	_, ownChainRuns := j.Next[q.Chain]
+	switch {
+	case e.Result != run.ResultPending || j.Recomputed == nil:
+		return 0
+	case e.Run == "" && ownChainRuns:
+		return 1
+	}
+	return j.Recomputed(e)
 }
 
 // excuseOf returns run.Answer.Excused for a run that waits for e.

@@ -19,7 +19,9 @@
 // The next due time stands in for one that the job has missed. on: any_failure is like on: failure.
 // For it and for on: always, a due time that a failure holds up counts as failed.
 //
+// A success counts as pending while the backfill of a chain has yet to repeat it.
+//
 // standing.go says which of the runs of a due time gives its result. Only results that nobody is known to need are forgotten (retention.go).
 //
-// The package is pure, and imports of Belfry only job, schedule and run.
+// The package is pure, and imports of Belfry only job, past and run.
 package needs

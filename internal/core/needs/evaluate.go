@@ -13,7 +13,7 @@ import (
 // Evaluate answers a query. All due times up to q.Due must be decided. It returns the entry that
 // decides the verdict; if the need is met, that is the one whose outputs count.
 func (r Results) Evaluate(need job.Need, q *run.Query, times DueTimes) (Entry, run.Verdict) {
-	if reason := times.Except.Reason(q.Due); q.Exact && reason != "" {
+	if reason := times.Excludes(q.Due); q.Exact && reason != "" {
 		return Entry{Due: q.Due, Result: run.ResultNotDue, Reason: reason}, run.VerdictNever
 	}
 	if q.Previous {
@@ -24,7 +24,8 @@ func (r Results) Evaluate(need job.Need, q *run.Query, times DueTimes) (Entry, r
 		switch newest := window[len(window)-1]; {
 		case newest.Result == run.ResultNotDue && !newest.last().Before(q.Due):
 			return newest, run.VerdictNever
-		case newest.Result != run.ResultUnknown && newest.last().Before(q.Due):
+		case newest.Result != run.ResultUnknown && newest.last().Before(q.Due),
+			newest.Result == run.ResultSkipped && times.Known(q.Due) && !times.Has(q.Due): // it lies between two skips
 			return Entry{Due: q.Due, Result: run.ResultNotDue}, run.VerdictNever
 		}
 	}

@@ -20,8 +20,8 @@ type Entry struct {
 	Chain string `json:"chain,omitempty" bound:"maxWho"`
 	// At is when the entry was recorded. The oldest are forgotten first.
 	At time.Time `json:"at"`
-	// Rescheduled marks a skip under an earlier schedule. It is not joined, because Put could not part it again.
-	// A pending entry has it too, in case its run is skipped.
+	// Rescheduled marks a skip under a schedule that a release up to 0.12 has replaced. It is not joined, because Put
+	// could not part it again. A pending entry has it too, in case its run is skipped.
 	Rescheduled bool `json:"rescheduled,omitzero"`
 
 	// Reason, Cause, Missed and Failure are as in run.NeedStatus. Hold is that of a pending run.
@@ -128,26 +128,6 @@ func (r Results) resume(i int, rest Entry, times DueTimes, decided time.Time) Re
 		rest.Through = time.Time{}
 	}
 	return slices.Insert(r, i+1, rest)
-}
-
-// Reschedule gives the skipped due times of the schedule old an entry each, the newest first, until there are
-// most entries. Then the repair of one is not taken for that of its neighbours.
-func (r Results) Reschedule(old DueTimes, most int) Results {
-	for i := len(r) - 1; i >= 0; i-- {
-		if r[i].Result == run.ResultPending {
-			r[i].Rescheduled = true
-		}
-		if r[i].Result != run.ResultSkipped || r[i].Rescheduled {
-			continue
-		}
-		for r[i].Rescheduled = true; len(r) < most && r[i].Through.After(r[i].Due); {
-			last := r[i]
-			last.Due, last.Through = last.Through, time.Time{}
-			r[i].Through, r[i].Run = instant.Latest(r[i].Due, old.Previous(last.Due)), ""
-			r = slices.Insert(r, i+1, last)
-		}
-	}
-	return r
 }
 
 // Ahead counts the entries of a chain after an instant.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
 )
@@ -146,12 +147,9 @@ func TestPutKeepsTheLastDueTimeOfAnEarlierSchedule(t *testing.T) {
 }
 
 func TestARepairAfterRescheduleLeavesTheNeighboursSkipped(t *testing.T) {
+	hourly := past.Period{Until: hour(3), Rules: dueTimes(t, "0 * * * *").Rules()}
+	times := dueTimes(t, "0 6 * * *").With(new(past.Record).With(hourly), job.NewCompiler())
 	r := needs.Results{{Due: hour(1), Through: hour(3), Result: run.ResultSkipped}}
-	r = compact(r.Reschedule(dueTimes(t, "0 * * * *"), 10), hour(4))
-	r = r.Put(needs.Entry{Due: hour(1), Result: run.ResultSucceeded}, dueTimes(t, "0 6 * * *"), hour(4))
-	require.Equal(t, &needs.Entry{Due: hour(2), Result: run.ResultSkipped, Rescheduled: true}, r.Find(hour(2)))
-
-	long := needs.Results{{Due: hour(1), Through: hour(20), Result: run.ResultSkipped}}.Reschedule(dueTimes(t, "0 * * * *"), 3)
-	require.Len(t, long, 3)
-	require.Equal(t, hour(18), long[0].Through)
+	r = r.Put(needs.Entry{Due: hour(1), Result: run.ResultSucceeded}, times, hour(4))
+	require.Equal(t, &needs.Entry{Due: hour(2), Through: hour(3), Result: run.ResultSkipped}, r.Find(hour(2)))
 }

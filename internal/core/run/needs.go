@@ -210,6 +210,8 @@ type Answer struct {
 	Blockage Blockage `json:"hold,omitzero"`
 	// Excused is how many jobs up the chain a pause, a blackout or a drain holds the run back, or zero.
 	Excused int `json:"excused,omitzero" bound:"small"`
+	// Recomputed is how many jobs up the chain a backfill repeats what the run needs, or zero.
+	Recomputed int `json:"recomputed,omitzero" bound:"small"`
 	// Through is the last due time that was skipped together with the one in question.
 	Through time.Time `json:"through,omitzero"`
 	// Chain is the chain whose run has met the need. Asked is the Chain of the query; release 0.3

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/past"
 )
 
 // RequestType is what a person asks of a job's shard.
@@ -150,6 +151,9 @@ type Request struct {
 	Ranges     []Range   `json:"ranges,omitempty" bound:"run.MaxRanges"`
 	OnlyMissed bool      `json:"only_missed,omitzero"`
 	Parallel   int       `json:"parallel,omitzero" bound:"run.MaxParallel"`
+	// Past has the schedules that the job has had for the due times of a backfill, as far as the sender knows them.
+	// The shard records them before the backfill begins.
+	Past []past.Period `json:"past,omitempty" bound:"past.MaxPeriods"`
 	// NotDue has the due times right after a part of the backfill that a followed job excludes.
 	// Only release 0.7 sends it.
 	NotDue []Range `json:"not_due,omitempty" bound:"run.MaxRanges"`

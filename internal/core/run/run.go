@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/past"
 )
 
 // ID identifies a run. It is a UUIDv5 of the job's name and the due time, so
@@ -106,6 +107,10 @@ type Run struct {
 	// DueOffset is how far the job's zone is ahead of UTC at Due. With it, a worker needs no zone data.
 	DueOffset time.Duration `json:"due_offset_ms,omitzero" bound:"zoneOffset"`
 
+	// PreviousDue is the job's due time before Due, or zero if there is none. PreviousDueOffset is like DueOffset.
+	PreviousDue       time.Time     `json:"previous_due,omitzero"`
+	PreviousDueOffset time.Duration `json:"previous_due_offset_ms,omitzero" bound:"zoneOffset"`
+
 	// NotBefore is when the run should start: the due time plus jitter, or the
 	// end of a backoff. StagedAt is when the scheduler enqueued the run, by its
 	// clock. A worker never holds the run for longer than NotBefore-StagedAt.
@@ -199,6 +204,29 @@ func (r *Run) TreatAsCronDoes(limits job.Resources) {
 	limits.Disk = 0 // which applies with linger too
 	if limits == (job.Resources{}) && r.Resources == limits {
 		r.Linger = true
+	}
+}
+
+// StartedBy returns the value of BELFRY_TRIGGER. It is the trigger, except for the first run of a timer.
+func (r *Run) StartedBy() string {
+	if r.Trigger == TriggerManual && r.TimerKey != "" {
+		return "timer"
+	}
+	return string(r.Trigger)
+}
+
+// SetPreviousDue sets PreviousDue and its offset, once Due and TimerKey are set.
+func (r *Run) SetPreviousDue(times past.DueTimes) {
+	if times.Schedule == nil && !times.Has(r.Due) { // the job may have had a schedule earlier
+		return
+	}
+	before := r.Due
+	if r.TimerKey != "" { // a timer gets the latest due time, also if it fires at that very instant
+		before = before.Add(1)
+	}
+	r.PreviousDue = times.Previous(before)
+	if !r.PreviousDue.IsZero() {
+		r.PreviousDueOffset, _ = times.Offset(r.PreviousDue)
 	}
 }
 

@@ -75,7 +75,7 @@ func (dt *dueTimes) decideCome(j *store.Job, now time.Time) (behind bool) {
 		defer dt.noteCaughtUp(j, now)
 		dt.skipMissedWithoutRoom(j, now)
 	}
-	if room := dt.runs.WaitingRoom(j); room > 0 && dt.decideMissed(j, now, min(room, runs.MaxBurst), now) {
+	if room := dt.runs.WaitingRoom(j); room > 0 && dt.decideMissed(j, now, min(room, runs.MaxBurst), false, now) {
 		return true
 	}
 	for due, ok := j.Next(); ok && !due.After(now) && dt.runs.WaitingRoom(j) > 0; due, ok = j.Next() {

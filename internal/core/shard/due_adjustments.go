@@ -42,7 +42,7 @@ func (dt *dueTimes) resume(j *store.Job, lastPaused, now time.Time) {
 	dt.store.Write(j)
 	was := dt.store.Health(j).Pause()
 	if j.Paused() && lastPaused.Before(now) {
-		dt.decidePast(j, lastPaused, now)
+		dt.decidePast(j, lastPaused, false, now)
 	}
 	j.State.SetPaused(false)
 	dt.store.Health(j).Changed(j.Def, was, now)
@@ -89,7 +89,7 @@ func (dt *dueTimes) skipEarlierRequest(j *store.Job, sent, now time.Time) {
 	if skip.IsZero() || !skip.Before(sent) {
 		return
 	}
-	dt.decidePast(j, skip, now)
+	dt.decidePast(j, skip, false, now)
 	dt.runs.Admit(j, now)
 	dt.endSkipped(j, now)
 }

@@ -122,7 +122,7 @@ func (dt *dueTimes) takeAnswer(j *store.Job, w *jobstate.Waiting, sig *run.Signa
 		u.Status = status
 		dt.store.Event(runs.EventOnWaiting(j, w, &a.Status), now)
 	}
-	u.Blockage, u.Excused, u.Run = a.Blockage, a.Excused, ""
+	u.Blockage, u.Excused, u.Recomputed, u.Run = a.Blockage, a.Excused, a.Recomputed, ""
 	if a.Status.Result == run.ResultPending {
 		u.Run = a.Status.Run
 	}

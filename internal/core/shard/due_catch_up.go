@@ -14,13 +14,13 @@ import (
 
 // decideMissed decides the due times up to until that are older than the grace,
 // according to the catch-up policy, until burst of them have become runs. It reports whether there are more.
-func (dt *dueTimes) decideMissed(j *store.Job, until time.Time, burst int, now time.Time) (more bool) {
+// newer says that a due time after until runs.
+func (dt *dueTimes) decideMissed(j *store.Job, until time.Time, burst int, newer bool, now time.Time) (more bool) {
 	var missed []time.Time
-	newer := false
 	for due, ok := j.Next(); ok && !due.After(until); due, ok = j.NextAfter(due) {
 		late := now.Sub(due) > admission.Grace
 		if !late || len(missed) == maxWalk {
-			newer, more = runsLater(j, due, until), late
+			newer, more = newer || runsLater(j, due, until), late
 			break
 		}
 		missed = append(missed, due)

@@ -50,6 +50,8 @@ func asUpstream(j *store.Job) *needs.Job {
 	u.RepeatsPast = func(chain string, before time.Time) bool { return repeatsPast(j, chain, before) }
 	u.ExpectedEnd = func(id run.ID) run.Estimate { return expectedEnd(j, id) }
 	u.Excused = func(id run.ID) int { return health.Excused(j.State, id) }
+	u.ToRecompute = func(period run.Range) time.Time { return toRecompute(j, period) }
+	u.Recomputed = func(e *needs.Entry) int { return recomputed(j, e) }
 	if j.Def == nil {
 		u.Unable = run.ResultNoJob
 		return u
@@ -101,6 +103,41 @@ func repetition(j *store.Job, period run.Range) *needs.Entry {
 		}
 	}
 	return nil
+}
+
+// toRecompute implements needs.Job.ToRecompute.
+func toRecompute(j *store.Job, period run.Range) time.Time {
+	times := j.DueTimes()
+	for i := range j.State.Backfills {
+		b := &j.State.Backfills[i]
+		if b.Progress.Chain == nil || b.Progress.Phase == run.PhaseCancelled {
+			continue
+		}
+		for _, r := range b.Remaining() {
+			due := times.Next(instant.Latest(r.From, period.From).Add(-1))
+			if r.Contains(due) && period.Contains(due) && !b.HasAdopted(due) {
+				return due
+			}
+		}
+	}
+	return time.Time{}
+}
+
+// recomputed implements needs.Job.Recomputed.
+func recomputed(j *store.Job, e *needs.Entry) (depth int) {
+	if e.Run == "" && !toRecompute(j, run.Range{From: e.Due, To: e.Due}).IsZero() {
+		return 1
+	}
+	if e.Chain != "" && j.State.InBackfill(e.Run) {
+		return 1
+	}
+	if w := j.State.Links.FindWaiting(e.Run); w != nil {
+		depth = w.Recomputed()
+	}
+	if depth == 0 || depth >= jobstate.MaxVia { // the bound ends the answers in a cycle of jobs
+		return 0
+	}
+	return depth + 1
 }
 
 // repeatsPast implements needs.Job.RepeatsPast.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
-	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
 	"github.com/belfry-cron/belfry/internal/core/shard/runs"
@@ -64,13 +64,21 @@ func (dt *dueTimes) staysBehind(j *store.Job, d store.Definition, since time.Tim
 	return sameTimes && keepsBacklog
 }
 
+// catchesUpAfter reports whether a definition that was applied during an outage has missed a due time since then, and
+// makes up for it. With catch_up: last, that one runs instead of the last one of the old schedule.
+func catchesUpAfter(d store.Definition, since, now time.Time) bool {
+	due := past.DueTimes{Schedule: d.Schedule, Except: d.Exclusions}.Next(since)
+	hasCome := !due.IsZero() && !due.After(now)
+	return hasCome && !d.Def.Paused && d.Def.CatchUp.Policy != job.CatchUpNone
+}
+
 // leaveOld decides the remaining due times of the old definition. The new one
-// decides from since on.
-func (dt *dueTimes) leaveOld(j *store.Job, since, now time.Time) {
+// decides from since on. newer says that it has a due time which has come already.
+func (dt *dueTimes) leaveOld(j *store.Job, since time.Time, newer bool, now time.Time) {
 	switch {
 	case j.Def != nil:
 		dt.endTimedPause(j, since, now)
-		dt.decidePast(j, since, now)
+		dt.decidePast(j, since, newer, now)
 	case j.State.Version != "":
 		// The old definition was removed by compaction, so its due times are
 		// unknown.
@@ -82,13 +90,13 @@ func (dt *dueTimes) leaveOld(j *store.Job, since, now time.Time) {
 
 // decidePast decides the due times of j up to until with the old definition. It
 // skips those that do not fit into one transaction.
-func (dt *dueTimes) decidePast(j *store.Job, until, now time.Time) {
+func (dt *dueTimes) decidePast(j *store.Job, until time.Time, newer bool, now time.Time) {
 	for _, id := range store.Unfinished(j.State, func(a *jobstate.Active) bool {
 		return j.Paused() && a.Phase.InShard() && runs.Affects(j, run.ReasonPaused, a, now) && !a.NotBefore.After(until)
 	}) {
 		dt.runs.EndUnstarted(j, j.State.Find(id), run.ReasonPaused, now) // the pause has taken it back, and may end next
 	}
-	for dt.decideMissed(j, until, runs.MaxBurst, now) {
+	for dt.decideMissed(j, until, runs.MaxBurst, newer, now) {
 		if dt.runs.AdmitArrivals(j, now); dt.store.Full() {
 			dt.skipRest(j, until, run.ReasonEdited, now)
 			return
@@ -181,6 +189,15 @@ func (dt *dueTimes) stillDecided(j *store.Job, since, now time.Time) time.Time {
 	return through
 }
 
+// keepPast records the due times of the definition that an edit has replaced.
+func keepPast(j *store.Job, old store.Definition) {
+	if old.Def == nil { // compaction has removed it while no scheduler was running
+		j.State.Past = j.State.Earlier().Missing(j.State.Through.UTC())
+		return
+	}
+	j.KeepPast(old, j.State.Through)
+}
+
 // noteNewDueTimes follows a change of the schedule or the calendars of j, which were those of old until since.
 func (dt *dueTimes) noteNewDueTimes(j *store.Job, old store.Definition, since time.Time) {
 	before := dt.store.Health(j)
@@ -193,14 +210,12 @@ func (dt *dueTimes) noteRescheduled(j *store.Job, old *schedule.Schedule, at tim
 	if job.TimingOf(old) == job.TimingOf(j.Schedule) {
 		return
 	}
-	if l := j.State.Links; l != nil && old != nil {
-		l.Results = l.Results.Reschedule(needs.DueTimes{Schedule: old, Except: j.Exclusions}, dt.store.Config.Limits.Results)
-	}
 	j.Earlier, j.State.ZoneChange = nil, nil
 	if j.State.HasWaiting() {
 		j.Earlier = &wallclock.EarlierSchedule{Times: old, From: j.State.Rescheduled, To: at}
 	}
 	if len(j.State.Recent)+len(j.State.Active)+len(j.State.Deferred) > 0 {
+		j.State.Past = j.State.Earlier().Noting(at.UTC())
 		j.State.Rescheduled = at.UTC()
 	}
 }

@@ -31,19 +31,25 @@ func (dt *dueTimes) retime(j *store.Job, sig *run.Signal, now time.Time) {
 		timing = &run.Inherited{Complete: true} // a cycle of jobs without a schedule
 	}
 	if l.Timing != nil && l.Timing.Timing == timing.Timing && slices.Equal(l.Timing.Via, timing.Via) {
-		dt.takeExclusions(j, timing, now)
+		dt.takeExclusions(j, timing, sig.Since, now)
 		return
 	}
 	since := instant.Earliest(instant.Latest(sig.Since, j.State.Through), now)
 	// Up to Floor, j may have had other schedules than the old one, so it does not know what it has decided.
 	changedAt := instant.Latest(sig.Since, j.State.Floor)
-	dt.leaveOld(j, since, now)
+	dt.leaveOld(j, since, false, now)
 	old := j.Definition
 	l.Timing = timing
 	dt.store.Inherit(j)
+	heardLate := !sig.Since.IsZero() && changedAt.Before(since)
+	if heardLate {
+		j.KeepPast(old, instant.Latest(sig.Since, j.State.ScheduledSince()))
+	} else {
+		j.KeepPast(old, j.State.Through)
+	}
 	dt.noteRescheduled(j, old.Schedule, since)
 	dt.noteNewDueTimes(j, old, since)
-	if !sig.Since.IsZero() && changedAt.Before(since) {
+	if heardLate {
 		dt.skipUnheard(j, old.Schedule, changedAt, since, now)
 		since = changedAt
 	}
@@ -52,16 +58,22 @@ func (dt *dueTimes) retime(j *store.Job, sig *run.Signal, now time.Time) {
 	dt.runs.Subscribe(j, now)
 }
 
-// takeExclusions handles a timing with the schedule that j has already.
-func (dt *dueTimes) takeExclusions(j *store.Job, timing *run.Inherited, now time.Time) {
+// takeExclusions handles a timing with the schedule that j has already. since is when it was edited, or zero.
+func (dt *dueTimes) takeExclusions(j *store.Job, timing *run.Inherited, since, now time.Time) {
 	if reflect.DeepEqual(j.State.Links.Timing, timing) {
 		return
 	}
-	old := j.Definition
+	if due, ok := j.Next(); ok && !due.After(instant.Earliest(since, now)) { // after an outage, the followed job has had the old ones until then
+		dt.decidePast(j, instant.Earliest(since, now), false, now)
+	}
+	old, hadCalendars := j.Definition, !j.LacksCalendars()
 	j.State.Links.Timing = timing
 	dt.store.Inherit(j)
+	if hadCalendars {
+		j.KeepPast(old, instant.Latest(instant.Sooner(since, now), j.State.ScheduledSince()))
+	}
 	dt.noteNewDueTimes(j, old, now)
-	dt.publishTiming(j, time.Time{}, now)
+	dt.publishTiming(j, since, now)
 	dt.runs.Resend(j, now) // with match: all, the waiting runs may cover other due times now
 }
 

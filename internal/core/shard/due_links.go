@@ -75,6 +75,10 @@ func (dt *dueTimes) expire(j *store.Job, w *jobstate.Waiting, now time.Time) {
 			w.Until = instant.Latest(w.Until, j.State.Links.Until(now, runs.NeedsTimeout(j)))
 		}
 		dt.runs.Query(j, w, now)
+	case w.Skip == "" && w.Recomputed() > 0: // a long backfill must not cost the run
+		dt.store.Write(j)
+		w.Until = j.State.Links.Until(now, runs.NeedsTimeout(j))
+		dt.runs.Query(j, w, now)
 	case w.Skip != "":
 		dt.runs.SkipWaiting(j, w.ID, w.Skip, w.SkipNeed, now)
 	case w.Failure != nil:

@@ -92,7 +92,7 @@ func (dt *dueTimes) missedAt(j *store.Job, due time.Time) time.Time {
 // notice or metric would otherwise tell of them.
 func (dt *dueTimes) skipMissedWithoutRoom(j *store.Job, now time.Time) {
 	if dt.runs.WaitingRoom(j) <= 0 {
-		dt.decideMissed(j, now.Add(-dt.runs.AdmissionJob(j).Window()-jobstate.Tick), 0, now)
+		dt.decideMissed(j, now.Add(-dt.runs.AdmissionJob(j).Window()-jobstate.Tick), 0, false, now)
 	}
 }
 

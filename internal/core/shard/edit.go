@@ -47,13 +47,16 @@ func (s *Shard) applyJob(in JobChanged, d store.Definition, now time.Time) {
 		s.store.Write(j)
 		since = s.due.includeAt(j, d, since, now)
 		if !s.due.staysBehind(j, d, since) {
-			s.due.leaveOld(j, since, now)
+			s.due.leaveOld(j, since, catchesUpAfter(d, since, now), now)
 		}
 		j.State.Version = version
 	}
 	oldPause := s.store.Health(j).Pause()
 	j.Define(d)
 	s.store.Inherit(j)
+	if changed && !created {
+		keepPast(j, before.Definition)
+	}
 	if changed {
 		s.due.noteRescheduled(j, before.Schedule, since)
 		s.due.noteNewDueTimes(j, before.Definition, since)
@@ -81,7 +84,7 @@ func (s *Shard) applyJob(in JobChanged, d store.Definition, now time.Time) {
 	if changed {
 		runs.ApplyNewNeeds(j, before)
 		runs.ApplyNewDeadline(j, before.Def)
-		s.due.publishTiming(j, since, now)
+		s.due.publishTiming(j, instant.Earliest(since, j.State.Through), now) // a backlog gets the new calendars
 		if j.Def.Paused {
 			s.runs.RecallAll(j, run.ReasonPaused, now)
 		}

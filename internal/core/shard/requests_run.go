@@ -101,7 +101,7 @@ func (rq *requests) admitOverride(j *store.Job, d jobstate.Deferred, r *run.Requ
 // repeatsPlainBackfill reports whether r repeats a run for a time of the schedule that has not given its result.
 // The backfill of a chain gives results even with other parameters, and so does its requeue.
 func repeatsPlainBackfill(j *store.Job, r *run.Request) bool {
-	if r.Type == run.RequestRun || r.Chain != nil || r.TimerKey != "" || !j.Schedules(r.Due) {
+	if r.Type == run.RequestRun || r.Chain != nil || r.TimerKey != "" || !j.WasDue(r.Due) {
 		return false
 	}
 	if j.State.Links == nil {

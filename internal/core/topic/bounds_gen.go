@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/lock"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -74,6 +75,12 @@ func (b *bounds) checkJobState(v *jobstate.JobState) {
 		b.inside("clock")
 	}
 	b.instant("rescheduled", v.Rescheduled)
+	if v.Past != nil {
+		if b.err == nil {
+			b.checkPastRecord(v.Past)
+			b.inside("past")
+		}
+	}
 	if b.err == nil {
 		b.checkZone(&v.Zone)
 		b.inside("zone")
@@ -421,6 +428,8 @@ func (b *bounds) checkRunRun(v *run.Run) {
 	b.text("cluster", string(v.Cluster), job.MaxCluster)
 	b.instant("due", v.Due)
 	b.zoneOffset("due_offset_ms", int64(v.DueOffset))
+	b.instant("previous_due", v.PreviousDue)
+	b.zoneOffset("previous_due_offset_ms", int64(v.PreviousDueOffset))
 	b.instant("not_before", v.NotBefore)
 	b.instant("staged_at", v.StagedAt)
 	b.instant("deadline", v.Deadline)
@@ -579,6 +588,13 @@ func (b *bounds) checkRunRequest(v *run.Request) {
 		}
 	}
 	b.number("parallel", int64(v.Parallel), 0, int64(run.MaxParallel))
+	b.length("past", len(v.Past), past.MaxPeriods)
+	for i := range v.Past {
+		if b.err == nil {
+			b.checkPastPeriod(&v.Past[i])
+			b.inside("past")
+		}
+	}
 	b.length("not_due", len(v.NotDue), run.MaxRanges)
 	for i := range v.NotDue {
 		if b.err == nil {
@@ -631,13 +647,6 @@ func (b *bounds) checkRunNotice(v *run.Notice) {
 	}
 	b.text("timer_key", string(v.TimerKey), run.MaxTimerKey)
 	b.text("host", string(v.Host), maxWho)
-	b.length("missing", len(v.Missing), run.MaxMissing)
-	for i := range v.Missing {
-		if b.err == nil {
-			b.checkRunMissing(&v.Missing[i])
-			b.inside("missing")
-		}
-	}
 	b.length("holds_up", len(v.Blocks), job.MaxDependants)
 	for i := range v.Blocks {
 		b.text("holds_up", string(v.Blocks[i]), job.MaxName)
@@ -793,10 +802,23 @@ func (b *bounds) checkClock(v *jobstate.Clock) {
 	}
 }
 
+func (b *bounds) checkPastRecord(v *past.Record) {
+	b.length("periods", len(v.Periods), past.MaxPeriods)
+	for i := range v.Periods {
+		if b.err == nil {
+			b.checkPastPeriod(&v.Periods[i])
+			b.inside("periods")
+		}
+	}
+	b.instant("unknown_until", v.UnknownUntil)
+	b.instant("rescheduled", v.Rescheduled)
+}
+
 func (b *bounds) checkZone(v *jobstate.Zone) {
 	b.instant("through", v.Through)
 	b.duration("offset_ms", v.Offset)
 	b.duration("next_offset_ms", v.NextOffset)
+	b.instant("since", v.Since)
 }
 
 func (b *bounds) checkZoneChange(v *jobstate.ZoneChange) {
@@ -1452,10 +1474,13 @@ func (b *bounds) checkRunChain(v *run.Chain) {
 	}
 }
 
-func (b *bounds) checkRunMissing(v *run.Missing) {
-	b.instant("due", v.Due)
-	b.instant("through", v.Through)
-	b.word("result", string(v.Result))
+func (b *bounds) checkPastPeriod(v *past.Period) {
+	b.instant("after", v.After)
+	b.instant("until", v.Until)
+	if b.err == nil {
+		b.checkPastRules(&v.Rules)
+		b.inside("")
+	}
 }
 
 func (b *bounds) checkRunFailure(v *run.Failure) {
@@ -1798,6 +1823,7 @@ func (b *bounds) checkRunAnswer(v *run.Answer) {
 		b.inside("hold")
 	}
 	b.small("excused", v.Excused)
+	b.small("recomputed", v.Recomputed)
 	b.instant("through", v.Through)
 	b.text("chain", string(v.Chain), maxWho)
 	if v.Asked != nil {
@@ -1806,6 +1832,18 @@ func (b *bounds) checkRunAnswer(v *run.Answer) {
 	b.length("lacks", len(v.Lacks), job.MaxOutputs)
 	for i := range v.Lacks {
 		b.text("lacks", string(v.Lacks[i]), job.MaxName)
+	}
+}
+
+func (b *bounds) checkPastRules(v *past.Rules) {
+	if b.err == nil {
+		b.checkJobTiming(&v.Timing)
+		b.inside("")
+	}
+	b.zoneOffset("offset_ms", int64(v.Offset))
+	b.length("excluded", len(v.Excluded), 2*jobstate.MaxVia)
+	for i := range v.Excluded {
+		b.excluded("excluded", &v.Excluded[i])
 	}
 }
 
@@ -1835,6 +1873,7 @@ func (b *bounds) checkUnmet(v *jobstate.Unmet) {
 	}
 	b.id("run", string(v.Run))
 	b.small("excused", v.Excused)
+	b.small("recomputed", v.Recomputed)
 	b.word("known_result", string(v.KnownResult))
 	b.text("chain", string(v.Chain), maxWho)
 }

@@ -64,6 +64,8 @@ func recordsOf(t *testing.T, j job.Job, now time.Time) string {
 		require.Len(t, effects.Enqueue, 1)
 		require.Equal(t, map[string]time.Duration{"Europe/Berlin": time.Hour}[j.Timezone], effects.Enqueue[0].Run.DueOffset)
 		effects.Enqueue[0].Run.DueOffset = 0
+		require.Equal(t, j.Schedule != "" && !strings.HasPrefix(j.Schedule, "@at"), !effects.Enqueue[0].Run.PreviousDue.IsZero(), j.Name)
+		effects.Enqueue[0].Run.PreviousDue, effects.Enqueue[0].Run.PreviousDueOffset = time.Time{}, 0
 		require.Equal(t, j.MaxParallel > 0, effects.Enqueue[0].Run.UsesReserve)
 		effects.Enqueue[0].Run.UsesReserve = false
 		require.Equal(t, j.Overlap == job.OverlapSkip || j.Overlap == job.OverlapReplace || j.MaxUnfinished > 0, effects.Enqueue[0].Run.DelayCostsRuns)

@@ -98,7 +98,8 @@ func (a *Attempt) TimerJSON() string {
 
 // Identity names the run and the attempt. A command finds it in BELFRY_JOB,
 // BELFRY_RUN_ID, BELFRY_ATTEMPT, BELFRY_DUE (RFC 3339, UTC), BELFRY_DUE_LOCAL,
-// BELFRY_DUE_DATE, BELFRY_FENCE, BELFRY_CLUSTER and BELFRY_WORKER.
+// BELFRY_DUE_DATE, BELFRY_PREVIOUS_DUE, BELFRY_PREVIOUS_DUE_DATE, BELFRY_TRIGGER,
+// BELFRY_FENCE, BELFRY_CLUSTER and BELFRY_WORKER.
 type Identity struct {
 	Job     string
 	RunID   string
@@ -108,14 +109,17 @@ type Identity struct {
 	Cluster string
 	Worker  string
 
-	// DueOffset is as in run.Run.
-	DueOffset time.Duration
+	// DueOffset, PreviousDue and PreviousDueOffset are as in run.Run. Trigger is the result of its StartedBy.
+	DueOffset         time.Duration
+	PreviousDue       time.Time
+	PreviousDueOffset time.Duration
+	Trigger           string
 }
 
 // Variables returns the identity's entries for the environment.
 func (i Identity) Variables() []string {
-	local := i.Due.In(time.FixedZone("", int(i.DueOffset/time.Second)))
-	return []string{
+	local := withOffset(i.Due, i.DueOffset)
+	entries := []string{
 		"BELFRY_JOB=" + i.Job,
 		"BELFRY_RUN_ID=" + i.RunID,
 		"BELFRY_ATTEMPT=" + strconv.Itoa(i.Attempt),
@@ -125,7 +129,19 @@ func (i Identity) Variables() []string {
 		"BELFRY_FENCE=" + strconv.FormatInt(i.Fence, 10),
 		"BELFRY_CLUSTER=" + i.Cluster,
 		"BELFRY_WORKER=" + i.Worker,
+		"BELFRY_TRIGGER=" + i.Trigger,
 	}
+	if i.PreviousDue.IsZero() {
+		return entries
+	}
+	return append(entries,
+		"BELFRY_PREVIOUS_DUE="+i.PreviousDue.UTC().Format(time.RFC3339Nano),
+		"BELFRY_PREVIOUS_DUE_DATE="+withOffset(i.PreviousDue, i.PreviousDueOffset).Format(time.DateOnly),
+	)
+}
+
+func withOffset(t time.Time, offset time.Duration) time.Time {
+	return t.In(time.FixedZone("", int(offset/time.Second)))
 }
 
 // Output takes a command's output. Calls for one stream come in order; calls for the

@@ -18,6 +18,12 @@ func (a *Attempt) Headers() map[string]string {
 		"Belfry-Fence":   strconv.FormatInt(id.Fence, 10),
 		"Belfry-Cluster": id.Cluster,
 	}
+	if id.Trigger != "" {
+		h["Belfry-Trigger"] = id.Trigger
+	}
+	if !id.PreviousDue.IsZero() {
+		h["Belfry-Previous-Due"] = id.PreviousDue.UTC().Format(time.RFC3339Nano)
+	}
 	maps.Copy(h, a.Values.Headers())
 	if a.TraceParent != "" {
 		h["traceparent"] = a.TraceParent // the case matters to readers of messages

@@ -175,6 +175,7 @@ func (u *Runner) returnUnavailable(r *run.Run, o *run.Outcome) (returned bool) {
 func NewAttempt(r *run.Run, worker string, secrets map[string]string, p *policy.Policy) executor.Attempt {
 	a := executor.Attempt{Action: r.Action, SecretValues: secrets, Values: r.Values, Identity: executor.Identity{
 		Job: r.Job, RunID: string(r.ID), Attempt: r.Attempt, Due: r.Due, DueOffset: r.DueOffset, Fence: r.Fence, Cluster: r.Cluster, Worker: worker,
+		PreviousDue: r.PreviousDue, PreviousDueOffset: r.PreviousDueOffset, Trigger: r.StartedBy(),
 	}}
 	if p != nil {
 		a.AllowedEnvFiles = p.EnvFiles

@@ -57,7 +57,9 @@ func (w *world) judgeCoverage(spec *chain.Spec, plan *chain.Plan) {
 			res := w.jobs[name].results[due.Day()]
 			w.must(res != nil, nil, "the backfill runs %s@%d, which is no due time", name, due.Day())
 			repeatsSuccess := res.state == run.ResultSucceeded && w.jobs[name].def.Each == ""
-			w.must(!spec.OnlyMissed || !repeatsSuccess, nil, "the backfill repeats the success of %s@%d", name, due.Day())
+			c := part.Request.Chain
+			stepBetween := spec.Downstream && c != nil && len(c.Needs) > 0 && len(c.Dependants) > 0
+			w.must(!spec.OnlyMissed || !repeatsSuccess || stepBetween, nil, "the backfill repeats the success of %s@%d", name, due.Day())
 		}
 	}
 	if spec.OnlyMissed || len(plan.Warnings) > 0 {

@@ -210,7 +210,10 @@ func (w *world) judgeRest() {
 				continue
 			}
 			w.must(r.running || len(r.needs()) > 0 || w.full(r, "") || w.held(r) != "" || w.behind(r) || w.awaitsItsBackfill(r), r, "it could start")
-			waited := min(w.now.Sub(r.since), w.now.Sub(w.resumed), w.now.Sub(r.timeoutRenewed))
+			if !r.blocked() && w.awaitsChain(r) { // "needs_timeout does not end that wait" (docs/jobs/backfill.md)
+				r.awaitedChain = w.now
+			}
+			waited := min(w.now.Sub(r.since), w.now.Sub(w.resumed), w.now.Sub(r.timeoutRenewed), w.now.Sub(r.awaitedChain))
 			w.must(len(r.needs()) == 0 || waited < j.def.NeedsTimeout+time.Hour, r, "it waits beyond its timeout")
 			w.must(r.running || !w.tooLate(r), r, "it waits beyond its deadline")
 			for _, n := range r.needs() {

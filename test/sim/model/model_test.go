@@ -1,6 +1,7 @@
 package model
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -91,6 +92,8 @@ type modelRun struct {
 	params string
 	// timeoutRenewed is when an edit gave it a need after it had waited for its turn beyond needs_timeout.
 	timeoutRenewed time.Time
+	// awaitedChain is when it was last seen waiting for the backfill of a chain, which renews its timeout.
+	awaitedChain time.Time
 	// awaitsRoom says that an edit has given it a need while its job had no room for another waiting run.
 	awaitsRoom bool
 	// ends counts how its parts have ended.
@@ -109,6 +112,9 @@ type model struct {
 
 // counts reports whether a day is a due time of a job.
 func (m *model) counts(j *modelJob, day int) bool {
+	if day >= 1 && day <= m.today { // an edit does not change the past
+		return j.results[day] != nil
+	}
 	if slices.Contains(j.holidays, day) {
 		return false
 	}
@@ -159,6 +165,42 @@ func (m *model) window(r *modelRun, n job.Need) (days []int) {
 
 // verdict says what a need means for a run now, and which result decides.
 func (m *model) verdict(r *modelRun, n job.Need) (run.Verdict, *result) {
+	verdict, res := m.verdictByResults(r, n)
+	takesOldSuccess := verdict == run.VerdictMet && res.state == run.ResultSucceeded && r.inChain[n.Job] == ""
+	if !takesOldSuccess {
+		return verdict, res
+	}
+	// "A due time that a chain has yet to repeat counts as unfinished" (docs/jobs/backfill.md).
+	up, days := m.jobs[n.Job], m.window(r, n)
+	for day, owed := range up.owed {
+		upToStandIn := day > days[0] && slices.ContainsFunc(slices.Collect(maps.Keys(up.results)), func(d int) bool { return d >= day && up.results[d] == res })
+		if owed.chain != "" && day > 0 && (slices.Contains(days, day) || upToStandIn) {
+			return run.VerdictWait, &result{state: run.ResultPending}
+		}
+	}
+	return verdict, res
+}
+
+// awaitsChain reports whether a run waits, perhaps through other runs, for the backfill of a chain.
+func (m *model) awaitsChain(r *modelRun) bool {
+	return slices.ContainsFunc(r.needs(), func(n job.Need) bool {
+		up := m.jobs[n.Job]
+		for _, o := range slices.Concat(up.runs, slices.Collect(maps.Values(up.owed))) {
+			ofBackfill := o.backfill != "" && o.decides()
+			awaited := o.id != "" && o.id == r.told[n.Job].Run
+			if ofBackfill && o != r {
+				return true
+			}
+			if awaited && m.awaitsChain(o) {
+				return true
+			}
+		}
+		return false
+	})
+}
+
+// verdictByResults is like verdict, but does not look at what chains have yet to repeat.
+func (m *model) verdictByResults(r *modelRun, n job.Need) (run.Verdict, *result) {
 	up, days := m.jobs[n.Job], m.window(r, n)
 	for day, owed := range up.owed {
 		if day <= r.due && owed.chain != "" && owed.chain == r.inChain[n.Job] {

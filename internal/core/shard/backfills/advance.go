@@ -71,7 +71,8 @@ func (bs *Backfills) backfillDue(j *store.Job, b *jobstate.Backfill, due, now ti
 	if limited >= 0 || undone { // an earlier success may have missed these hosts, or a chain may have undone it
 		since = b.Progress.At
 	}
-	if j.Exclusions.Reason(due) != "" || b.HasAdopted(due) || b.Progress.OnlyMissed && ran(j, due, since, !j.Counts(b)) {
+	ranMeanwhile := b.Progress.OnlyMissed && ran(j, due, since, !j.Counts(b))
+	if b.HasAdopted(due) || ranMeanwhile {
 		bs.store.Write(j) // no event says that it was passed over
 		return
 	}

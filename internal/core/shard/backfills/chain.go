@@ -79,7 +79,7 @@ func (bs *Backfills) adoptAll(j *store.Job, b *jobstate.Backfill, now time.Time)
 	for i := range l.Waiting {
 		w := &l.Waiting[i]
 		covered := slices.ContainsFunc(b.Ranges, func(r run.Range) bool { return r.Contains(w.Due) })
-		if covered && j.Schedules(w.Due) && adopts(j, b, w) {
+		if covered && j.WasDue(w.Due) && adopts(j, b, w) {
 			b.Adopted = append(b.Adopted, run.Range{From: w.Due, To: w.Due})
 			bs.adopt(j, b, w, now)
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard/runs"
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
@@ -25,8 +26,9 @@ func (bs *Backfills) Request(j *store.Job, r run.Request, now time.Time) {
 	reason := ""
 	params, err := j.Def.Params.Resolve(r.Params)
 	b.Progress.Params = params
+	lacksDueTimes := !j.DueTimes().Exist() && !j.AwaitsTiming()
 	switch {
-	case j.Schedule == nil && !j.AwaitsTiming() || r.From.IsZero() || r.To.Before(r.From) || !inOrder(r):
+	case lacksDueTimes || r.From.IsZero() || r.To.Before(r.From) || !inOrder(r):
 		reason = run.ReasonInvalidRequest
 	case len(j.State.Backfills) >= run.MaxBackfills:
 		reason = run.ReasonBackfillsFull
@@ -45,6 +47,9 @@ func (bs *Backfills) Request(j *store.Job, r run.Request, now time.Time) {
 		b.Ranges = []run.Range{{From: b.Progress.From, To: b.Progress.To}}
 	}
 	j.State.Backfills = append(j.State.Backfills, b)
+	if len(r.Past) > 0 {
+		j.State.Past = j.State.Earlier().With(past.Before(r.Past, j.State.ScheduledSince())...)
+	}
 	if j.LacksCalendars() {
 		bs.store.Inherit(j)
 	}

@@ -118,7 +118,7 @@ func (rs *Runs) Query(j *store.Job, w *jobstate.Waiting, now time.Time) {
 		q := &run.Query{Run: w.ID, Due: w.Due, Until: w.Until, Previous: need.Job == j.Name}
 		q.Known, q.KnownResult = w.Unmet[i].Known, w.Unmet[i].KnownResult
 		followed := sig.Follows && !w.Confirmed
-		q.Exact = followed && w.Trigger != run.TriggerManual && j.Schedules(w.Due)
+		q.Exact = followed && w.Trigger != run.TriggerManual && j.WasDue(w.Due)
 		// After an outage, the job may still be asking about the due times of an earlier schedule. With a stand-in, all of them would run.
 		inherited := followed && !w.Trigger.Manual()
 		if need.Match == job.MatchAll {

@@ -84,7 +84,7 @@ func ReviseNeeds(j *store.Job, w *jobstate.Waiting, before []job.Need) {
 	var unmet []jobstate.Unmet
 	for _, need := range j.State.Links.Needs {
 		switch i := w.IndexOfUnmet(need.Job); {
-		case need.Job == j.Name && (w.Trigger == run.TriggerManual || w.Trigger.Manual() && !j.Schedules(w.Due)):
+		case need.Job == j.Name && (w.Trigger == run.TriggerManual || w.Trigger.Manual() && !j.WasDue(w.Due)):
 		case !slices.Contains(before, need):
 			unmet, w.Met = append(unmet, jobstate.Unmet{Job: need.Job}), time.Time{}
 		case i >= 0:

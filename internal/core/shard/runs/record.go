@@ -33,6 +33,7 @@ func (rs *Runs) recordFor(j *store.Job, a *jobstate.Active, now time.Time) (r ru
 	if root.Override != nil {
 		r.Inputs, r.TimerKey = root.Override.Inputs, root.Override.TimerKey
 	}
+	r.SetPreviousDue(j.DueTimes())
 	if len(j.Def.Needs) > 0 && a.Takeovers == 0 && !ignoresNeeds(j, root) {
 		if variable := r.MissingInput(r.Inputs); variable != "" {
 			return r, nil, run.Detailed(run.ReasonMissingOutput, variable)
@@ -62,8 +63,10 @@ func (rs *Runs) dueOffset(j *store.Job, a *jobstate.Active) time.Duration {
 	zone := j.Zone()
 	if def := j.RulesFor(a); def != j.Def && def.Timezone != "" {
 		zone = def.Timezone
+	} else if offset, hadSchedule := j.DueTimes().Offset(a.Due); hadSchedule {
+		return offset
 	}
-	return store.OffsetAt(rs.store.Compiler.Location(zone), a.Due) - j.ShiftSince(a.Due)
+	return store.OffsetAt(rs.store.Compiler.Location(zone), a.Due)
 }
 
 func commandFor(j *store.Job, a *jobstate.Active) []string {

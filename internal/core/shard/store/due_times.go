@@ -1,11 +1,12 @@
 package store
 
 import (
+	"reflect"
 	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
-	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
@@ -35,10 +36,28 @@ func (j *Job) NextAfter(t time.Time) (time.Time, bool) {
 	}
 }
 
-// DueTimes returns the due times that the job's calendars and blackouts leave.
-func (j *Job) DueTimes() needs.DueTimes {
-	return needs.DueTimes{Schedule: j.Schedule, Except: j.Exclusions}
+// DueTimes returns the due times that the job has and has had.
+func (j *Job) DueTimes() past.DueTimes { return j.dueTimesWith(j.Definition) }
+
+func (j *Job) dueTimesWith(d Definition) past.DueTimes {
+	return past.DueTimes{Schedule: d.Schedule, Except: d.Exclusions}.With(j.State.Earlier(), j.compiler)
 }
+
+// KeepPast is called when j has got a new definition or timing. It records the due times that old has given up to an instant.
+func (j *Job) KeepPast(old Definition, until time.Time) {
+	before, after := j.dueTimesWith(old), j.DueTimes()
+	if reflect.DeepEqual(before.Rules(), after.Rules()) {
+		return
+	}
+	kept := before.Keep(j.State.ScheduledSince(), until)
+	j.State.Past = j.State.Earlier().Until(until)
+	if !before.Agree(after, kept) {
+		j.State.Past = j.State.Past.With(kept...)
+	}
+}
+
+// WasDue is like Schedules, but also knows the earlier schedules.
+func (j *Job) WasDue(due time.Time) bool { return j.Schedules(due) || j.DueTimes().Has(due) }
 
 // Schedules reports whether the job's schedule contains the due time, or did so before the time zone data changed.
 func (j *Job) Schedules(due time.Time) bool {
@@ -54,25 +73,19 @@ func HasDueTime(s *schedule.Schedule, due time.Time) bool {
 	return ok && named.Equal(due)
 }
 
-// maxPassed is the maximum number of due times that are passed over at a time.
-const maxPassed = 1000
-
-// NextOf returns the next due time of b. It leaves out those that calendars and
-// blackouts exclude, unless more than maxPassed of them follow each other.
+// NextOf returns the next due time of b.
 func (j *Job) NextOf(b *jobstate.Backfill) (time.Time, bool) {
-	if j.Schedule == nil || b.Progress.Phase == run.PhaseCancelled {
+	if j.Def == nil || j.AwaitsTiming() || b.Progress.Phase == run.PhaseCancelled {
 		return time.Time{}, false
 	}
+	times := j.DueTimes()
 	for _, part := range b.Ranges {
 		if !part.To.After(b.Progress.Through) {
 			continue
 		}
-		due, ok := j.Schedule.Next(instant.Latest(part.From.Add(-1), b.Progress.Through))
-		for walked := 0; ok && !due.After(instant.Earliest(part.To, b.Progress.To)); walked++ {
-			if j.Exclusions.Reason(due) == "" || walked == maxPassed {
-				return due, true
-			}
-			due, ok = j.Schedule.Next(due)
+		due := times.Next(instant.Latest(part.From.Add(-1), b.Progress.Through))
+		if !due.IsZero() && !due.After(instant.Earliest(part.To, b.Progress.To)) {
+			return due, true
 		}
 	}
 	return time.Time{}, false

@@ -3,6 +3,7 @@ package store
 import (
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
@@ -20,6 +21,8 @@ type Job struct {
 	// packed is the state as it was when it was last closed.
 	State  *jobstate.JobState
 	packed packedState
+	// compiler is that of the shard. It compiles the earlier schedules when they are needed.
+	compiler *job.Compiler
 	// Earlier is only in memory, because the runs that need it are usually skipped within seconds.
 	Earlier *wallclock.EarlierSchedule
 	// Wake is when the job has something to decide, zero if never. index is its

@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -92,55 +93,59 @@ func (p *packer) packJobState(v *jobstate.JobState) {
 	if !v.Rescheduled.IsZero() {
 		set |= 1 << 6
 	}
-	if !v.Zone.Through.IsZero() ||
-		v.Zone.Offset != 0 ||
-		v.Zone.NextOffset != 0 {
+	if v.Past != nil {
 		set |= 1 << 7
 	}
-	if v.ZoneChange != nil {
+	if !v.Zone.Through.IsZero() ||
+		v.Zone.Offset != 0 ||
+		v.Zone.NextOffset != 0 ||
+		!v.Zone.Since.IsZero() {
 		set |= 1 << 8
 	}
-	if v.Paused != false {
+	if v.ZoneChange != nil {
 		set |= 1 << 9
 	}
-	if v.Pause != nil {
+	if v.Paused != false {
 		set |= 1 << 10
 	}
-	if !v.Released.IsZero() {
+	if v.Pause != nil {
 		set |= 1 << 11
 	}
-	if v.Fence != 0 {
+	if !v.Released.IsZero() {
 		set |= 1 << 12
 	}
-	if len(v.Recent) > 0 {
+	if v.Fence != 0 {
 		set |= 1 << 13
 	}
-	if v.Usual != nil {
+	if len(v.Recent) > 0 {
 		set |= 1 << 14
 	}
-	if !v.Continued.IsZero() {
+	if v.Usual != nil {
 		set |= 1 << 15
 	}
-	if v.Owed != nil {
+	if !v.Continued.IsZero() {
 		set |= 1 << 16
 	}
-	if v.Stall != nil {
+	if v.Owed != nil {
 		set |= 1 << 17
 	}
-	if v.Watch != nil {
+	if v.Stall != nil {
 		set |= 1 << 18
 	}
-	if len(v.Seen) > 0 {
+	if v.Watch != nil {
 		set |= 1 << 19
 	}
-	if len(v.Requests) > 0 {
+	if len(v.Seen) > 0 {
 		set |= 1 << 20
 	}
-	if v.Step != 0 {
+	if len(v.Requests) > 0 {
 		set |= 1 << 21
 	}
-	if v.Read != 0 {
+	if v.Step != 0 {
 		set |= 1 << 22
+	}
+	if v.Read != 0 {
+		set |= 1 << 23
 	}
 	p.bits(set)
 	if set&(1<<0) != 0 {
@@ -165,57 +170,60 @@ func (p *packer) packJobState(v *jobstate.JobState) {
 		p.time(time.Time(v.Rescheduled))
 	}
 	if set&(1<<7) != 0 {
-		p.packZone(&v.Zone)
+		p.packPastRecord(v.Past)
 	}
 	if set&(1<<8) != 0 {
+		p.packZone(&v.Zone)
+	}
+	if set&(1<<9) != 0 {
 		p.packZoneChange(v.ZoneChange)
 	}
-	if set&(1<<10) != 0 {
+	if set&(1<<11) != 0 {
 		p.packPause(v.Pause)
 	}
-	if set&(1<<11) != 0 {
+	if set&(1<<12) != 0 {
 		p.time(time.Time(v.Released))
 	}
-	if set&(1<<12) != 0 {
+	if set&(1<<13) != 0 {
 		p.int(int64(v.Fence))
 	}
-	if set&(1<<13) != 0 {
+	if set&(1<<14) != 0 {
 		p.int(int64(len(v.Recent)))
 		for i := range v.Recent {
 			p.packSummary(&v.Recent[i])
 		}
 	}
-	if set&(1<<14) != 0 {
+	if set&(1<<15) != 0 {
 		p.packUsual(v.Usual)
 	}
-	if set&(1<<15) != 0 {
+	if set&(1<<16) != 0 {
 		p.time(time.Time(v.Continued))
 	}
-	if set&(1<<16) != 0 {
+	if set&(1<<17) != 0 {
 		p.packOwed(v.Owed)
 	}
-	if set&(1<<17) != 0 {
+	if set&(1<<18) != 0 {
 		p.packStall(v.Stall)
 	}
-	if set&(1<<18) != 0 {
+	if set&(1<<19) != 0 {
 		p.packWatch(v.Watch)
 	}
-	if set&(1<<19) != 0 {
+	if set&(1<<20) != 0 {
 		p.int(int64(len(v.Seen)))
 		for i := range v.Seen {
 			p.packSeen(&v.Seen[i])
 		}
 	}
-	if set&(1<<20) != 0 {
+	if set&(1<<21) != 0 {
 		p.int(int64(len(v.Requests)))
 		for i := range v.Requests {
 			p.text(string(v.Requests[i]))
 		}
 	}
-	if set&(1<<21) != 0 {
+	if set&(1<<22) != 0 {
 		p.int(int64(v.Step))
 	}
-	if set&(1<<22) != 0 {
+	if set&(1<<23) != 0 {
 		p.int(int64(v.Read))
 	}
 }
@@ -244,66 +252,70 @@ func (u *unpacker) unpackJobState(v *jobstate.JobState) {
 		v.Rescheduled = time.Time(u.time())
 	}
 	if set&(1<<7) != 0 {
-		u.unpackZone(&v.Zone)
+		v.Past = new(past.Record)
+		u.unpackPastRecord(v.Past)
 	}
 	if set&(1<<8) != 0 {
+		u.unpackZone(&v.Zone)
+	}
+	if set&(1<<9) != 0 {
 		v.ZoneChange = new(jobstate.ZoneChange)
 		u.unpackZoneChange(v.ZoneChange)
 	}
-	if set&(1<<9) != 0 {
+	if set&(1<<10) != 0 {
 		v.Paused = true
 	}
-	if set&(1<<10) != 0 {
+	if set&(1<<11) != 0 {
 		v.Pause = new(jobstate.Pause)
 		u.unpackPause(v.Pause)
 	}
-	if set&(1<<11) != 0 {
+	if set&(1<<12) != 0 {
 		v.Released = time.Time(u.time())
 	}
-	if set&(1<<12) != 0 {
+	if set&(1<<13) != 0 {
 		v.Fence = int64(u.int())
 	}
-	if set&(1<<13) != 0 {
+	if set&(1<<14) != 0 {
 		v.Recent = unpackList[jobstate.Summary](u)
 		for i := range v.Recent {
 			u.unpackSummary(&v.Recent[i])
 		}
 	}
-	if set&(1<<14) != 0 {
+	if set&(1<<15) != 0 {
 		v.Usual = new(jobstate.Usual)
 		u.unpackUsual(v.Usual)
 	}
-	if set&(1<<15) != 0 {
+	if set&(1<<16) != 0 {
 		v.Continued = time.Time(u.time())
 	}
-	if set&(1<<16) != 0 {
+	if set&(1<<17) != 0 {
 		v.Owed = new(jobstate.Owed)
 		u.unpackOwed(v.Owed)
 	}
-	if set&(1<<17) != 0 {
+	if set&(1<<18) != 0 {
 		v.Stall = new(jobstate.Stall)
 		u.unpackStall(v.Stall)
 	}
-	if set&(1<<18) != 0 {
+	if set&(1<<19) != 0 {
 		v.Watch = new(jobstate.Watch)
 		u.unpackWatch(v.Watch)
 	}
-	if set&(1<<19) != 0 {
+	if set&(1<<20) != 0 {
 		v.Seen = unpackList[jobstate.Seen](u)
 		for i := range v.Seen {
 			u.unpackSeen(&v.Seen[i])
 		}
 	}
-	if set&(1<<20) != 0 {
+	if set&(1<<21) != 0 {
 		v.Requests = unpackList[string](u)
 		for i := range v.Requests {
 			v.Requests[i] = string(u.text())
 		}
 	}
-	if set&(1<<21) != 0 {
+	if set&(1<<22) != 0 {
 		v.Step = int64(u.int())
 	}
-	if set&(1<<22) != 0 {
+	if set&(1<<23) != 0 {
 		v.Read = int64(u.int())
 	}
 }
@@ -389,6 +401,32 @@ func (p *packer) packClock(v *jobstate.Clock) {
 	}
 }
 
+func (p *packer) packPastRecord(v *past.Record) {
+	var set uint64
+	if len(v.Periods) > 0 {
+		set |= 1 << 0
+	}
+	if !v.UnknownUntil.IsZero() {
+		set |= 1 << 1
+	}
+	if !v.Rescheduled.IsZero() {
+		set |= 1 << 2
+	}
+	p.bits(set)
+	if set&(1<<0) != 0 {
+		p.int(int64(len(v.Periods)))
+		for i := range v.Periods {
+			p.packPastPeriod(&v.Periods[i])
+		}
+	}
+	if set&(1<<1) != 0 {
+		p.time(time.Time(v.UnknownUntil))
+	}
+	if set&(1<<2) != 0 {
+		p.time(time.Time(v.Rescheduled))
+	}
+}
+
 func (p *packer) packZone(v *jobstate.Zone) {
 	var set uint64
 	if !v.Through.IsZero() {
@@ -400,6 +438,9 @@ func (p *packer) packZone(v *jobstate.Zone) {
 	if v.NextOffset != 0 {
 		set |= 1 << 2
 	}
+	if !v.Since.IsZero() {
+		set |= 1 << 3
+	}
 	p.bits(set)
 	if set&(1<<0) != 0 {
 		p.time(time.Time(v.Through))
@@ -409,6 +450,9 @@ func (p *packer) packZone(v *jobstate.Zone) {
 	}
 	if set&(1<<2) != 0 {
 		p.duration(time.Duration(v.NextOffset))
+	}
+	if set&(1<<3) != 0 {
+		p.time(time.Time(v.Since))
 	}
 }
 
@@ -862,6 +906,22 @@ func (u *unpacker) unpackClock(v *jobstate.Clock) {
 	}
 }
 
+func (u *unpacker) unpackPastRecord(v *past.Record) {
+	set := u.bits()
+	if set&(1<<0) != 0 {
+		v.Periods = unpackList[past.Period](u)
+		for i := range v.Periods {
+			u.unpackPastPeriod(&v.Periods[i])
+		}
+	}
+	if set&(1<<1) != 0 {
+		v.UnknownUntil = time.Time(u.time())
+	}
+	if set&(1<<2) != 0 {
+		v.Rescheduled = time.Time(u.time())
+	}
+}
+
 func (u *unpacker) unpackZone(v *jobstate.Zone) {
 	set := u.bits()
 	if set&(1<<0) != 0 {
@@ -872,6 +932,9 @@ func (u *unpacker) unpackZone(v *jobstate.Zone) {
 	}
 	if set&(1<<2) != 0 {
 		v.NextOffset = time.Duration(u.duration())
+	}
+	if set&(1<<3) != 0 {
+		v.Since = time.Time(u.time())
 	}
 }
 
@@ -1177,6 +1240,32 @@ func (p *packer) packRunRange(v *run.Range) {
 	}
 }
 
+func (p *packer) packPastPeriod(v *past.Period) {
+	var set uint64
+	if !v.After.IsZero() {
+		set |= 1 << 0
+	}
+	if !v.Until.IsZero() {
+		set |= 1 << 1
+	}
+	if v.Rules.Timing.Schedule != "" ||
+		v.Rules.Timing.Timezone != "" ||
+		v.Rules.Offset != 0 ||
+		len(v.Rules.Excluded) > 0 {
+		set |= 1 << 2
+	}
+	p.bits(set)
+	if set&(1<<0) != 0 {
+		p.time(time.Time(v.After))
+	}
+	if set&(1<<1) != 0 {
+		p.time(time.Time(v.Until))
+	}
+	if set&(1<<2) != 0 {
+		p.packPastRules(&v.Rules)
+	}
+}
+
 func (p *packer) packRunPauseNote(v *run.PauseNote) {
 	var set uint64
 	if v.By != "" {
@@ -1402,6 +1491,19 @@ func (u *unpacker) unpackRunRange(v *run.Range) {
 	}
 }
 
+func (u *unpacker) unpackPastPeriod(v *past.Period) {
+	set := u.bits()
+	if set&(1<<0) != 0 {
+		v.After = time.Time(u.time())
+	}
+	if set&(1<<1) != 0 {
+		v.Until = time.Time(u.time())
+	}
+	if set&(1<<2) != 0 {
+		u.unpackPastRules(&v.Rules)
+	}
+}
+
 func (u *unpacker) unpackRunPauseNote(v *run.PauseNote) {
 	set := u.bits()
 	if set&(1<<0) != 0 {
@@ -1507,6 +1609,33 @@ func (u *unpacker) unpackThrottle(v *jobstate.Throttle) {
 	}
 }
 
+func (p *packer) packPastRules(v *past.Rules) {
+	var set uint64
+	if v.Timing.Schedule != "" ||
+		v.Timing.Timezone != "" {
+		set |= 1 << 0
+	}
+	if v.Offset != 0 {
+		set |= 1 << 1
+	}
+	if len(v.Excluded) > 0 {
+		set |= 1 << 2
+	}
+	p.bits(set)
+	if set&(1<<0) != 0 {
+		p.packJobTiming(&v.Timing)
+	}
+	if set&(1<<1) != 0 {
+		p.duration(time.Duration(v.Offset))
+	}
+	if set&(1<<2) != 0 {
+		p.int(int64(len(v.Excluded)))
+		for i := range v.Excluded {
+			p.packJobExcluded(&v.Excluded[i])
+		}
+	}
+}
+
 func (p *packer) packSentNotice(v *jobstate.SentNotice) {
 	var set uint64
 	if v.About != "" {
@@ -1533,6 +1662,22 @@ func (p *packer) packSentNotice(v *jobstate.SentNotice) {
 	}
 }
 
+func (u *unpacker) unpackPastRules(v *past.Rules) {
+	set := u.bits()
+	if set&(1<<0) != 0 {
+		u.unpackJobTiming(&v.Timing)
+	}
+	if set&(1<<1) != 0 {
+		v.Offset = time.Duration(u.duration())
+	}
+	if set&(1<<2) != 0 {
+		v.Excluded = unpackList[job.Excluded](u)
+		for i := range v.Excluded {
+			u.unpackJobExcluded(&v.Excluded[i])
+		}
+	}
+}
+
 func (u *unpacker) unpackSentNotice(v *jobstate.SentNotice) {
 	set := u.bits()
 	if set&(1<<0) != 0 {
@@ -1546,5 +1691,233 @@ func (u *unpacker) unpackSentNotice(v *jobstate.SentNotice) {
 		for i := range v.To {
 			v.To[i] = string(u.text())
 		}
+	}
+}
+
+func (p *packer) packJobTiming(v *job.Timing) {
+	var set uint64
+	if v.Schedule != "" {
+		set |= 1 << 0
+	}
+	if v.Timezone != "" {
+		set |= 1 << 1
+	}
+	p.bits(set)
+	if set&(1<<0) != 0 {
+		p.text(string(v.Schedule))
+	}
+	if set&(1<<1) != 0 {
+		p.text(string(v.Timezone))
+	}
+}
+
+func (p *packer) packJobExcluded(v *job.Excluded) {
+	var set uint64
+	if len(v.OnlyOn) > 0 {
+		set |= 1 << 0
+	}
+	if len(v.ExceptOn) > 0 {
+		set |= 1 << 1
+	}
+	if len(v.Blackouts) > 0 {
+		set |= 1 << 2
+	}
+	p.bits(set)
+	if set&(1<<0) != 0 {
+		p.int(int64(len(v.OnlyOn)))
+		for i := range v.OnlyOn {
+			p.packJobCalendar(&v.OnlyOn[i])
+		}
+	}
+	if set&(1<<1) != 0 {
+		p.int(int64(len(v.ExceptOn)))
+		for i := range v.ExceptOn {
+			p.packJobCalendar(&v.ExceptOn[i])
+		}
+	}
+	if set&(1<<2) != 0 {
+		p.int(int64(len(v.Blackouts)))
+		for i := range v.Blackouts {
+			p.packJobBlackout(&v.Blackouts[i])
+		}
+	}
+}
+
+func (u *unpacker) unpackJobTiming(v *job.Timing) {
+	set := u.bits()
+	if set&(1<<0) != 0 {
+		v.Schedule = string(u.text())
+	}
+	if set&(1<<1) != 0 {
+		v.Timezone = string(u.text())
+	}
+}
+
+func (u *unpacker) unpackJobExcluded(v *job.Excluded) {
+	set := u.bits()
+	if set&(1<<0) != 0 {
+		v.OnlyOn = unpackList[job.Calendar](u)
+		for i := range v.OnlyOn {
+			u.unpackJobCalendar(&v.OnlyOn[i])
+		}
+	}
+	if set&(1<<1) != 0 {
+		v.ExceptOn = unpackList[job.Calendar](u)
+		for i := range v.ExceptOn {
+			u.unpackJobCalendar(&v.ExceptOn[i])
+		}
+	}
+	if set&(1<<2) != 0 {
+		v.Blackouts = unpackList[job.Blackout](u)
+		for i := range v.Blackouts {
+			u.unpackJobBlackout(&v.Blackouts[i])
+		}
+	}
+}
+
+func (p *packer) packJobCalendar(v *job.Calendar) {
+	var set uint64
+	if v.Name != "" {
+		set |= 1 << 0
+	}
+	if v.Days != "" {
+		set |= 1 << 1
+	}
+	if len(v.Rules) > 0 {
+		set |= 1 << 2
+	}
+	if v.Final != false {
+		set |= 1 << 3
+	}
+	p.bits(set)
+	if set&(1<<0) != 0 {
+		p.text(string(v.Name))
+	}
+	if set&(1<<1) != 0 {
+		p.text(string(v.Days))
+	}
+	if set&(1<<2) != 0 {
+		p.int(int64(len(v.Rules)))
+		for i := range v.Rules {
+			p.packJobRule(&v.Rules[i])
+		}
+	}
+}
+
+func (p *packer) packJobBlackout(v *job.Blackout) {
+	var set uint64
+	if v.Name != "" {
+		set |= 1 << 0
+	}
+	if !v.From.IsZero() {
+		set |= 1 << 1
+	}
+	if !v.To.IsZero() {
+		set |= 1 << 2
+	}
+	if v.Weekly != "" {
+		set |= 1 << 3
+	}
+	if v.Timezone != "" {
+		set |= 1 << 4
+	}
+	p.bits(set)
+	if set&(1<<0) != 0 {
+		p.text(string(v.Name))
+	}
+	if set&(1<<1) != 0 {
+		p.time(time.Time(v.From))
+	}
+	if set&(1<<2) != 0 {
+		p.time(time.Time(v.To))
+	}
+	if set&(1<<3) != 0 {
+		p.text(string(v.Weekly))
+	}
+	if set&(1<<4) != 0 {
+		p.text(string(v.Timezone))
+	}
+}
+
+func (u *unpacker) unpackJobCalendar(v *job.Calendar) {
+	set := u.bits()
+	if set&(1<<0) != 0 {
+		v.Name = string(u.text())
+	}
+	if set&(1<<1) != 0 {
+		v.Days = string(u.text())
+	}
+	if set&(1<<2) != 0 {
+		v.Rules = unpackList[job.Rule](u)
+		for i := range v.Rules {
+			u.unpackJobRule(&v.Rules[i])
+		}
+	}
+	if set&(1<<3) != 0 {
+		v.Final = true
+	}
+}
+
+func (u *unpacker) unpackJobBlackout(v *job.Blackout) {
+	set := u.bits()
+	if set&(1<<0) != 0 {
+		v.Name = string(u.text())
+	}
+	if set&(1<<1) != 0 {
+		v.From = time.Time(u.time())
+	}
+	if set&(1<<2) != 0 {
+		v.To = time.Time(u.time())
+	}
+	if set&(1<<3) != 0 {
+		v.Weekly = string(u.text())
+	}
+	if set&(1<<4) != 0 {
+		v.Timezone = string(u.text())
+	}
+}
+
+func (p *packer) packJobRule(v *job.Rule) {
+	var set uint64
+	if v.RRule != "" {
+		set |= 1 << 0
+	}
+	if v.From != "" {
+		set |= 1 << 1
+	}
+	if v.Length != 0 {
+		set |= 1 << 2
+	}
+	if v.Except != "" {
+		set |= 1 << 3
+	}
+	p.bits(set)
+	if set&(1<<0) != 0 {
+		p.text(string(v.RRule))
+	}
+	if set&(1<<1) != 0 {
+		p.text(string(v.From))
+	}
+	if set&(1<<2) != 0 {
+		p.int(int64(v.Length))
+	}
+	if set&(1<<3) != 0 {
+		p.text(string(v.Except))
+	}
+}
+
+func (u *unpacker) unpackJobRule(v *job.Rule) {
+	set := u.bits()
+	if set&(1<<0) != 0 {
+		v.RRule = string(u.text())
+	}
+	if set&(1<<1) != 0 {
+		v.From = string(u.text())
+	}
+	if set&(1<<2) != 0 {
+		v.Length = int(u.int())
+	}
+	if set&(1<<3) != 0 {
+		v.Except = string(u.text())
 	}
 }

@@ -173,7 +173,7 @@ func (s *Store) UpdateResults(ev *run.Event, now time.Time) {
 	l, entry := j.State.Links, j.entryFor(ev, state)
 	entry.At = now.UTC()
 	switch pending := l.Pending(ev.Run, ev.Due); {
-	case pending != nil && ev.Reason == run.ReasonEdited && !ev.Trigger.Manual() && !j.Schedules(ev.Due):
+	case pending != nil && ev.Reason == run.ReasonEdited && !ev.Trigger.Manual() && !j.WasDue(ev.Due):
 		l.Results = slices.DeleteFunc(l.Results, func(e needs.Entry) bool { return e.Run == ev.Run })
 	case pending != nil:
 		entry.Chain = pending.Chain

@@ -114,7 +114,7 @@ func New(cfg Config) Owner {
 
 // Add adds the job to which a state belongs.
 func (s *Store) Add(st *jobstate.JobState) *Job {
-	j := &Job{Name: st.Job, State: st, index: -1}
+	j := &Job{Name: st.Job, State: st, compiler: s.Compiler, index: -1}
 	s.jobs[j.Name] = j
 	s.opened = append(s.opened, j)
 	return j

@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
-	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/time/tzdata"
 )
@@ -24,7 +25,11 @@ func (j *Job) hasLocalTimes() bool { return j.Schedule != nil && j.Schedule.Loca
 // offsets returns the offsets of a zone at through, and at the due time of j after it.
 func (j *Job) offsets(zone *time.Location, through time.Time) jobstate.Zone {
 	next, _ := j.Schedule.Next(through)
-	return jobstate.Zone{Through: through.UTC(), Offset: OffsetAt(zone, through), NextOffset: OffsetAt(zone, cmp.Or(next, through))}
+	since, _ := through.In(zone).ZoneBounds()
+	if since.Unix() < 0 { // records hold no earlier instant
+		since = time.Time{}
+	}
+	return jobstate.Zone{Through: through.UTC(), Offset: OffsetAt(zone, through), NextOffset: OffsetAt(zone, cmp.Or(next, through)), Since: since.UTC()}
 }
 
 // NoteZone records that the state of j agrees with the time zone data of this process.
@@ -102,7 +107,7 @@ func (j *Job) ranAtThrough() bool {
 // any correction of a zone.
 func (j *Job) distanceFromDueTime() time.Duration {
 	const longest = 3 * time.Hour
-	through, times := j.State.Through, needs.DueTimes{Schedule: j.Schedule}
+	through, times := j.State.Through, past.DueTimes{Schedule: j.Schedule}
 	distance := through.Sub(times.Next(through.Add(-jobstate.Tick)))
 	sincePrevious := through.Sub(times.Previous(through))
 	if sincePrevious < distance.Abs() {
@@ -160,17 +165,21 @@ func (s *Store) repeatedByRollback(j *Job) (dues []time.Time) {
 	return dues
 }
 
-// ShiftSince returns by how much other time zone data has changed the offset since a due time of j was decided. The
-// retry of a run at midnight would otherwise be about another day than its first attempt.
-func (j *Job) ShiftSince(due time.Time) time.Duration {
-	c := j.State.ZoneChange
-	if c == nil || due.After(c.Through) || j.Schedule == nil {
-		return 0
+// KeepEarlierOffset records the due times that j has had with the earlier time zone data, which c is about.
+func (s *Store) KeepEarlierOffset(j *Job, c *jobstate.ZoneChange, offset time.Duration) {
+	st, zone := j.State, j.Schedule.Location().String()
+	since := st.Zone.Since
+	if st.Zone.Through.IsZero() { // a release up to 0.12 has decided last
+		since = j.offsets(s.previousZone(j), st.Through).Since
 	}
-	if HasDueTime(j.Schedule, due) || !j.hadDueTime(due) {
-		return 0
-	}
-	return c.Shift
+	kept := j.DueTimes().Keep(st.ScheduledSince(), st.Through)
+	st.Past = st.Earlier().Until(st.Through).With(kept...).WithOffset(zone, offset, since)
+
+	// The local times that come again are skipped, and the extra ones are due in consecutive seconds.
+	repeated := past.Period{After: st.Through, Until: st.Through.Add(-c.Shift)}
+	extra := past.Period{After: st.Through, Until: st.Through.Add(time.Duration(c.Extra) * time.Second)}
+	extra.Timing = job.Timing{Schedule: "@every 1s", Timezone: zone}
+	st.Past = st.Past.With(repeated, extra)
 }
 
 // hadDueTime reports whether a due time that the schedule of j lacks is one of its ZoneChange. A run that was staged
