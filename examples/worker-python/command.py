@@ -40,6 +40,12 @@ def environment(r, account, tree):
         zone = timezone(timedelta(milliseconds=r.get("due_offset_ms", 0)))
         local = datetime.fromisoformat(r["due"].replace("Z", "+00:00")).astimezone(zone).isoformat().replace("+00:00", "Z")
         env |= {"BELFRY_DUE_LOCAL": local, "BELFRY_DUE_DATE": local[:10]}
+    if r.get("previous_due"):
+        zone = timezone(timedelta(milliseconds=r.get("previous_due_offset_ms", 0)))
+        local = datetime.fromisoformat(r["previous_due"]).astimezone(zone)
+        env |= {"BELFRY_PREVIOUS_DUE": r["previous_due"], "BELFRY_PREVIOUS_DUE_DATE": local.date().isoformat()}
+    from_timer = r.get("trigger") == "manual" and r.get("timer_key")
+    env["BELFRY_TRIGGER"] = "timer" if from_timer else r.get("trigger", "")
     return env | {
         "BELFRY_JOB": r["job"], "BELFRY_RUN_ID": r["run"], "BELFRY_ATTEMPT": str(r["attempt"]),
         "BELFRY_DUE": r.get("due", ""), "BELFRY_FENCE": str(r["fence"]), "BELFRY_CLUSTER": r["cluster"],

@@ -74,7 +74,7 @@
 //	time of a run on a queue        24 hours, then it is dispatched again
 //
 // The package is pure: it must never import a clock, a context, the network, a lock
-// or a random source; of Belfry only its layers, job, schedule, signature, run, member, needs, lock, timer,
+// or a random source; of Belfry only its layers, job, past, schedule, signature, run, member, needs, lock, timer,
 // phase, jobstate, admission, dispatch, placement, health and notice.
 //
 // # What you might not expect

@@ -174,6 +174,8 @@ func (p *player) play() {
 	switch p.d.Cmd {
 	case "at":
 		p.advance(p.clock(p.subject()))
+	case "periods": // of the runs on the queue
+		p.describePeriods()
 	case "asleep": // no Step happens
 		p.now = p.clock(p.subject())
 	case "once": // a single step

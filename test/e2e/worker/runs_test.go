@@ -148,6 +148,8 @@ func TestACommandSeesItsRunAndNothingOfTheWorker(t *testing.T) {
 	w.worker("w", "SECRET_OF_THE_WORKER=1", "PATH="+pathOf(t))
 	w.apply(`
   - name: env
+    schedule: "@at 2026-01-01T23:30:00Z"
+    timezone: Europe/Berlin
     command: 'cat; pwd; env | sort'
     stdin: "from stdin\n"
     working_dir: /
@@ -161,6 +163,7 @@ func TestACommandSeesItsRunAndNothingOfTheWorker(t *testing.T) {
 		"BELFRY_JOB=env", "BELFRY_RUN_ID=" + string(end.Run), "BELFRY_ATTEMPT=1", "BELFRY_CLUSTER=" + cluster,
 		fmt.Sprint("BELFRY_FENCE=", end.Fence), "BELFRY_DUE=" + end.Due.Format(time.RFC3339Nano),
 		"GREETING=hello world", "LANG=C", "PATH=" + pathOf(t),
+		"BELFRY_TRIGGER=manual", "BELFRY_PREVIOUS_DUE=2026-01-01T23:30:00Z", "BELFRY_PREVIOUS_DUE_DATE=2026-01-02",
 	} {
 		require.Contains(t, lines, want)
 	}
@@ -169,7 +172,7 @@ func TestACommandSeesItsRunAndNothingOfTheWorker(t *testing.T) {
 		require.Contains(t, []string{
 			"", "BELFRY_JOB", "BELFRY_RUN_ID", "BELFRY_ATTEMPT", "BELFRY_CLUSTER", "BELFRY_FENCE", "BELFRY_DUE", "BELFRY_TREE",
 			"BELFRY_DUE_LOCAL", "BELFRY_DUE_DATE", "BELFRY_WORKER", "GREETING", "JOURNAL", "LANG", "PATH", "HOME", "PWD", "SHLVL", "_", "OLDPWD",
-			"USER", "LOGNAME", "PYTHONUNBUFFERED",
+			"USER", "LOGNAME", "PYTHONUNBUFFERED", "BELFRY_TRIGGER", "BELFRY_PREVIOUS_DUE", "BELFRY_PREVIOUS_DUE_DATE",
 		}, name)
 	}
 }

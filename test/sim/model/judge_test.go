@@ -210,7 +210,7 @@ func (w *world) judgeRest() {
 				continue
 			}
 			w.must(r.running || len(r.needs()) > 0 || w.full(r, "") || w.held(r) != "" || w.behind(r) || w.awaitsItsBackfill(r), r, "it could start")
-			if !r.blocked() && w.awaitsChain(r) { // "needs_timeout does not end that wait" (docs/jobs/backfill.md)
+			if !r.blocked() && w.awaitsChain(r) { // "needs_timeout does not end that wait" (docs/jobs/chains.md)
 				r.awaitedChain = w.now
 			}
 			waited := min(w.now.Sub(r.since), w.now.Sub(w.resumed), w.now.Sub(r.timeoutRenewed), w.now.Sub(r.awaitedChain))

@@ -170,7 +170,7 @@ func (m *model) verdict(r *modelRun, n job.Need) (run.Verdict, *result) {
 	if !takesOldSuccess {
 		return verdict, res
 	}
-	// "A due time that a chain has yet to repeat counts as unfinished" (docs/jobs/backfill.md).
+	// "A due time that a chain has yet to repeat counts as unfinished" (docs/jobs/chains.md).
 	up, days := m.jobs[n.Job], m.window(r, n)
 	for day, owed := range up.owed {
 		upToStandIn := day > days[0] && slices.ContainsFunc(slices.Collect(maps.Keys(up.results)), func(d int) bool { return d >= day && up.results[d] == res })

@@ -137,7 +137,7 @@ func chainButton(s *chain.Spec) Button {
 	}
 	flags := map[string]bool{
 		"only-missed": s.OnlyMissed, "include-unknown": s.IncludeUnknown, "include-missed": s.IncludeMissed,
-		"exclude-paused": s.ExcludePaused, "downstream": s.Downstream,
+		"exclude-paused": s.ExcludePaused, "downstream": s.Downstream, "current-schedule": s.CurrentSchedule,
 	}
 	for field, set := range flags {
 		if set {
@@ -155,6 +155,7 @@ func ChainOptionsOf(form url.Values, c view.Clock) (chains.Options, error) {
 	o.From, o.To, o.DryRun = from.First, to.Last, true
 	o.OnlyMissed, o.IncludeUnknown, o.Downstream = form.Has("only-missed"), form.Has("include-unknown"), form.Has("downstream")
 	o.IncludeMissed, o.ExcludePaused = form.Has("include-missed"), form.Has("exclude-paused")
+	o.CurrentSchedule = form.Has("current-schedule")
 	return o, cmp.Or(errFrom, errTo)
 }
 
