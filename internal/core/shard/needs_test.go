@@ -113,7 +113,10 @@ func (p *player) describeNeed(s *run.NeedStatus) string {
 	return text
 }
 
-func describeInputs(r *run.Run) (more []string) {
+func (p *player) describeInputs(r *run.Run) (more []string) {
+	if p.periods && !r.PreviousDue.IsZero() {
+		more = append(more, "after "+r.PreviousDue.Format("01-02 15:04:05"))
+	}
 	if r.DueOffset != 0 {
 		more = append(more, "offset="+r.DueOffset.String())
 	}

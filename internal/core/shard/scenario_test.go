@@ -139,6 +139,8 @@ type player struct {
 	// stopped says that the last owner has saved all states. The events before the offset expired are deleted.
 	stopped bool
 	expired int64
+	// periods means that each enqueued run is printed with its previous due time.
+	periods bool
 	// tearing means that the next transaction with a run is committed in part, and torn that one was.
 	tearing, torn bool
 	// unlikeWritten means that the test has changed the written states since the last takeover.
@@ -160,6 +162,7 @@ func newPlayer(t *testing.T, d *datadriven.TestData) *player {
 	if d.HasArg("lead") {
 		p.cfg.Lead = duration(t, p.arg("lead", ""))
 	}
+	p.periods = d.HasArg("periods")
 	p.cfg.BatchWindow = duration(t, p.arg("stride", "0s"))
 	if d.HasArg("limits") {
 		n := p.number("limits")
@@ -174,8 +177,6 @@ func (p *player) play() {
 	switch p.d.Cmd {
 	case "at":
 		p.advance(p.clock(p.subject()))
-	case "periods": // of the runs on the queue
-		p.describePeriods()
 	case "asleep": // no Step happens
 		p.now = p.clock(p.subject())
 	case "once": // a single step

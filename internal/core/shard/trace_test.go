@@ -182,7 +182,7 @@ func (p *player) printEnqueue(q shard.Enqueue) {
 	for _, name := range slices.Sorted(maps.Keys(r.ParamValues)) {
 		more = append(more, "param "+name+"="+r.ParamValues[name])
 	}
-	more = append(more, describeInputs(&r)...)
+	more = append(more, p.describeInputs(&r)...)
 	p.say("enqueue   %s attempt=%d fence=%d → %s.%s/%s %s", p.name(r.ID), r.Attempt, r.Fence-firstFence(),
 		q.Queue, r.Cluster, to, strings.Join(more, ", "))
 }

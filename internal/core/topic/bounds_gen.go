@@ -647,6 +647,13 @@ func (b *bounds) checkRunNotice(v *run.Notice) {
 	}
 	b.text("timer_key", string(v.TimerKey), run.MaxTimerKey)
 	b.text("host", string(v.Host), maxWho)
+	b.length("missing", len(v.Missing), run.MaxMissing)
+	for i := range v.Missing {
+		if b.err == nil {
+			b.checkRunMissing(&v.Missing[i])
+			b.inside("missing")
+		}
+	}
 	b.length("holds_up", len(v.Blocks), job.MaxDependants)
 	for i := range v.Blocks {
 		b.text("holds_up", string(v.Blocks[i]), job.MaxName)
@@ -1481,6 +1488,12 @@ func (b *bounds) checkPastPeriod(v *past.Period) {
 		b.checkPastRules(&v.Rules)
 		b.inside("")
 	}
+}
+
+func (b *bounds) checkRunMissing(v *run.Missing) {
+	b.instant("due", v.Due)
+	b.instant("through", v.Through)
+	b.word("result", string(v.Result))
 }
 
 func (b *bounds) checkRunFailure(v *run.Failure) {
