@@ -19,7 +19,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
-	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
@@ -153,7 +153,7 @@ func (w *Writer) dueTimesIn(ctx context.Context, j *job.Job, period run.Range) (
 		return def
 	}
 	schedule, excluded, _ := job.NewCompiler().Among(followed).DueTimes(j)
-	times := needs.DueTimes{Schedule: schedule, Except: excluded}
+	times := past.DueTimes{Schedule: schedule, Except: excluded}
 	for due := times.Next(period.From); !due.IsZero() && period.Contains(due); due = times.Next(due) {
 		found = cmp.Or(found, &jobs.SkippedDueTimes{From: due.UTC()})
 		if found.Count == most {

@@ -13,7 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/states"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
-	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -127,8 +127,8 @@ func (e *pipelineEdit) pastInput(j *job.Job, need job.Need) (due, taken string) 
 	if !ok || up == nil || j.Paused || e.states[j.Name].Paused || need.Result() != job.OnSuccess {
 		return "", ""
 	}
-	times, except, _ := e.compiler.DueTimes(up) // an invalid job has no due times
-	last := needs.DueTimes{Schedule: times, Except: except}.Previous(next.Add(time.Second))
+	earlier := func(name string) *past.Record { return new(e.states[name]).Earlier() }
+	last := past.Of(up, e.compiler, earlier).Previous(next.Add(time.Second))
 	if last.IsZero() || last.After(e.now) {
 		return "", ""
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
-	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -144,7 +144,7 @@ func (c *Chain) gatherDefinitions(statuses []jobs.JobStatus) {
 		return
 	}
 	name, due := c.dependant(len(c.Blockers) - 1)
-	if name == last.Job || !times.Next(due.Add(-1)).Equal(due) {
+	if name == last.Job || !times.Has(due) {
 		due = times.Previous(due)
 	}
 	f.period = run.Range{From: cmp.Or(last.Due, due), To: cmp.Or(last.Due, due)}
@@ -184,13 +184,13 @@ func originsOf(held, cause string, find func(string) *jobs.JobStatus) (origins [
 
 // dueTimesAmong returns the due times of j, which may be those of a job in the graph that it follows. An invalid job has
 // none. If a followed job is hidden from the reader, the result lacks the calendars from there on.
-func dueTimesAmong(j *jobs.JobStatus, jobs *job.Graph) (times needs.DueTimes) {
+func dueTimesAmong(j *jobs.JobStatus, jobs *job.Graph) (times past.DueTimes) {
 	c := job.NewCompiler().Among(jobs.Job)
 	times.Schedule, times.Except, _ = c.DueTimes(&j.Job.Job)
 	if times.Schedule == nil && j.Inherited != nil {
 		times.Schedule, times.Except, _ = c.Inherit(&j.Job.Job, *j.Inherited, nil)
 	}
-	return times
+	return times.With(j.Past(), c)
 }
 
 // repeatOf looks for another run of a job's due time, so that the advice does not suggest repeating it twice.

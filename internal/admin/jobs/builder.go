@@ -44,11 +44,11 @@ func (s Sources) Builder(now time.Time, failed *error) *Builder {
 }
 
 // Status returns whether a job is paused or held, by whom, and when it runs next. It
-// only uses Paused, Pause, Aside, Adjustments and Held of st.
+// only uses Paused, Pause, Aside, Adjustments, Held and Past of st.
 func (b *Builder) Status(j topic.Job, st *jobstate.JobState) JobStatus {
 	s := NewStatus(b.compiler, j, st.Paused, st.Aside, b.now)
 	s.applyAdjustments(b.compiler, st.Adjustments, b.adjustments, b.now)
-	s.NamedHolds = st.Held
+	s.NamedHolds, s.Earlier = st.Held, st.Past.All()
 	if s.Paused {
 		s.Pause = pauseOf(&j, s.Adjustments, st.Pause, b.lastPause)
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
-	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -91,7 +91,7 @@ func (hs Omissions) ResumeAt(from time.Time) time.Time {
 
 // Next returns the first of the due times after a time that no timed pause or skip
 // keeps from running, or zero. It ignores pauses without an end.
-func (hs Omissions) Next(times needs.DueTimes, after time.Time) time.Time {
+func (hs Omissions) Next(times past.DueTimes, after time.Time) time.Time {
 	due := times.Next(hs.ResumeAt(after.Add(1)).Add(-1))
 	for hs.Reason(due, after) != "" {
 		due = times.Next(due)

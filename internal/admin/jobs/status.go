@@ -6,7 +6,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
-	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -28,13 +28,22 @@ type JobStatus struct {
 	// Aside is the reason why the job is set aside, or empty.
 	Aside string `json:"set_aside,omitempty"`
 	// Inherited is the schedule and zone of a job that has the due times of another, or nil.
-	Inherited *job.Timing `json:"inherited,omitzero"`
+	Inherited *job.Timing   `json:"inherited,omitzero"`
+	Earlier   []past.Period `json:"earlier_schedules,omitempty" doc:"The schedules that the job had before its current one, oldest first."`
 	// Blocked is nil unless needs block a run of the job or have lost it a due time.
 	Blocked *jobstate.Blocked `json:"blocked,omitzero"`
 
 	Stall *jobstate.Stall `json:"stalled,omitzero" doc:"Present if the job is not doing its work, and either a command is in the way or no other condition describes that."`
 
 	LostCommands LostCommands `json:"lost_commands,omitempty" doc:"Commands that may still be running, although their runs have ended as lost."`
+}
+
+// Past returns the job's earlier schedules, for package past.
+func (s *JobStatus) Past() *past.Record {
+	if len(s.Earlier) == 0 {
+		return nil
+	}
+	return &past.Record{Periods: s.Earlier}
 }
 
 // NewStatus returns the status of a job with its next due time, but without its timed pause, skip and
@@ -97,7 +106,7 @@ func (j *JobStatus) nextWith(c *job.Compiler, holds Omissions, now time.Time) ti
 		return time.Time{}
 	}
 	times, excluded, _ := c.DueTimes(&j.Job.Job) // an invalid job has no due times
-	return holds.Next(needs.DueTimes{Schedule: times, Except: excluded}, now)
+	return holds.Next(past.DueTimes{Schedule: times, Except: excluded}, now)
 }
 
 // CalendarEndedText says that a job never runs again because the named calendar has run out, for JobStatus.CalendarEnded.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/past"
 )
 
 // maxGapSteps limits the search for a gap. It covers a year if expect_success_within is ten minutes or more.
@@ -45,7 +45,7 @@ func (c *checker) successDeadline(s *subject) {
 
 // longestGap returns the longest gap of the coming year that exceeds the job's limit, or zero.
 func (c *checker) longestGap(s *subject) (longest gap) {
-	times := needs.DueTimes{Schedule: s.schedule, Except: s.except}
+	times := past.DueTimes{Schedule: s.schedule, Except: s.except}
 	search := func(from time.Time, span time.Duration) {
 		due := times.Next(from)
 		end := due.Add(span)

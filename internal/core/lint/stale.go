@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/past"
 )
 
 const (
@@ -67,7 +67,7 @@ func (c *checker) firstStale(s, up *subject) staleness {
 		starts = slices.Concat(starts, changesOf(s.zone, c.now), changesOf(up.zone, c.now))
 		slices.SortFunc(starts, time.Time.Compare)
 	}
-	own, theirs := needs.DueTimes{Schedule: s.schedule, Except: s.except}, needs.DueTimes{Schedule: up.schedule, Except: up.except}
+	own, theirs := past.DueTimes{Schedule: s.schedule, Except: s.except}, past.DueTimes{Schedule: up.schedule, Except: up.except}
 	for _, start := range starts {
 		next := theirs.Next(start)
 		end := next.Add(period)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
@@ -17,7 +18,7 @@ import (
 // Job is what answers depend on besides the results.
 type Job struct {
 	Name    string
-	Times   DueTimes
+	Times   past.DueTimes
 	Outputs []string
 	// Unable is the result of all due times while the job has no definition or no timing, or "".
 	Unable run.Result

@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // Evaluate answers a query. All due times up to q.Due must be decided. It returns the entry that
 // decides the verdict; if the need is met, that is the one whose outputs count.
-func (r Results) Evaluate(need job.Need, q *run.Query, times DueTimes) (Entry, run.Verdict) {
+func (r Results) Evaluate(need job.Need, q *run.Query, times past.DueTimes) (Entry, run.Verdict) {
 	if reason := times.Excludes(q.Due); q.Exact && reason != "" {
 		return Entry{Due: q.Due, Result: run.ResultNotDue, Reason: reason}, run.VerdictNever
 	}
@@ -38,7 +39,7 @@ func (r Results) Evaluate(need job.Need, q *run.Query, times DueTimes) (Entry, r
 
 // Window returns the entries from which Evaluate takes its verdict, in order and as they count for the query.
 // If there is no due time, that is one with run.ResultNone.
-func (r Results) Window(need job.Need, q *run.Query, times DueTimes) Results {
+func (r Results) Window(need job.Need, q *run.Query, times past.DueTimes) Results {
 	if q.Previous {
 		e, _ := r.previous(q)
 		return Results{e}
@@ -47,7 +48,7 @@ func (r Results) Window(need job.Need, q *run.Query, times DueTimes) Results {
 }
 
 // counted returns a copy of window without what was not due, and with a stand-in for what is superseded.
-func (r Results) counted(window Results, need job.Need, q *run.Query, times DueTimes) Results {
+func (r Results) counted(window Results, need job.Need, q *run.Query, times past.DueTimes) Results {
 	window = slices.DeleteFunc(slices.Clone(window), func(e Entry) bool { return e.Result == run.ResultNotDue })
 	if len(window) == 0 {
 		window = Results{{Result: run.ResultNone}}
@@ -109,7 +110,7 @@ func Superseded(reason string) bool {
 
 // standIn returns the entry of the due time that does the work of a superseded one. It returns
 // skipped itself if there is none up to q.StandIn.
-func (r Results) standIn(skipped Entry, q *run.Query, times DueTimes) Entry {
+func (r Results) standIn(skipped Entry, q *run.Query, times past.DueTimes) Entry {
 	next := Entry{Due: times.Next(instant.Latest(r[len(r)-1].last(), q.Due)), Result: run.ResultPending}
 	if i := r.firstStandIn(r.index(q.Due) + 1); i < len(r) {
 		next = r[i]
@@ -129,7 +130,7 @@ func (r Results) firstStandIn(i int) int {
 }
 
 // window returns the entries that a query is about. They begin with one that is due, if there is any.
-func (r Results) window(match job.Match, q *run.Query, times DueTimes) Results {
+func (r Results) window(match job.Match, q *run.Query, times past.DueTimes) Results {
 	end := r.index(q.Due) + 1
 	if end == 0 {
 		return nil

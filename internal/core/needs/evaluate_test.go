@@ -8,6 +8,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -28,7 +29,7 @@ func TestEvaluateAtTheEdges(t *testing.T) {
 		"a teardown waits while that failure is run again": {results: heldBy(0), on: job.OnAlways, want: run.VerdictWait},
 	} {
 		c.query.Due = due
-		_, verdict := c.results.Evaluate(job.Need{On: c.on}, &c.query, needs.DueTimes{})
+		_, verdict := c.results.Evaluate(job.Need{On: c.on}, &c.query, past.DueTimes{})
 		require.Equal(t, c.want, verdict, name)
 	}
 }
@@ -42,7 +43,7 @@ func TestMatchAllNamesWhatHoldsItUp(t *testing.T) {
 	}
 	for on, want := range map[job.On]time.Time{job.OnSuccess: second, job.OnFailure: first, job.OnAlways: first} {
 		query := run.Query{Due: second, After: first.Add(-time.Hour)}
-		entry, verdict := results.Evaluate(job.Need{On: on, Match: job.MatchAll}, &query, needs.DueTimes{})
+		entry, verdict := results.Evaluate(job.Need{On: on, Match: job.MatchAll}, &query, past.DueTimes{})
 		require.Equal(t, run.VerdictWait, verdict, on)
 		require.Equal(t, want, entry.Due, on)
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
@@ -79,7 +80,7 @@ func (r Results) Find(due time.Time) *Entry {
 
 // Put records e. If e falls into an entry of several due times, those before and after it keep
 // their result. decided is the job's newest decided due time.
-func (r Results) Put(e Entry, times DueTimes, decided time.Time) Results {
+func (r Results) Put(e Entry, times past.DueTimes, decided time.Time) Results {
 	i := r.index(e.Due)
 	old := Entry{Result: run.ResultUnknown, At: e.At}
 	if i >= 0 {
@@ -102,7 +103,7 @@ func (r Results) Put(e Entry, times DueTimes, decided time.Time) Results {
 
 // Replace is like Put, and also removes the due times that an earlier schedule had between that of
 // e and the next one. A backfill of a chain calls it, since dependants wait until it has covered them.
-func (r Results) Replace(e Entry, times DueTimes, decided time.Time) Results {
+func (r Results) Replace(e Entry, times past.DueTimes, decided time.Time) Results {
 	r = r.Put(e, times, decided)
 	next := times.Next(e.Due)
 	if next.IsZero() || next.After(decided) {
@@ -113,7 +114,7 @@ func (r Results) Replace(e Entry, times DueTimes, decided time.Time) Results {
 }
 
 // resume lets rest begin at the due time after entry i, if that is decided and has no entry.
-func (r Results) resume(i int, rest Entry, times DueTimes, decided time.Time) Results {
+func (r Results) resume(i int, rest Entry, times past.DueTimes, decided time.Time) Results {
 	rest.Due = times.Next(r[i].last())
 	if rest.Result != run.ResultUnknown {
 		decided = rest.Through
@@ -168,7 +169,7 @@ func joinable(a, b *Entry) bool {
 }
 
 // Reopen removes the skips of the due times in a range, which are decided again.
-func (r Results) Reopen(open run.Range, times DueTimes) Results {
+func (r Results) Reopen(open run.Range, times past.DueTimes) Results {
 	skipped := func(e *Entry) bool { return e.Result == run.ResultSkipped || e.Result == run.ResultNotDue }
 	r = slices.DeleteFunc(r, func(e Entry) bool { return skipped(&e) && open.Contains(e.Due) && open.Contains(e.last()) })
 	for i := range r {

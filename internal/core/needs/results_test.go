@@ -18,10 +18,10 @@ import (
 
 func hour(n int) time.Time { return time.Date(2026, 11, 21, n, 0, 0, 0, time.UTC) }
 
-func dueTimes(t require.TestingT, expr string) needs.DueTimes {
+func dueTimes(t require.TestingT, expr string) past.DueTimes {
 	s, err := schedule.Parse(expr, schedule.Options{Seconds: len(strings.Fields(expr)) == 6})
 	require.NoError(t, err)
-	return needs.DueTimes{Schedule: s}
+	return past.DueTimes{Schedule: s}
 }
 
 func compact(r needs.Results, now time.Time) needs.Results {
@@ -39,7 +39,7 @@ func TestPreviousIsTheInverseOfNext(t *testing.T) {
 		require.Equal(t, previous, times.Next(previous.Add(-1)))
 		require.False(t, times.Next(previous).Before(at))
 	})
-	require.Zero(t, needs.DueTimes{}.Previous(hour(1)))
+	require.Zero(t, past.DueTimes{}.Previous(hour(1)))
 }
 
 // naive returns the verdict on the results of the hours first to last, without joining any.

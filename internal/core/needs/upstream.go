@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -93,7 +94,7 @@ func (u *Upstream) Pending(id run.ID, due time.Time) *Entry {
 
 // Repair records the end of a run that is not the pending one of its due time, if that end overrules the result.
 // inBackfill reports whether an unfinished run belongs to a backfill. decided is as for Put.
-func (u *Upstream) Repair(e Entry, role Role, times DueTimes, decided time.Time, inBackfill func(run.ID) bool) {
+func (u *Upstream) Repair(e Entry, role Role, times past.DueTimes, decided time.Time, inBackfill func(run.ID) bool) {
 	end := Standing{Run: e.Run, Role: role, Result: e.Result}
 	if c := u.ChainedAt(e.Due); c != nil {
 		if end.Overrules(Standing{Run: c.Entry.Run, Role: Replaces, Result: c.Entry.Result}) {

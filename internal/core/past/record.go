@@ -47,6 +47,14 @@ func (r *Record) copy() *Record {
 	return new(*r)
 }
 
+// All returns the periods.
+func (r *Record) All() []Period {
+	if r == nil {
+		return nil
+	}
+	return r.Periods
+}
+
 // End returns when the last period ends, or zero.
 func (r *Record) End() time.Time {
 	if r == nil || len(r.Periods) == 0 {
@@ -85,7 +93,7 @@ func (r *Record) Until(end time.Time) *Record {
 // time zone data gives that zone another offset.
 func (r *Record) WithOffset(zone string, offset time.Duration, after time.Time) *Record {
 	var fixed []Period
-	for _, p := range clip(r.copy().Periods, after, r.End()) {
+	for _, p := range clip(r.All(), after, r.End()) {
 		if p.Timezone == zone {
 			p.Timezone, p.Offset = "", offset
 			fixed = append(fixed, p)

@@ -43,7 +43,7 @@ func (dt *dueTimes) followZoneData(j *store.Job, now time.Time) {
 		old := j.Definition
 		offset := store.OffsetAt(j.Schedule.Location(), st.Through) - shift
 		old.Schedule = j.Schedule.In(time.FixedZone("earlier data", int(offset.Seconds())))
-		dt.store.KeepEarlierOffset(j, change, offset)
+		dt.store.KeepEarlierOffset(j, change, old)
 		dt.noteRescheduled(j, old.Schedule, st.Through)
 		dt.noteNewDueTimes(j, old, st.Through)
 		st.Floor = st.Through

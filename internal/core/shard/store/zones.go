@@ -166,14 +166,19 @@ func (s *Store) repeatedByRollback(j *Job) (dues []time.Time) {
 }
 
 // KeepEarlierOffset records the due times that j has had with the earlier time zone data, which c is about.
-func (s *Store) KeepEarlierOffset(j *Job, c *jobstate.ZoneChange, offset time.Duration) {
+// old has its schedule with the offset that applied at Through.
+func (s *Store) KeepEarlierOffset(j *Job, c *jobstate.ZoneChange, old Definition) {
 	st, zone := j.State, j.Schedule.Location().String()
 	since := st.Zone.Since
 	if st.Zone.Through.IsZero() { // a release up to 0.12 has decided last
 		since = j.offsets(s.previousZone(j), st.Through).Since
 	}
-	kept := j.DueTimes().Keep(st.ScheduledSince(), st.Through)
-	st.Past = st.Earlier().Until(st.Through).With(kept...).WithOffset(zone, offset, since)
+	from := st.ScheduledSince()
+	if had := j.dueTimesWith(old).Keep(from, st.Through); len(had) > 0 { // it includes the due time before the first run
+		from = had[0].After
+	}
+	kept := j.DueTimes().Keep(from, st.Through)
+	st.Past = st.Earlier().Until(st.Through).With(kept...).WithOffset(zone, OffsetAt(old.Schedule.Location(), st.Through), since)
 
 	// The local times that come again are skipped, and the extra ones are due in consecutive seconds.
 	repeated := past.Period{After: st.Through, Until: st.Through.Add(-c.Shift)}

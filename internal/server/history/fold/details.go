@@ -31,6 +31,9 @@ func detailTables() []detailTable {
 		}},
 		{"held", "name", ", body", true, func(s *jobstate.JobState) []any { return bodyIf(s.IsHeld(), s.Held) }},
 		{"pauses", "name", ", body", true, func(s *jobstate.JobState) []any { return bodyIf(s.Pause != nil, s.Pause) }},
+		{"earlier_schedules", "name", ", body", false, func(s *jobstate.JobState) []any {
+			return bodyIf(len(s.Past.All()) > 0, s.Past.All())
+		}},
 		{"not_in_time", "name", "", true, func(s *jobstate.JobState) []any {
 			_, overdue := health.Overdue(s)
 			return rowIf(overdue)

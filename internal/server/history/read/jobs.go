@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
@@ -105,6 +106,8 @@ type JobRow struct {
 	CalendarEnded string `json:"calendar_ended,omitempty"`
 	// Inherited is the schedule and zone of a job that has the due times of another, or nil.
 	Inherited *job.Timing `json:"inherited,omitzero"`
+	// Earlier is as in jobs.JobStatus.
+	Earlier []past.Period `json:"earlier_schedules,omitempty"`
 	// Omissions is as in jobs.JobStatus.
 	Omissions jobs.Omissions `json:"-"`
 }
@@ -114,7 +117,7 @@ func (r *JobRow) state() jobs.JobState {
 	return jobs.JobState{
 		JobStatus: jobs.JobStatus{
 			Job: r.Job, Next: r.Next, Paused: r.Paused, Pause: r.Pause, Adjustments: r.Adjustments, NamedHolds: r.NamedHolds, Aside: r.Aside,
-			Inherited: r.Inherited, Blocked: r.Blocked, Stall: r.Stall, LostCommands: r.LostCommands, CalendarEnded: r.CalendarEnded,
+			Inherited: r.Inherited, Earlier: r.Earlier, Blocked: r.Blocked, Stall: r.Stall, LostCommands: r.LostCommands, CalendarEnded: r.CalendarEnded,
 		},
 		Wait: r.Wait, Failed: new(r.FailuresInRow > 0), Late: r.Late, NotInTime: r.NotInTime, Deadline: r.Deadline,
 	}
@@ -294,15 +297,16 @@ func (s *jobSet) rows(limit int, now time.Time) iter.Seq[JobRow] {
 		(SELECT body FROM contents WHERE digest = j.digest), s.strip, s.running, s.queued, coalesce(s.last_success, 0), coalesce(s.last_end, 0),
 		(SELECT body FROM blocked WHERE name = j.name), (SELECT body FROM rosters WHERE name = j.name),
 		(SELECT body FROM verdicts WHERE name = j.name), coalesce((SELECT pending FROM timers WHERE timers.job = j.name), 0),
-		(SELECT body FROM held WHERE name = j.name), (SELECT body FROM pauses WHERE name = j.name)`
+		(SELECT body FROM held WHERE name = j.name), (SELECT body FROM pauses WHERE name = j.name),
+		(SELECT body FROM earlier_schedules WHERE name = j.name)`
 	q, builder := s.q, s.q.jobBuilder(now)
 	return func(yield func(JobRow) bool) {
 		var stored JobRow
 		var facts healthFacts
 		var applied, lastSuccess, lastEnd int64
-		var body, strip, blocked, roster, verdict, held, pause []byte
+		var body, strip, blocked, roster, verdict, held, pause, earlier []byte
 		into := facts.columns(&stored.Version, &stored.Aside, &applied, &stored.Job.AppliedBy, &body, &strip,
-			&stored.Running, &stored.Queued, &lastSuccess, &lastEnd, &blocked, &roster, &verdict, &stored.PendingTimers, &held, &pause)
+			&stored.Running, &stored.Queued, &lastSuccess, &lastEnd, &blocked, &roster, &verdict, &stored.PendingTimers, &held, &pause, &earlier)
 		for range s.query(columns, "ORDER BY j.name LIMIT ?", limit).Rows(into...) {
 			r := stored
 			r.Job = *q.DefinitionOf(body)
@@ -318,6 +322,7 @@ func (s *jobSet) rows(limit int, now time.Time) iter.Seq[JobRow] {
 			q.readBlocked(&r, blocked)
 			q.readVerdict(&r, verdict)
 			r.NamedHolds = decoded[[]jobstate.NamedHold](q, held)
+			r.Earlier = decoded[[]past.Period](q, earlier)
 			r.addStatus(builder, q.visiblePause(r.Job.Job.Name, pause))
 			if !yield(r) {
 				return

@@ -14,7 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
-	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -197,7 +197,7 @@ func (f *Forecast) newGroup(times *schedule.Schedule, excluded *job.Exclusions, 
 	g.next = func(after time.Time) time.Time {
 		f.excluding.Lock()
 		defer f.excluding.Unlock()
-		return omissions.Next(needs.DueTimes{Schedule: times, Except: excluded}, after)
+		return omissions.Next(past.DueTimes{Schedule: times, Except: excluded}, after)
 	}
 	if excluded != nil || len(omissions) > 0 {
 		g.Reason = func(at time.Time) string {

@@ -105,7 +105,7 @@ func (f *finder) cell(rows []history.RunRow, at time.Time) gridCell {
 	if r == nil {
 		return gridCell{}
 	}
-	if within := r.Skip != nil && at.After(r.Due) && at.Before(r.Skip.Through); within && !f.times(r.Job).Next(at.Add(-1)).Equal(at) {
+	if within := r.Skip != nil && at.After(r.Due) && at.Before(r.Skip.Through); within && !f.times(r.Job).Has(at) {
 		return gridCell{} // a due time of another job
 	}
 	state := stateOf(r, at, f.clock)

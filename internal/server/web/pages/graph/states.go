@@ -8,9 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin/jobs"
+	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
-	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
@@ -27,8 +29,10 @@ type finder struct {
 	env      *site.Env
 	graph    *job.Graph
 	compiler *job.Compiler
-	clock    view.Clock
-	missing  view.Mark // of a job without a definition
+	// earlier returns the earlier schedules of a job.
+	earlier func(name string) *past.Record
+	clock   view.Clock
+	missing view.Mark // of a job without a definition
 }
 
 // dueState is what became of a due time.
@@ -51,6 +55,13 @@ func (s Pages) finderOf(ctx context.Context, rd site.Reader, name string) (*find
 		return nil, err
 	}
 	f := &finder{env: s.Env, graph: links.Graph, compiler: links.Compiler(), clock: rd.Clock, missing: summary.MissingMark(rd)}
+	f.earlier = scan.ReadOncePerJob(func(name string) (*past.Record, error) {
+		found, err := s.Reader.Jobs(ctx, jobs.Filter{Names: []string{name}})
+		if len(found) == 0 {
+			return nil, err
+		}
+		return found[0].Past(), err
+	}, new(error)) // the page then fails as it reads the runs
 	if f.graph.Job(name) == nil {
 		f.graph = job.GraphOf([]job.Job{j.Job})
 	}
@@ -146,12 +157,13 @@ func (f *finder) rows(ctx context.Context, name string, from, through time.Time)
 	return f.env.SearchRuns(ctx, history.RunSearch{Job: name, From: from, To: through.Add(time.Microsecond), WithSkips: true, Limit: searchedRuns})
 }
 
-// times returns the due times of a job by its schedule. A missing or invalid job has none.
-func (f *finder) times(name string) (d needs.DueTimes) {
-	if j := f.graph.Job(name); j != nil {
-		d.Schedule, d.Except, _ = f.compiler.DueTimes(j)
+// times returns the due times that a job has and has had. A missing or invalid job has none.
+func (f *finder) times(name string) past.DueTimes {
+	j := f.graph.Job(name)
+	if j == nil {
+		return past.DueTimes{}
 	}
-	return d
+	return past.Of(j, f.compiler, f.earlier)
 }
 
 // last returns the last due time of a job in (after, through] by its schedule, or zero.
