@@ -25,8 +25,26 @@ type machine struct {
 	up   *site.Process
 }
 
-// newMachine applies the recipe that contains text.
+// newMachine starts `belfry up`, and applies the recipe that contains text.
 func newMachine(t *testing.T, text string, programs ...string) *machine {
+	t.Helper()
+	m := newFolder(t, programs...)
+	brokers := site.FreeAddress(t)
+	m.site.Env = append(m.site.Env, "BELFRY_BROKERS="+brokers)
+	m.startUp(brokers)
+	m.apply(repo.CodeBlock(t, "docs/jobs/recipes.md", text))
+	return m
+}
+
+func (m *machine) startUp(brokers string) {
+	m.t.Helper()
+	var err error
+	m.up, err = m.site.Up("--dir", m.srv+"/data", "--listen", brokers, "--http", site.FreeAddress(m.t))
+	require.NoError(m.t, err)
+}
+
+// newFolder returns a machine on which Belfry does not run yet.
+func newFolder(t *testing.T, programs ...string) *machine {
 	t.Helper()
 	if os.Getenv("BELFRY_TEST_RECIPES") == "" {
 		t.Skip("THE RECIPES ARE NOT TESTED: run make suite NAME=recipes")
@@ -43,14 +61,10 @@ func newMachine(t *testing.T, text string, programs ...string) *machine {
 	}
 	bin, err := site.Binary(t.Context(), m.srv)
 	require.NoError(t, err)
-	brokers := site.FreeAddress(t)
-	env := []string{"PATH=" + os.Getenv("PATH"), "HOME=" + m.srv, "BELFRY_BROKERS=" + brokers}
+	env := []string{"PATH=" + os.Getenv("PATH"), "HOME=" + m.srv}
 	m.site = &site.Site{Bin: bin, Dir: m.srv, Env: env}
 	t.Cleanup(m.site.Stop)
 	site.ShowLogsIfFailed(t, m.srv)
-	m.up, err = m.site.Up("--dir", m.srv+"/data", "--listen", brokers, "--http", site.FreeAddress(t))
-	require.NoError(t, err)
-	m.apply(repo.CodeBlock(t, "docs/jobs/recipes.md", text))
 	return m
 }
 
