@@ -35,6 +35,8 @@ type Facts struct {
 	times    map[string]past.DueTimes
 	results  map[string]*results
 	courses  map[run.ID]course
+	// shownZoneOf is the job in whose zone a plan writes all times, or "".
+	shownZoneOf string
 	// folded counts the events about runs, and examined the due times that were looked at.
 	folded, examined int
 }

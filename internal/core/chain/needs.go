@@ -163,8 +163,9 @@ func (f *Facts) describe(name string, due []time.Time) string {
 	return fmt.Sprintf("%s (%d runs due from %s to %s)", name, len(due), f.clock(name, due[0]), f.clock(name, due[len(due)-1]))
 }
 
+// clock writes a time in the zone of the plan's first job, or else in that of the named one.
 func (f *Facts) clock(name string, at time.Time) string {
-	return at.In(f.Zone(name)).Format(time.DateTime + " MST")
+	return at.In(f.Zone(cmp.Or(f.shownZoneOf, name))).Format(time.DateTime + " MST")
 }
 
 // Single tells a request for one run at a due time what is known of its needs, and returns warnings about those that

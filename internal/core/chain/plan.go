@@ -105,7 +105,10 @@ func newPlanner(f *Facts, s Spec) *planner {
 }
 
 // Make plans a chain. Its errors are job.Problems.
-func Make(f *Facts, s Spec) (Plan, error) { return newPlanner(f, s).plan() }
+func Make(f *Facts, s Spec) (Plan, error) {
+	f.shownZoneOf = s.Jobs[0]
+	return newPlanner(f, s).plan()
+}
 
 func (p *planner) plan() (Plan, error) {
 	plan := p.runOrBackfill

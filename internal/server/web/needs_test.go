@@ -164,6 +164,25 @@ func TestGraphShowsTheDueTimeAfterAManualRun(t *testing.T) {
 	require.Equal(t, "succeeded due 12:02 extract", words(get(t, h, next).one("#node-extract")))
 }
 
+func TestGraphShowsTheFailureOfARecomputation(t *testing.T) {
+	for want, chain := range map[string]*run.Chain{"failed due 12:00 rates": {ID: "c"}, "succeeded due 12:00 rates": nil} {
+		w := newTown(t, noon().Add(time.Minute))
+		rates := job.Default()
+		rates.Name, rates.Cluster, rates.Schedule, rates.Command = "rates", "cluster-a", "0 12 * * *", []string{"true"}
+		rates = w.job(rates, noon().Add(-time.Hour), "ada")
+		w.run(rates, noon(), way{state: run.StateSucceeded})
+		w.event(run.Event{Type: run.EventBackfill, Job: "rates", At: w.now, Backfill: "b", Progress: &run.Progress{ID: "b", At: w.now, Chain: chain}})
+		again := run.Event{
+			Type: run.EventEnqueued, Job: "rates", Run: run.NewID("rates", noon(), "b"), Due: noon(), At: w.now,
+			Attempt: 1, Fence: 1000, Trigger: run.TriggerBackfill, Backfill: "b",
+		}
+		w.event(again)
+		again.Type, again.State = run.EventEnded, run.StateDead
+		w.event(again)
+		require.Equal(t, want, words(get(t, w.handler(root()), "/graph/rates").one("#node-rates")))
+	}
+}
+
 func TestGridLinksEachDueTime(t *testing.T) {
 	w := newPipeline(newTown(t, noon()))
 	again := run.Event{Type: run.EventEnqueued, Job: "extract", Run: run.NewID("extract", w.last, "again"), Due: w.last, At: w.now, Attempt: 1, Trigger: run.TriggerRequeue}

@@ -70,7 +70,9 @@ func runPipeline(m *machine, restart func()) {
 	p.compare("a quiet day")
 
 	p.sql("ALTER TABLE source RENAME TO gone")
-	site.Await(t, patience, "a blocked report", func() bool { return strings.Contains(m.belfry("explain", "report"), `relation "source" does not exist`) })
+	site.Await(t, patience, "a blocked report", func() bool {
+		return strings.Contains(m.belfry("explain", "report"), `relation "source" does not exist`)
+	})
 	p.sql("ALTER TABLE gone RENAME TO source")
 	p.awaitTrue("a good load", fmt.Sprintf("SELECT max(at) > '%s' FROM sales", now()))
 	m.belfry("repair", "load")

@@ -110,6 +110,7 @@ func RowOf(r *ledger.Run) RunRow {
 		NotBefore: r.NotBefore, EndedAt: r.EndedAt, Duration: c.Duration, Lateness: c.Lateness,
 		Attempts: len(r.Attempts), ExitCode: c.Exit, Worker: c.Worker, Params: r.Params, TimerKey: r.TimerKey, Marked: r.Marked != nil, Orphaned: r.Orphaned,
 		Parent: r.Parent, Host: r.Host, Hosts: len(r.Hosts), HostResults: r.HostResults, RunEnded: r.Ended(),
+		Backfill: r.Backfill, OtherParams: r.OtherParams,
 	}
 	if r.SkippedForPause() {
 		row.Why = run.Words(r.Reason) + ", because of a pause"

@@ -127,6 +127,9 @@ type RunRow struct {
 
 	// RunEnded is ledger.Run.Ended. State may be that of a failed attempt which will be retried.
 	RunEnded bool `json:"-"`
+	// Backfill and OtherParams are as in ledger.Run.
+	Backfill    string `json:"-"`
+	OtherParams bool   `json:"-"`
 	// Requeued says that a dead run was requeued. Only searches set it.
 	Requeued bool `json:"-"`
 	// Wait says what the run waits for, unless it has started. Rows in changes do not have it.

@@ -239,7 +239,8 @@ func notSent(ctx context.Context, err error, out *output) (run.Outcome, result) 
 		out.note("the request was not sent: " + err.Error())
 		return run.Outcome{State: run.StateTimedOut, Status: "not sent"}, resultNotSent
 	case errors.As(err, new(*egress.RefusedError)):
-		return executor.NotStarted(fmt.Errorf(`%w; add it to "addresses" in the worker's policy`, err)), resultRefused
+		const remedy = `add it to "addresses" in a policy file, and start the worker with --policy FILE. Only "belfry up" allows loopback without one`
+		return executor.NotStarted(fmt.Errorf("%w; %s", err, remedy)), resultRefused
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		err = fmt.Errorf("%w; give the worker the CA's certificate with --call-ca", err)
 	case refusesCertificate(err):

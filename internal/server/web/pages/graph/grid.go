@@ -101,7 +101,7 @@ func gridColumns(times []time.Time, focus string, due time.Time, c view.Clock) (
 
 // cell returns the cell of the job with these rows.
 func (f *finder) cell(rows []history.RunRow, at time.Time) gridCell {
-	r := deciding(rows, at)
+	r := f.deciding(rows, at)
 	if r == nil {
 		return gridCell{}
 	}

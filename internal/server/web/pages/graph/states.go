@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -29,10 +30,11 @@ type finder struct {
 	env      *site.Env
 	graph    *job.Graph
 	compiler *job.Compiler
-	// earlier returns the earlier schedules of a job.
-	earlier func(name string) *past.Record
-	clock   view.Clock
-	missing view.Mark // of a job without a definition
+	// earlier returns the earlier schedules of a job, and backfills its backfills.
+	backfills func(name string) []run.Progress
+	earlier   func(name string) *past.Record
+	clock     view.Clock
+	missing   view.Mark // of a job without a definition
 }
 
 // dueState is what became of a due time.
@@ -62,6 +64,7 @@ func (s Pages) finderOf(ctx context.Context, rd site.Reader, name string) (*find
 		}
 		return found[0].Past(), err
 	}, new(error)) // the page then fails as it reads the runs
+	f.backfills = scan.ReadOncePerJob(func(name string) ([]run.Progress, error) { return s.History.Backfills(ctx, name) }, new(error))
 	if f.graph.Job(name) == nil {
 		f.graph = job.GraphOf([]job.Job{j.Job})
 	}
@@ -239,7 +242,7 @@ func (f *finder) state(ctx context.Context, name string, due time.Time) (*dueSta
 		return &dueState{Mark: view.Mark{Tone: view.Neutral, Word: "no due time"}}, nil
 	}
 	page, err := f.rows(ctx, name, time.Time{}, due)
-	row := deciding(page.Runs, due)
+	row := f.deciding(page.Runs, due)
 	switch {
 	case err != nil:
 		return nil, err
@@ -255,30 +258,52 @@ func (f *finder) state(ctx context.Context, name string, due time.Time) (*dueSta
 	return &state, err
 }
 
-// deciding returns the row that says what became of a due time, or nil. Requeues and backfills give
-// a due time several. An unfinished run comes first, then a success, then the latest that was not skipped.
+// deciding returns the row that says what became of a due time, or nil. Requeues and backfills give a due time
+// several. An unfinished run comes first, and otherwise the one whose result the job's dependants get.
 // The runs of a deleted job of the same name do not count.
-func deciding(rows []history.RunRow, due time.Time) (best *history.RunRow) {
-	rank := func(r *history.RunRow) int {
-		switch {
-		case r.ID != "" && !r.RunEnded:
-			return 0
-		case r.State == run.StateSucceeded || r.Marked:
-			return 1
-		case r.State != run.StateSkipped:
-			return 2
-		}
-		return 3
-	}
+func (f *finder) deciding(rows []history.RunRow, due time.Time) (best *history.RunRow) {
+	var ended []*history.RunRow
 	for i := range rows {
 		r := &rows[i]
-		covers := r.Due.Equal(due) || r.Skip != nil && r.Due.Before(due) && !r.Skip.Through.Before(due)
-		better := best == nil || cmp.Or(cmp.Compare(rank(r), rank(best)), best.EndedAt.Compare(r.EndedAt)) < 0
-		if covers && better && !r.Orphaned {
-			best = r
+		inSkips := r.Skip != nil && r.Due.Before(due) && !r.Skip.Through.Before(due)
+		covers := r.Due.Equal(due) || inSkips
+		switch {
+		case !covers || r.Orphaned:
+		case r.ID != "" && !r.RunEnded:
+			return r
+		default:
+			ended = append(ended, r)
+		}
+	}
+	slices.SortStableFunc(ended, func(a, b *history.RunRow) int { return a.EndedAt.Compare(b.EndedAt) })
+	var standing needs.Standing
+	for _, r := range ended {
+		for _, step := range f.stepsOf(r) {
+			if best == nil || step.Overrules(standing) {
+				standing, best = step, r
+			}
 		}
 	}
 	return best
+}
+
+// stepsOf returns the beginning and the end of a run that has ended.
+func (f *finder) stepsOf(r *history.RunRow) []needs.Standing {
+	origin := needs.Origin{Trigger: r.Trigger, OtherParams: r.OtherParams, DependsOnPast: cmp.Or(f.graph.Job(r.Job), &job.Job{}).DependsOnPast}
+	if r.Backfill != "" {
+		all := f.backfills(r.Job)
+		if i := slices.IndexFunc(all, func(p run.Progress) bool { return p.ID == r.Backfill }); i >= 0 {
+			origin.Backfill = &all[i]
+		}
+	}
+	result := run.ResultFailed
+	switch {
+	case r.State == run.StateSucceeded || r.Marked:
+		result = run.ResultSucceeded
+	case r.State == run.StateSkipped || r.State == run.StateCancelled:
+		result = run.ResultSkipped
+	}
+	return []needs.Standing{{Run: r.ID, Role: origin.Role(), Result: run.ResultPending}, {Run: r.ID, Role: origin.Role(), Result: result}}
 }
 
 // stateOf returns the state that a row gives a due time.
