@@ -8,7 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -21,13 +23,12 @@ func TestVerdicts(t *testing.T) {
 		require.NoError(t, err)
 		return parsed.AddDate(2026, 5, 5)
 	}
-	def := definition{Name: "j", Zone: time.UTC, Job: &topic.Job{
+	def := definition{Name: "j", Job: &topic.Job{
 		AppliedAt: at("10:00:30"), Job: job.Job{Name: "j", Schedule: "* * * * *", Timezone: "UTC"},
 	}}
-	var err error
-	def.Times, err = def.Job.Job.Compile()
+	times, err := def.Job.Job.Compile()
 	require.NoError(t, err)
-	e := &explanation{def: def, now: at("10:07:30"), through: at("10:05:00"), ledger: ledger.New(ledger.Options{})}
+	e := &explanation{def: def, times: past.DueTimes{Schedule: times}, zone: time.UTC, now: at("10:07:30"), through: at("10:05:00"), ledger: ledger.New(ledger.Options{})}
 	e.ledger.Fold(run.Event{Type: run.EventEnqueued, Job: "j", Run: "a", Due: at("10:01:00"), Attempt: 1, Fence: 1, Trigger: run.TriggerCatchUp})
 	e.ledger.Fold(run.Event{Type: run.EventSkipped, Job: "j", Due: at("10:02:00"), Through: at("10:03:00"), Count: 2, Reason: run.ReasonMissed})
 	e.ledger.Fold(run.Event{Type: run.EventSkipped, Job: "j", Run: "b", Due: at("10:04:00"), Reason: run.ReasonOverlap})
@@ -61,7 +62,9 @@ func TestVerdicts(t *testing.T) {
 func TestAFollowerWasNotDueBeforeTheScheduleThatItFollows(t *testing.T) {
 	applied := time.Date(2026, 6, 6, 10, 0, 0, 0, time.UTC)
 	def := definition{Name: "j", Job: &topic.Job{AppliedAt: applied, Job: job.Job{Name: "j", Needs: []job.Need{{Job: "up"}}}}}
-	e := &explanation{def: def, now: applied.Add(5 * time.Hour), through: applied.Add(4 * time.Hour), rescheduled: applied.Add(2 * time.Hour)}
+	e := &explanation{def: def, now: applied.Add(5 * time.Hour), through: applied.Add(4 * time.Hour)}
+	unrecordedEdit := jobstate.JobState{Rescheduled: applied.Add(2 * time.Hour)}
+	e.times = past.DueTimes{}.With(unrecordedEdit.Earlier(), job.NewCompiler())
 	require.Equal(t, Superseded, e.unrecorded(applied.Add(time.Hour)))
 	require.Equal(t, Forgotten, e.unrecorded(applied.Add(3*time.Hour)))
 }

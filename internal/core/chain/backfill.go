@@ -77,6 +77,7 @@ func (p *planner) inPeriod(j *job.Job) ([]time.Time, error) {
 	due := p.between(j.Name, p.From, p.To)
 	switch {
 	case len(due) > 0:
+		p.warnOfUnknownSchedule(j.Name, due)
 		return due, nil
 	case !p.CurrentSchedule && p.currentScheduleHasOne(j.Name):
 		return nil, problem("from", "there is nothing to backfill in this period",

@@ -50,6 +50,7 @@ func TestOnlyMissedAfterEdits(t *testing.T) {
 		"the current schedule":           {moved, with(onlyMissed("rates", 0, 16), func(s *chain.Spec) { s.CurrentSchedule, s.OnlyMissed = true, false }), "rates 0 4 8 12 16", ""},
 		"an edit under 0.12":             {movedByOldRelease, onlyMissed("rates", 0, 20), "rates 16 20", "the schedule that the job had then is not recorded"},
 		"an edit under 0.12, included":   {movedByOldRelease, with(onlyMissed("rates", 0, 8), unknown), "rates 0 4 8", ""},
+		"an edit under 0.12, all":        {movedByOldRelease, backfill("rates", 0, 0), "rates 0 price 0 1 2 3", "rates (due 2026-11-01 00:00:00 UTC) follows the current schedule"},
 		"a backfill under 0.12":          {ranAtOtherTimes, onlyMissed("rates", 0, 20), "rates 16 20", "--include-unknown"},
 		"an edit that no scheduler saw":  {unseenEdit, onlyMissed("rates", 0, 8), "", "no scheduler has seen the job's last edit yet"},
 		"a deleted job":                  {recreated, onlyMissed("rates", 0, 16), "rates 4 12 16", "a deleted job had the same name"},

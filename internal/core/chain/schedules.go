@@ -1,6 +1,9 @@
 package chain
 
 import (
+	"slices"
+	"time"
+
 	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
@@ -41,4 +44,12 @@ func (p *planner) pastOf(r *run.Request) []past.Period {
 	// This joins the parts, and brings what CurrentSchedule has replaced or a followed job has had between them.
 	kept = append(kept, times.Recorded(r.From.Add(-1), r.To)...)
 	return new(past.Record).With(past.Before(past.Join(kept), until)...).Periods
+}
+
+// warnOfUnknownSchedule names the due times of a backfill that the job may not have had. OnlyMissed has its own warning.
+func (p *planner) warnOfUnknownSchedule(name string, due []time.Time) {
+	guessed := slices.DeleteFunc(slices.Clone(due), p.dueTimes(name).Known)
+	if len(guessed) > 0 && !p.OnlyMissed && !p.Outdated(name) {
+		p.warn("%s follows the current schedule, because the one that the job had then is not recorded", p.describe(name, guessed))
+	}
 }

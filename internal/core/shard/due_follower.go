@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
+	"github.com/belfry-cron/belfry/internal/core/shard/runs"
 	"github.com/belfry-cron/belfry/internal/core/shard/store"
 	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
@@ -41,20 +42,18 @@ func (dt *dueTimes) retime(j *store.Job, sig *run.Signal, now time.Time) {
 	old := j.Definition
 	l.Timing = timing
 	dt.store.Inherit(j)
-	heardLate := !sig.Since.IsZero() && changedAt.Before(since)
-	if heardLate {
-		j.KeepPast(old, instant.Latest(sig.Since, j.State.ScheduledSince()))
-	} else {
-		j.KeepPast(old, j.State.Through)
+	endedAt := j.State.Through
+	if !sig.Since.IsZero() && sig.Since.Before(since) { // j hears late of the edit
+		endedAt = instant.Latest(sig.Since, j.State.ScheduledSince())
 	}
+	j.KeepPast(old, endedAt)
 	dt.noteRescheduled(j, old.Schedule, since)
 	dt.noteNewDueTimes(j, old, since)
-	if heardLate {
-		dt.skipUnheard(j, old.Schedule, changedAt, since, now)
-		since = changedAt
+	if !sig.Since.IsZero() && changedAt.Before(since) {
+		dt.decideUnheard(j, old.Schedule, changedAt, since, now)
 	}
 	dt.reconsiderStaged(j, now)
-	dt.publishTiming(j, since, now)
+	dt.publishTiming(j, instant.Earliest(endedAt, since), now)
 	dt.runs.Subscribe(j, now)
 }
 
@@ -77,20 +76,25 @@ func (dt *dueTimes) takeExclusions(j *store.Job, timing *run.Inherited, since, n
 	dt.runs.Resend(j, now) // with match: all, the waiting runs may cover other due times now
 }
 
-// skipUnheard records as missed the due times after from and up to until that only the new schedule of j has.
-// The shard of the job that it follows was down during the edit, so j went on with the old schedule. They
-// cannot run now, because j has told that job that it needs no results from before its later due times.
-func (dt *dueTimes) skipUnheard(j *store.Job, old *schedule.Schedule, from, until, now time.Time) {
+// decideUnheard decides the due times after from and up to until that only the new schedule of j has. The shard of the
+// job that it follows was down during the edit, so j went on with the old schedule. They are caught up as far as there
+// is room, and otherwise missed.
+func (dt *dueTimes) decideUnheard(j *store.Job, old *schedule.Schedule, from, until, now time.Time) {
 	if old == nil || j.Schedule == nil {
 		return
 	}
 	var unheard []time.Time
 	due, ok := j.Schedule.Next(from)
 	for walked := 0; ok && !due.After(until) && walked < maxWalk && !dt.store.Full(); walked++ {
+		catchesUp := j.Def.CatchUp.Policy != job.CatchUpNone && now.Sub(due) <= runs.NeedsTimeout(j)
 		switch {
 		case store.HasDueTime(old, due):
 			dt.skipAll(j, unheard, run.ReasonMissed, now)
 			unheard = nil
+		case catchesUp && dt.runs.WaitingRoom(j) > 0:
+			dt.skipAll(j, unheard, run.ReasonMissed, now)
+			unheard = nil
+			dt.decide(j, due.UTC(), run.TriggerCatchUp, now)
 		case now.Sub(due) <= admission.Grace: // the edit came just before it, so there was no outage to report
 			dt.skipAll(j, []time.Time{due}, run.ReasonEdited, now)
 		default:

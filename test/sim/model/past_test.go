@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -85,7 +86,16 @@ func (h *history) act() {
 		h.pass(time.Duration(h.IntN(40)) * time.Hour)
 		h.edit(h.oneOf(load, report))
 		h.pass(time.Duration(h.IntN(40)) * time.Hour)
+		editsTwice := h.IntN(4) == 0
+		if editsTwice {
+			h.edit(load)
+			h.pass(time.Duration(h.IntN(20)) * time.Hour)
+		}
 		h.restart()
+		h.pass(0)
+		if !editsTwice {
+			h.judgeCatchUp()
+		}
 	case 4, 5:
 		from := h.created.Add(time.Duration(h.IntN(12)-6) * oneDay).Truncate(oneDay)
 		h.fillGaps(from, from.Add(time.Duration(1+h.IntN(4))*oneDay-time.Second), h.IntN(2) == 0)
@@ -140,6 +150,17 @@ func (h *history) dueTimes(name string) (all []time.Time) {
 
 // earliest returns a time before all that a backfill may have run.
 func (h *history) earliest() time.Time { return h.created.Add(-7 * oneDay).Truncate(oneDay) }
+
+// judgeCatchUp requires that transform has followed load after an outage with a new schedule.
+func (h *history) judgeCatchUp() {
+	edits := h.edits[load]
+	newCalendar := len(edits) > 1 && !reflect.DeepEqual(edits[len(edits)-1].ExceptOn, edits[len(edits)-2].ExceptOn)
+	for due, e := range h.lastSuccesses(load) {
+		followed := slices.ContainsFunc(h.ended, func(o *execution) bool { return o.Job == transform && o.Due.Equal(due) })
+		caughtUp := e.Trigger == run.TriggerCatchUp && due.After(h.downSince) && h.now.Sub(due) <= job.DefaultNeedsTimeout
+		h.must(followed || !caughtUp || newCalendar, "transform has not caught up with load@%s", due)
+	}
+}
 
 // fillGaps runs a backfill with --only-missed. It must repeat no success, and leave out no due time of load.
 func (h *history) fillGaps(from, to time.Time, downstream bool) {
