@@ -95,10 +95,27 @@ func (r Results) Put(e Entry, times past.DueTimes, decided time.Time) Results {
 		i++
 		r = slices.Insert(r, i, e)
 	}
-	if old.Result != run.ResultUnknown && !old.last().After(e.last()) {
+	if old.Result == run.ResultUnknown || old.last().After(e.last()) {
+		r = r.resume(i, old, times, decided)
+	}
+	return r.align(i+1, times).align(i-1, times)
+}
+
+// align moves an unknown entry to its first due time, or removes it if it has none. The time before a job's creation has
+// the due times of its current schedule, so an edit may have moved those for which the entry was made.
+func (r Results) align(i int, times past.DueTimes) Results {
+	if i < 1 || i >= len(r) || r[i].Result != run.ResultUnknown || !r[i].Through.IsZero() || !times.Known(r[i].Due) {
 		return r
 	}
-	return r.resume(i, old, times, decided)
+	first := times.Next(r[i].Due.Add(-1))
+	switch {
+	case first.IsZero():
+	case i+1 < len(r) && !first.Before(r[i+1].Due):
+		return slices.Delete(r, i, i+1)
+	default:
+		r[i].Due = first
+	}
+	return r
 }
 
 // Replace is like Put, and also removes the due times that an earlier schedule had between that of

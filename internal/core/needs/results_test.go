@@ -153,3 +153,15 @@ func TestARepairAfterRescheduleLeavesTheNeighboursSkipped(t *testing.T) {
 	r = r.Put(needs.Entry{Due: hour(1), Result: run.ResultSucceeded}, times, hour(4))
 	require.Equal(t, &needs.Entry{Due: hour(2), Through: hour(3), Result: run.ResultSkipped}, r.Find(hour(2)))
 }
+
+// A day before the job's creation is backfilled at 03:00, and the next one after an edit to 02:00.
+func TestABackfillContinuesAfterTheScheduleHasMoved(t *testing.T) {
+	backfilled := past.Period{After: hour(-1), Until: hour(23), Rules: dueTimes(t, "0 3 * * *").Rules()}
+	times := dueTimes(t, "0 2 * * *").With(new(past.Record).With(backfilled), job.NewCompiler())
+	r := needs.Results{}.Put(needs.Entry{Due: hour(3), Result: run.ResultSucceeded}, dueTimes(t, "0 3 * * *"), hour(99))
+	r = r.Put(needs.Entry{Due: hour(26), Result: run.ResultSucceeded}, times, hour(99))
+	_, verdict := r.Evaluate(job.Need{}, &run.Query{Due: hour(50), Previous: true}, times)
+	require.Equal(t, run.VerdictMet, verdict)
+	_, verdict = r.Evaluate(job.Need{}, &run.Query{Due: hour(74), Previous: true}, times)
+	require.Equal(t, run.VerdictWait, verdict, "the third day has not run")
+}

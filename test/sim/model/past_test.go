@@ -207,7 +207,7 @@ func (h *history) judgeNoSuccessIsRepeated(plan chain.Plan) {
 }
 
 // judgePeriods requires that all runs of a due time have got the same period, and that the periods of a job follow
-// each other. By then, load and transform must have succeeded for all due times.
+// each other. By then, the jobs must have succeeded for all due times.
 func (h *history) judgePeriods() {
 	for _, name := range []string{load, transform, report} {
 		periods := map[time.Time]*execution{}
@@ -223,14 +223,15 @@ func (h *history) judgePeriods() {
 		}
 		real := h.dueTimes(name)
 		for i, due := range real {
-			h.must(name == report || h.lastSuccesses(name)[due] != nil, "%s@%s has not succeeded", name, due)
+			h.must(h.lastSuccesses(name)[due] != nil, "%s@%s has not succeeded", name, due)
 			h.must(i == 0 || periods[due] == nil || periods[due].PreviousDue.Equal(real[i-1]), "%s@%s has the wrong period", name, due)
 		}
 		ran := slices.SortedFunc(maps.Keys(periods), time.Time.Compare)
 		for i := 1; i < len(ran); i++ {
 			previous := periods[ran[i]].PreviousDue
 			h.must(!previous.Before(ran[i-1]), "the period of %s@%s overlaps the one before", name, ran[i])
-			h.must(name == report || previous.Equal(ran[i-1]), "there is a gap before the period of %s@%s", name, ran[i])
+			beforeReports := name == report && ran[i].Before(h.created.Add(oneDay)) // it may lack loads from before the backfills
+			h.must(beforeReports || previous.Equal(ran[i-1]), "there is a gap before the period of %s@%s", name, ran[i])
 		}
 	}
 }
