@@ -9,4 +9,7 @@
 // A history has three weeks of failures, outages, pauses, edits, requeues and backfills. Repairs come from the real planner. A plan
 // must have all that was lost, nothing that has succeeded, and nothing that would wait in vain. The model has no jitter and no
 // deletions, which the simulator has.
+//
+// past_test.go has histories of its own, with edits of schedules, zones and calendars. It checks the periods of runs, what
+// --only-missed and repairs run, and that --downstream leaves no result that is older than its inputs.
 package model
