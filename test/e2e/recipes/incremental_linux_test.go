@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/test/harness/kafka"
+	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
@@ -41,7 +41,7 @@ func TestIncrementalLoadInUp(t *testing.T) {
 
 func TestIncrementalLoadOnKafka(t *testing.T) {
 	m := newFolder(t, "psql")
-	cluster := kafka.Run(t, kafka.Options{Version: kafka.Latest, Brokers: 1, Dir: m.srv + "/kafka"})
+	cluster := kafkatest.Run(t, kafkatest.Options{Version: kafkatest.Latest, Brokers: 1, Dir: m.srv + "/kafka"})
 	m.site.Env = append(m.site.Env, "BELFRY_BROKERS="+strings.Join(cluster.Brokers(), ","))
 	m.belfry("topics", "create")
 	_, err := m.site.Start("worker", "worker")
