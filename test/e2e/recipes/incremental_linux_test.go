@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/core/topic"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 	"github.com/belfry-cron/belfry/test/harness/site"
@@ -43,8 +44,8 @@ func TestIncrementalLoadOnKafka(t *testing.T) {
 	m := newFolder(t, "psql")
 	cluster := kafkatest.Run(t, kafkatest.Options{Version: kafkatest.Latest, Brokers: 1, Dir: m.srv + "/kafka"})
 	m.site.Env = append(m.site.Env, "BELFRY_BROKERS="+strings.Join(cluster.Brokers(), ","))
-	m.belfry("topics", "create")
-	_, err := m.site.Start("worker", "worker")
+	m.belfry("topics", "create", "--clusters", topic.DefaultCluster)
+	_, err := m.site.Start("worker", "worker", "--cluster", topic.DefaultCluster, "--allow-root")
 	require.NoError(t, err)
 	startScheduler := func() {
 		m.up, err = m.site.Start("scheduler", "scheduler")
@@ -61,10 +62,13 @@ func runPipeline(m *machine, restart func()) {
 	m.startPostgres()
 	p := &pipeline{machine: m}
 	p.sql(warehouse)
+	recipe := repo.CodeBlock(t, "docs/jobs/recipes.md", "INSERT INTO sales")
+	m.write("jobs.yaml", recipe)
+	require.NotContains(t, m.belfry("validate", m.srv+"/jobs.yaml"), " BF0")
 	p.jobs = strings.NewReplacer(
 		`"0 * * * *"`, "\"*/2 * * * * *\"\n    seconds: true", `"0 0 * * *"`, "\"*/10 * * * * *\"\n    seconds: true",
-	).Replace(repo.CodeBlock(t, "docs/jobs/recipes.md", "INSERT INTO sales"))
-	m.apply(p.jobs)
+	).Replace(recipe)
+	p.applyJobs()
 	p.awaitTrue("the first report", "SELECT count(*) > 0 FROM totals")
 	p.began = p.sql("SELECT to_json(min(until)) #>> '{}' FROM totals")
 	p.compare("a quiet day")
@@ -85,7 +89,7 @@ func runPipeline(m *machine, restart func()) {
 	p.compare("an outage")
 
 	p.jobs = strings.Replace(p.jobs, "*/2 * * * * *", "*/5 * * * * *", 1)
-	m.apply(p.jobs)
+	p.applyJobs()
 	m.belfry("backfill", "load", "--from", p.began, "--to", "now", "--only-missed", "--downstream")
 	p.compare("a new schedule")
 	p.requireLoadedOnce()
@@ -104,7 +108,7 @@ func runPipeline(m *machine, restart func()) {
 	m.belfry("delete", "report")
 	m.belfry("delete", "load")
 	p.awaitTrue("a gap", fmt.Sprintf("SELECT now() > timestamptz '%s' + interval '12 s'", now()))
-	m.apply(p.jobs)
+	p.applyJobs()
 	p.awaitTrue("a good load", fmt.Sprintf("SELECT max(at) > '%s' FROM sales", now()))
 	m.belfry("backfill", "load", "--from", p.began, "--to", "now", "--only-missed", "--follow")
 	p.requireLoadedOnce()
@@ -113,6 +117,13 @@ func runPipeline(m *machine, restart func()) {
 }
 
 func now() string { return time.Now().UTC().Format(time.RFC3339Nano) }
+
+// applyJobs is like machine.apply without the lints, which warn of such short hours.
+func (p *pipeline) applyJobs() {
+	p.t.Helper()
+	p.write("jobs.yaml", p.jobs)
+	p.belfry("apply", "-f", p.srv+"/jobs.yaml")
+}
 
 func (p *pipeline) sql(query string) string {
 	p.t.Helper()

@@ -64,7 +64,7 @@ func newFolder(t *testing.T, programs ...string) *machine {
 	env := []string{"PATH=" + os.Getenv("PATH"), "HOME=" + m.srv}
 	m.site = &site.Site{Bin: bin, Dir: m.srv, Env: env}
 	t.Cleanup(m.site.Stop)
-	site.ShowLogsIfFailed(t, m.srv)
+	t.Cleanup(func() { site.ShowLogsIfFailed(t, m.srv) })
 	return m
 }
 
