@@ -179,7 +179,7 @@ func TestGraphShowsTheFailureOfARecomputation(t *testing.T) {
 		w.event(again)
 		again.Type, again.State = run.EventEnded, run.StateDead
 		w.event(again)
-		require.Equal(t, want, words(get(t, w.handler(root()), "/graph/rates").one("#node-rates")))
+		require.Equal(t, want, words(get(t, pipeline{town: w}.handler(root()), "/graph/rates").one("#node-rates")))
 	}
 }
 

@@ -87,6 +87,7 @@ func TestEnvironment(t *testing.T) {
 		Env:     map[string]string{"BELFRY_FENCE": "999", "BELFRY_OTHER": "1", "GREETING": "a=b c", "HOME": "/elsewhere"},
 	}, Identity: executor.Identity{
 		Job: "reports/daily", RunID: "5f6e", Attempt: 2, Due: due, Fence: 41, Cluster: "cluster-a", Worker: "w1",
+		Trigger: "catch_up", PreviousDue: due.Add(-26 * time.Hour), PreviousDueOffset: time.Hour,
 	}})
 	require.Equal(t, run.StateSucceeded, r.end(t).State)
 	own, err := user.Current()
@@ -108,6 +109,9 @@ func TestEnvironment(t *testing.T) {
 		"BELFRY_FENCE=41",
 		"BELFRY_CLUSTER=cluster-a",
 		"BELFRY_WORKER=w1",
+		"BELFRY_TRIGGER=catch_up",
+		"BELFRY_PREVIOUS_DUE=2026-03-27T23:30:00Z",
+		"BELFRY_PREVIOUS_DUE_DATE=2026-03-28",
 	}
 	got := strings.Split(strings.TrimSpace(r.stdout.String()), "\n")
 	require.Regexp(t, `^BELFRY_TREE=`, got[len(got)-1]) // the keeper's
