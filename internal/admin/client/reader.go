@@ -28,6 +28,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/past"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -49,6 +50,7 @@ type jobRow struct {
 	Held        []jobstate.NamedHold `json:"held"`
 	Aside       string               `json:"set_aside"`
 	Inherited   *job.Timing          `json:"inherited"`
+	Earlier     []past.Period        `json:"earlier_schedules"`
 	Blocked     *jobstate.Blocked    `json:"blocked"`
 	Stall       *jobstate.Stall      `json:"stalled"`
 	Deadline    *jobstate.Deadline   `json:"missed_deadline"`
@@ -66,7 +68,7 @@ type jobRow struct {
 func (j *jobRow) status() jobs.JobStatus {
 	return jobs.JobStatus{
 		Job: j.Definition, Next: j.Next, Paused: j.Paused, Pause: j.Pause, Adjustments: j.Adjustments, NamedHolds: j.Held, Aside: j.Aside,
-		Inherited: j.Inherited, Blocked: j.Blocked, Stall: j.Stall, LostCommands: j.LostCommands, CalendarEnded: j.CalendarEnded,
+		Inherited: j.Inherited, Earlier: j.Earlier, Blocked: j.Blocked, Stall: j.Stall, LostCommands: j.LostCommands, CalendarEnded: j.CalendarEnded,
 	}
 }
 

@@ -17,6 +17,7 @@ func attemptOf(cronJob string) executor.Attempt {
 		Action: job.Action{Kubernetes: &job.Kubernetes{Namespace: "db", From: job.FromCronJob + cronJob}},
 		Identity: executor.Identity{
 			Job: "db/vacuum", RunID: "r1", Attempt: 2, Due: time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC), Fence: 7, Cluster: "a", Worker: "w1",
+			Trigger: "schedule", PreviousDue: time.Date(2026, 1, 1, 3, 0, 0, 0, time.UTC),
 		},
 	}
 }
@@ -54,6 +55,8 @@ func TestNewJob(t *testing.T) {
 				{"name": "BELFRY_ATTEMPT", "value": "2"}, {"name": "BELFRY_DUE", "value": "2026-01-02T03:00:00Z"},
 				{"name": "BELFRY_DUE_LOCAL", "value": "2026-01-02T03:00:00Z"}, {"name": "BELFRY_DUE_DATE", "value": "2026-01-02"},
 				{"name": "BELFRY_FENCE", "value": "7"}, {"name": "BELFRY_CLUSTER", "value": "a"}, {"name": "BELFRY_WORKER", "value": "w1"},
+				{"name": "BELFRY_TRIGGER", "value": "schedule"},
+				{"name": "BELFRY_PREVIOUS_DUE", "value": "2026-01-01T03:00:00Z"}, {"name": "BELFRY_PREVIOUS_DUE_DATE", "value": "2026-01-01"},
 				{"name": "BELFRY_PARAM_REGION", "value": "$$(TOKEN)"},
 				{"name": "OUT", "value": "/out/$(BELFRY_RUN_ID)"}]}]}}}}`, string(got))
 }
