@@ -3,6 +3,7 @@ package executor_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -11,7 +12,7 @@ import (
 )
 
 func TestLintsKnowAllVariables(t *testing.T) {
-	a := executor.Attempt{OutputFile: "/outputs"}
+	a := executor.Attempt{OutputFile: "/outputs", Identity: executor.Identity{PreviousDue: time.Unix(1, 0)}}
 	a.Outputs, a.LockFence = []string{"rows"}, 1
 	var names []string
 	for _, entry := range a.Variables() {
