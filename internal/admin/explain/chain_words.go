@@ -36,7 +36,7 @@ func (c *Chain) Text(clock func(time.Time) string) string {
 	if len(c.Blockers) == 0 {
 		return ""
 	}
-	text := c.pathText(clock)
+	sentences := []string{c.pathText(clock)}
 	for i := range c.Blockers {
 		name, _ := c.dependant(i)
 		var others []string
@@ -44,10 +44,10 @@ func (c *Chain) Text(clock func(time.Time) string) string {
 			others = append(others, waits.NeedName(name, other))
 		}
 		if len(others) > 0 {
-			text += ". " + name + " also waits for " + run.JobList(others)
+			sentences = append(sentences, name+" also waits for "+run.JobList(others))
 		}
 	}
-	return text
+	return strings.Join(sentences, ". ")
 }
 
 // pathText returns the sentence that leads from the held run to the cause.

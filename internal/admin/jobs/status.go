@@ -39,11 +39,11 @@ type JobStatus struct {
 }
 
 // Past returns the job's earlier schedules, for package past.
-func (s *JobStatus) Past() *past.Record {
-	if len(s.Earlier) == 0 {
+func (j *JobStatus) Past() *past.Record {
+	if len(j.Earlier) == 0 {
 		return nil
 	}
-	return &past.Record{Periods: s.Earlier}
+	return &past.Record{Periods: j.Earlier}
 }
 
 // NewStatus returns the status of a job with its next due time, but without its timed pause, skip and

@@ -432,24 +432,34 @@ func (c *ExplainCmd) explainOne(ctx context.Context, s *cmdutil.Session, from ad
 			s.Printf("  with %d due times from %s to %s, at %s by %s\n", v.Skip.Count,
 				render.WhenIn(v.Skip.Due, local.Location()), render.WhenIn(v.Skip.Through, local.Location()), render.WhenIn(v.Skip.At, local.Location()), v.Skip.By)
 		}
-		if v.Entry.Run != nil {
-			s.Printf("  run %s (%s) on %s\n", v.Entry.Run.ID, render.OrDash(string(v.Entry.Run.Trigger)), render.OrDash(v.Entry.Run.Cluster))
-			printRunValues(s, v.Entry.Run)
-			if r := v.Entry.Run; r.Backfill != "" && r.Trigger != run.TriggerBackfill {
-				printTakeOver(ctx, s, from, r.Backfill)
-			}
-			if r := v.Entry.Run; r.IsChild() {
-				s.Printf("  the part of run %s on host %s\n", render.Short(r.Parent), r.Host)
-			}
-			printHosts(s, v.Hosts)
-			def, err := definitionOf(ctx, from, v.Entry.Run)
-			if err != nil {
-				return err
-			}
-			printNeeds(s, v.Entry.Run, def, local.Location())
-			printTimeline(s, v.Entry.Run, local.Location())
+		if v.Entry.Run == nil {
+			continue
+		}
+		if err := printRunOf(ctx, s, from, &v, local.Location()); err != nil {
+			return err
 		}
 	}
+	return nil
+}
+
+// printRunOf prints the run of a verdict, with its hosts, its needs and its timeline.
+func printRunOf(ctx context.Context, s *cmdutil.Session, from admin.Inspector, v *verdict, zone *time.Location) error {
+	r := v.Entry.Run
+	s.Printf("  run %s (%s) on %s\n", r.ID, render.OrDash(string(r.Trigger)), render.OrDash(r.Cluster))
+	printRunValues(s, r)
+	if r.Backfill != "" && r.Trigger != run.TriggerBackfill {
+		printTakeOver(ctx, s, from, r.Backfill)
+	}
+	if r.IsChild() {
+		s.Printf("  the part of run %s on host %s\n", render.Short(r.Parent), r.Host)
+	}
+	printHosts(s, v.Hosts)
+	def, err := definitionOf(ctx, from, r)
+	if err != nil {
+		return err
+	}
+	printNeeds(s, r, def, zone)
+	printTimeline(s, r, zone)
 	return nil
 }
 

@@ -76,7 +76,8 @@ func newInstallationOfNobody(t *testing.T) *installation {
 	built, err := site.Binary(t.Context(), t.TempDir())
 	require.NoError(t, err)
 	in := newInstallation(t, "")
-	for dir := filepath.Dir(in.dir); dir != filepath.Clean(os.TempDir()); dir = filepath.Dir(dir) {
+	outside := filepath.Clean(os.TempDir()) //nolint:usetesting // the folders of the test end there
+	for dir := filepath.Dir(in.dir); dir != outside; dir = filepath.Dir(dir) {
 		require.NoError(t, os.Chmod(dir, 0o755))
 	}
 	require.NoError(t, os.Chown(in.dir, nobody, nobody))

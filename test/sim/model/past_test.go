@@ -221,10 +221,10 @@ func (h *history) judgePeriods() {
 			}
 			periods[e.Due] = e
 		}
-		real := h.dueTimes(name)
-		for i, due := range real {
+		had := h.dueTimes(name)
+		for i, due := range had {
 			h.must(h.lastSuccesses(name)[due] != nil, "%s@%s has not succeeded", name, due)
-			h.must(i == 0 || periods[due] == nil || periods[due].PreviousDue.Equal(real[i-1]), "%s@%s has the wrong period", name, due)
+			h.must(i == 0 || periods[due] == nil || periods[due].PreviousDue.Equal(had[i-1]), "%s@%s has the wrong period", name, due)
 		}
 		ran := slices.SortedFunc(maps.Keys(periods), time.Time.Compare)
 		for i := 1; i < len(ran); i++ {
