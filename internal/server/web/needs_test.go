@@ -166,14 +166,14 @@ func TestGraphShowsTheDueTimeAfterAManualRun(t *testing.T) {
 
 func TestGraphShowsTheFailureOfARecomputation(t *testing.T) {
 	for want, chain := range map[string]*run.Chain{"failed due 12:00 rates": {ID: "c"}, "succeeded due 12:00 rates": nil} {
-		w := newTown(t, noon().Add(time.Minute))
+		w, due := newTown(t, noon()), noon().Truncate(time.Hour)
 		rates := job.Default()
 		rates.Name, rates.Cluster, rates.Schedule, rates.Command = "rates", "cluster-a", "0 12 * * *", []string{"true"}
-		rates = w.job(rates, noon().Add(-time.Hour), "ada")
-		w.run(rates, noon(), way{state: run.StateSucceeded})
+		rates = w.job(rates, due.Add(-time.Hour), "ada")
+		w.run(rates, due, way{state: run.StateSucceeded})
 		w.event(run.Event{Type: run.EventBackfill, Job: "rates", At: w.now, Backfill: "b", Progress: &run.Progress{ID: "b", At: w.now, Chain: chain}})
 		again := run.Event{
-			Type: run.EventEnqueued, Job: "rates", Run: run.NewID("rates", noon(), "b"), Due: noon(), At: w.now,
+			Type: run.EventEnqueued, Job: "rates", Run: run.NewID("rates", due, "b"), Due: due, At: w.now,
 			Attempt: 1, Fence: 1000, Trigger: run.TriggerBackfill, Backfill: "b",
 		}
 		w.event(again)
