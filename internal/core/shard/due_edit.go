@@ -177,6 +177,8 @@ func (dt *dueTimes) stillDecided(j *store.Job, since, now time.Time) time.Time {
 		return decided
 	case decided.Sub(now) > dt.store.Config.Lead+dt.store.Config.BatchWindow:
 		return decided // the clock was set back, so future due times have already been decided
+	case j.Schedule == nil && j.State.Clock.CaughtUp.Sub(now) > jobstate.ClockTolerance:
+		return decided // a clock that was ahead has skipped them, and the ledger must not have them twice
 	case j.Schedule == nil:
 		return instant.Latest(now.UTC(), j.State.Floor) // earlier due times are not known any more
 	}
