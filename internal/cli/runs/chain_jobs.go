@@ -40,7 +40,8 @@ func (c *chainJobs) resolve(ctx context.Context, s *cmdutil.Session, from admin.
 	for i := range statuses {
 		j := &statuses[i].Job.Job
 		mayInherit := statuses[i].Inherited != nil || !targets.KnowsState()
-		hasDueTimes := j.Schedule != "" || j.Follows() != "" && mayInherit
+		inherits := j.Follows() != "" && mayInherit
+		hasDueTimes := j.Schedule != "" || inherits
 		if onlyScheduled && !hasDueTimes && !slices.Contains(c.Jobs, j.Name) {
 			s.Note("%s is left out, because it has no schedule", j.Name)
 			continue

@@ -222,6 +222,10 @@ func (j *Job) answerWith(e Entry, verdict run.Verdict, on job.On, q *run.Query) 
 		}
 	}
 	a.Status = e.Status(j.Name, q.Due, verdict)
+	withinSkips := e.Result == run.ResultSkipped && a.Status.Due.IsZero()
+	if withinSkips && j.Times.IsEarlier(q.Due) { // a reader cannot find that due time in the job's current schedule
+		a.Status.Due = j.Times.Previous(q.Due.Add(1))
+	}
 	if on != job.OnSuccess {
 		a.Status.Failure = nil // it is no obstacle for this need
 	}

@@ -82,9 +82,12 @@ func (d DueTimes) At(at time.Time) DueTimes {
 	return d.Current()
 }
 
+// IsEarlier reports whether an instant is in a recorded period.
+func (d DueTimes) IsEarlier(at time.Time) bool { return d.periodAt(at) >= 0 }
+
 // Known reports whether it is known which due times the job had around an instant.
 func (d DueTimes) Known(at time.Time) bool {
-	return d.earlier == nil || at.After(d.earlier.UnknownUntil) || d.periodAt(at) >= 0
+	return d.earlier == nil || at.After(d.earlier.UnknownUntil) || d.IsEarlier(at)
 }
 
 // Exist reports whether the job has a schedule, or has had one.

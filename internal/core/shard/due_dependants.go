@@ -125,6 +125,10 @@ func toRecompute(j *store.Job, period run.Range) time.Time {
 
 // recomputed implements needs.Job.Recomputed.
 func recomputed(j *store.Job, e *needs.Entry) (depth int) {
+	// A pause has no end, so a dependant must time out and be reported.
+	if slices.ContainsFunc(j.State.Backfills, func(b jobstate.Backfill) bool { return b.Paused() && b.Progress.Chain != nil }) {
+		return 0
+	}
 	if e.Run == "" && !toRecompute(j, run.Range{From: e.Due, To: e.Due}).IsZero() {
 		return 1
 	}

@@ -78,13 +78,21 @@ func NeedsTimeout(j *store.Job) time.Duration {
 	return cmp.Or(j.Def.NeedsTimeout, job.DefaultNeedsTimeout)
 }
 
+// isDueTime reports whether w is the run of a due time, and not a requested run or the repetition of one.
+func isDueTime(j *store.Job, w *jobstate.Waiting) bool {
+	if w.Trigger == run.TriggerManual {
+		return false
+	}
+	return !w.Trigger.Manual() || j.WasDue(w.Due)
+}
+
 // ReviseNeeds lets w wait for the needs that j has now. Those that it had before stay met if they are. A
 // requested run has no previous due time.
 func ReviseNeeds(j *store.Job, w *jobstate.Waiting, before []job.Need) {
 	var unmet []jobstate.Unmet
 	for _, need := range j.State.Links.Needs {
 		switch i := w.IndexOfUnmet(need.Job); {
-		case need.Job == j.Name && (w.Trigger == run.TriggerManual || w.Trigger.Manual() && !j.WasDue(w.Due)):
+		case need.Job == j.Name && !isDueTime(j, w):
 		case !slices.Contains(before, need):
 			unmet, w.Met = append(unmet, jobstate.Unmet{Job: need.Job}), time.Time{}
 		case i >= 0:

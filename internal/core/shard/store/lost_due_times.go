@@ -23,7 +23,8 @@ func (j *Job) recordLost(ev *run.Event) {
 	switch {
 	case ev.Run == "" || ev.Trigger == run.TriggerManual:
 	case ev.State == run.StateSkipped && run.LostToNeeds(ev.Reason, ev.Need):
-		if j.lacks(ev) && (!ev.Trigger.Manual() || j.WasDue(ev.Due)) {
+		isDueTime := !ev.Trigger.Manual() || j.WasDue(ev.Due)
+		if isDueTime && j.lacks(ev) {
 			j.lose(ev)
 		}
 	case len(l.Lost) == 0:
