@@ -41,7 +41,9 @@ func TestOtherZoneData(t *testing.T) {
 	c.awaitOwners("second")
 	c.await("the skip", func() bool {
 		again := due.Add(3 * time.Second).Format(time.RFC3339)
-		return strings.Contains(c.belfry("explain", "ran", "--at", again, "--zones", c.path("second")), "before the time zone data changed")
+		// Until the skip is recorded, explain fails, because the job has no due time at that instant.
+		out, err := c.site(c.version).Run(t.Context(), "explain", "ran", "--at", again, "--zones", c.path("second"))
+		return err == nil && strings.Contains(out, "before the time zone data changed")
 	})
 
 	// The local time of the other job has passed half an hour ago.
