@@ -16,7 +16,7 @@ TOOLS := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/belfry
 
 # The Kafka versions for test-kafka: the latest, and the last with ZooKeeper.
 # Each needs a POM in test/harness/kafka/.
-KAFKAS ?= 4.3.1 3.9.2
+KAFKAS ?= 4.4.0 3.9.2
 
 # Tests that start belfry use the binary of `build`.
 WITH_BINARY := BELFRY_TEST_BINARY="$(CURDIR)/bin/belfry"

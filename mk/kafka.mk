@@ -7,7 +7,7 @@ ON_KAFKA := ./internal/kafka $(addprefix ./internal/kafka/,metadata fetch txn he
 RELEASES ?= all
 
 .PHONY: test-kafka
-test-kafka: build ## Run tests on real Kafka; KAFKAS="4.3.1 3.9.2", or BELFRY_TEST_BROKERS; RELEASES=latest.
+test-kafka: build ## Run tests on real Kafka; KAFKAS="4.4.0 3.9.2", or BELFRY_TEST_BROKERS; RELEASES=latest.
 	@$(WITH_BINARY) BELFRY_TEST_UPGRADE_FROM=$(RELEASES) tools/test-kafka "$(KAFKAS)" $(ON_KAFKA)
 
 .PHONY: test-kafka-latest

@@ -52,7 +52,7 @@ jobs:
               */kubernetes) runner=$KUBERNETES_RUNNER ;;
               */firecracker) runner=$FIRECRACKER_RUNNER ;;
               # The virtual machines get their kernel and their root folder from Debian's packages.
-              machines/*) hosted+=", {$row, \"image\": \"golang:1.27-bookworm\"}"; continue ;;
+              machines/*) hosted+=", {$row, \"image\": \"golang:1.27-trixie\"}"; continue ;;
               *) hosted+=", {$row}"; continue ;;
             esac
             if [ -z "$runner" ]; then
@@ -83,15 +83,15 @@ jobs:
     steps: &suite-steps
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: {fetch-depth: 0, persist-credentials: false} # test/e2e/compat builds the releases from the history
-      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+      - uses: actions/setup-go@d8cbb8045d7f43706b9177cceb36c1f91a6644d5 # v7.1.0
         with: {go-version: "1.27", check-latest: true, cache: false}
-      - uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      - uses: actions/cache/restore@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
         with: {path: /tmp/cache, key: "build-${{ github.sha }}", restore-keys: build-}
       # setup-go forbids other toolchains, but a tool may ask for a later one.
       - if: matrix.suite == 'release'
-        run: GOTOOLCHAIN=auto GOBIN="$PWD/bin" go install github.com/goreleaser/goreleaser/v2@v2.16.0
+        run: GOTOOLCHAIN=auto GOBIN="$PWD/bin" go install github.com/goreleaser/goreleaser/v2@v2.20.7
       - if: matrix.suite == 'workflows'
-        run: GOTOOLCHAIN=auto GOBIN="$PWD/bin" go install github.com/nektos/act@v0.2.87
+        run: GOTOOLCHAIN=auto GOBIN="$PWD/bin" go install github.com/nektos/act@v0.2.89
       - name: ${{ matrix.suite }}, as root
         run: |
           git config --global safe.directory "$PWD"
@@ -104,7 +104,7 @@ jobs:
         run: '[ "$UID" = 0 ] || sudo chown -R "$UID" . /tmp/cache'
       # One cache serves all suites, because the gate compiles everything.
       - if: matrix.suite == 'gate' && github.event_name == 'push'
-        uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        uses: actions/cache/save@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
         with: {path: /tmp/cache, key: "build-${{ github.sha }}"}
 
   # Without such a runner, GitHub shows this job as skipped.
@@ -137,8 +137,8 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: {persist-credentials: false}
-      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+      - uses: actions/setup-go@d8cbb8045d7f43706b9177cceb36c1f91a6644d5 # v7.1.0
         with: {go-version: "1.27", check-latest: true, cache: false}
-      - run: GOTOOLCHAIN=auto go install golang.org/x/vuln/cmd/govulncheck@v1.10.0
+      - run: GOTOOLCHAIN=auto go install golang.org/x/vuln/cmd/govulncheck@v1.11.0
       - run: govulncheck ./...
       - run: govulncheck -C client ./...

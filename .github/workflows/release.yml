@@ -29,7 +29,7 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: {persist-credentials: false}
-      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+      - uses: actions/setup-go@d8cbb8045d7f43706b9177cceb36c1f91a6644d5 # v7.1.0
         with: {go-version: "1.27", check-latest: true, cache: false}
       - run: go run ./tools/zones -check
 
@@ -69,9 +69,9 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: {fetch-depth: 0, persist-credentials: false}
-      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+      - uses: actions/setup-go@d8cbb8045d7f43706b9177cceb36c1f91a6644d5 # v7.1.0
         with: {go-version: "1.27", check-latest: true, cache: false}
-      - run: GOTOOLCHAIN=auto go run github.com/goreleaser/goreleaser/v2@v2.16.0 release --clean
+      - run: GOTOOLCHAIN=auto go run github.com/goreleaser/goreleaser/v2@v2.20.7 release --clean
         env: {GITHUB_TOKEN: "${{ github.token }}"}
 
   # Go finds the versions of a nested module by tags that begin with its folder. GitHub refuses the workflow's token a tag

@@ -244,7 +244,7 @@ services:
     environment: {PIPELINE_DATABASE: *database}
     ports: ["127.0.0.1:${PORT_PIPELINE:-5000}:5000"]
   postgres:
-    image: ${POSTGRES_IMAGE:-postgres:17-bookworm}
+    image: ${POSTGRES_IMAGE:-postgres:17-trixie}
     restart: unless-stopped
     logging: *logging
     profiles: [pipeline]

@@ -19,14 +19,15 @@
 #
 # Files of the clone are copied with --chmod, because a clone that was made with umask 027 or 077
 # hides them from the images' users. That mode also applies to the folders that COPY creates.
-ARG GO_IMAGE=golang:1.27-bookworm
+ARG GO_IMAGE=golang:1.27-trixie
 ARG MAVEN_IMAGE=maven:3.10-eclipse-temurin-25
-ARG BASE_IMAGE=debian:bookworm-slim
+ARG BASE_IMAGE=debian:trixie-slim
 ARG JAVA_IMAGE=eclipse-temurin:25-jre-noble
-# The packages that this image installs also run on Debian's Python in worker-spark, so the versions must match.
-ARG PYTHON_IMAGE=python:3.11-slim-bookworm
+# Spark 4.3 supports Python up to 3.14. PYTHON_SITE is where the Python of worker-spark looks for packages.
+ARG PYTHON_IMAGE=python:3.14-slim-trixie
+ARG PYTHON_SITE=/usr/local/lib/python3.14/site-packages
 ARG SPARK_BASE=worker-java
-ARG POSTGRES_BASE=postgres:17-bookworm
+ARG POSTGRES_BASE=postgres:17-trixie
 ARG BINARIES=build
 ARG JARS=jars
 ARG PACKAGES=packages
@@ -191,11 +192,24 @@ EXPOSE 9404
 HEALTHCHECK --interval=5s --timeout=5s --start-period=60s CMD ["/opt/kafka/bin/healthy", "9404"]
 ENTRYPOINT ["/opt/kafka/bin/start-exporter"]
 
-FROM worker AS worker-java
-USER root
-RUN apt-get update && apt-get install -y --no-install-recommends openjdk-17-jre-headless python3 \
- && rm -rf /var/lib/apt/lists/*
+# This is the stage worker on the image of Python, because Debian's own Python is older.
+FROM ${PYTHON_IMAGE} AS worker-java
+RUN apt-get update && apt-get install -y --no-install-recommends openjdk-25-jre-headless \
+ && rm -rf /var/lib/apt/lists/* \
+ && groupadd --gid 65532 belfry && useradd --uid 65532 --gid 65532 --create-home belfry \
+ && install -d -o belfry -g belfry -m 700 /tmp/belfry-65532
+ARG REVISION=unknown VERSION=dev
+LABEL org.opencontainers.image.source=https://github.com/belfry-cron/belfry \
+      org.opencontainers.image.licenses=Apache-2.0 \
+      org.opencontainers.image.revision=$REVISION \
+      org.opencontainers.image.version=$VERSION
+COPY --from=binaries /out/belfry /usr/bin/belfry
+ENV BELFRY_METRICS_ADDR=:9393
 USER 65532:65532
+WORKDIR /home/belfry
+EXPOSE 9393
+HEALTHCHECK --interval=5s --timeout=4s --start-period=30s --retries=3 CMD ["/usr/bin/belfry", "health"]
+ENTRYPOINT ["/usr/bin/belfry", "worker"]
 
 FROM ${PYTHON_IMAGE} AS packages
 COPY examples/pipeline/requirements*.txt /src/
@@ -209,7 +223,8 @@ FROM ${PACKAGES} AS python-packages
 
 FROM ${SPARK_BASE} AS worker-spark
 LABEL org.opencontainers.image.title="Belfry worker with Spark"
-COPY --from=python-packages /out/spark /usr/local/lib/python3.11/dist-packages
+ARG PYTHON_SITE
+COPY --from=python-packages /out/spark $PYTHON_SITE
 COPY --from=kafka-jars /out/pipeline /opt/pipeline/jars
 COPY --chmod=755 examples/pipeline/*.py examples/pipeline/regions.csv examples/pipeline/spark-executor /opt/pipeline/
 

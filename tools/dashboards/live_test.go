@@ -40,7 +40,7 @@ const (
 func TestPanelsHaveData(t *testing.T) {
 	version := os.Getenv("BELFRY_TEST_DASHBOARDS")
 	if version == "" {
-		t.Skip("SKIPPED: BELFRY_TEST_DASHBOARDS=4.3.1 (or 3.9.2) starts Kafka, Belfry and Prometheus")
+		t.Skip("SKIPPED: BELFRY_TEST_DASHBOARDS=4.4.0 (or 3.9.2) starts Kafka, Belfry and Prometheus")
 	}
 	k := kafkatest.Run(t, kafkatest.Options{Version: version, Brokers: 1, Watched: true})
 	dir := t.TempDir()

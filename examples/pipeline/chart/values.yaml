@@ -6,7 +6,7 @@ kafka: kafka-service.kafka.svc:9092
 database: ""
 
 postgres:
-  image: postgres:17-bookworm
+  image: postgres:17-trixie
   storage: 5Gi
   storageClass: ""
   resources:

@@ -22,7 +22,7 @@ const mostKafkaSeries = 400
 // not too many series.
 func TestExporters(t *testing.T) {
 	if os.Getenv("BELFRY_TEST_EXPORTERS") == "" {
-		t.Skip("SKIPPED: set BELFRY_TEST_EXPORTERS=1 to start Kafka 4.3.1 and 3.9.2 with exporters")
+		t.Skip("SKIPPED: set BELFRY_TEST_EXPORTERS=1 to start Kafka 4.4.0 and 3.9.2 with exporters")
 	}
 	for _, version := range []string{Latest, ZooKeeper} {
 		t.Run(version, func(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 // the last version line that needs it. Oldest is of the first line that Belfry
 // supports.
 const (
-	Latest    = "4.3.1"
+	Latest    = "4.4.0"
 	ZooKeeper = "3.9.2"
 	Oldest    = "2.5.1"
 )

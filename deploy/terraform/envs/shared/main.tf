@@ -52,6 +52,12 @@ variable "kafka_version" {
   default     = null
 }
 
+variable "kubernetes_version" {
+  description = "Version of EKS; null for 1.37. An existing cluster can only go up by one minor version at a time."
+  type        = string
+  default     = null
+}
+
 variable "kafka_auth" {
   description = "How Belfry logs in to Kafka: scram or iam."
   type        = string
@@ -118,6 +124,7 @@ module "msk" {
 module "eks" {
   source              = "../../modules/eks"
   name                = local.name
+  kubernetes_version  = var.kubernetes_version
   subnets             = module.network.private_subnets
   client_cidr         = module.network.cidr
   public_access_cidrs = var.public_access_cidrs

@@ -110,6 +110,16 @@ run "existing_clusters_keep_their_version" {
   }
 }
 
+run "nodes_have_the_version_of_kubernetes" {
+  variables {
+    kubernetes_version = "1.36"
+  }
+  assert {
+    condition     = toset(module.eks.node_versions) == toset(["1.36"])
+    error_message = "all groups of nodes have the version in kubernetes_version"
+  }
+}
+
 run "the_version_is_passed_on" {
   variables {
     kafka_version = "3.9.x.kraft"

@@ -15,12 +15,13 @@ variable "subnets" {
 }
 
 variable "kubernetes_version" {
-  description = "Version of Kubernetes: the chart belfry needs 1.27."
+  description = "Version of Kubernetes, for the cluster and its nodes."
   type        = string
-  default     = "1.35"
+  default     = "1.37"
+  nullable    = false
   validation {
-    condition     = can(regex("^1\\.(2[7-9]|[3-9][0-9])$", var.kubernetes_version))
-    error_message = "kubernetes_version must be 1.27 or later, such as 1.35."
+    condition     = can(regex("^1\\.(3[5-9]|[4-9][0-9])$", var.kubernetes_version))
+    error_message = "kubernetes_version must be 1.35 or later, such as 1.37."
   }
 }
 
@@ -156,6 +157,7 @@ resource "aws_eks_node_group" "this" {
   count           = length(var.subnets)
   cluster_name    = aws_eks_cluster.this.name
   node_group_name = "${var.name}-zone-${count.index}"
+  version         = aws_eks_cluster.this.version
   node_role_arn   = aws_iam_role.node.arn
   subnet_ids      = [var.subnets[count.index]]
   instance_types  = var.instance_types
@@ -232,4 +234,9 @@ output "access" {
     private        = aws_vpc_security_group_ingress_rule.api.cidr_ipv4
     public         = aws_eks_cluster.this.vpc_config[0].endpoint_public_access ? sort(aws_eks_cluster.this.vpc_config[0].public_access_cidrs) : []
   }
+}
+
+output "node_versions" {
+  description = "The version of Kubernetes of each group of nodes."
+  value       = aws_eks_node_group.this[*].version
 }

@@ -1,7 +1,7 @@
 // Command cluster starts and stops a Kafka cluster with three brokers in the
 // background, for experiments with Belfry:
 //
-//	go run ./test/harness/kafka/cluster up [--version 4.3.1|3.9.2] [--watched] [--dir FOLDER]
+//	go run ./test/harness/kafka/cluster up [--version 4.4.0|3.9.2] [--watched] [--dir FOLDER]
 //	go run ./test/harness/kafka/cluster status|down [--dir FOLDER]
 //	go run ./test/harness/kafka/cluster stop|kill|start [--dir FOLDER] 2|broker-2|zookeeper-2
 //	go run ./test/harness/kafka/cluster jars [--version VERSION]
@@ -40,7 +40,7 @@ func main() {
 }
 
 func run(args []string) error {
-	usage := errors.New("usage: cluster up|down|status|jars|stop|kill|start [--version 4.3.1|3.9.2] [--dir test/harness/kafka/target/cluster] [BROKER]")
+	usage := errors.New("usage: cluster up|down|status|jars|stop|kill|start [--version 4.4.0|3.9.2] [--dir test/harness/kafka/target/cluster] [BROKER]")
 	if len(args) == 0 {
 		return usage
 	}
