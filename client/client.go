@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -86,7 +86,7 @@ func (c *Client) do(ctx context.Context, path, key string, body, into any) error
 func (c *Client) retry(ctx context.Context, call request, into any) (err error) {
 	var content []byte
 	if call.body != nil {
-		content, err = json.Marshal(call.body)
+		content, err = marshal(call.body)
 	}
 	if err != nil {
 		return fmt.Errorf("belfry: %w", err)
@@ -139,19 +139,19 @@ func (c *Client) send(r *http.Request, into any) (time.Duration, error) {
 		return firstRetry, fmt.Errorf("belfry: %w", err)
 	}
 	defer func() { _ = response.Body.Close() }()
-	body := json.NewDecoder(io.LimitReader(response.Body, maxResponse))
+	body := io.LimitReader(response.Body, maxResponse)
 	if response.StatusCode < http.StatusMultipleChoices {
 		if into == nil {
-			_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, maxResponse)) // so that the connection is reused
+			_, _ = io.Copy(io.Discard, body) // so that the connection is reused
 			return 0, nil
 		}
-		if err := body.Decode(into); err != nil {
+		if err := json.UnmarshalRead(body, into); err != nil {
 			return firstRetry, fmt.Errorf("belfry: reading the response: %w", err)
 		}
 		return 0, nil
 	}
 	refusal := &Error{Status: response.StatusCode}
-	if body.Decode(refusal) != nil || refusal.Detail == "" {
+	if json.UnmarshalRead(body, refusal) != nil || refusal.Detail == "" {
 		refusal = &Error{Status: response.StatusCode, Detail: byProxy + response.Status}
 	}
 	if to, err := response.Location(); err == nil && response.StatusCode < http.StatusBadRequest {

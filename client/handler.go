@@ -6,7 +6,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"io"
 	"net/http"
@@ -81,7 +81,7 @@ type Firing struct {
 func TimerHandler(secret string, fire func(context.Context, Firing) error) (http.Handler, error) {
 	return Verify(secret, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		f := Firing{Run: r.Header.Get("Webhook-Id")}
-		if err := json.NewDecoder(r.Body).Decode(&f); err != nil || f.Key == "" {
+		if err := json.UnmarshalRead(r.Body, &f); err != nil || f.Key == "" {
 			http.Error(w, "this is not the call of a timer; the job needs timers, and no body", http.StatusBadRequest)
 		} else if err := fire(r.Context(), f); err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)

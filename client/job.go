@@ -18,8 +18,8 @@ type Job struct {
 	Schedule string `json:"schedule,omitempty"`
 	// Timezone is an IANA name, such as Europe/Berlin.
 	Timezone string `json:"timezone,omitempty"`
-	HTTP     *Call  `json:"http,omitempty"`
-	Retries  int    `json:"retries,omitempty"`
+	HTTP     *Call  `json:"http,omitzero"`
+	Retries  int    `json:"retries,omitzero"`
 	// Jitter is the longest random delay of a scheduled run, and Timeout the limit of an attempt.
 	// Both are rounded up to milliseconds.
 	Jitter  time.Duration `json:"-"`
@@ -95,7 +95,7 @@ type Hold struct {
 	Name   string `json:"name"`
 	Reason string `json:"reason,omitempty"`
 	// Until is when it ends by itself. It may be nil.
-	Until *time.Time `json:"until,omitempty"`
+	Until *time.Time `json:"until,omitzero"`
 }
 
 // HoldJob holds a job until ReleaseJob. Running commands finish. The token needs the role operator.

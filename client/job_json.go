@@ -1,7 +1,8 @@
 package client
 
 import (
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"maps"
 	"time"
 )
@@ -16,8 +17,8 @@ type (
 type jobRecord struct {
 	plainJob
 
-	JitterMillis  int64 `json:"jitter_ms,omitempty"`
-	TimeoutMillis int64 `json:"timeout_ms,omitempty"`
+	JitterMillis  int64 `json:"jitter_ms,omitzero"`
+	TimeoutMillis int64 `json:"timeout_ms,omitzero"`
 }
 
 // MarshalJSON returns j in the form of the API.
@@ -49,6 +50,11 @@ func (c *Call) UnmarshalJSON(text []byte) (err error) {
 	return err
 }
 
+// marshal returns the JSON of v, which is the same for equal values. It replaces invalid UTF-8, and writes nil as null.
+func marshal(v any) ([]byte, error) {
+	return json.Marshal(v, json.Deterministic(true), jsontext.AllowInvalidUTF8(true), json.FormatNilSliceAsNull(true), json.FormatNilMapAsNull(true))
+}
+
 // millis rounds up, so that a short timeout does not become none.
 func millis(d time.Duration) int64 {
 	if d > 0 {
@@ -66,7 +72,7 @@ func joinFields(known any, other map[string]any) ([]byte, error) {
 	all := map[string]any{}
 	maps.Copy(all, other)
 	maps.Copy(all, fields)
-	return json.Marshal(all)
+	return marshal(all)
 }
 
 // splitFields decodes a JSON object into a struct, and returns the fields that this does not hold.
@@ -79,7 +85,7 @@ func splitFields(text []byte, known any) (other map[string]any, err error) {
 	if err != nil {
 		return nil, err
 	}
-	other, err = fieldsOf(json.RawMessage(text))
+	other, err = fieldsOf(jsontext.Value(text))
 	for name := range held {
 		delete(other, name)
 	}
@@ -91,7 +97,7 @@ func splitFields(text []byte, known any) (other map[string]any, err error) {
 
 // fieldsOf returns the fields of v in JSON.
 func fieldsOf(v any) (fields map[string]any, err error) {
-	text, err := json.Marshal(v)
+	text, err := marshal(v)
 	if err != nil {
 		return nil, err
 	}

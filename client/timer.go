@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/url"
@@ -52,7 +51,7 @@ func (r TimerRequest) check() error {
 // Record returns r as the value of a record for the topic belfry.timers, which any Kafka client can write in
 // the application's own transaction.
 func (r TimerRequest) Record(job string) ([]byte, error) {
-	value, err := json.Marshal(struct {
+	value, err := marshal(struct {
 		Job string `json:"job"`
 		TimerRequest
 	}{job, r})

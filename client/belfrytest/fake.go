@@ -2,7 +2,7 @@ package belfrytest
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -104,7 +104,7 @@ func (f *Fake) route(pattern string, handle func(*http.Request) (any, *client.Er
 			w.WriteHeader(refusal.Status)
 			answer = refusal
 		}
-		_ = json.NewEncoder(w).Encode(answer) //nolint:errchkjson // the answers are plain values, and a recorder cannot fail
+		_ = json.MarshalWrite(w, answer) // the answers are plain values, and a recorder cannot fail
 	})
 }
 
@@ -117,7 +117,7 @@ func (f *Fake) jobOf(r *http.Request, body any) (name string, refusal *client.Er
 	if body == nil {
 		return name, nil
 	}
-	err := json.NewDecoder(r.Body).Decode(body)
+	err := json.UnmarshalRead(r.Body, body)
 	if err != nil {
 		return "", refuse(http.StatusBadRequest, "%v", err)
 	}

@@ -2,7 +2,7 @@ package belfrytest
 
 import (
 	"cmp"
-	"encoding/json"
+	"encoding/json/v2"
 	"maps"
 	"net/http"
 	"net/url"
@@ -88,7 +88,7 @@ func withDefaults(j client.Job) client.Job {
 
 func (f *Fake) putJob(r *http.Request) (any, *client.Error) {
 	var definition client.Job
-	err := json.NewDecoder(r.Body).Decode(&definition)
+	err := json.UnmarshalRead(r.Body, &definition)
 	if err != nil {
 		return nil, refuse(http.StatusUnprocessableEntity, "%v", err)
 	}

@@ -3,7 +3,7 @@ package main
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"flag"
 	"log"
@@ -57,7 +57,7 @@ func (s *shop) expire(_ context.Context, f client.Firing) error {
 func (s *shop) show(w http.ResponseWriter, r *http.Request) {
 	if state, ok := s.orders.Load(r.PathValue("id")); !ok {
 		http.NotFound(w, r)
-	} else if err := json.NewEncoder(w).Encode(state); err != nil {
+	} else if err := json.MarshalWrite(w, state); err != nil {
 		log.Print(err)
 	}
 }

@@ -3,7 +3,6 @@ package archive
 import (
 	"archive/tar"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -43,7 +42,7 @@ type Header struct {
 	Topics []disk.TopicEntry `json:"topics"`
 	// Backups of release 0.3 lack these two, and that release ignores them.
 	Offsets []GroupOffset `json:"offsets,omitempty"`
-	MaxSize int64         `json:"max_bytes,omitempty"`
+	MaxSize int64         `json:"max_bytes,omitzero"`
 }
 
 // Backup writes a backup of the data folder dir, to whose running broker cl is connected, and
@@ -79,7 +78,7 @@ func Backup(ctx context.Context, cl *kgo.Client, dir, history string, to io.Writ
 		return at, err
 	}
 	w := &backupWriter{cl: cl, archive: tar.NewWriter(compressor), at: time.Now().UTC(), starts: starts, ends: ends}
-	header, err := json.Marshal(Header{Format: disk.Format, At: w.at, Topics: topics, Offsets: offsets, MaxSize: disk.MaxSizeOf(dir)})
+	header, err := disk.Marshal(Header{Format: disk.Format, At: w.at, Topics: topics, Offsets: offsets, MaxSize: disk.MaxSizeOf(dir)})
 	if err != nil {
 		return at, err
 	}

@@ -4,7 +4,7 @@ import (
 	"archive/tar"
 	"context"
 	"crypto/rand"
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -61,7 +61,7 @@ func openBackup(file io.Reader) (*backupReader, error) {
 		err = fmt.Errorf("it does not begin with %s", backupHeaderFile)
 	}
 	if err == nil {
-		err = json.NewDecoder(r.archive).Decode(&r.header)
+		err = json.UnmarshalRead(r.archive, &r.header)
 	}
 	if err != nil {
 		frame.Close()
@@ -155,7 +155,7 @@ func writeCoordinator(data string, topics []disk.TopicEntry) error {
 		topics[i].ID = make([]byte, 16)
 		_, _ = rand.Read(topics[i].ID) // never fails
 	}
-	list, err := json.Marshal(disk.TopicList{Version: 1, Topics: topics})
+	list, err := disk.Marshal(disk.TopicList{Version: 1, Topics: topics})
 	for name, content := range map[string]string{disk.TopicsFile: string(list), disk.MetaFile: disk.NewMeta, disk.ProducersFile: "", disk.GroupsFile: ""} {
 		err = errors.Join(err, WritePrivate(filepath.Join(data, name), strings.NewReader(content)))
 	}

@@ -14,9 +14,9 @@ type Checkpoint struct {
 	Ends   map[string]int64 `json:"ends"`   // the next offset, by PartitionName
 
 	// CommitLog means that the process writes a commit log. Releases up to 0.7 leave that file as they find it.
-	CommitLog bool `json:"commit_log,omitempty"`
+	CommitLog bool `json:"commit_log,omitzero"`
 	// Sizes are those of the state logs. Releases up to 0.8 do not record how far they have synced, and leave it out.
-	Sizes map[string]int64 `json:"sizes,omitempty"`
+	Sizes map[string]int64 `json:"sizes,omitzero"`
 }
 
 // Manifest is the content of CleanFile, the mark of a proper shutdown: the CRC of

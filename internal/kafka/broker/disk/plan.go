@@ -16,7 +16,7 @@ type Plan struct {
 
 	// New is set for a rewrite. That takes effect when this segment is renamed over the
 	// old one with the same base; until then, nothing may be removed.
-	New *newSegment `json:"new,omitempty"`
+	New *newSegment `json:"new,omitzero"`
 }
 
 type newSegment struct {

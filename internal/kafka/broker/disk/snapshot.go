@@ -1,7 +1,6 @@
 package disk
 
 import (
-	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -62,7 +61,7 @@ func (p *Partition) WriteSnapshot() error {
 	}
 	var have Snapshot
 	path := filepath.Join(p.Dir, SnapshotFile)
-	if raw, err := os.ReadFile(path); err == nil && json.Unmarshal(raw, &have) == nil && slices.Equal(have.Segments, s.Segments) {
+	if raw, err := os.ReadFile(path); err == nil && Unmarshal(raw, &have) == nil && slices.Equal(have.Segments, s.Segments) {
 		return nil
 	}
 	open := map[int64]int64{} // the first offset, by producer
@@ -79,7 +78,7 @@ func (p *Partition) WriteSnapshot() error {
 	if len(open) > 0 {
 		return ErrOpen
 	}
-	raw, err := json.Marshal(s)
+	raw, err := Marshal(s)
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package disk
 
 import (
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -61,7 +60,7 @@ func SoundEntry(raw []byte) int {
 
 // StateEntry encodes v as an entry of such a log.
 func StateEntry(v any) ([]byte, error) {
-	content, err := json.Marshal(v)
+	content, err := Marshal(v)
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +88,7 @@ func WriteEntry(path string, v any) error {
 
 // ReadEntry decodes what WriteEntry wrote, and reports whether it is sound.
 func ReadEntry(raw []byte, v any) bool {
-	return len(raw) > 0 && SoundEntry(raw) == len(raw) && json.Unmarshal(raw[EntryHeader:], v) == nil
+	return len(raw) > 0 && SoundEntry(raw) == len(raw) && Unmarshal(raw[EntryHeader:], v) == nil
 }
 
 // SplitEntries returns the JSON of a state log's entries, up to the first that is not sound. valid is their total length.

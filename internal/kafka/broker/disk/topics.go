@@ -1,7 +1,6 @@
 package disk
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -53,7 +52,7 @@ func ReadTopics(data string) ([]TopicEntry, error) {
 // ParseTopics decodes TopicsFile.
 func ParseTopics(raw []byte) ([]TopicEntry, error) {
 	var list TopicList
-	if err := json.Unmarshal(raw, &list); err != nil {
+	if err := Unmarshal(raw, &list); err != nil {
 		return nil, fmt.Errorf("reading %s: %w", TopicsFile, err)
 	}
 	for _, t := range list.Topics {

@@ -1,7 +1,6 @@
 package repair
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -32,7 +31,7 @@ const MaxCommitLog = 256 << 10
 type PositionKey struct {
 	Group     string `json:"g,omitempty"`
 	TopicID   string `json:"t"` // in hex; a name may belong to a new topic by now
-	Partition int32  `json:"p,omitempty"`
+	Partition int32  `json:"p,omitzero"`
 }
 
 // Position is the end of a partition, or the offset of a group.
@@ -41,7 +40,7 @@ type Position struct {
 	Offset   int64  `json:"o"`
 	Metadata string `json:"m,omitempty"`
 	// Bulk means that syncs leave the partition out, so it may be shorter on disk.
-	Bulk bool `json:"bulk,omitempty"`
+	Bulk bool `json:"bulk,omitzero"`
 }
 
 // Positions has all partitions with records, and all offsets of groups.
@@ -54,7 +53,7 @@ type CommitEntry struct {
 	Unset  []PositionKey `json:"unset,omitempty"`
 
 	// Commit is the transaction that the request commits, if any.
-	Commit *Prepared `json:"commit,omitempty"`
+	Commit *Prepared `json:"commit,omitzero"`
 	// Groups are those whose offsets it changes without a transaction.
 	Groups []string `json:"groups,omitempty"`
 	// Topics are those from which it deletes records. A partition without records has no end on disk.
@@ -227,7 +226,7 @@ func eachCommitEntry(data string, see func(e CommitEntry, size int64)) error {
 	var size int64
 	for _, raw := range entries {
 		var e CommitEntry
-		if err := json.Unmarshal(raw, &e); err != nil {
+		if err := disk.Unmarshal(raw, &e); err != nil {
 			return fmt.Errorf("reading %s: %w", CommitLogFile, err)
 		}
 		size += int64(disk.EntryHeader + len(raw))

@@ -2,7 +2,6 @@ package repair
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -16,8 +15,8 @@ type producerEntry struct {
 	PID     int64  `json:"pid"`
 	Epoch   int16  `json:"epoch"`
 	TxID    string `json:"txid,omitempty"`
-	Timeout int32  `json:"timeout,omitempty"`
-	Commit  *bool  `json:"commit,omitempty"`
+	Timeout int32  `json:"timeout,omitzero"`
+	Commit  *bool  `json:"commit,omitzero"`
 }
 
 // groupEntry is a "commit" or "delete" entry of kfake's groups.log.
@@ -25,11 +24,11 @@ type groupEntry struct {
 	Type       string  `json:"type"`
 	Group      string  `json:"g"`
 	Topic      string  `json:"t,omitempty"`
-	Partition  int32   `json:"p,omitempty"`
-	Offset     int64   `json:"o,omitempty"`
-	Epoch      int32   `json:"e,omitempty"`
-	Metadata   *string `json:"m,omitempty"`
-	LastCommit *int64  `json:"lc,omitempty"`
+	Partition  int32   `json:"p,omitzero"`
+	Offset     int64   `json:"o,omitzero"`
+	Epoch      int32   `json:"e,omitzero"`
+	Metadata   *string `json:"m,omitzero"`
+	LastCommit *int64  `json:"lc,omitzero"`
 }
 
 // producer is the latest state of a producer in the producers' log.
@@ -47,7 +46,7 @@ func producers(data string) (map[int64]producer, int64, error) {
 	all := map[int64]producer{}
 	for _, raw := range entries {
 		var e producerEntry
-		if err := json.Unmarshal(raw, &e); err != nil {
+		if err := disk.Unmarshal(raw, &e); err != nil {
 			continue // kfake also ignores it
 		}
 		p := all[e.PID]

@@ -2,7 +2,7 @@ package repair
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"io"
 	"slices"
@@ -27,7 +27,7 @@ func (s span) cutByFullDisk() bool {
 	if len(s.bytes) <= disk.EntryHeader {
 		return true
 	}
-	err := json.NewDecoder(bytes.NewReader(s.bytes[disk.EntryHeader:])).Decode(new(any))
+	_, err := jsontext.NewDecoder(bytes.NewReader(s.bytes[disk.EntryHeader:]), jsontext.AllowInvalidUTF8(true)).ReadValue()
 	return errors.Is(err, io.ErrUnexpectedEOF)
 }
 

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/rand"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -273,7 +273,7 @@ func (in *Inspection) checkSettings(used bool) {
 		Version int `json:"version"`
 	}
 	raw, ok := in.read(disk.MetaFile, used)
-	if ok && (json.Unmarshal(raw, &meta) != nil || meta.Version != 1) {
+	if ok && (disk.Unmarshal(raw, &meta) != nil || meta.Version != 1) {
 		in.report(disk.MetaFile, "is unreadable")
 	}
 	if !ok || in.reported(disk.MetaFile) {
@@ -281,7 +281,7 @@ func (in *Inspection) checkSettings(used bool) {
 	}
 	in.keep(disk.MetaFile, raw)
 	for _, name := range []string{"acls.json", "broker_configs.json", "quotas.json", "seq_windows.json"} {
-		if raw, ok := in.read(name, false); ok && !json.Valid(raw) {
+		if raw, ok := in.read(name, false); ok && !jsontext.Value(raw).IsValid() {
 			in.report(name, "is unreadable")
 		} else if ok && !in.reported(name) {
 			in.keep(name, raw)
@@ -316,7 +316,7 @@ func (in *Inspection) checkTopics(folders []disk.Partition, used bool, defaults 
 			}
 		}
 	}
-	content, err := json.Marshal(disk.TopicList{Version: 1, Topics: topics})
+	content, err := disk.Marshal(disk.TopicList{Version: 1, Topics: topics})
 	in.err = cmp.Or(in.err, err)
 	in.keep(disk.TopicsFile, content)
 	return topics

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -69,7 +68,7 @@ func (in *Inspection) checkPartition(t *disk.TopicEntry, number int32) {
 func (c *partitionCheck) snapshotEnd() int64 {
 	var snapshot disk.Snapshot
 	name := filepath.Join(c.p.Dir, disk.SnapshotFile)
-	if raw, ok := c.read(name, false); ok && json.Unmarshal(raw, &snapshot) != nil {
+	if raw, ok := c.read(name, false); ok && disk.Unmarshal(raw, &snapshot) != nil {
 		c.report(name, "is unreadable")
 	}
 	unsynced := c.synced != nil // a shutdown writes the snapshots before its last sync

@@ -3,7 +3,7 @@ package repair
 import (
 	"bytes"
 	"encoding/binary"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -20,7 +20,7 @@ import (
 type journalEntry struct {
 	Prepared
 	// KnowsCommitLog is false for releases up to 0.7.
-	KnowsCommitLog bool `json:"knows_commit_log,omitempty"`
+	KnowsCommitLog bool `json:"knows_commit_log,omitzero"`
 }
 
 // JournalFile is the name of the journal.
@@ -36,7 +36,7 @@ const inCommitLog = -1
 
 // ResetJournal writes a journal without a transaction, as [length][CRC][JSON]. The folder must have been repaired.
 func ResetJournal(data string) error {
-	body, err := json.Marshal(journalEntry{Prepared: Prepared{Producers: inCommitLog}, KnowsCommitLog: true})
+	body, err := disk.Marshal(journalEntry{Prepared: Prepared{Producers: inCommitLog}, KnowsCommitLog: true})
 	if err != nil {
 		return err
 	}
@@ -56,8 +56,8 @@ func journalDamaged(raw []byte) bool {
 		return false
 	}
 	length := int(binary.LittleEndian.Uint32(raw))
-	var body json.RawMessage // the rest of a longer entry may follow
-	if json.NewDecoder(bytes.NewReader(raw[8:])).Decode(&body) == nil && crc32.ChecksumIEEE(body) == binary.LittleEndian.Uint32(raw[4:]) {
+	body, err := jsontext.NewDecoder(bytes.NewReader(raw[8:])).ReadValue() // the rest of a longer entry may follow
+	if err == nil && crc32.ChecksumIEEE(body) == binary.LittleEndian.Uint32(raw[4:]) {
 		return length != len(body)
 	}
 	return 8+length <= min(len(raw), Sector)
@@ -92,7 +92,7 @@ func readJournalEntry(data string) (*journalEntry, error) {
 		return nil, nil
 	}
 	var e journalEntry
-	if err := json.Unmarshal(body, &e); err != nil {
+	if err := disk.Unmarshal(body, &e); err != nil {
 		return nil, fmt.Errorf("reading the transaction journal: %w", err)
 	}
 	return &e, nil

@@ -2,7 +2,6 @@ package repair
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"io/fs"
 	"os"
@@ -82,7 +81,7 @@ func (in *Inspection) unsyncedEntry(name string, at int, previous []byte) bool {
 		return int64(at) >= max(in.Checkpoint.Sizes[name], in.synced.Sizes[name])
 	}
 	var e CommitEntry // sizes do not tell, because this log is often shortened
-	return previous != nil && json.Unmarshal(previous[disk.EntryHeader:], &e) == nil && e.Number >= syncedEntry(in.data)
+	return previous != nil && disk.Unmarshal(previous[disk.EntryHeader:], &e) == nil && e.Number >= syncedEntry(in.data)
 }
 
 // hasHole reports whether zeros reach from within s to the end of a sector of the file raw. That end may be

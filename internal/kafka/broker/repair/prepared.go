@@ -26,7 +26,7 @@ type pending struct {
 	Partition int32   `json:"partition"`
 	Offset    int64   `json:"offset"`
 	Epoch     int32   `json:"epoch"`
-	Metadata  *string `json:"metadata,omitempty"`
+	Metadata  *string `json:"metadata,omitzero"`
 }
 
 // OpenTransactions has the offsets of open transactions, by transactional ID. Only the broker's goroutine uses it.

@@ -2,7 +2,6 @@ package repair
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -310,7 +309,7 @@ func (c *crash) fence(all map[int64]producer, last *Prepared) error {
 // proper shutdown. With them, the broker recognises records that a producer
 // sends again.
 func (c *crash) writeWindows() error {
-	content, err := json.Marshal(map[string]any{"version": 1, "windows": c.windows})
+	content, err := disk.Marshal(map[string]any{"version": 1, "windows": c.windows})
 	if err != nil {
 		return err
 	}

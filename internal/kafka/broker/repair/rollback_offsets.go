@@ -3,7 +3,6 @@ package repair
 import (
 	"cmp"
 	"encoding/hex"
-	"encoding/json"
 	"maps"
 	"slices"
 
@@ -73,7 +72,7 @@ func (r *rollback) storedOffsets() (Positions, error) {
 	stored := Positions{}
 	for _, raw := range entries {
 		var e groupEntry
-		if err := json.Unmarshal(raw, &e); err != nil {
+		if err := disk.Unmarshal(raw, &e); err != nil {
 			continue // kfake also ignores it
 		}
 		key := PositionKey{e.Group, r.topicIDs[e.Topic], e.Partition}

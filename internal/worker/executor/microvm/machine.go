@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -196,7 +195,7 @@ func (m *machine) order(kind wire.Kind, payload []byte) {
 // refused, which the job's author reads, if the command could not be started.
 func (m *machine) start(c wire.Command) (lost, refused error) {
 	c.Now = time.Now()
-	text, err := json.Marshal(c)
+	text, err := wire.Marshal(c)
 	if err != nil {
 		return nil, fmt.Errorf("encoding the command: %w", err)
 	}

@@ -1,7 +1,8 @@
 package microvm
 
 import (
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"fmt"
 	"os"
 	"strconv"
@@ -135,7 +136,7 @@ func firecrackerConfig(h hardware) ([]byte, error) {
 	if h.image != "" {
 		c.Drives = append(c.Drives, fcDrive{ID: "image", Path: h.image, ReadOnly: true})
 	}
-	return json.MarshalIndent(c, "", "  ")
+	return json.Marshal(c, jsontext.WithIndent("  "))
 }
 
 func qemuCommand(program string, h hardware, emulated bool) []string {

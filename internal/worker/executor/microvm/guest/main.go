@@ -9,7 +9,6 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"time"
@@ -56,7 +55,7 @@ func work() error {
 		return fmt.Errorf("waiting for a command: kind %d, %w", frame.Kind, err)
 	}
 	var c wire.Command
-	if err := json.Unmarshal(frame.Payload, &c); err != nil {
+	if err := wire.Unmarshal(frame.Payload, &c); err != nil {
 		return fmt.Errorf("reading the command: %w", err)
 	}
 	p, err := start(&c)
@@ -78,7 +77,7 @@ func work() error {
 	if c.StepReport != "" {
 		readStepReport(&c, &ended)
 	}
-	end, err := json.Marshal(ended)
+	end, err := wire.Marshal(ended)
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 )
@@ -30,7 +29,7 @@ func (d *Dialog) Take(kind Kind) error {
 // zero.
 func ParseEnd(payload []byte) (End, error) {
 	var end End
-	if err := json.Unmarshal(payload, &end); err != nil {
+	if err := Unmarshal(payload, &end); err != nil {
 		return End{}, fmt.Errorf("the guest says in no known way how the command ended: %w", err)
 	}
 	end.CPU, end.PeakBytes = max(end.CPU, 0), max(end.PeakBytes, 0)
