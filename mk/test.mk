@@ -98,7 +98,7 @@ race: build
 
 # The packages for the suite race: those that start goroutines. The tests of server/ingest also cover concurrent use of the history.
 # Only the suite race-all tests cli, server/api and the executors exec and microvm, which take minutes each.
-RACED := $(addprefix ./internal/,app/... telemetry/exporter recovery tokencache kafka/broker/... kafka kafka/metadata kafka/fetch kafka/txn kafka/heartbeat kafka/topicadmin scheduler/... worker $(addprefix worker/,claiming death loop output reporting) worker/keeper worker/image worker/executor) \
+RACED := $(addprefix ./internal/,app/... recovery tokencache kafka/broker/... kafka kafka/metadata kafka/fetch kafka/txn kafka/heartbeat kafka/topicadmin scheduler/... worker $(addprefix worker/,claiming death loop output reporting) worker/keeper worker/image worker/executor) \
   $(addprefix ./internal/worker/executor/,container kubernetes message shim) \
   $(addprefix ./internal/server/,auth hook ingest notify) \
   $(addprefix ./internal/admin/,change direct output recalls scan)

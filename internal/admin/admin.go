@@ -4,10 +4,11 @@ import (
 	"context"
 
 	"github.com/belfry-cron/belfry/internal/admin/adjustments"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/chains"
 	"github.com/belfry-cron/belfry/internal/admin/dead"
 	"github.com/belfry-cron/belfry/internal/admin/edits"
-	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/admin/notices"
@@ -19,7 +20,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/admin/tokens"
 	"github.com/belfry-cron/belfry/internal/admin/topics"
-	"github.com/belfry-cron/belfry/internal/admin/verdicts"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -40,14 +40,14 @@ type Reader interface {
 	// Status says in one sentence how the jobs are, and which need attention.
 	Status(ctx context.Context) (status.Status, error)
 	// Audit returns the changes that users made, newest first.
-	Audit(ctx context.Context, f entries.Filter) (entries.Page, error)
+	Audit(ctx context.Context, f auditlog.Filter) (auditlog.Page, error)
 }
 
 // Inspector is a Reader that can also answer what only Kafka knows.
 type Inspector interface {
 	Reader
 	timers.Reader
-	verdicts.Reader
+	explain.Reader
 	// Definitions returns the records of all jobs, by name.
 	Definitions(ctx context.Context) (map[string]topic.Job, error)
 	// JobStates returns jobs with what their schedulers know about them.

@@ -10,11 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/dead"
-	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
-	"github.com/belfry-cron/belfry/internal/admin/verdicts"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -58,7 +58,7 @@ func (b *backends) placesWith(r runs.Ref, text string) (found, others []string) 
 		"runs": b.json(answer(b, func(from admin.Reader) (runs.List, error) {
 			return from.Runs(ctx, runs.Filter{Since: b.ago(60)})
 		})),
-		"notices": b.json(answer(b, func(from admin.Reader) (entries.Page, error) { return from.Notices(ctx, entries.Filter{}) })),
+		"notices": b.json(answer(b, func(from admin.Reader) (auditlog.Page, error) { return from.Notices(ctx, auditlog.Filter{}) })),
 	}
 	for _, l := range answer(b, func(from admin.Reader) (dead.Page, error) { return from.DeadLetters(ctx, dead.Filter{}) }).Letters {
 		shown["letters"] += b.json(l)
@@ -71,7 +71,7 @@ func (b *backends) placesWith(r runs.Ref, text string) (found, others []string) 
 		require.NoError(b.t, from.Output(ctx, r, 0, show(" output")))
 		end, err := from.Follow(ctx, r, 0, show(" follow"))
 		require.NoError(b.t, err)
-		explained, err := from.Explain(ctx, r.Job, verdicts.Span{From: b.ago(60), To: b.now})
+		explained, err := from.Explain(ctx, r.Job, explain.Span{From: b.ago(60), To: b.now})
 		require.NoError(b.t, err)
 		shown[name+" end"], shown[name+" explain"] = b.json(end), b.json(explained)
 	}
@@ -130,7 +130,7 @@ func TestDeletingOutputIsRefused(t *testing.T) {
 		_, err = b.served.As(elsewhere).DeleteOutput(access.With(t.Context(), elsewhere), leaked)
 		require.ErrorAs(t, err, new(*jobs.NotFoundError))
 
-		audit, err := b.kafka.Audit(t.Context(), entries.Filter{})
+		audit, err := b.kafka.Audit(t.Context(), auditlog.Filter{})
 		require.NoError(t, err)
 		require.Empty(t, audit.Entries)
 	})

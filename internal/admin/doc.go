@@ -15,13 +15,7 @@
 // that takes a *scan.Topics, such as tokens.Read. Writing is a method of a writer for one principal, such as tokens.Writer.
 // The types have the JSON names of the API and of "-o json".
 //
-// A package imports none from a row above its own, which the linter checks:
-//
-//	implementations   direct, client, explain
-//	what people ask   edits, requests, adjustments, chains, dead, webhooks, status, outcome
-//	jobs and runs     jobs, runs, verdicts, output, timers, hosts, reports
-//	other records     states, members, recalls, waits, deletions, entries, notices, tokens, topics, standby
-//	shared            scan, change, diagnosis, paging, periods, phrase, routes, jsonlimit
+// ARCHITECTURE.md lists the packages, and internal/layers_test.go says which may import which.
 //
 // To follow a read, start in direct.Reader, and for a change in direct.Writers.As. Then read scan and change, on which all
 // nouns build.

@@ -9,14 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/chains"
 	"github.com/belfry-cron/belfry/internal/admin/dead"
-	"github.com/belfry-cron/belfry/internal/admin/entries"
 	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/requests"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
-	"github.com/belfry-cron/belfry/internal/admin/verdicts"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -131,7 +130,7 @@ func TestChainNamesCyclesAndIsBounded(t *testing.T) {
 	b.waits("b", needOf(b.scheduled("a", 9), run.ResultPending, nil))
 	a := b.waits("a", needOf(b.scheduled("b", 9), run.ResultPending, nil))
 	require.Equal(t, "a waits for b, which waits for a: these dependencies form a cycle, a → b → a", b.chain(a).Sentence)
-	x, err := b.client.Reader().Explain(t.Context(), "a", verdicts.Span{From: b.ago(60), To: b.now})
+	x, err := b.client.Reader().Explain(t.Context(), "a", explain.Span{From: b.ago(60), To: b.now})
 	require.NoError(t, err)
 	require.Equal(t, "these dependencies form a cycle: a → b → a", x.Invalid)
 
@@ -172,7 +171,7 @@ func TestMarkSucceeded(t *testing.T) {
 		require.NoError(t, mark(access.Operator, deadRun, rows))
 		q := b.lastRequest()
 		require.Equal(t, []any{run.RequestMarkSucceeded, deadRun.ID, deadRun.Due, rows}, []any{q.Type, q.Run, q.Due, q.Outputs})
-		audit, err := b.kafka.Audit(t.Context(), entries.Filter{})
+		audit, err := b.kafka.Audit(t.Context(), auditlog.Filter{})
 		require.NoError(t, err)
 		require.Contains(t, string(audit.Entries[0].Record), `"action":"run.mark_succeeded"`)
 

@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/dead"
-	"github.com/belfry-cron/belfry/internal/admin/entries"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/admin/notices"
@@ -329,13 +329,13 @@ func TestReaderNotices(t *testing.T) {
 		b.put(b.kafka.Topics.Names.Notices(), n.Job, value, err)
 	}
 	b.put(b.kafka.Topics.Names.Notices(), "a", []byte("no JSON"), nil)
-	list := func(f entries.Filter) []entries.Entry {
-		return answer(b, func(r admin.Reader) (entries.Page, error) { return r.Notices(t.Context(), f) }).Entries
+	list := func(f auditlog.Filter) []auditlog.Entry {
+		return answer(b, func(r admin.Reader) (auditlog.Page, error) { return r.Notices(t.Context(), f) }).Entries
 	}
-	for f, want := range map[entries.Filter]int{{}: 3, {Job: "a"}: 2, {By: "server"}: 1, {Since: b.ago(2)}: 2} {
+	for f, want := range map[auditlog.Filter]int{{}: 3, {Job: "a"}: 2, {By: "server"}: 1, {Since: b.ago(2)}: 2} {
 		require.Len(t, list(f), want, "%+v", f)
 	}
-	joined := notices.Join(list(entries.Filter{}))
+	joined := notices.Join(list(auditlog.Filter{}))
 	require.Equal(t, []string{"n1", "n2"}, []string{joined[0].ID, joined[1].ID})
 	require.Equal(t, []string{"chat"}, slices.Collect(maps.Keys(joined[0].Settled)))
 }
@@ -349,13 +349,13 @@ func TestReaderAudit(t *testing.T) {
 		})
 		b.put(b.kafka.Topics.Names.Audit(), "a", value, err)
 	}
-	list := func(f entries.Filter) entries.Page {
-		return answer(b, func(r admin.Reader) (entries.Page, error) { return r.Audit(t.Context(), f) })
+	list := func(f auditlog.Filter) auditlog.Page {
+		return answer(b, func(r admin.Reader) (auditlog.Page, error) { return r.Audit(t.Context(), f) })
 	}
-	require.Len(t, list(entries.Filter{}).Entries, 510)
-	require.Len(t, list(entries.Filter{By: "bob", Since: b.ago(1)}).Entries, 100)
-	first := list(entries.Filter{Page: paging.Page{Limit: 505}})
-	rest := list(entries.Filter{Page: paging.Page{After: first.Next}})
+	require.Len(t, list(auditlog.Filter{}).Entries, 510)
+	require.Len(t, list(auditlog.Filter{By: "bob", Since: b.ago(1)}).Entries, 100)
+	first := list(auditlog.Filter{Page: paging.Page{Limit: 505}})
+	rest := list(auditlog.Filter{Page: paging.Page{After: first.Next}})
 	require.Len(t, rest.Entries, 5)
 	require.Empty(t, rest.Next)
 }

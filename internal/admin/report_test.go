@@ -11,10 +11,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/admin/periods"
 	"github.com/belfry-cron/belfry/internal/admin/reports"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
-	"github.com/belfry-cron/belfry/internal/admin/verdicts"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -112,7 +112,7 @@ func (b *backends) explained(name string, p periods.Period) (g reports.Group) {
 	if last.After(b.now) {
 		last = b.now
 	}
-	x, err := b.kafka.Explain(b.t.Context(), name, verdicts.Span{From: p.From, To: last})
+	x, err := b.kafka.Explain(b.t.Context(), name, explain.Span{From: p.From, To: last})
 	require.NoError(b.t, err)
 	skipped := func(reason string) {
 		if skipReasons()[reason] {
@@ -156,7 +156,7 @@ func (b *backends) explained(name string, p periods.Period) (g reports.Group) {
 	return g
 }
 
-func countRequested(g *reports.Group, v *verdicts.Verdict) {
+func countRequested(g *reports.Group, v *explain.Verdict) {
 	counts := &g.Manual
 	if v.Run.TimerKey != "" {
 		counts = &g.Timers

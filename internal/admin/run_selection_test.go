@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -179,7 +180,7 @@ func searches(now time.Time) []search {
 		return search{f, func(r *ledger.Run, _ ledger.Attempt) bool { return slices.Contains(names, r.Job) }}
 	}
 	exits := func(code int) search {
-		return search{runs.Filter{ExitCode: &code, Host: runs.AllHosts}, func(_ *ledger.Run, a ledger.Attempt) bool {
+		return search{runs.Filter{ExitCode: runs.ExitCode(strconv.Itoa(code)), Host: runs.AllHosts}, func(_ *ledger.Run, a ledger.Attempt) bool {
 			return a.Outcome != nil && a.Outcome.ExitCode == code
 		}}
 	}

@@ -14,10 +14,10 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/chains"
 	"github.com/belfry-cron/belfry/internal/admin/dead"
 	"github.com/belfry-cron/belfry/internal/admin/edits"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/requests"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
-	"github.com/belfry-cron/belfry/internal/admin/verdicts"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -174,7 +174,7 @@ func TestInspectorExplainsRefusals(t *testing.T) {
 			Type: run.EventDiscarded, Job: "gone", At: b.now, Request: "p1", RequestType: run.RequestPause, AskedBy: "ann", Reason: run.ReasonUnknownJob,
 		})
 		b.put(b.kafka.Topics.Names.Events(), "gone", value, err)
-		x, err := from.Explain(t.Context(), "gone", verdicts.Span{From: b.ago(1), To: b.now})
+		x, err := from.Explain(t.Context(), "gone", explain.Span{From: b.ago(1), To: b.now})
 		require.NoError(t, err)
 		require.Equal(t, []ledger.Refusal{{Request: "p1", Type: run.RequestPause, At: b.now, AskedBy: "ann", Reason: run.ReasonUnknownJob}}, x.Refused)
 		require.Empty(t, answer(b, func(r admin.Reader) (runs.List, error) { return r.Runs(t.Context(), runs.Filter{}) }).Runs)

@@ -4,7 +4,7 @@
 // Other programs can embed the package, because it does not read flags or the environment, handle signals or exit.
 // Only this package and those below it know both schedulers and workers, which must never import them.
 //
-// The packages below it form layers. Each imports only from later layers, and the linter checks that:
+// The packages below it form layers. Each imports only from later layers:
 //
 //	hosts       belfry up's side of hosts: their listener, and their users in the broker
 //
@@ -21,6 +21,7 @@
 //	reload      reads certificates and secrets again when their files change
 //
 //	lifecycle   the order of starts and stops, the optional parts, readiness
+//	exporter    defines and serves the metrics of a process and of the jobs
 //	resources   fits the heap and the number of open files to the machine
 //
 // A role's options never change. What a process learns while it runs is kept by the package that it concerns.

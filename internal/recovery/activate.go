@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin/scan"
-	"github.com/belfry-cron/belfry/internal/admin/standby"
+	"github.com/belfry-cron/belfry/internal/admin/topics"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/scheduler/owner"
@@ -15,7 +15,7 @@ import (
 // Activate removes the passive mark of a Kafka. Its jobs may have run on another one meanwhile, so it first
 // records that time as unknown and raises the fences. It calls warn if that fails, or if the jobs have moved.
 func Activate(ctx context.Context, t *scan.Topics, warn func(text string)) error {
-	if left, _ := standby.MarkedMove(ctx, t); left != nil && left.Done { // the right to read it is not required
+	if left, _ := topics.MarkedMove(ctx, t); left != nil && left.Done { // the right to read it is not required
 		warn("the jobs have moved to " + left.To + `, so they stay paused here. To bring them back with their current state, use "belfry move"`)
 	}
 	switch err := noteAbsence(ctx, t); {

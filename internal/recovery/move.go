@@ -17,8 +17,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/admin/scan"
-	"github.com/belfry-cron/belfry/internal/admin/standby"
 	"github.com/belfry-cron/belfry/internal/admin/states"
+	"github.com/belfry-cron/belfry/internal/admin/topics"
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/health"
@@ -266,7 +266,7 @@ func (m *move) prepareLike(ctx context.Context) error {
 	if errors.Is(err, topicadmin.ErrNoTopics) {
 		shards = m.from.Shards
 	}
-	if m.left, err = standby.MarkedMove(ctx, m.to); err != nil {
+	if m.left, err = topics.MarkedMove(ctx, m.to); err != nil {
 		return err
 	}
 	if m.left != nil && !m.left.Done {

@@ -13,8 +13,8 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/admin/scan"
-	"github.com/belfry-cron/belfry/internal/admin/standby"
 	"github.com/belfry-cron/belfry/internal/admin/states"
+	"github.com/belfry-cron/belfry/internal/admin/topics"
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
@@ -88,7 +88,7 @@ func (m *kafkaMove) passiveOff() string {
 
 // resume checks that an earlier move had the same destination, and finds out whether it has written the jobs.
 func (m *kafkaMove) resume(ctx context.Context) error {
-	record, err := standby.MarkedMove(ctx, m.from)
+	record, err := topics.MarkedMove(ctx, m.from)
 	if err != nil || record == nil {
 		return err
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin/scan"
-	"github.com/belfry-cron/belfry/internal/admin/standby"
 	"github.com/belfry-cron/belfry/internal/admin/states"
+	"github.com/belfry-cron/belfry/internal/admin/topics"
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
@@ -129,7 +129,7 @@ func (r *recoverer) resume(ctx context.Context) (err error) {
 			}
 		}
 	}
-	left, errLeft := standby.MarkedMove(ctx, r.to)
+	left, errLeft := topics.MarkedMove(ctx, r.to)
 	if left != nil && left.AwaySince.After(r.result.At) {
 		return fmt.Errorf("this copy was recovered before, and the jobs have since moved to %s", left.To)
 	}

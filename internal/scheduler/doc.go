@@ -2,8 +2,7 @@
 // what the core (package shard) must know, and commits what the core decides. It meets workers only in
 // the topics, and must never import another role.
 //
-// This package only wires the packages below it. Each of them may import only those in later rows, and
-// the linter checks that:
+// This package only wires the packages below it. Each of them may import only those in later rows:
 //
 //	membership  follows the heartbeats, and starts and stops the owners of shards
 //	export      takes each shard over once, to carry its jobs to another Kafka

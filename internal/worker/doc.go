@@ -13,7 +13,7 @@
 //	heartbeats  lists the run for the schedulers all the while
 //	cpuuse      tells whether the commands compute, if they hold all slots for long
 //
-// Calls go down this list of layers and never up, which the linter checks:
+// Calls go down this list of layers and never up:
 //
 //	loop
 //	claiming, control, running, heartbeats    none of them imports another

@@ -4,8 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/belfry-cron/belfry/internal/admin/change"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
@@ -58,7 +57,7 @@ func (w *Writer) ChangeChain(ctx context.Context, prefix string, step BackfillSt
 	}
 	for i := range drafts {
 		r := &drafts[i].Request
-		r.ID, r.At, r.By = uuid.NewString(), w.author.Instant(), w.author.Who.Name
+		r.ID, r.At, r.By = uuid.NewV4().String(), w.author.Instant(), w.author.Who.Name
 	}
 	return status, w.sender.Write(ctx, drafts...)
 }

@@ -7,8 +7,7 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/belfry-cron/belfry/internal/admin/change"
 	"github.com/belfry-cron/belfry/internal/admin/periods"
@@ -147,9 +146,9 @@ func (w *Writer) chainID(o *Options, plan *chain.Plan) string {
 	case o.Key != "":
 		return requests.KeyedID(w.author.Who.Name, &run.Request{Job: strings.Join(o.Jobs, " "), Type: run.RequestType(o.Kind)}, o.Key)
 	case o.Kind == chain.Repair:
-		return uuid.NewSHA1(uuid.Nil, []byte(plan.Basis)).String()
+		return run.UUIDOf(plan.Basis)
 	}
-	return uuid.NewString()
+	return uuid.NewV4().String()
 }
 
 // draftChain turns the parts of a plan into complete requests. Their IDs follow from that of the chain. So if a request with
@@ -162,7 +161,7 @@ func (w *Writer) draftChain(ctx context.Context, f *chain.Facts, o *Options, pla
 		if r.Type == "" {
 			continue
 		}
-		r.ID, r.At, r.By = cmp.Or(r.ID, uuid.NewSHA1(uuid.Nil, []byte(id+"\x00"+r.Job)).String()), f.Now, w.author.Who.Name
+		r.ID, r.At, r.By = cmp.Or(r.ID, run.UUIDOf(id+"\x00"+r.Job)), f.Now, w.author.Who.Name
 		if o.Kind == chain.Repair {
 			r.Repair = id
 		} else if r.Job == o.Jobs[0] {

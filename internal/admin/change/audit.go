@@ -5,8 +5,8 @@ import (
 	"encoding/json/jsontext"
 	"fmt"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/core/access"
@@ -22,7 +22,7 @@ func (a *Author) Audit(r audit.Record) (*kgo.Record, error) {
 // AuditRecord is like Audit, with the principal and the time given. The audit record of
 // a request or a job must have the same time as that record.
 func (a *Author) AuditRecord(who access.Principal, at time.Time, r audit.Record) (*kgo.Record, error) {
-	r.ID, r.At = uuid.NewString(), at
+	r.ID, r.At = uuid.NewV4().String(), at
 	r.By, r.Role, r.Via, r.From = who.Name, who.Role, who.Via, who.From
 	value, err := topic.EncodeAudit(r)
 	if err != nil {

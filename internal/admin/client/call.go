@@ -5,7 +5,6 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/jsonlimit"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 )
 
@@ -61,12 +60,12 @@ func (r call) listsAllJobs() bool {
 }
 
 // limits returns how large the response may be. Without limits, a broken server could exhaust the client's memory.
-func (r call) limits() jsonlimit.Limits {
+func (r call) limits() routes.JSONLimits {
 	n := 1
 	if r.listsAllJobs() {
 		n = allJobsFactor
 	}
-	return jsonlimit.Limits{Bytes: n * maxAnswer, ItemBytes: maxRow, Items: n * maxRows, Values: n * maxValues}
+	return routes.JSONLimits{Bytes: n * maxAnswer, ItemBytes: maxRow, Items: n * maxRows, Values: n * maxValues}
 }
 
 // given returns query parameters from pairs of names and values. It leaves out those whose value is empty.

@@ -27,12 +27,8 @@ func (c Writer) StartChain(ctx context.Context, o chains.Options) (chains.Plan, 
 	r.dryRun = o.DryRun
 	err := c.client.do(ctx, r, &plan)
 	missing := problemWith(err, http.StatusNotFound)
-	switch {
-	case missing == nil:
-	case missing.Code == routes.CodeNoJob && slices.Contains(o.Jobs, missing.Job):
+	if missing != nil && missing.Code == routes.CodeNoJob && slices.Contains(o.Jobs, missing.Job) {
 		err = &jobs.NotFoundError{Job: missing.Job}
-	case missing.Code == "" && len(o.Jobs) == 1: // release 0.11 only names the job in its text
-		err = &jobs.NotFoundError{Job: o.Jobs[0]}
 	}
 	return plan, err
 }

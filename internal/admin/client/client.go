@@ -17,7 +17,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/jsonlimit"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 	"github.com/belfry-cron/belfry/internal/core/text/textfile"
@@ -164,8 +163,8 @@ func (c *Client) doOnce(ctx context.Context, r call, into any) error {
 		return err
 	}
 	defer func() { _ = answer.Body.Close() }() // everything needed has been read
-	chunks, err := jsonlimit.Read(answer.Body, r.limits())
-	if errors.As(err, new(*jsonlimit.Error)) {
+	chunks, err := routes.ReadJSON(answer.Body, r.limits())
+	if errors.As(err, new(*routes.JSONLimitError)) {
 		return fmt.Errorf("the response of %s %w; ask for less, for example with --cluster or --limit", c.o.URL, err)
 	}
 	if err != nil {
@@ -266,7 +265,7 @@ func (c *Client) send(via *http.Client, r *http.Request) (*http.Response, error)
 		return answer, nil
 	}
 	defer func() { _ = answer.Body.Close() }() // as above
-	chunks, _ := jsonlimit.Read(answer.Body, jsonlimit.Limits{Bytes: maxProblem, ItemBytes: maxProblem, Items: maxDetails, Values: maxValues})
+	chunks, _ := routes.ReadJSON(answer.Body, routes.JSONLimits{Bytes: maxProblem, ItemBytes: maxProblem, Items: maxDetails, Values: maxValues})
 	p := &ProblemError{etag: answer.Header.Get("ETag")}
 	p.retryAfter, _ = time.ParseDuration(answer.Header.Get("Retry-After") + "s") // zero if there is none
 	err = topic.Unmarshal(bytes.Join(chunks, nil), p)

@@ -2,8 +2,7 @@
 // paths.
 //
 // The server's problem documents become the errors of the nouns, such as *jobs.NotFoundError, and otherwise a *ProblemError.
-// The client goes by their status and their code, never by their text. A server of release 0.11 sends no code, so the client
-// then asks once more where a status is ambiguous.
+// The client goes by their status and their code, never by their text.
 //
 // A proxy may stand in front of the server. Its errors name it, and an answer that is not Belfry's is no success
 // (foreign.go). When a stream is interrupted, the client continues after the last event that it received.

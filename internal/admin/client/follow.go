@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/jsonlimit"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -69,7 +68,7 @@ func streamError(err error) error {
 // decodeLine decodes the JSON in one line of a stream. It first checks the
 // limits, so that a broken server cannot exhaust the memory.
 func decodeLine(line []byte, into any) error {
-	if err := jsonlimit.Check(line, jsonlimit.Limits{Bytes: maxLine, ItemBytes: maxLine, Items: maxLineValues, Values: maxLineValues}); err != nil {
+	if err := routes.CheckJSON(line, routes.JSONLimits{Bytes: maxLine, ItemBytes: maxLine, Items: maxLineValues, Values: maxLineValues}); err != nil {
 		return fmt.Errorf("a line %w", err)
 	}
 	return topic.Unmarshal(line, into)

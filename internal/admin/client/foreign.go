@@ -25,8 +25,7 @@ func isFromBelfry(route routes.Route, status int, body net.Buffers) bool {
 	return hasField(body, requiredField(route))
 }
 
-// requiredField returns a field that every response of a route has, in this release and in 0.11. It returns ""
-// for a route that the client does not use.
+// requiredField returns a field that every response of a route has. It returns "" for a route that the client does not use.
 func requiredField(route routes.Route) string {
 	switch route { //nolint:exhaustive // the client does not use all routes
 	case routes.PauseJob, routes.ResumeJob, routes.HoldJob, routes.ReleaseJob, routes.SkipJob, routes.UnskipJob, routes.MuteJob, routes.UnmuteJob,

@@ -86,13 +86,9 @@ func (c Writer) postRun(ctx context.Context, r runs.Ref, p post) (requests.Recei
 	sent, err := c.postRequest(ctx, p)
 	missing := problemWith(err, http.StatusNotFound)
 	if missing == nil {
-		return sent, ifNotRepeated(err, p.call.route, r.ID)
+		return sent, ifNotRepeated(err, r.ID)
 	}
-	jobIsGone := missing.Code == routes.CodeNoJob
-	if missing.Code == "" { // release 0.11 does not say which is missing, so ask whether it has the run
-		jobIsGone = c.client.do(ctx, callTo(routes.GetRun, string(r.ID)), nil) == nil
-	}
-	if jobIsGone {
+	if missing.Code == routes.CodeNoJob {
 		return sent, &jobs.NotFoundError{Job: r.Job}
 	}
 	return sent, &runs.NotFoundError{Prefix: string(r.ID)}

@@ -18,7 +18,7 @@ type ProblemError struct {
 	Title  string `json:"title"`
 	Status int    `json:"status"`
 	Detail string `json:"detail"`
-	// Code is empty if the server is of release 0.11. Job and Reason only come with some codes.
+	// Job and Reason only come with some codes.
 	Code   routes.Code `json:"code"`
 	Job    string      `json:"job"`
 	Reason string      `json:"reason"`
@@ -133,36 +133,14 @@ func (c *Client) ifUnknownRoute(p *ProblemError, r *http.Request) error {
 		return p
 	}
 	hasSlash := strings.Contains(path, "%2F")
-	code := p.Code
-	if code == "" && hasSlash && c.proxyDecodesSlash(p, r) {
-		code = routes.CodeUnescapedSlash
-	}
 	switch {
-	case code == routes.CodeUnescapedSlash && hasSlash:
+	case p.Code == routes.CodeUnescapedSlash && hasSlash:
 		return &RouteError{text: fmt.Sprintf("the server does not know the route %s %s. A proxy has probably decoded %%2F in it, "+
 			"as nginx does if proxy_pass has a path (docs/operating/server.md). Otherwise, the server is too old", r.Method, path)}
-	case code == routes.CodeUnescapedSlash, code == routes.CodeUnknownRoute, p.Status == http.StatusMethodNotAllowed:
+	case p.Code == routes.CodeUnescapedSlash, p.Code == routes.CodeUnknownRoute, p.Status == http.StatusMethodNotAllowed:
 		return &RouteError{text: fmt.Sprintf("the server is too old for this command: it does not know the route %s %s. Upgrade the server", r.Method, path)}
 	}
 	return p
-}
-
-// proxyDecodesSlash reports whether a request with %2F in its path has reached no operation of a server of release 0.11.
-// That release sends no code, and answers 404 for an unknown path as for an unknown job. So this sends the same path
-// with a method that no operation has, to which the server answers 405 if it knows the path.
-func (c *Client) proxyDecodesSlash(p *ProblemError, r *http.Request) bool {
-	if p.Status != http.StatusNotFound {
-		return p.Status == http.StatusMethodNotAllowed
-	}
-	probe := r.Clone(r.Context())
-	probe.Method = http.MethodOptions
-	probe.Body, probe.GetBody, probe.ContentLength = nil, nil, 0
-	answer, err := c.http.Do(probe)
-	if err != nil {
-		return false
-	}
-	_ = answer.Body.Close() // only the status counts
-	return answer.StatusCode == http.StatusNotFound
 }
 
 // ifMissing returns missing if err is a 404 of an operation, and otherwise err. So

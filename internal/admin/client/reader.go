@@ -12,9 +12,10 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/chains"
 	"github.com/belfry-cron/belfry/internal/admin/dead"
-	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/admin/paging"
@@ -22,7 +23,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/admin/tokens"
 	"github.com/belfry-cron/belfry/internal/admin/topics"
-	"github.com/belfry-cron/belfry/internal/admin/verdicts"
 	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -146,7 +146,7 @@ func (c Reader) Run(ctx context.Context, prefix string) (ledger.Run, error) {
 		return ledger.Run{}, &ProblemError{Status: http.StatusNotFound, Detail: "use at least four characters of the run's ID"}
 	}
 	err := c.client.do(ctx, callTo(routes.GetRun, prefix), &detail)
-	if p := problemWith(err, http.StatusNotFound); p != nil && p.isAmbiguous() {
+	if p := problemWith(err, http.StatusNotFound); p != nil && p.Code == routes.CodeAmbiguousRun {
 		several := &runs.AmbiguousError{Prefix: prefix}
 		for _, e := range p.Errors {
 			var r runs.Ref
@@ -159,17 +159,13 @@ func (c Reader) Run(ctx context.Context, prefix string) (ledger.Run, error) {
 	return detail.Ledger, ifMissing(err, &runs.NotFoundError{Prefix: prefix})
 }
 
-// isAmbiguous reports whether a 404 means that several runs have the prefix. Release 0.11 only shows that by listing them.
-func (p *ProblemError) isAmbiguous() bool {
-	return p.Code == routes.CodeAmbiguousRun || p.concerns("path.run")
-}
-
 // DeadLetters asks the server for dead letters, newest first. It reads as many
 // of the API's pages as the filter's limit needs.
 func (c Reader) DeadLetters(ctx context.Context, f dead.Filter) (all dead.Page, err error) {
 	all.Letters = []dead.Letter{}
-	q := given("job", f.Job, "run", string(f.Run), "cluster", f.Cluster, "reason", f.Reason, "timer_key", f.TimerKey,
-		"since", instant(f.Since), "waiting", strconv.FormatBool(f.Waiting))
+	q := routes.EncodeQuery(f.Conditions)
+	q.Set("since", instant(f.Since))
+	q.Set("waiting", strconv.FormatBool(f.Waiting))
 	all.Next, err = pages(ctx, c.client, routes.ListDead, q, f.After, f.Rows(), func(p *dead.Page) (int, string) {
 		all.Letters, all.Total = append(all.Letters, p.Letters...), p.Total
 		return len(p.Letters), p.Next
@@ -188,20 +184,20 @@ func (c Reader) Members(ctx context.Context, f members.Filter) (member.Roster, e
 }
 
 // Notices asks the server for the records about notices, newest first.
-func (c Reader) Notices(ctx context.Context, f entries.Filter) (entries.Page, error) {
+func (c Reader) Notices(ctx context.Context, f auditlog.Filter) (auditlog.Page, error) {
 	return c.entries(ctx, routes.ListNotices, &f)
 }
 
 // Audit asks the server for the changes that users have made, newest first.
-func (c Reader) Audit(ctx context.Context, f entries.Filter) (entries.Page, error) {
+func (c Reader) Audit(ctx context.Context, f auditlog.Filter) (auditlog.Page, error) {
 	return c.entries(ctx, routes.ListAudit, &f)
 }
 
 // entries reads the audit log or the notices, which have the same filter and the same pages, up to the filter's limit.
-func (c Reader) entries(ctx context.Context, route routes.Route, f *entries.Filter) (all entries.Page, err error) {
-	all.Entries = []entries.Entry{}
+func (c Reader) entries(ctx context.Context, route routes.Route, f *auditlog.Filter) (all auditlog.Page, err error) {
+	all.Entries = []auditlog.Entry{}
 	q := given("job", f.Job, "by", f.By, "since", instant(f.Since))
-	all.Next, err = pages(ctx, c.client, route, q, f.After, f.Rows(), func(p *entries.Page) (int, string) {
+	all.Next, err = pages(ctx, c.client, route, q, f.After, f.Rows(), func(p *auditlog.Page) (int, string) {
 		all.Entries = append(all.Entries, p.Entries...)
 		return len(p.Entries), p.Next
 	})
@@ -258,8 +254,8 @@ func (c Reader) states(ctx context.Context, q url.Values) (jobs.JobStates, error
 }
 
 // Explain asks the server what has happened to the due times of a job in a span.
-func (c Reader) Explain(ctx context.Context, name string, s verdicts.Span) (verdicts.Explained, error) {
-	var x verdicts.Explained
+func (c Reader) Explain(ctx context.Context, name string, s explain.Span) (explain.Explained, error) {
+	var x explain.Explained
 	q := given("from", instant(s.From), "to", instant(s.To), "limit", strconv.Itoa(s.Limit))
 	err := c.client.do(ctx, callTo(routes.ExplainJob, name).withQuery(q), &x)
 	return x, ifMissing(err, &jobs.NotFoundError{Job: name, Since: s.From})

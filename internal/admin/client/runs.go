@@ -61,15 +61,13 @@ func ledgerQuery(f *runs.Filter) url.Values {
 
 // narrowingQuery returns the parameters for the rest of a filter, which selectRuns can also apply itself.
 func narrowingQuery(f *runs.Filter) url.Values {
-	q := given("cluster", f.Cluster, "worker", f.Worker, "timer_key", f.TimerKey, "trigger", string(f.Trigger))
+	q := routes.EncodeQuery(f.Conditions)
+	q.Del("host") // it can add runs, so ledgerQuery has it
 	for _, name := range f.Jobs.Names {
 		q.Add("jobs", name)
 	}
 	for name, value := range f.Jobs.Labels {
 		q.Add("label", name+"="+value)
-	}
-	if f.ExitCode != nil {
-		q.Set("exit_code", strconv.Itoa(*f.ExitCode))
 	}
 	for name, at := range map[string]time.Time{"due_from": f.DueFrom, "due_before": f.DueBefore} {
 		if !at.IsZero() {

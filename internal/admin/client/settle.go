@@ -101,7 +101,7 @@ func (c Writer) settleRun(ctx context.Context, l *dead.Letter, o dead.SettleOpti
 		IgnoreNeeds bool     `json:"ignore_needs,omitzero"`
 	}{[]run.ID{l.Run.ID}, o.IgnoreNeeds}
 	if err := c.postOrCheck(ctx, post{call: callTo(routes.RequeueDead).withBody(body), options: sending}, &bulk); err != nil {
-		return requests.Receipt{}, ifNotRepeated(err, routes.RequeueDead, l.Run.ID)
+		return requests.Receipt{}, ifNotRepeated(err, l.Run.ID)
 	}
 	if len(bulk.Asked) == 0 {
 		return requests.Receipt{}, &jobs.NotFoundError{Job: l.Run.Job}

@@ -212,16 +212,10 @@ func (c Writer) RevokeToken(ctx context.Context, id string) error {
 }
 
 // ifNotRepeated returns a *runs.RerunError if the server has refused to repeat a run, and otherwise err.
-// From release 0.11, which sends no code, any conflict about a requeue or a replay counts as that.
-func ifNotRepeated(err error, route routes.Route, id run.ID) error {
+func ifNotRepeated(err error, id run.ID) error {
 	p, ok := errors.AsType[*ProblemError](err)
-	repeats := route == routes.RequeueRun || route == routes.ReplayRun || route == routes.RequeueDead
-	switch {
-	case !ok:
-	case p.Code == routes.CodeCannotRepeat:
+	if ok && p.Code == routes.CodeCannotRepeat {
 		return &runs.RerunError{Run: id, Reason: p.Reason, Denied: p.Status == http.StatusForbidden}
-	case p.Code == "" && p.Status == http.StatusConflict && repeats:
-		return &runs.RerunError{Run: id, Reason: p.reasonAfter(&runs.RerunError{Run: id})}
 	}
 	return err
 }
@@ -229,13 +223,7 @@ func ifNotRepeated(err error, route routes.Route, id run.ID) error {
 // ifSkipped returns a *runs.SkippedError if the server has answered a request for a run with a conflict, and otherwise err.
 func ifSkipped(err error, name string) error {
 	if p := problemWith(err, http.StatusConflict); p != nil {
-		return &runs.SkippedError{Job: name, Reason: p.reasonAfter(&runs.SkippedError{Job: name})}
+		return &runs.SkippedError{Job: name, Reason: cmp.Or(p.Reason, p.Detail)}
 	}
 	return err
-}
-
-// reasonAfter returns the reason in a problem document. Release 0.11 has no such field, so its whole text is
-// shown, without the words with which the error begins anyway.
-func (p *ProblemError) reasonAfter(withoutReason error) string {
-	return cmp.Or(p.Reason, strings.TrimPrefix(p.Detail, withoutReason.Error()))
 }

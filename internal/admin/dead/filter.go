@@ -11,17 +11,22 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
+// Conditions are the part of a filter that the API, its client and the page have as parameters of a URL, as in runs.Conditions.
+type Conditions struct {
+	Job      string `query:"job" maxLength:"200" doc:"Only runs of this job."`
+	Run      run.ID `query:"run" maxLength:"64" doc:"Only the dead letter of the run with this ID."`
+	Cluster  string `query:"cluster" maxLength:"100" doc:"Only dead letters of this cluster."`
+	Reason   string `query:"reason" maxLength:"200" doc:"Only dead letters with this reason."` // a substring; ignores the case of ASCII letters
+	TimerKey string `query:"timer_key" maxLength:"200" doc:"Only entries for the timer with this key."`
+}
+
 // Filter selects dead letters. Zero fields match everything.
 type Filter struct {
-	Job      string
-	Run      run.ID
-	TimerKey string
+	Conditions
 	// JobPart, IDs and OnlyRuns are not sent to a server.
 	JobPart  string // a search, as in phrase.HasWords
 	IDs      []string
 	OnlyRuns bool
-	Cluster  string
-	Reason   string    // a substring; ignores the case of ASCII letters
 	Since    time.Time // written at this time or later
 	Waiting  bool      // only open letters
 	// WithoutDeletedJobs leaves out the failed runs of jobs that no longer exist, also if another job has the name now.

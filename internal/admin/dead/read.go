@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -212,11 +212,11 @@ func hideInLetters(ctx context.Context, t *scan.Topics, letters []Letter) error 
 		switch l := &letters[i].DeadLetter; {
 		case l.Run != nil && l.Outcome.HasExcerpt():
 			due = append(due, l.Run.Due)
-		case deletions.QuotesRecord(l):
+		case auditlog.QuotesRecord(l):
 			due = append(due, l.At.Add(-topic.LedgerRetention))
 		}
 	}
-	deleted, err := deletions.ReadFor(ctx, t, due)
+	deleted, err := auditlog.ReadDeletionsFor(ctx, t, due)
 	for i := range letters {
 		letters[i].DeadLetter, _ = deleted.Letter(letters[i].DeadLetter)
 	}

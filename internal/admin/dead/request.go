@@ -10,7 +10,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/requests"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
-	"github.com/belfry-cron/belfry/internal/admin/verdicts"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -106,25 +105,6 @@ func ReadDecisions(ctx context.Context, from runs.Reader, requests []Request, be
 		}
 	}
 	return len(open), err
-}
-
-// AddHostsLeft fills in on which hosts each requeue would run, for letters of jobs that run on every
-// host. A real requeue has that in its receipt, so this is for dry runs.
-func AddHostsLeft(ctx context.Context, from verdicts.Reader, requests []Request) error {
-	for i := range requests {
-		l := requests[i].Letter
-		ofChild := l.Run != nil && l.Run.Host != ""
-		ofParent := run.BareReason(l.Reason) == run.ReasonHostsFailed
-		if !ofChild && !ofParent {
-			continue
-		}
-		left, err := verdicts.HostsLeftOf(ctx, from, l.Ref())
-		if err != nil {
-			return err
-		}
-		requests[i].Hosts = left.ToRepeat()
-	}
-	return nil
 }
 
 // onlyJob returns the job that all requests are about, or "" if they are about several. There must be at least one request.

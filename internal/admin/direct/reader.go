@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/chains"
 	"github.com/belfry-cron/belfry/internal/admin/dead"
-	"github.com/belfry-cron/belfry/internal/admin/entries"
 	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/members"
@@ -19,7 +19,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/admin/tokens"
 	"github.com/belfry-cron/belfry/internal/admin/topics"
-	"github.com/belfry-cron/belfry/internal/admin/verdicts"
 	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -128,13 +127,13 @@ func (r *Reader) Members(ctx context.Context, f members.Filter) (member.Roster, 
 }
 
 // Notices implements admin.Inspector.
-func (r *Reader) Notices(ctx context.Context, f entries.Filter) (entries.Page, error) {
+func (r *Reader) Notices(ctx context.Context, f auditlog.Filter) (auditlog.Page, error) {
 	return notices.Read(ctx, r.Topics, f)
 }
 
 // Audit implements admin.Inspector.
-func (r *Reader) Audit(ctx context.Context, f entries.Filter) (entries.Page, error) {
-	return entries.Audit(ctx, r.Topics, f)
+func (r *Reader) Audit(ctx context.Context, f auditlog.Filter) (auditlog.Page, error) {
+	return auditlog.Read(ctx, r.Topics, f)
 }
 
 // Status implements admin.Inspector.
@@ -148,9 +147,9 @@ func (r *Reader) ListTopics(ctx context.Context) ([]topics.Topic, error) {
 }
 
 // Explain implements admin.Inspector.
-func (r *Reader) Explain(ctx context.Context, name string, s verdicts.Span) (verdicts.Explained, error) {
+func (r *Reader) Explain(ctx context.Context, name string, s explain.Span) (explain.Explained, error) {
 	sources := func(ctx context.Context, now time.Time) waits.Sources { return explain.WaitSourcesOf(ctx, r, now) }
-	explainer := verdicts.Explainer{Runs: r.runs(), Jobs: r, Waits: sources}
+	explainer := explain.Explainer{Runs: r.runs(), Jobs: r, Waits: sources}
 	return explainer.Explain(ctx, name, s)
 }
 

@@ -12,12 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin/direct"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/admin/states"
-	"github.com/belfry-cron/belfry/internal/admin/verdicts"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -208,7 +208,7 @@ func TestRunsAreChosenByStateAndNumber(t *testing.T) {
 
 func TestAJobThatIsGoneIsExplainedByItsEvents(t *testing.T) {
 	w := newReadWorld(t)
-	span := verdicts.Span{From: w.due, To: w.due}
+	span := explain.Span{From: w.due, To: w.due}
 	var none *jobs.NotFoundError
 	_, err := direct.NewReader(w.Topics).Explain(t.Context(), "backup", span)
 	require.ErrorAs(t, err, &none)
@@ -219,7 +219,7 @@ func TestAJobThatIsGoneIsExplainedByItsEvents(t *testing.T) {
 	require.NoError(t, err)
 	all := e.Verdicts
 	require.Len(t, all, 1)
-	require.Equal(t, verdicts.Fate(run.StateSucceeded), all[0].Fate)
+	require.Equal(t, explain.Fate(run.StateSucceeded), all[0].Fate)
 }
 
 func TestMembersAreThoseThatSendHeartbeats(t *testing.T) {

@@ -18,7 +18,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/states"
 	"github.com/belfry-cron/belfry/internal/admin/timers"
 	"github.com/belfry-cron/belfry/internal/admin/tokens"
-	"github.com/belfry-cron/belfry/internal/admin/webhooks"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -41,7 +40,7 @@ type WriterOptions struct {
 	// RanBy and HiddenSkip are as in runs.Finder.
 	RanBy      func(ctx context.Context, id run.ID) (ledger.Run, *job.Job, error)
 	HiddenSkip func(ctx context.Context, s *ledger.Skip) bool
-	// Letters is as in webhooks.NewWriter.
+	// Letters is as in newWebhookWriter.
 	Letters func(context.Context, dead.Filter) (dead.Page, error)
 }
 
@@ -53,7 +52,7 @@ type Writers struct {
 	memory   *requests.Memory
 	edits    edits.Options
 	turns    edits.Turns
-	webhooks *webhooks.Writer
+	webhooks *WebhookWriter
 }
 
 // NewWriters returns the writers of an installation. It does not connect to Kafka.
@@ -67,7 +66,7 @@ func NewWriters(o WriterOptions) *Writers {
 	}
 	return &Writers{
 		author: author, sources: sources, memory: requests.NewMemory(), edits: o.Edits,
-		webhooks: webhooks.NewWriter(author, timers.NewWriter(author, sources.Jobs, sources.Shards), o.Letters),
+		webhooks: newWebhookWriter(author, timers.NewWriter(author, sources.Jobs, sources.Shards), o.Letters),
 	}
 }
 
@@ -110,7 +109,7 @@ func (w *Writers) Editor(who access.Principal) *edits.Editor {
 }
 
 // Webhooks returns the writer for the deliveries of webhooks.
-func (w *Writers) Webhooks() *webhooks.Writer { return w.webhooks }
+func (w *Writers) Webhooks() *WebhookWriter { return w.webhooks }
 
 // TimerWarning says what an edit of a job would do to its pending timers, or returns "".
 func (w *Writers) TimerWarning(ctx context.Context, before, after job.Job) string {

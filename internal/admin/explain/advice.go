@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/advice"
@@ -46,7 +45,7 @@ type adviceFacts struct {
 
 // gather reads what Advice must know so that the commands which it suggests are not refused: the definitions of the jobs,
 // and whether somebody has already repeated the held run or its cause. cause is the run of the last blocker, or nil.
-func (c *Chain) gather(ctx context.Context, from admin.Reader, held, cause *ledger.Run) (err error) {
+func (c *Chain) gather(ctx context.Context, from Source, held, cause *ledger.Run) (err error) {
 	f, last := &c.facts, &c.Blockers[len(c.Blockers)-1]
 	f.requested = held.Trigger == run.TriggerManual
 	if held.Ended() {
@@ -85,7 +84,7 @@ func (c *Chain) gather(ctx context.Context, from admin.Reader, held, cause *ledg
 
 // hostsGone reports whether r has only failed on hosts that its job no longer has. A requeue
 // could then run nowhere, so the advice is to mark the run as succeeded.
-func hostsGone(ctx context.Context, from admin.Reader, r *ledger.Run) (bool, error) {
+func hostsGone(ctx context.Context, from Source, r *ledger.Run) (bool, error) {
 	results := r.HostResults
 	if results == nil || results.Failed.Count == 0 || results.Succeeded+len(results.Failed.Names) < results.Total() {
 		return false, nil
@@ -95,7 +94,7 @@ func hostsGone(ctx context.Context, from admin.Reader, r *ledger.Run) (bool, err
 		return false, nil
 	}
 	hosts := j.Job.Hosts
-	if inspector, ok := from.(admin.Inspector); ok && err == nil && len(hosts) == 0 {
+	if inspector, ok := from.(stateReader); ok && err == nil && len(hosts) == 0 {
 		var states jobs.JobStates
 		states, err = inspector.JobStates(ctx, jobs.Filter{Names: []string{r.Job}})
 		if len(states.Jobs) > 0 {
@@ -107,7 +106,7 @@ func hostsGone(ctx context.Context, from admin.Reader, r *ledger.Run) (bool, err
 
 // includeOwnPast widens the period that the advice backfills, if the cause has no known result and its job has
 // depends_on_past. The period then begins after the last success, because the due times in between would block the backfill.
-func (c *Chain) includeOwnPast(ctx context.Context, from admin.Reader, statuses []jobs.JobStatus) error {
+func (c *Chain) includeOwnPast(ctx context.Context, from Source, statuses []jobs.JobStatus) error {
 	f, last := &c.facts, &c.Blockers[len(c.Blockers)-1]
 	i := slices.IndexFunc(statuses, func(j jobs.JobStatus) bool { return j.Job.Job.Name == last.Job && j.Job.Job.DependsOnPast })
 	if i < 0 || last.Result != run.ResultUnknown {
@@ -196,7 +195,7 @@ func dueTimesAmong(j *jobs.JobStatus, jobs *job.Graph) (times past.DueTimes) {
 // repeatOf looks for another run of a job's due time, so that the advice does not suggest repeating it twice.
 // It returns an unfinished one, or else the latest success with its outputs, or nil. A success only counts if it came after
 // the given time: a failed recomputation is not made up for by the run whose result it was meant to replace.
-func repeatOf(ctx context.Context, from admin.Reader, name string, due, after time.Time) (found *Repeat, outputs map[string]string, err error) {
+func repeatOf(ctx context.Context, from Source, name string, due, after time.Time) (found *Repeat, outputs map[string]string, err error) {
 	list, err := from.Runs(ctx, runs.Filter{Job: name, Since: due})
 	for i := range list.Runs {
 		switch r := &list.Runs[i]; {

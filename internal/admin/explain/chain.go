@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -65,7 +64,7 @@ type Blocker struct {
 // FollowChain finds out why r waits for a dependency, or was skipped because of one. It follows the needs
 // from job to job up to the root cause, as far as the reader shows them. The chain has no Blockers if no
 // need holds r up. The planner checks the advice, unless it is nil.
-func FollowChain(ctx context.Context, from admin.Reader, planner Planner, r *ledger.Run) (Chain, error) {
+func FollowChain(ctx context.Context, from Source, planner Planner, r *ledger.Run) (Chain, error) {
 	c := Chain{Job: r.Job, Run: r.ID, Due: r.Due, Blockers: []Blocker{}}
 	if r.AwaitsNeeds() {
 		c.Until = r.NeedsUntil
@@ -82,7 +81,7 @@ func FollowChain(ctx context.Context, from admin.Reader, planner Planner, r *led
 
 // follow walks from r to the upstream run that holds it up, and on from there, and adds each to c.Blockers. It
 // stops at a cycle or at MaxBlockers, and returns the last run that it has found, or nil.
-func (c *Chain) follow(ctx context.Context, from admin.Reader, r *ledger.Run) (*ledger.Run, error) {
+func (c *Chain) follow(ctx context.Context, from Source, r *ledger.Run) (*ledger.Run, error) {
 	path := []string{r.Job}
 	for r != nil && r.StoppedByNeeds() {
 		if c.Cut = len(c.Blockers) == MaxBlockers; c.Cut {
@@ -139,7 +138,7 @@ func (c *Chain) dependant(i int) (string, time.Time) {
 
 // unmetNeeds returns the dependencies that hold r up. The run's events can be out of date while it waits, so this
 // leaves out the needs that an edit has removed, and adds those whose jobs have not answered yet.
-func unmetNeeds(ctx context.Context, from admin.Reader, r *ledger.Run) ([]run.NeedStatus, error) {
+func unmetNeeds(ctx context.Context, from Source, r *ledger.Run) ([]run.NeedStatus, error) {
 	unmet := r.Unmet()
 	if variable, ok := strings.CutPrefix(r.Reason, run.ReasonMissingOutput+": "); ok { // that need was met
 		return slices.DeleteFunc(slices.Clone(r.Needs), func(s run.NeedStatus) bool { return !strings.HasPrefix(variable, job.InputVariable(s.Job, "")) }), nil
@@ -198,7 +197,7 @@ func blockerOf(r *ledger.Run, unmet []run.NeedStatus) Blocker {
 
 // describe looks up the upstream run that b names, and fills in its state and why it has
 // ended. It returns that run, or nil if the reader does not have it.
-func (b *Blocker) describe(ctx context.Context, from admin.Reader) (*ledger.Run, error) {
+func (b *Blocker) describe(ctx context.Context, from Source) (*ledger.Run, error) {
 	if b.Run == "" {
 		return nil, nil
 	}

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
@@ -21,7 +20,7 @@ import (
 
 // FindWaits returns what each of the runs waits for, such as a slot or a lock, for lists. It only asks the
 // reader for workers and other runs if one of them is overdue or has started.
-func FindWaits(ctx context.Context, from admin.Reader, runs []ledger.Run, now time.Time) (waits.ByRun, error) {
+func FindWaits(ctx context.Context, from Source, runs []ledger.Run, now time.Time) (waits.ByRun, error) {
 	var failed error
 	s, found := WaitSourcesOf(ctx, from, now).Situation(now, &failed), waits.ByRun{}
 	for i := range runs {
@@ -37,7 +36,7 @@ const singleJobs = 20
 
 // WaitSourcesOf returns the functions with which package waits asks a reader for workers, locks,
 // running runs and definitions. After 20 single definitions it reads all at once.
-func WaitSourcesOf(ctx context.Context, from admin.Reader, now time.Time) waits.Sources {
+func WaitSourcesOf(ctx context.Context, from Source, now time.Time) waits.Sources {
 	asked := 0
 	allJobs := sync.OnceValues(func() ([]jobs.JobStatus, error) { return from.Jobs(ctx, jobs.Filter{}) })
 	return waits.Sources{
@@ -64,7 +63,7 @@ func WaitSourcesOf(ctx context.Context, from admin.Reader, now time.Time) waits.
 
 // readLocks returns the locks that are held. It takes them from the status unless the reader can
 // read only them. From Kafka, a status may take the events of a whole day.
-func readLocks(ctx context.Context, from admin.Reader) ([]states.Lock, error) {
+func readLocks(ctx context.Context, from Source) ([]states.Lock, error) {
 	direct, ok := from.(interface {
 		Locks(ctx context.Context) ([]states.Lock, error)
 	})

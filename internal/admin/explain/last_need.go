@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -32,7 +31,7 @@ type LastNeed struct {
 // LastNeeds says why a run that has waited for its needs has started late. It returns the need that was met last, then
 // the one which that had waited for last, and so on. The list is empty if all were met in time, or if the reader does
 // not have their runs. clock writes the times, and span the durations.
-func LastNeeds(ctx context.Context, from admin.Reader, r *ledger.Run, clock func(time.Time) string, span func(time.Duration) string) (all []LastNeed, err error) {
+func LastNeeds(ctx context.Context, from Source, r *ledger.Run, clock func(time.Time) string, span func(time.Duration) string) (all []LastNeed, err error) {
 	for len(all) < MaxBlockers {
 		last, tries, err := lastNeedOf(ctx, from, r)
 		if last == nil || err != nil {
@@ -49,7 +48,7 @@ func LastNeeds(ctx context.Context, from admin.Reader, r *ledger.Run, clock func
 
 // lastNeedOf returns the upstream run whose result r has got last, or nil, and all runs of that job and due time. The
 // ledger does not record when a need was met, so this takes the last result that came before r was scheduled.
-func lastNeedOf(ctx context.Context, from admin.Reader, r *ledger.Run) (last *ledger.Run, tries []ledger.Run, err error) {
+func lastNeedOf(ctx context.Context, from Source, r *ledger.Run) (last *ledger.Run, tries []ledger.Run, err error) {
 	if r.EnqueuedAt.Sub(r.Due) < minDelay {
 		return nil, nil, nil
 	}
@@ -83,7 +82,7 @@ func lastNeedOf(ctx context.Context, from admin.Reader, r *ledger.Run) (last *le
 
 // runsForNeed returns the runs that can have met a need of r since it began to wait. The need only names its newest due
 // time, but with match: all, the one that was repaired last may be an earlier one.
-func runsForNeed(ctx context.Context, from admin.Reader, r *ledger.Run, need *run.NeedStatus, began time.Time) ([]ledger.Run, error) {
+func runsForNeed(ctx context.Context, from Source, r *ledger.Run, need *run.NeedStatus, began time.Time) ([]ledger.Run, error) {
 	newest := need.Due
 	if newest.IsZero() {
 		newest = r.Due

@@ -5,8 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/belfry-cron/belfry/internal/admin/change"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
@@ -36,7 +35,7 @@ func RemoveFromJobs(ctx context.Context, author *change.Author, host string) (na
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		if j := all[name].Job; author.Who.Scope.Covers(j.Cluster, j.Labels) {
 			names, requests = append(names, name), append(requests, change.Request{Action: audit.JobRemoveHost, Record: &run.Request{
-				Type: run.RequestRemoveHost, ID: uuid.NewString(), Job: name, Hosts: []string{host}, At: author.Instant(), By: author.Who.Name,
+				Type: run.RequestRemoveHost, ID: uuid.NewV4().String(), Job: name, Hosts: []string{host}, At: author.Instant(), By: author.Who.Name,
 			}})
 		}
 	}

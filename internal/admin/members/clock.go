@@ -3,8 +3,7 @@ package members
 import (
 	"context"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/belfry-cron/belfry/internal/admin/change"
 	"github.com/belfry-cron/belfry/internal/core/access"
@@ -45,7 +44,7 @@ func (w *Writer) AcceptClock(ctx context.Context) (accepted AcceptedClock, err e
 		}
 		for _, shard := range w.shardsToTell(m.Shards) {
 			request := run.Request{
-				Type: run.RequestAcceptClock, ID: uuid.NewString(), Job: topic.KeyOfShard(shard, w.author.Topics.Shards), At: w.author.Instant(), By: w.author.Who.Name, Due: m.At.UTC(),
+				Type: run.RequestAcceptClock, ID: uuid.NewV4().String(), Job: topic.KeyOfShard(shard, w.author.Topics.Shards), At: w.author.Instant(), By: w.author.Who.Name, Due: m.At.UTC(),
 			}
 			requests = append(requests, change.Request{Record: &request})
 		}

@@ -3,8 +3,7 @@ package members
 import (
 	"context"
 	"fmt"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/belfry-cron/belfry/internal/admin/change"
 	"github.com/belfry-cron/belfry/internal/core/access"
@@ -88,7 +87,7 @@ func (w *Writer) findWorker(ctx context.Context, name string) (roster member.Ros
 func (w *Writer) sendDrain(ctx context.Context, action audit.Action, worker, cluster string) error {
 	q := change.Request{Action: action, Fields: map[string]any{"name": worker, "cluster": cluster}}
 	q.Record = &run.Request{
-		Type: run.RequestDrain, ID: uuid.NewString(), Job: run.WorkerKey(worker), At: w.author.Instant(), By: w.author.Who.Name,
+		Type: run.RequestDrain, ID: uuid.NewV4().String(), Job: run.WorkerKey(worker), At: w.author.Instant(), By: w.author.Who.Name,
 		Cluster: cluster, Undo: action == audit.WorkerUndrain,
 	}
 	return w.author.WriteRequests(ctx, q)

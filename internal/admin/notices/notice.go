@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -26,7 +26,7 @@ type Notice struct {
 
 // Join turns the records on a page of the notices topic into notices, oldest first. Each notice has a record of its own
 // and one for each finished delivery, which Join puts together. It leaves out unreadable records.
-func Join(entries []entries.Entry) []Notice {
+func Join(entries []auditlog.Entry) []Notice {
 	all := []Notice{}
 	listed := map[string]bool{}                   // two servers can write the same notice about a host
 	settled := map[string]map[string]run.Notice{} // by notice and target
@@ -50,7 +50,7 @@ func Join(entries []entries.Entry) []Notice {
 // WhyNotInTime says which deadline for a success a job has missed. It prefers the text of the job's notice about
 // that, which also has the cause. words writes a notice as text, and missed may be nil.
 func WhyNotInTime(ctx context.Context, from Reader, name string, missed *jobstate.Deadline, now time.Time, words func(*run.Notice) string) (string, error) {
-	page, err := from.Notices(ctx, entries.Filter{Job: name, Page: paging.Page{Limit: 100}})
+	page, err := from.Notices(ctx, auditlog.Filter{Job: name, Page: paging.Page{Limit: 100}})
 	if err != nil {
 		return "", fmt.Errorf("reading the notices of %s: %w", name, err)
 	}

@@ -4,15 +4,14 @@ import (
 	"context"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/deletions"
-	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 // hideInNotices removes from the records of notices, in place, what they quote of output that a user has deleted.
-func hideInNotices(ctx context.Context, t *scan.Topics, entries []entries.Entry) error {
+func hideInNotices(ctx context.Context, t *scan.Topics, entries []auditlog.Entry) error {
 	var due []time.Time
 	for i := range entries {
 		var n run.Notice
@@ -20,7 +19,7 @@ func hideInNotices(ctx context.Context, t *scan.Topics, entries []entries.Entry)
 			due = append(due, n.Due)
 		}
 	}
-	deleted, err := deletions.ReadFor(ctx, t, due)
+	deleted, err := auditlog.ReadDeletionsFor(ctx, t, due)
 	for i := range entries {
 		entries[i].Record, _ = deleted.Notice(entries[i].Record)
 	}
@@ -29,13 +28,13 @@ func hideInNotices(ctx context.Context, t *scan.Topics, entries []entries.Entry)
 
 // Read returns a page of the records about notices from Kafka, newest first, without what
 // they quote of deleted output. Join turns them into notices.
-func Read(ctx context.Context, t *scan.Topics, f entries.Filter) (entries.Page, error) {
-	page, err := entries.Read(ctx, t, t.Names.Notices(), &f)
+func Read(ctx context.Context, t *scan.Topics, f auditlog.Filter) (auditlog.Page, error) {
+	page, err := auditlog.ReadTopic(ctx, t, t.Names.Notices(), &f)
 	if err == nil {
 		err = hideInNotices(ctx, t, page.Entries)
 	}
 	if err != nil {
-		return entries.Page{}, err
+		return auditlog.Page{}, err
 	}
 	return page, nil
 }

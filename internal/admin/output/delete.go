@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/change"
-	"github.com/belfry-cron/belfry/internal/admin/deletions"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/audit"
@@ -30,7 +30,7 @@ func NewWriter(author *change.Author, jobFinder *jobs.Finder, runFinder *runs.Fi
 }
 
 // DeleteOutput hides the output of an ended run, and all excerpts of it, from every reader. Kafka cannot remove single
-// records, so it only writes an audit record, which package deletions applies. The result says what remains.
+// records, so it only writes an audit record, which package auditlog applies. The result says what remains.
 func (w *Writer) DeleteOutput(ctx context.Context, ref runs.Ref) (Deleted, error) {
 	r, err := w.deletableRun(ctx, ref)
 	if err != nil {
@@ -39,7 +39,7 @@ func (w *Writer) DeleteOutput(ctx context.Context, ref runs.Ref) (Deleted, error
 	if w.author.HasMoved(ctx) {
 		return Deleted{}, change.ErrMoved
 	}
-	scope, err := topic.Marshal(deletions.ScopeOf(&r))
+	scope, err := topic.Marshal(auditlog.DeletionScopeOf(&r))
 	if err != nil {
 		return Deleted{}, fmt.Errorf("encoding the deletion: %w", err)
 	}

@@ -1,5 +1,5 @@
 // Package output reads, follows and deletes what the commands of runs have printed.
 //
 // Output is in a topic of each cluster, in chunks. If Kafka has deleted the first ones, a history may still have them.
-// Deleting only hides the output (package deletions).
+// Deleting only hides the output (package auditlog).
 package output

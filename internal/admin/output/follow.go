@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -16,7 +16,7 @@ import (
 // output is there. Attempt 0 means all attempts. It calls each from one goroutine at a time, and never after it has
 // returned.
 func Follow(ctx context.Context, source *runs.Source, f runs.Ref, attempt int, each func(run.Output) error) (ledger.Run, error) {
-	deleted, err := deletions.Read(ctx, source.Topics, f.Due)
+	deleted, err := auditlog.ReadDeletions(ctx, source.Topics, f.Due)
 	if err != nil {
 		return ledger.Run{}, err
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -50,7 +50,7 @@ type LogEnd struct {
 // Add is called with each chunk of an output, in order.
 func (e *LogEnd) Add(o *run.Output) {
 	e.first = cmp.Or(e.first, o.Attempt)
-	e.deleted = e.deleted || deletions.IsPlaceholder(o)
+	e.deleted = e.deleted || auditlog.IsPlaceholder(o)
 	if o.Last && !slices.Contains(e.closed, o.Attempt) {
 		e.closed = append(e.closed, o.Attempt)
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -38,6 +38,6 @@ func TestLogEnd(t *testing.T) {
 	lost.Add(&run.Output{Attempt: 1})
 	lost.Add(&run.Output{Attempt: 2, Last: true})
 	require.Contains(t, lost.Missing(r, 0), "attempt 1 may be incomplete")
-	deleted.Add(new(deletions.Deletion{By: "ann", At: now}.Placeholder("", 0)))
+	deleted.Add(new(auditlog.Deletion{By: "ann", At: now}.Placeholder("", 0)))
 	require.Empty(t, deleted.Missing(r, 0))
 }

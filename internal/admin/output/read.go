@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -34,7 +34,7 @@ func Read(ctx context.Context, source *runs.Source, f runs.Ref, attempt int, eac
 		return err
 	}
 	defer release()
-	deleted, err := deletions.Read(ctx, source.Topics, f.Due)
+	deleted, err := auditlog.ReadDeletions(ctx, source.Topics, f.Due)
 	if err != nil {
 		return err
 	}

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin/recalls"
@@ -31,7 +31,7 @@ func (s *Sender) CancelBacklog(ctx context.Context, name string, pending *recall
 	if err != nil {
 		return Receipt{}, err
 	}
-	sent := Receipt{Job: name, Request: uuid.NewString(), Stopped: len(backlog.Runs)}
+	sent := Receipt{Job: name, Request: uuid.NewV4().String(), Stopped: len(backlog.Runs)}
 	if backlog.DueTimers > 0 {
 		sent.Warnings = []string{fmt.Sprintf(`%[2]s also has timers that are already due (%[1]d), and will still fire. To cancel them too, use "belfry cancel --job %[2]s --timers"`, backlog.DueTimers, name)}
 	}

@@ -5,8 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/belfry-cron/belfry/internal/admin/change"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
@@ -35,7 +34,7 @@ func (p *Preparer) Complete(ctx context.Context, q *Draft) (j job.Job, sent Rece
 		return j, sent, err
 	}
 	r := &q.Request
-	r.ID, r.At, r.By = cmp.Or(r.ID, uuid.NewString()), p.author.Instant(), p.author.Who.Name
+	r.ID, r.At, r.By = cmp.Or(r.ID, uuid.NewV4().String()), p.author.Instant(), p.author.Who.Name
 	if q.Key != "" {
 		r.ID = KeyedID(p.author.Who.Name, r, q.Key)
 	}

@@ -3,7 +3,7 @@ package routes
 import "net/http"
 
 // Code names the kind of error in a problem document, so that programs need not read its text. Released codes
-// never change. Servers of release 0.11 send none.
+// never change.
 type Code string
 
 // The codes of errors that have a cause of their own. docs/reference/api.md explains them.

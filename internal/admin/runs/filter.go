@@ -17,13 +17,7 @@ type Filter struct {
 	States []run.State // see ParseStates
 	Since  time.Time   // with an event at this time or later; see AllOf
 	Limit  int         // maximum number, the newest ones
-	// Host selects the children on that host, or is AllHosts. Without it, children are left out.
-	Host string
-
-	Cluster, TimerKey  string
-	Trigger            run.Trigger
-	Worker             string // of the last attempt
-	ExitCode           *int   // of the last attempt
+	Conditions
 	DueFrom, DueBefore time.Time
 
 	// Brief leaves out the Tail of successful attempts, which a server has to read from Kafka.
@@ -53,26 +47,13 @@ func (f *Filter) WantsState(s run.State) bool {
 	return len(f.States) == 0 || slices.Contains(f.States, s)
 }
 
-// Matches reports whether a run has the state, host, cluster, timer, trigger, worker and exit code that the
-// filter asks for. Selection checks its job and its time. A new filter only needs a case here: every reader
-// asks Matches, and uses its indexes merely to ask about fewer runs.
+// Matches reports whether a run has one of the filter's states, and meets its Conditions. Selection checks its job and
+// its time. Every reader asks Matches, and uses its indexes merely to ask about fewer runs.
 func (f *Filter) Matches(r *ledger.Run) bool {
-	last, _ := r.Last()
-	exited := last.Outcome != nil && last.Outcome.Status == ""
 	byAttempt := SelectedByAttempt(f.States, r)
-	hostImplied := f.Host == "" && byAttempt
-	anyHost := f.Host == AllHosts || hostImplied
-	switch {
-	case !f.WantsState(r.State) && !byAttempt:
-	case !anyHost && r.Host != f.Host:
-	case f.Cluster != "" && r.Cluster != f.Cluster:
-	case f.TimerKey != "" && r.TimerKey != f.TimerKey:
-	case f.Trigger != "" && r.Trigger != f.Trigger:
-	case f.Worker != "" && last.Worker != f.Worker:
-	case f.ExitCode != nil && !exited:
-	case f.ExitCode != nil && last.Outcome.ExitCode != *f.ExitCode:
-	default:
-		return true
+	if !f.WantsState(r.State) && !byAttempt {
+		return false
 	}
-	return false
+	hostImplied := f.Host == "" && byAttempt
+	return f.matches(r, f.Host == AllHosts || hostImplied)
 }

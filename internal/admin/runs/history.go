@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -82,7 +82,7 @@ func AddKeptRuns(ctx context.Context, t *scan.Topics, l *ledger.Ledger, kept []l
 		inKafka, found := l.Run(r.ID)
 		return found && !lacksEvents(&inKafka, &r)
 	})
-	if err := deletions.HideInRuns(ctx, t, kept); err != nil {
+	if err := auditlog.HideInRuns(ctx, t, kept); err != nil {
 		return err
 	}
 	for i := range kept {

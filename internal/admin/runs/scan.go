@@ -304,7 +304,7 @@ func (s *runScan) mayWant(p *pendingRun, fence int64) bool {
 	}
 	f := s.f
 	succeeded := fence != 0 && p.successFence == fence
-	wantsOtherCode := f.ExitCode != nil && *f.ExitCode != 0
+	wantsOtherCode := f.ExitCode.Int() != 0
 	wantsSuccess := f.WantsState(run.StateSucceeded) && !wantsOtherCode
 	if succeeded && !wantsSuccess {
 		return false

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/admin/states"
 	"github.com/belfry-cron/belfry/internal/core/health"
@@ -41,7 +41,7 @@ func (s *Source) Runs(ctx context.Context, f Filter) (List, error) {
 	if err != nil {
 		return List{}, fmt.Errorf("reading the ledger: %w", err)
 	}
-	if err := deletions.HideInRuns(ctx, s.Topics, list.Runs); err != nil {
+	if err := auditlog.HideInRuns(ctx, s.Topics, list.Runs); err != nil {
 		return List{}, err
 	}
 	return s.completeList(ctx, list, f)
@@ -58,7 +58,7 @@ func Fold(ctx context.Context, t *scan.Topics, l *ledger.Ledger, jobName string,
 	if err != nil {
 		return err
 	}
-	return deletions.HideInLedger(ctx, t, l)
+	return auditlog.HideInLedger(ctx, t, l)
 }
 
 // RunOf returns a run whose ID, job and due time are known, or a *NotFoundError. It only

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -53,7 +53,7 @@ func AddTails(ctx context.Context, t *scan.Topics, runs []ledger.Run) error {
 			return fmt.Errorf("reading the end of the output of successful runs: %w", err)
 		}
 	}
-	return deletions.HideInRuns(ctx, t, runs)
+	return auditlog.HideInRuns(ctx, t, runs)
 }
 
 // tailsMissingIn returns the outcomes of the successful attempts that have written output,

@@ -182,7 +182,7 @@ func countWarnings(s *Status) {
 	}
 }
 
-// addNotes adds to a status what expires soon, which jobs are held, and the most common error
+// addNotes adds to a status what expires soon, which jobs are held, which members are too old, and the most common error
 // of retries. Of these, only a forgotten hold changes the level.
 func addNotes(v *Survey, s *Status) {
 	if v.Ends != nil {
@@ -190,6 +190,7 @@ func addNotes(v *Survey, s *Status) {
 		s.Counts.Ended = v.Ends.JobsEnded()
 	}
 	s.Held, s.Counts.Held, s.Counts.Forgotten = v.Held.Groups(), v.Held.Jobs, v.Held.Forgotten
+	s.TooOld = v.Facts.TooOld()
 	s.RetryError = runs.CommonRetryError(v.Retries, v.Facts.Now)
 }
 

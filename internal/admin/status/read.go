@@ -14,7 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/admin/notices"
 	"github.com/belfry-cron/belfry/internal/admin/scan"
-	"github.com/belfry-cron/belfry/internal/admin/standby"
+	"github.com/belfry-cron/belfry/internal/admin/topics"
 	"github.com/belfry-cron/belfry/internal/core/expiry"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
@@ -52,8 +52,8 @@ func Read(ctx context.Context, t *scan.Topics, from Reader) (Status, error) {
 	if v.Kafka, err = blockers(ctx, t); err != nil {
 		return Status{}, err
 	}
-	v.Facts.Delivery, _ = notices.Delivery(ctx, t) // a group without a coordinator must not hide the jobs; doctor reports it
-	v.Facts.Standby, _ = standby.Read(ctx, t)      // without it, the passive mark is still reported
+	v.Facts.Delivery, _ = notices.Delivery(ctx, t)  // a group without a coordinator must not hide the jobs; doctor reports it
+	v.Facts.Standby, _ = topics.ReadStandby(ctx, t) // without it, the passive mark is still reported
 	v.Counts.Unserved = counter.unserved(&v.Facts.Members)
 	v.Ends, v.Access, v.Counts.Retrying = ends, ReadAccessEnds(ctx, t), retrying.count
 	v.Retries, _ = retriesOf(ctx, t, retrying.first) // without their errors, the jobs are still counted

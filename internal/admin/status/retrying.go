@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/admin/scan"
@@ -80,7 +80,7 @@ func retriesOf(ctx context.Context, t *scan.Topics, jobs []retryingJob) ([]ledge
 	for _, e := range waiting {
 		l.Fold(e)
 	}
-	if err := deletions.HideInLedger(ctx, t, l); err != nil {
+	if err := auditlog.HideInLedger(ctx, t, l); err != nil {
 		return nil, err
 	}
 	return l.Runs(), nil

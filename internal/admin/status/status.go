@@ -38,6 +38,7 @@ type Status struct {
 	Held       []HeldJobs       `json:"held,omitempty" doc:"The holds of jobs, the forgotten ones first."`
 	Expiring   Expiring         `json:"expiring,omitzero" required:"false" doc:"What expires soon or has expired, and then stops work."`
 	RetryError *runs.RetryError `json:"retry_error,omitzero" required:"false" doc:"The most common error of the jobs that wait for a retry."`
+	TooOld     string           `json:"too_old,omitempty" doc:"A warning about schedulers and workers that are too old to run beside this release. It does not change the level."`
 
 	// Actions are those that the remedies of Problems advise.
 	Actions advice.Index `json:"-"`

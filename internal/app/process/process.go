@@ -12,6 +12,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin/hosts"
 	"github.com/belfry-cron/belfry/internal/admin/scan"
+	"github.com/belfry-cron/belfry/internal/app/exporter"
 	"github.com/belfry-cron/belfry/internal/app/httpserver"
 	"github.com/belfry-cron/belfry/internal/app/jobsource"
 	"github.com/belfry-cron/belfry/internal/app/lifecycle"
@@ -21,7 +22,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker/disk"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
-	"github.com/belfry-cron/belfry/internal/telemetry/exporter"
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 )
 

@@ -20,9 +20,10 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/edits"
 	"github.com/belfry-cron/belfry/internal/admin/notices"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
-	"github.com/belfry-cron/belfry/internal/admin/standby"
 	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/admin/timers"
+	"github.com/belfry-cron/belfry/internal/admin/topics"
+	"github.com/belfry-cron/belfry/internal/app/exporter"
 	"github.com/belfry-cron/belfry/internal/app/lifecycle"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -31,7 +32,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/ingest"
 	"github.com/belfry-cron/belfry/internal/server/web"
-	"github.com/belfry-cron/belfry/internal/telemetry/exporter"
 )
 
 // historyTimeout is how long requests wait for the history to open. A migration may take longer.
@@ -100,7 +100,7 @@ func (s *Server) openHistory(ctx context.Context, own *lifecycle.Group) error {
 	db, err := history.Open(ctx, history.Options{
 		Path: filepath.Join(s.options.Data, history.FileName), Names: p.Names, Shards: p.Topics.Shards, Log: p.Log,
 		KeepFor: p.Options.HistoryRetention, KafkaProblems: status.KafkaProblems(p.Topics, p.Log), Delivery: notices.CachedDelivery(p.Topics, p.Log),
-		Standby: standby.Cached(p.Topics, p.Log), AccessEnds: status.CachedAccessEnds(p.Topics),
+		Standby: topics.CachedStandby(p.Topics, p.Log), AccessEnds: status.CachedAccessEnds(p.Topics),
 	})
 	if err != nil {
 		return err

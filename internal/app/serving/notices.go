@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/direct"
 	"github.com/belfry-cron/belfry/internal/app/lifecycle"
 	"github.com/belfry-cron/belfry/internal/app/process"
@@ -59,8 +59,8 @@ func (t *noticeTargets) deliver(ctx context.Context, p *process.Process, url, da
 	if settings := t.settings.Load(); settings != nil {
 		service = notify.New(notify.Options{
 			Name: p.Name, URL: url, Data: data, Kafka: p.Kafka, Names: p.Names, Settings: *settings, Registry: p.Registry, Log: p.Log,
-			Output: direct.NewReader(p.Topics).Output, Deletions: func(ctx context.Context, due time.Time) (deletions.Set, error) {
-				return deletions.Read(ctx, p.Topics, due)
+			Output: direct.NewReader(p.Topics).Output, Deletions: func(ctx context.Context, due time.Time) (auditlog.Deletions, error) {
+				return auditlog.ReadDeletions(ctx, p.Topics, due)
 			},
 		})
 		t.service.Store(service)

@@ -7,7 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/standby"
+	"github.com/belfry-cron/belfry/internal/admin/topics"
+	"github.com/belfry-cron/belfry/internal/app/exporter"
 	"github.com/belfry-cron/belfry/internal/app/httpserver"
 	"github.com/belfry-cron/belfry/internal/app/lifecycle"
 	"github.com/belfry-cron/belfry/internal/app/process"
@@ -18,7 +19,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/server/basepath"
 	"github.com/belfry-cron/belfry/internal/server/hook"
 	"github.com/belfry-cron/belfry/internal/server/notify"
-	"github.com/belfry-cron/belfry/internal/telemetry/exporter"
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 )
 
@@ -142,7 +142,7 @@ func (s *Server) startAuthenticator(ctx context.Context) (err error) {
 // refuse changes, because no scheduler would see them.
 func (s *Server) movedCheck() func(context.Context) bool {
 	if !s.options.FolderMoved {
-		return standby.CachedMoved(s.p.Topics)
+		return topics.CachedMoved(s.p.Topics)
 	}
 	return func(ctx context.Context) bool {
 		passive, _ := s.p.Admin.Passive(ctx)

@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/app/exporter"
 	"github.com/belfry-cron/belfry/internal/app/lifecycle"
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/telemetry/exporter"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 

@@ -19,7 +19,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/admin/scan"
-	"github.com/belfry-cron/belfry/internal/admin/standby"
+	"github.com/belfry-cron/belfry/internal/admin/topics"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/text/textfile"
@@ -71,7 +71,7 @@ func kafkaBackend(s *Session, t *scan.Topics, local *lazyHistory) *admin.Backend
 	}
 	writers := direct.NewWriters(direct.WriterOptions{
 		Topics: t, Job: b.listedJob, History: b.History,
-		Changes: change.Options{OnStall: stalled, OnPassive: s.Warn, Moved: standby.CachedFolderMoved(t)},
+		Changes: change.Options{OnStall: stalled, OnPassive: s.Warn, Moved: topics.CachedFolderMoved(t)},
 		Edits:   edits.Options{OnProgress: writing},
 	})
 	return &admin.Backend{Reader: b, Writer: writers.As(LocalPrincipal()), Close: b.close}
@@ -139,7 +139,7 @@ func (b *kafkaReader) listedJob(ctx context.Context, name string) (topic.Job, er
 // WaitingSchedulers returns the schedulers that wait on a passive Kafka, if the backend can tell.
 func WaitingSchedulers(ctx context.Context, from *admin.Backend) (names []string) {
 	if own, ok := from.Reader.(*kafkaReader); ok {
-		names, _ = standby.WaitingSchedulers(ctx, own.Topics) // they are only a hint
+		names, _ = topics.WaitingSchedulers(ctx, own.Topics) // they are only a hint
 	}
 	return names
 }

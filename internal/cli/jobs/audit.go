@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
@@ -50,7 +50,7 @@ func (c *AuditCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	f := entries.Filter{Job: c.Job, By: c.By, Since: c.Since.Before(time.Now()), Page: paging.Page{Limit: c.Limit}}
+	f := auditlog.Filter{Job: c.Job, By: c.By, Since: c.Since.Before(time.Now()), Page: paging.Page{Limit: c.Limit}}
 	if jobs.IsPattern(c.Job) {
 		f.Job, f.Limit = "", 0
 	}
@@ -58,7 +58,7 @@ func (c *AuditCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return err
 	}
-	all := slices.DeleteFunc(page.Entries, func(e entries.Entry) bool { return c.Job != "" && (e.Job == "" || !jobs.MatchName(c.Job, e.Job)) })
+	all := slices.DeleteFunc(page.Entries, func(e auditlog.Entry) bool { return c.Job != "" && (e.Job == "" || !jobs.MatchName(c.Job, e.Job)) })
 	cut := page.Next != ""
 	if c.Limit > 0 && len(all) > c.Limit {
 		all, cut = all[:c.Limit], true
@@ -74,7 +74,7 @@ func (c *AuditCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	return err
 }
 
-func auditTable(all []entries.Entry) *render.Table {
+func auditTable(all []auditlog.Entry) *render.Table {
 	t := render.NewTable("AT", "BY", "VIA", "JOB", "WHAT…")
 	t.Minor("VIA")
 	for i := range all {
@@ -84,7 +84,7 @@ func auditTable(all []entries.Entry) *render.Table {
 			t.Add(e.At, render.OrDash(e.By), "-", render.OrDash(e.Job), "the record cannot be read")
 			continue
 		}
-		what := entries.AuditWords(&r)
+		what := auditlog.Words(&r)
 		if r.Run != "" {
 			what += " " + render.Short(r.Run)
 		}
@@ -92,7 +92,7 @@ func auditTable(all []entries.Entry) *render.Table {
 			what += " in commit " + r.Commit
 		}
 		details := auditDetails(&r)
-		cell := render.Wording{Piped: withDetails(what, details), Shown: withDetails(strings.TrimSpace(what+" "+entries.AuditSubject(&r)), forPeople(details))}
+		cell := render.Wording{Piped: withDetails(what, details), Shown: withDetails(strings.TrimSpace(what+" "+auditlog.Subject(&r)), forPeople(details))}
 		t.Add(e.At, render.OrDash(r.By), render.OrDash(string(r.Via)), render.OrDash(r.Job), cell)
 	}
 	return t

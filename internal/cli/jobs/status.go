@@ -161,6 +161,9 @@ func printStatus(s *cmdutil.Session, summary *status.Status) error {
 	}
 	printHeld(s, summary.Held)
 	printExpiring(s, &summary.Expiring)
+	if summary.TooOld != "" {
+		s.Printf("\nWarning: %s\n", summary.TooOld)
+	}
 	if len(summary.Stalled) > jobs.MaxTroubled || summary.Counts.Stalled > jobs.MaxStalled {
 		s.Printf("\n… and more that are stalled: belfry jobs --health stalled\n")
 	}

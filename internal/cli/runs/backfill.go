@@ -98,7 +98,6 @@ func (c *backfillStartCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return err
 	}
-	asked.Period = periods.New(b.From, b.To, zone) // servers of earlier releases leave it out
 	if c.Output == "json" {
 		err = s.PrintJSON(asked)
 	} else {
@@ -111,7 +110,7 @@ func (c *backfillStartCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 }
 
 func (c *backfillStartCmd) request(ctx context.Context, to admin.Starter, o *chains.BackfillOptions) (chains.BackfillResult, error) {
-	if len(c.Jobs) == 1 { // which servers of earlier releases can do
+	if len(c.Jobs) == 1 {
 		return to.Backfill(ctx, c.Jobs[0], *o)
 	}
 	plan, err := to.StartChain(ctx, chains.Options{Kind: chain.Backfill, Jobs: c.Jobs, BackfillOptions: *o})

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin/explain"
+
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/change"
 	"github.com/belfry-cron/belfry/internal/admin/dead"
@@ -57,7 +59,7 @@ func (c *deadRequeueCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		}
 	}
 	if c.DryRun {
-		if err := dead.AddHostsLeft(ctx, k.Reader, requests); err != nil {
+		if err := explain.AddHostsLeft(ctx, k.Reader, requests); err != nil {
 			return err
 		}
 		accepted := warnOfRefusals(ctx, k.Writer, "requeue", requests, c.send)

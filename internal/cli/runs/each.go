@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/admin/output"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
-	"github.com/belfry-cron/belfry/internal/admin/verdicts"
 	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
@@ -22,14 +22,14 @@ import (
 // This file shows the runs of jobs with each, host by host.
 
 // verdictOf returns a run with its children. Its Run is nil if the ledger has no such run or it is a child.
-func verdictOf(ctx context.Context, from admin.Inspector, r runs.Ref) (verdicts.Verdict, error) {
-	x, err := from.Explain(ctx, r.Job, verdicts.Span{From: r.Due, To: r.Due})
+func verdictOf(ctx context.Context, from admin.Inspector, r runs.Ref) (explain.Verdict, error) {
+	x, err := from.Explain(ctx, r.Job, explain.Span{From: r.Due, To: r.Due})
 	for _, v := range x.Verdicts {
 		if v.Run != nil && v.Run.ID == r.ID {
 			return v, err
 		}
 	}
-	return verdicts.Verdict{}, err
+	return explain.Verdict{}, err
 }
 
 func noSuchHost(r *ledger.Run, host string) error {

@@ -15,7 +15,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/periods"
 	"github.com/belfry-cron/belfry/internal/admin/phrase"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
-	"github.com/belfry-cron/belfry/internal/admin/verdicts"
 	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
@@ -94,7 +93,7 @@ func (c *ExplainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	defer k.Close()
 	now := time.Now()
 	since := c.Since.Before(now)
-	span := verdicts.Span{From: since, To: now.Add(now.Sub(since) / 24), Limit: cmdutil.OneMore(c.Limit)}
+	span := explain.Span{From: since, To: now.Add(now.Sub(since) / 24), Limit: cmdutil.OneMore(c.Limit)}
 	x, err := k.Reader.Explain(ctx, c.Job, span)
 	if _, none := errors.AsType[*jobs.NotFoundError](err); none && runs.MayBeID(c.Job) {
 		return c.explainRun(ctx, s, k)
@@ -113,7 +112,7 @@ func (c *ExplainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			return cmdutil.UsageError(fmt.Errorf("--at: %w", err))
 		}
 		at = bound.First
-		if x, err = k.Reader.Explain(ctx, c.Job, verdicts.Span{From: at, To: at}); err != nil {
+		if x, err = k.Reader.Explain(ctx, c.Job, explain.Span{From: at, To: at}); err != nil {
 			return err
 		}
 	}
@@ -148,9 +147,9 @@ func (c *ExplainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 }
 
 // explainAll lists the due times, and follows the chain of the latest run that its needs hold up.
-func (c *ExplainCmd) explainAll(ctx context.Context, s *cmdutil.Session, from admin.Inspector, x *verdicts.Explained, zone *time.Location) error {
+func (c *ExplainCmd) explainAll(ctx context.Context, s *cmdutil.Session, from admin.Inspector, x *explain.Explained, zone *time.Location) error {
 	if c.Output != "json" { // the job did not have these due times
-		x.Verdicts = slices.DeleteFunc(x.Verdicts, func(v verdicts.Verdict) bool { return v.Fate == verdicts.Superseded })
+		x.Verdicts = slices.DeleteFunc(x.Verdicts, func(v explain.Verdict) bool { return v.Fate == explain.Superseded })
 	}
 	if over := len(x.Verdicts) - c.Limit; c.Limit > 0 && over > 0 {
 		x.Verdicts = x.Verdicts[over:]
@@ -206,17 +205,17 @@ func (c *ExplainCmd) explainRun(ctx context.Context, s *cmdutil.Session, k *admi
 		return err
 	}
 	c.Job = f.Job
-	x, err := k.Reader.Explain(ctx, f.Job, verdicts.Span{From: f.Due, To: f.Due})
+	x, err := k.Reader.Explain(ctx, f.Job, explain.Span{From: f.Due, To: f.Due})
 	if err != nil {
 		return err
 	}
 	for _, v := range x.Verdicts {
 		if i := slices.IndexFunc(v.Hosts, func(c waits.WaitingRun) bool { return c.ID == f.ID }); i >= 0 {
 			child := &v.Hosts[i]
-			x.Verdicts = []verdicts.Verdict{{Entry: ledger.Entry{Due: f.Due, Run: &child.Run}, Fate: verdicts.Fate(child.State), Wait: child.Wait}}
+			x.Verdicts = []explain.Verdict{{Entry: ledger.Entry{Due: f.Due, Run: &child.Run}, Fate: explain.Fate(child.State), Wait: child.Wait}}
 		}
 	}
-	x.Verdicts = slices.DeleteFunc(x.Verdicts, func(v verdicts.Verdict) bool { return v.Entry.Run == nil || v.Entry.Run.ID != f.ID })
+	x.Verdicts = slices.DeleteFunc(x.Verdicts, func(v explain.Verdict) bool { return v.Entry.Run == nil || v.Entry.Run.ID != f.ID })
 	zone, err := tzdata.Load(x.Zone)
 	if err != nil {
 		return err
@@ -230,7 +229,7 @@ func (c *ExplainCmd) explainRun(ctx context.Context, s *cmdutil.Session, k *admi
 }
 
 // noteAction says what the job does, unless that is a command on any worker.
-func noteAction(s *cmdutil.Session, x *verdicts.Explained) {
+func noteAction(s *cmdutil.Session, x *explain.Explained) {
 	if x.Definition == nil {
 		return
 	}
@@ -240,7 +239,7 @@ func noteAction(s *cmdutil.Session, x *verdicts.Explained) {
 }
 
 // noteEarlierBlocked points to blocked or lost due times before the period that was listed.
-func noteEarlierBlocked(ctx context.Context, s *cmdutil.Session, from admin.Reader, x *verdicts.Explained, since time.Time) error {
+func noteEarlierBlocked(ctx context.Context, s *cmdutil.Session, from admin.Reader, x *explain.Explained, since time.Time) error {
 	if x.Definition == nil || !x.Definition.Job.Waits() {
 		return nil
 	}
@@ -254,8 +253,8 @@ func noteEarlierBlocked(ctx context.Context, s *cmdutil.Session, from admin.Read
 }
 
 // notePause says who paused or held the job, if that has kept one of the due times from running and still applies.
-func notePause(ctx context.Context, s *cmdutil.Session, from admin.Reader, x *verdicts.Explained, zone *time.Location) error {
-	stopped := func(v verdicts.Verdict) bool {
+func notePause(ctx context.Context, s *cmdutil.Session, from admin.Reader, x *explain.Explained, zone *time.Location) error {
+	stopped := func(v explain.Verdict) bool {
 		if r := v.Entry.Run; r != nil {
 			return r.Reason == run.ReasonPaused || run.Reason(r.Reason).Is(run.ReasonHeld)
 		}
@@ -278,7 +277,7 @@ func notePause(ctx context.Context, s *cmdutil.Session, from admin.Reader, x *ve
 }
 
 // worded adds explanations to verdicts, with times in zone.
-func worded(x *verdicts.Explained, zone *time.Location) []verdict {
+func worded(x *explain.Explained, zone *time.Location) []verdict {
 	verdicts := make([]verdict, 0, len(x.Verdicts))
 	for i := range x.Verdicts {
 		v := &x.Verdicts[i]
@@ -293,7 +292,7 @@ func worded(x *verdicts.Explained, zone *time.Location) []verdict {
 }
 
 // words says what happened to a due time, and why.
-func words(v *verdicts.Verdict, x *verdicts.Explained, zone *time.Location) (became, because string) {
+func words(v *explain.Verdict, x *explain.Explained, zone *time.Location) (became, because string) {
 	became = string(v.Fate)
 	switch {
 	case v.Skip != nil:
@@ -324,25 +323,25 @@ func words(v *verdicts.Verdict, x *verdicts.Explained, zone *time.Location) (bec
 		}[v.Entry.Run.Trigger]
 	}
 	switch v.Fate {
-	case verdicts.Pending:
+	case explain.Pending:
 		return became, "not due yet"
-	case verdicts.Superseded:
+	case explain.Superseded:
 		return "unrecorded", whySuperseded(v, x, zone)
-	case verdicts.Forgotten:
+	case explain.Forgotten:
 		return "unrecorded", whyForgotten(v.Gap)
-	case verdicts.Undecided:
+	case explain.Undecided:
 		if x.Postponed {
 			return became, "postponed until the job has fewer waiting runs"
 		}
 		return became, `no scheduler has processed this due time yet. Check that one is running with "belfry members"`
-	case verdicts.SetAside:
+	case explain.SetAside:
 		return "undecided", cmdutil.SetAside(x.Job, x.Aside)
-	case verdicts.Skipped:
+	case explain.Skipped:
 	}
 	return became, ""
 }
 
-func whySuperseded(v *verdicts.Verdict, x *verdicts.Explained, zone *time.Location) string {
+func whySuperseded(v *explain.Verdict, x *explain.Explained, zone *time.Location) string {
 	if v.Due.Before(x.Created) {
 		return "before " + render.WhenIn(x.Created, zone) + ", when the job was created"
 	}
@@ -388,7 +387,7 @@ func verdictRow(v *verdict, zone *time.Location) []any {
 }
 
 // explainOne prints everything about the requested due time. All times get the zone of local.
-func (c *ExplainCmd) explainOne(ctx context.Context, s *cmdutil.Session, from admin.Inspector, x *verdicts.Explained, local time.Time) error {
+func (c *ExplainCmd) explainOne(ctx context.Context, s *cmdutil.Session, from admin.Inspector, x *explain.Explained, local time.Time) error {
 	verdicts := worded(x, local.Location())
 	if len(verdicts) == 0 {
 		neighbour := ""

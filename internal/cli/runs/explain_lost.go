@@ -5,14 +5,14 @@ import (
 	"slices"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/admin/scan"
-	"github.com/belfry-cron/belfry/internal/admin/verdicts"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // noteLostCommands names the commands of lost runs that are still running, if one of the due times may be affected.
-func noteLostCommands(ctx context.Context, s *cmdutil.Session, from admin.Inspector, x *verdicts.Explained) {
+func noteLostCommands(ctx context.Context, s *cmdutil.Session, from admin.Inspector, x *explain.Explained) {
 	if !slices.ContainsFunc(x.Verdicts, lostOrHeldBack) {
 		return
 	}
@@ -23,7 +23,7 @@ func noteLostCommands(ctx context.Context, s *cmdutil.Session, from admin.Inspec
 }
 
 // lostOrHeldBack reports whether the run of a due time was lost, or had to give way to an earlier run.
-func lostOrHeldBack(v verdicts.Verdict) bool {
+func lostOrHeldBack(v explain.Verdict) bool {
 	var reason string
 	if v.Skip != nil {
 		reason = v.Skip.Reason

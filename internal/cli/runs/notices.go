@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
-	"github.com/belfry-cron/belfry/internal/admin/entries"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/notices"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
@@ -44,7 +44,7 @@ func (c *noticesListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	f := entries.Filter{Job: c.Job, Since: c.Since.Before(time.Now())}
+	f := auditlog.Filter{Job: c.Job, Since: c.Since.Before(time.Now())}
 	if jobs.IsPattern(c.Job) {
 		f.Job = ""
 	}

@@ -32,16 +32,11 @@ type runFilters struct {
 	Job   string   `placeholder:"NAME" help:"Only runs of this job."`
 	State []string `placeholder:"STATE" help:"Only runs in these states: ${states}."`
 	cmdutil.LabelFlag
-	Cluster  string           `placeholder:"NAME" help:"Only runs of this cluster."`
-	Worker   string           `placeholder:"NAME" help:"Only runs whose last attempt was on this worker."`
-	Host     string           `placeholder:"NAME" help:"For jobs that run on every host (each: worker), only the runs on this one. Otherwise such a job has one row for all hosts."`
-	Exit     *int             `placeholder:"CODE" help:"Only runs whose last attempt ended with this exit code."`
-	Trigger  string           `enum:",schedule,catch_up,manual,requeue,replay,backfill" default:"" placeholder:"KIND" help:"Only runs with this trigger: schedule, catch_up, manual, requeue, replay or backfill."`
-	TimerKey string           `placeholder:"KEY" help:"Only runs started by the timer with this key, as given to 'belfry timer set'."`
-	Text     string           `placeholder:"TEXT" help:"Only runs with this text in their output."`
-	Since    cmdutil.Age      `default:"24h" help:"How far back to look: a duration, or a local time such as yesterday. A job's running runs, and the unfinished runs that --state selects, are shown however old they are."`
-	From     cmdutil.TimeFlag `placeholder:"TIME" help:"Only runs due at this local time or later, instead of --since."`
-	To       cmdutil.TimeFlag `placeholder:"TIME" help:"Only runs due before this local time. A date without a time includes that whole day."`
+	runs.Conditions
+	Text  string           `placeholder:"TEXT" help:"Only runs with this text in their output."`
+	Since cmdutil.Age      `default:"24h" help:"How far back to look: a duration, or a local time such as yesterday. A job's running runs, and the unfinished runs that --state selects, are shown however old they are."`
+	From  cmdutil.TimeFlag `placeholder:"TIME" help:"Only runs due at this local time or later, instead of --since."`
+	To    cmdutil.TimeFlag `placeholder:"TIME" help:"Only runs due before this local time. A date without a time includes that whole day."`
 }
 
 // runSearch finds the runs that runFilters select. Backends apply all of them but --text.
@@ -54,7 +49,7 @@ type runSearch struct {
 // search checks the flags, and returns their search at now.
 func (f *runFilters) search(now time.Time) (*runSearch, error) {
 	q := &runSearch{text: f.Text, period: f.Since.Phrase()}
-	q.filter = runs.Filter{Cluster: f.Cluster, Worker: f.Worker, ExitCode: f.Exit, Trigger: run.Trigger(f.Trigger), TimerKey: f.TimerKey}
+	q.filter = runs.Filter{Conditions: f.Conditions}
 	names := f.Names
 	if f.Job != "" {
 		names = append(slices.Clone(names), f.Job)
@@ -74,7 +69,8 @@ func (f *runFilters) search(now time.Time) (*runSearch, error) {
 		return nil, err
 	}
 	q.filter.DueFrom, q.filter.DueBefore = due.From, due.To
-	if q.filter.Host = f.Host; f.Host == "" && (f.Worker+f.Text != "" || f.Exit != nil) { // a parent has none of these
+	findsChildren := f.Worker != "" || f.Text != "" || f.ExitCode != "" // a parent has none of these
+	if findsChildren && f.Host == "" {
 		q.filter.Host = runs.AllHosts
 	}
 	q.filter.Since = f.Since.Before(now)

@@ -17,7 +17,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/admin/notices"
-	"github.com/belfry-cron/belfry/internal/admin/standby"
 	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/admin/topics"
 	"github.com/belfry-cron/belfry/internal/app/embedded"
@@ -207,7 +206,7 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 	var access status.AccessEnds
 	wg.Go(func() { access = status.ReadAccessEnds(ctx, &k.Topics) })
 	wg.Go(func() { hooks = status.CheckServers(ctx, &k.Topics) })
-	wg.Go(func() { facts.Standby, _ = standby.Read(ctx, &k.Topics) }) // without it, the passive mark is still reported
+	wg.Go(func() { facts.Standby, _ = topics.ReadStandby(ctx, &k.Topics) }) // without it, the passive mark is still reported
 	now := facts.Now
 	ends := expiry.NewList(now)
 	wg.Go(func() {
@@ -246,6 +245,9 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 	noteExpiring(s, status.ExpiringOf(ends, &facts, access))
 	if jobsErr == nil {
 		s.NoteOutdatedZonesOf(ctx, direct.NewReader(&k.Topics))
+	}
+	if warning := facts.TooOld(); warning != "" {
+		s.Note("warning: %s", warning)
 	}
 	if note := facts.UncheckedStarts(); note != "" {
 		s.Note("%s", note)

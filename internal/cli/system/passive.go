@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin/scan"
-	"github.com/belfry-cron/belfry/internal/admin/standby"
 	"github.com/belfry-cron/belfry/internal/admin/states"
+	"github.com/belfry-cron/belfry/internal/admin/topics"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -66,7 +66,7 @@ func (c *PassiveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 
 // approveOff says what removing the mark would lose, and asks on a terminal.
 func (c *PassiveCmd) approveOff(ctx context.Context, s *cmdutil.Session, k *cmdutil.Connected) error {
-	passive, err := standby.Read(ctx, &k.Topics)
+	passive, err := topics.ReadStandby(ctx, &k.Topics)
 	switch {
 	case err != nil:
 		s.Warn("it is not known whether a copy has pauses and timers that this would lose: " + err.Error())

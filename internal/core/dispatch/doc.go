@@ -32,7 +32,7 @@
 //
 // # What still depends on time
 //
-//   - Workers up to release 0.7 skip their step 2. They give up their runs after 4 s of silence, and start none on
+//   - Workers without checks_starts skip their step 2. They give up their runs after 4 s of silence, and start none on
 //     a look at control that is older than 2.5 s. A shard waits longer than both, which is enough unless their clock stops.
 //   - A started command cannot be recalled. Its worker kills it after 15 s of silence if it holds a lock or
 //     would be retried, and the shard waits 30 s. A paused machine kills it only when it resumes, and reads the shard's cancel.

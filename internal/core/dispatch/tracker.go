@@ -208,8 +208,7 @@ func (t *Tracker) readSinceRecall(r *Run, w *watch) bool {
 
 // recallExpired reports whether the snapshot was made at least recallTakes after the run's recall was
 // committed. It is asked before a run is taken that some worker may be claiming unseen. By then even a worker
-// of an earlier release, which does not read the control topic after its announcement, must have read the
-// recall.
+// without checks_starts, which the protocol allows, must have read the recall.
 func (t *Tracker) recallExpired(w *watch) bool {
 	return w.recalled && t.snapshot.Asked >= w.recalledAt+recallTakes
 }

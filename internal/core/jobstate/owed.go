@@ -117,7 +117,6 @@ func (st *JobState) NoteOwed(ev *run.Event) {
 	if excused || madeEarly || !st.Drops(ev) {
 		return
 	}
-	st.forgetSettled() // after a rollback, an earlier release has kept the field as it was
 	o := st.Owed.Copy()
 	o.Reason, o.Dependency = ev.Reason, ""
 	if ev.Need != nil {

@@ -40,7 +40,7 @@
 //
 // # When a worker is silent
 //
-// Package dispatch says why no attempt starts twice. For workers up to release 0.7, it relies on the
+// Package dispatch says why no attempt starts twice. For workers without checks_starts, it relies on the
 // following. A worker starts runs as long as some lane has acknowledged a heartbeat that is less than
 // 2.5 s old. After 4 s without one it gives back all runs that it has not started
 // (package claim). A scheduler that takes the worker for silent recalls them, and has other workers start
@@ -70,7 +70,7 @@
 // then has a last heartbeat sent that says so (Died): nothing of that incarnation runs or will start.
 // With the embedded broker, the next process sends it.
 //
-// Members of earlier releases say nothing of lanes. They send heartbeats in the first lane, and are
+// A worker may say nothing of lanes. It then sends heartbeats in the first lane, and is
 // judged in that alone.
 //
 // # Clocks

@@ -10,13 +10,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/text/terminal"
 )
 
-const (
-	// MaxDrains is how many workers can be drained at a time.
-	MaxDrains = 100
-	// maxDrainBytes limits the drains in a heartbeat. Release 0.6 cannot read one with more than
-	// 16 KiB of fields that it does not know. drainBytes is the size of one without its names.
-	maxDrainBytes, drainBytes = 14 << 10, 70
-)
+// MaxDrains is how many workers can be drained at a time.
+const MaxDrains = 100
 
 // Drain is a drained worker, which may be down.
 type Drain struct {
@@ -42,18 +37,6 @@ func (d Drain) Text() string {
 func SortDrains(drains []Drain) []Drain {
 	slices.SortStableFunc(drains, func(a, b Drain) int { return strings.Compare(a.Worker, b.Worker) })
 	return slices.CompactFunc(drains, func(a, b Drain) bool { return a.Worker == b.Worker })
-}
-
-// FitDrains returns as many of the first drains as fit into a heartbeat.
-func FitDrains(drains []Drain) []Drain {
-	size := 0
-	for i, d := range drains {
-		size += drainBytes + len(d.Worker) + len(d.Cluster)
-		if i == MaxDrains || size > maxDrainBytes {
-			return drains[:i]
-		}
-	}
-	return drains
 }
 
 // DrainsOf returns the drained workers among the members, in order. Schedulers list them. What a worker

@@ -31,7 +31,7 @@ func (p *Placer) whyNoWorker(t Target) string {
 	}
 	live := p.workers.TakingRuns(t.Cluster)
 	if t.KindOnly() && !slices.ContainsFunc(live, t.UnhealthyOn) {
-		return run.ReasonNoIsolation // earlier releases run these jobs too, and know no other reason
+		return run.ReasonNoIsolation
 	}
 	if m := member.FindMismatch(live, t.Queue, t.Need); m != nil {
 		return m.String()

@@ -5,8 +5,7 @@ import (
 	"crypto/sha1"
 	"strconv"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/past"
@@ -30,8 +29,14 @@ func NewID(jobName string, due time.Time, request string) ID {
 	return ID(uuid5(name))
 }
 
+// UUIDOf returns the UUIDv5 of a name in the nil namespace, for IDs that a repeated request must get again.
+func UUIDOf(name string) string {
+	space := uuid.Nil()
+	return uuid5(append(space[:], name...))
+}
+
 // uuid5 returns the UUID of a namespace and a name, which text contains one after the other
-// (RFC 9562, 5.5). uuid.NewSHA1 does the same with several allocations.
+// (RFC 9562, 5.5). Package uuid has no such function.
 func uuid5(text []byte) string {
 	sum := sha1.Sum(text)
 	sum[6], sum[8] = sum[6]&0x0f|0x50, sum[8]&0x3f|0x80 // version and variant

@@ -83,7 +83,8 @@ func describeShards(b *member.Heartbeat, shards []*status.Shard) {
 			b.Loss.Add(loss)
 		}
 	}
-	b.Drains = member.FitDrains(member.SortDrains(b.Drains))
+	b.Drains = member.SortDrains(b.Drains)
+	b.Drains = b.Drains[:min(len(b.Drains), member.MaxDrains)]
 	slices.Sort(closed)
 	closed = slices.Compact(closed)
 	for _, cluster := range closed[:min(len(closed), topic.MaxListed)] {

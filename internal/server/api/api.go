@@ -190,8 +190,8 @@ func releasedNames() map[string]string {
 		"edits.Change":          "SteerChange",
 		"edits.Forecast":        "SteerForecast",
 		"edits.JobChange":       "SteerJobChange",
-		"entries.Entry":         "HistoryLogEntry",
-		"entries.Page":          "HistoryAuditPage",
+		"auditlog.Entry":        "HistoryLogEntry",
+		"auditlog.Page":         "HistoryAuditPage",
 		"jobs.JobState":         "QueryStatus",
 		"jobs.JobStates":        "QueryStatuses",
 		"output.Deleted":        "AdminOutputDeleted",
@@ -204,8 +204,8 @@ func releasedNames() map[string]string {
 		"timers.List":           "AdminTimerList",
 		"timers.Result":         "AdminTimerResult",
 		"topics.Topic":          "TopicBody",
-		"verdicts.Explained":    "QueryExplained",
-		"verdicts.Verdict":      "QueryVerdict",
+		"explain.Explained":     "QueryExplained",
+		"explain.Verdict":       "QueryVerdict",
 	}
 }
 

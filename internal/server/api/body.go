@@ -11,7 +11,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/belfry-cron/belfry/internal/admin/jsonlimit"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 )
@@ -33,12 +33,12 @@ const (
 	setSlots = 4
 )
 
-func bodyLimits() jsonlimit.Limits {
-	return jsonlimit.Limits{Bytes: maxBody, ItemBytes: maxBody, Items: maxValues, Values: maxValues}
+func bodyLimits() routes.JSONLimits {
+	return routes.JSONLimits{Bytes: maxBody, ItemBytes: maxBody, Items: maxValues, Values: maxValues}
 }
 
-func setLimits() jsonlimit.Limits {
-	return jsonlimit.Limits{Bytes: maxSet, ItemBytes: maxBody, Items: jobfile.MaxJobs, Values: maxSetValues}
+func setLimits() routes.JSONLimits {
+	return routes.JSONLimits{Bytes: maxSet, ItemBytes: maxBody, Items: jobfile.MaxJobs, Values: maxSetValues}
 }
 
 // readBody reads the body of a request within the limits, and replaces it by a copy in memory.
@@ -52,12 +52,12 @@ func readBody(w http.ResponseWriter, r *http.Request, set bool) error {
 	}
 	rc := http.NewResponseController(w)
 	_ = rc.SetReadDeadline(time.Now().Add(wait)) // some writers, such as those of tests, have no deadlines
-	read := jsonlimit.Read
+	read := routes.ReadJSON
 	if set && isJobFile(r) {
 		read = readJobFile
 	}
 	chunks, err := read(r.Body, limits)
-	if exceeded, ok := errors.AsType[*jsonlimit.Error](err); ok {
+	if exceeded, ok := errors.AsType[*routes.JSONLimitError](err); ok {
 		return exceeds("the body", exceeded)
 	}
 	switch {
@@ -77,7 +77,7 @@ func readBody(w http.ResponseWriter, r *http.Request, set bool) error {
 }
 
 // exceeds returns the problem document for a text beyond a limit.
-func exceeds(what string, e *jsonlimit.Error) error {
+func exceeds(what string, e *routes.JSONLimitError) error {
 	if e.TooLarge {
 		return huma.NewError(http.StatusRequestEntityTooLarge, what+" "+e.Error())
 	}

@@ -28,13 +28,9 @@ const maxBulk = dead.MaxSettled
 
 type deadInput struct {
 	Page
-	Job      string `query:"job" maxLength:"200" doc:"Only runs of this job."`
-	Run      string `query:"run" maxLength:"64" doc:"Only the dead letter of the run with this ID."`
-	Cluster  string `query:"cluster" maxLength:"100" doc:"Only dead letters of this cluster."`
-	Reason   string `query:"reason" maxLength:"200" doc:"Only dead letters with this reason."`
-	TimerKey string `query:"timer_key" maxLength:"200" doc:"Only entries for the timer with this key."`
-	Since    string `query:"since" format:"date-time" doc:"Only dead letters written at this time or later."`
-	Waiting  bool   `query:"waiting" doc:"Omit those that were requeued or discarded."`
+	dead.Conditions
+	Since   string `query:"since" format:"date-time" doc:"Only dead letters written at this time or later."`
+	Waiting bool   `query:"waiting" doc:"Omit those that were requeued or discarded."`
 }
 
 type deadOutput struct{ Body dead.Page }
@@ -111,7 +107,7 @@ func (s *server) listDead(ctx context.Context, who access.Principal, in *deadInp
 	if err != nil {
 		return nil, err
 	}
-	f := dead.Filter{Job: in.Job, Run: run.ID(in.Run), Cluster: in.Cluster, Reason: in.Reason, TimerKey: in.TimerKey, Since: since, Waiting: in.Waiting, Page: paging.Page(in.Page)}
+	f := dead.Filter{Conditions: in.Conditions, Since: since, Waiting: in.Waiting, Page: paging.Page(in.Page)}
 	page, err := s.Reader.DeadLetters(ctx, f)
 	if err != nil {
 		return nil, err

@@ -3,7 +3,7 @@ package api
 import (
 	"context"
 
-	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
@@ -16,7 +16,7 @@ type auditInput struct {
 	Since string `query:"since" format:"date-time" doc:"Only changes at this time or later."`
 }
 
-type auditOutput struct{ Body entries.Page }
+type auditOutput struct{ Body auditlog.Page }
 
 type noticesInput struct {
 	Page
@@ -28,7 +28,7 @@ type noticesInput struct {
 type noticesOutput struct{ Body noticePage }
 
 // noticePage has a schema of its own.
-type noticePage entries.Page
+type noticePage auditlog.Page
 
 func (s *server) entries() {
 	register(s, operation{
@@ -39,7 +39,7 @@ func (s *server) entries() {
 		if err != nil {
 			return nil, err
 		}
-		all, err := s.Reader.Audit(ctx, entries.Filter{Job: in.Job, By: in.By, Since: since, Page: paging.Page(in.Page)})
+		all, err := s.Reader.Audit(ctx, auditlog.Filter{Job: in.Job, By: in.By, Since: since, Page: paging.Page(in.Page)})
 		return &auditOutput{all}, err
 	})
 	register(s, operation{
@@ -50,7 +50,7 @@ func (s *server) entries() {
 		if err != nil {
 			return nil, err
 		}
-		all, err := s.Reader.Notices(ctx, entries.Filter{Job: in.Job, By: in.By, Since: since, Page: paging.Page(in.Page)})
+		all, err := s.Reader.Notices(ctx, auditlog.Filter{Job: in.Job, By: in.By, Since: since, Page: paging.Page(in.Page)})
 		return &noticesOutput{noticePage(all)}, err
 	})
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/belfry-cron/belfry/internal/admin/jsonlimit"
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 )
@@ -21,9 +21,9 @@ func isJobFile(r *http.Request) bool {
 	return slices.Contains([]string{"application/yaml", "application/x-yaml", "text/yaml"}, kind)
 }
 
-// readJobFile is jsonlimit.Read for a job file, which may be as long as one job of a set. The
+// readJobFile is routes.ReadJSON for a job file, which may be as long as one job of a set. The
 // parser has its own limits.
-func readJobFile(r io.Reader, l jsonlimit.Limits) (net.Buffers, error) {
+func readJobFile(r io.Reader, l routes.JSONLimits) (net.Buffers, error) {
 	data, err := io.ReadAll(io.LimitReader(r, int64(l.ItemBytes)+1))
 	if len(data) > l.ItemBytes {
 		return nil, huma.NewError(http.StatusRequestEntityTooLarge, "the job file is longer than 1 MiB; send it with belfry apply --server")

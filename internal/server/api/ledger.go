@@ -15,7 +15,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
-	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -26,26 +25,18 @@ const firstPage, laterPage = 500, 4000
 type ledgerInput struct {
 	InStates
 	Labelled
-	Job       string   `query:"job" maxLength:"200" doc:"Only runs of this job."`
-	Jobs      []string `query:"jobs,explode" maxItems:"100" doc:"Only runs of these jobs: names, or patterns such as etl/*."`
-	Host      string   `query:"host" maxLength:"256" doc:"Only the runs on this host, for jobs that run on every worker (each: worker). * adds those on all hosts to the other runs."`
-	Cluster   string   `query:"cluster" maxLength:"100" doc:"Only runs of this cluster."`
-	Worker    string   `query:"worker" maxLength:"256" doc:"Only runs whose last attempt was on this worker."`
-	TimerKey  string   `query:"timer_key" maxLength:"200" doc:"Only runs of the timer with this key."`
-	Trigger   string   `query:"trigger" enum:"schedule,catch_up,manual,requeue,replay,backfill" doc:"Only runs with this trigger."`
-	ExitCode  string   `query:"exit_code" pattern:"^-?[0-9]{1,9}$" doc:"Only runs whose last attempt ended with this code."`
-	DueFrom   string   `query:"due_from" format:"date-time" doc:"Only runs due at this time or later."`
-	DueBefore string   `query:"due_before" format:"date-time" doc:"Only runs due before this time."`
-	Since     string   `query:"since" format:"date-time" doc:"Only runs with an event at this time or later." required:"true"`
-	Brief     bool     `query:"brief" doc:"Leave out the tail of successful attempts, which is faster."`
-	Limit     int      `query:"limit" minimum:"0" maximum:"100000" default:"20" doc:"Maximum number, newest first; 0 means no limit."`
+	Job  string   `query:"job" maxLength:"200" doc:"Only runs of this job."`
+	Jobs []string `query:"jobs,explode" maxItems:"100" doc:"Only runs of these jobs: names, or patterns such as etl/*."`
+	runs.Conditions
+	DueFrom   string `query:"due_from" format:"date-time" doc:"Only runs due at this time or later."`
+	DueBefore string `query:"due_before" format:"date-time" doc:"Only runs due before this time."`
+	Since     string `query:"since" format:"date-time" doc:"Only runs with an event at this time or later." required:"true"`
+	Brief     bool   `query:"brief" doc:"Leave out the tail of successful attempts, which is faster."`
+	Limit     int    `query:"limit" minimum:"0" maximum:"100000" default:"20" doc:"Maximum number, newest first; 0 means no limit."`
 }
 
 func (in *ledgerInput) filter() (f runs.Filter, err error) {
-	f = runs.Filter{
-		Job: in.Job, Jobs: jobs.Selector{Names: in.Jobs}, Host: in.Host, Cluster: in.Cluster, Worker: in.Worker,
-		TimerKey: in.TimerKey, Trigger: run.Trigger(in.Trigger), Brief: in.Brief, Limit: in.Limit,
-	}
+	f = runs.Filter{Job: in.Job, Jobs: jobs.Selector{Names: in.Jobs}, Conditions: in.Conditions, Brief: in.Brief, Limit: in.Limit}
 	if f.Since, err = parseTime(in.Since, "query.since"); err != nil {
 		return f, err
 	}
@@ -58,10 +49,7 @@ func (in *ledgerInput) filter() (f runs.Filter, err error) {
 	if f.States, err = in.states(); err != nil {
 		return f, err
 	}
-	if f.Jobs.Labels, err = in.labels(); err != nil {
-		return f, err
-	}
-	f.ExitCode, err = exitCode(in.ExitCode)
+	f.Jobs.Labels, err = in.labels()
 	return f, err
 }
 

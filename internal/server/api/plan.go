@@ -15,7 +15,6 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin/edits"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
-	"github.com/belfry-cron/belfry/internal/admin/jsonlimit"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -149,7 +148,7 @@ func (b *setBody) readJob(dec *jsontext.Decoder, j *job.Job) error {
 	if err != nil {
 		return err
 	}
-	if exceeded, ok := errors.AsType[*jsonlimit.Error](jsonlimit.Check(value, bodyLimits())); ok {
+	if exceeded, ok := errors.AsType[*routes.JSONLimitError](routes.CheckJSON(value, bodyLimits())); ok {
 		return exceeds("a job", exceeded)
 	}
 	if *j, err = definition(value); err != nil {

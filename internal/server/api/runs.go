@@ -40,17 +40,12 @@ type runsInput struct {
 	Labelled
 	InStates
 	Zoned
-	Job      string `query:"job" maxLength:"200" doc:"Only runs of this job."`
-	Cluster  string `query:"cluster" maxLength:"100" doc:"Only runs of this cluster."`
-	Worker   string `query:"worker" maxLength:"256" doc:"Only runs whose last attempt was on this worker."`
-	TimerKey string `query:"timer_key" maxLength:"200" doc:"Only entries for the timer with this key."`
-	Host     string `query:"host" maxLength:"256" doc:"Only the runs on this host, for jobs that run on every worker (each: worker). Otherwise such a job has one run for all hosts."`
-	Trigger  string `query:"trigger" enum:"schedule,catch_up,manual,requeue,replay,backfill" doc:"Only runs with this trigger."`
-	ExitCode string `query:"exit_code" pattern:"^-?[0-9]{1,9}$" doc:"Only runs whose last attempt ended with this code."`
-	From     bound  `query:"from" doc:"Only runs due at this time or later."`
-	To       bound  `query:"to" doc:"Only runs due before this time, or until the end of this day."`
-	Text     string `query:"text" maxLength:"200" doc:"Only runs with this text in the last 64 KiB of their output. Older successful runs are not searched."`
-	Skips    bool   `query:"skips" doc:"Include due times that were skipped."`
+	Job string `query:"job" maxLength:"200" doc:"Only runs of this job."`
+	runs.Conditions
+	From  bound  `query:"from" doc:"Only runs due at this time or later."`
+	To    bound  `query:"to" doc:"Only runs due before this time, or until the end of this day."`
+	Text  string `query:"text" maxLength:"200" doc:"Only runs with this text in the last 64 KiB of their output. Older successful runs are not searched."`
+	Skips bool   `query:"skips" doc:"Include due times that were skipped."`
 }
 
 type runsOutput struct{ Body history.RunPage }
@@ -172,18 +167,12 @@ func (s *server) listRuns(ctx context.Context, _ access.Principal, in *runsInput
 }
 
 func (in *runsInput) filter() (history.RunSearch, error) {
-	f := history.RunSearch{
-		Job: in.Job, Cluster: in.Cluster, Worker: in.Worker, Host: in.Host, Trigger: run.Trigger(in.Trigger),
-		TimerKey: in.TimerKey, Text: in.Text, WithSkips: in.Skips, After: in.After, Limit: in.Limit,
-	}
+	f := history.RunSearch{Job: in.Job, Conditions: in.Conditions, Text: in.Text, WithSkips: in.Skips, After: in.After, Limit: in.Limit}
 	var err error
 	if f.States, err = in.states(); err != nil {
 		return f, err
 	}
-	if f.Labels, err = in.labels(); err != nil {
-		return f, err
-	}
-	f.ExitCode, err = exitCode(in.ExitCode)
+	f.Labels, err = in.labels()
 	return f, err
 }
 

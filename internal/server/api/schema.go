@@ -3,7 +3,6 @@ package api
 import (
 	"reflect"
 	"slices"
-	"strconv"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -158,18 +157,6 @@ func without(all []string, one string) []string {
 		}
 	}
 	return kept
-}
-
-// exitCode parses an optional exit code of a query.
-func exitCode(text string) (*int, error) {
-	if text == "" {
-		return nil, nil
-	}
-	code, err := strconv.Atoi(text)
-	if err != nil {
-		return nil, field("query.exit_code", "must be a whole number", text)
-	}
-	return &code, nil
 }
 
 // newRegistry returns the registry of schemas. It describes a run of a job's state as it is written.

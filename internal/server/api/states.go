@@ -7,9 +7,9 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/routes"
-	"github.com/belfry-cron/belfry/internal/admin/verdicts"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 )
@@ -38,7 +38,7 @@ type explainInput struct {
 
 type explainOutput struct {
 	More bool `header:"Belfry-More" doc:"True if the limit leaves out older entries."`
-	Body verdicts.Explained
+	Body explain.Explained
 }
 
 // states adds the operations that read from Kafka.
@@ -121,7 +121,7 @@ func (s *server) explain(ctx context.Context, who access.Principal, in *explainI
 		return nil, &jobs.NotFoundError{Job: in.Job}
 	}
 	hidden := func(e ledger.Entry) bool { return e.Run != nil && !v.Run(e.Run) || e.Skip != nil && !v.Skip(e.Skip) }
-	x, err := s.Kafka.WithHistory(s.History).Explain(ctx, in.Job, verdicts.Span{From: from, To: to, Limit: oneMore(in.Limit), Hidden: hidden, AsDeleted: !v.Job(in.Job)})
+	x, err := s.Kafka.WithHistory(s.History).Explain(ctx, in.Job, explain.Span{From: from, To: to, Limit: oneMore(in.Limit), Hidden: hidden, AsDeleted: !v.Job(in.Job)})
 	if err != nil {
 		return nil, err
 	}

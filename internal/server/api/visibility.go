@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
-	"github.com/belfry-cron/belfry/internal/admin/verdicts"
 	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/audit"
@@ -59,7 +59,7 @@ func (s *server) visibleDefinitions(ctx context.Context) (map[string]topic.Job, 
 
 // concealHosts removes the hidden children of a verdict, and takes the waits of the others from the
 // history, because Kafka's may name hidden jobs.
-func (s *server) concealHosts(ctx context.Context, v *history.Visibility, of *verdicts.Verdict) {
+func (s *server) concealHosts(ctx context.Context, v *history.Visibility, of *explain.Verdict) {
 	of.Hosts = slices.DeleteFunc(of.Hosts, func(c waits.WaitingRun) bool { return !v.Run(&c.Run) })
 	for i := range of.Hosts {
 		if c := &of.Hosts[i]; v != nil && c.Wait != nil {

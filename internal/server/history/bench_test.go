@@ -248,7 +248,6 @@ func BenchmarkQuestions(b *testing.B) {
 	d := questions(b)
 	ctx := context.Background()
 	now, jobs := latestOf(b, d)
-	exit := 2
 	at := func(i int) time.Time { return now.Add(-time.Duration(i*7919%6000) * time.Minute) }
 	for _, q := range []struct {
 		name string
@@ -299,7 +298,7 @@ func BenchmarkQuestions(b *testing.B) {
 			return err
 		}},
 		{"runs by label and exit code", func(i int) error {
-			_, err := d.SearchRuns(ctx, RunSearch{Labels: map[string]string{"team": fmt.Sprint("team-", i%20)}, ExitCode: &exit, To: at(i)})
+			_, err := d.SearchRuns(ctx, RunSearch{Labels: map[string]string{"team": fmt.Sprint("team-", i%20)}, ExitCode: "2", To: at(i)})
 			return err
 		}},
 		{"runs of no worker there is", func(i int) error { _, err := d.SearchRuns(ctx, RunSearch{Worker: "nobody", To: at(i)}); return err }},

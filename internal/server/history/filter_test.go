@@ -3,15 +3,18 @@ package history_test
 import (
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin/runs"
+
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/dead"
-	"github.com/belfry-cron/belfry/internal/admin/entries"
 	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -60,7 +63,7 @@ func drawFilter(t *rapid.T) history.RunSearch {
 	}
 	if rapid.IntRange(0, 4).Draw(t, "exit") == 0 {
 		exit := rapid.IntRange(0, 2).Draw(t, "exit code")
-		f.ExitCode = &exit
+		f.ExitCode = runs.ExitCode(strconv.Itoa(exit))
 	}
 	if rapid.Bool().Draw(t, "from") {
 		f.From = dueAt(rapid.IntRange(0, 3).Draw(t, "from at"))
@@ -72,7 +75,7 @@ func drawFilter(t *rapid.T) history.RunSearch {
 }
 
 func matches(t T, d *history.DB, jobs []history.JobRow, f history.RunSearch, row history.RunRow) bool {
-	if row.Skip != nil && (!f.WithSkips || f.Worker != "" || f.Trigger != "" || f.ExitCode != nil || f.Text != "") {
+	if row.Skip != nil && (!f.WithSkips || f.Worker != "" || f.Trigger != "" || f.ExitCode != "" || f.Text != "") {
 		return false
 	}
 	for name, value := range f.Labels {
@@ -94,7 +97,7 @@ func matches(t T, d *history.DB, jobs []history.JobRow, f history.RunSearch, row
 	return (f.Job == "" || row.Job == f.Job) && (f.Cluster == "" || row.Cluster == f.Cluster) &&
 		(f.Worker == "" || row.Worker == f.Worker) && (f.Trigger == "" || row.Trigger == f.Trigger) &&
 		(len(f.States) == 0 || slices.Contains(f.States, row.State)) &&
-		(f.ExitCode == nil || row.ExitCode != nil && *row.ExitCode == *f.ExitCode) &&
+		(f.ExitCode == "" || row.ExitCode != nil && *row.ExitCode == f.ExitCode.Int()) &&
 		(f.From.IsZero() || !row.Due.Before(f.From)) && (f.To.IsZero() || row.Due.Before(f.To))
 }
 
@@ -242,7 +245,7 @@ func TestForeignCursorsAreErrors(t *testing.T) {
 		require.ErrorAs(t, err, &wrong, after)
 		_, err = d.DeadLetters(context.Background(), dead.Filter{Page: paging.Page{After: after}})
 		require.ErrorAs(t, err, &wrong, after)
-		_, err = d.Audit(context.Background(), entries.Filter{Page: paging.Page{After: after}})
+		_, err = d.Audit(context.Background(), auditlog.Filter{Page: paging.Page{After: after}})
 		require.ErrorAs(t, err, &wrong, after)
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/dead"
-	"github.com/belfry-cron/belfry/internal/admin/entries"
 	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/admin/reports"
@@ -317,8 +317,8 @@ type answers struct {
 	Report      reports.Report
 	Dead        []dead.Letter
 	Members     member.Roster
-	Audit       []entries.Entry
-	Notices     []entries.Entry
+	Audit       []auditlog.Entry
+	Notices     []auditlog.Entry
 	Overview    history.Overview
 	Unreadable  history.UnreadablePage
 	Offsets     map[string]map[int32]int64
@@ -361,9 +361,9 @@ func ask(t T, d *history.DB, l *log) answers {
 	a.Dead = letter.Letters
 	a.Members, err = d.Members(ctx, members.Filter{All: true})
 	require.NoError(t, err)
-	audit, err := d.Audit(ctx, entries.Filter{})
+	audit, err := d.Audit(ctx, auditlog.Filter{})
 	require.NoError(t, err)
-	notices, err := d.Notices(ctx, entries.Filter{})
+	notices, err := d.Notices(ctx, auditlog.Filter{})
 	require.NoError(t, err)
 	a.Audit, a.Notices = audit.Entries, notices.Entries
 	a.Overview, err = d.Overview(ctx, now)

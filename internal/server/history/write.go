@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/server/history/schema"
@@ -101,7 +101,7 @@ func (d *DB) SetTopicIDs(ctx context.Context, ids TopicIDs, restart []string) er
 }
 
 // FoldDeletions is fold.Writer.FoldDeletions.
-func (d *DB) FoldDeletions(ctx context.Context, deletions deletions.Set) error {
+func (d *DB) FoldDeletions(ctx context.Context, deletions auditlog.Deletions) error {
 	return d.writing(func(f *file) error { return f.w.FoldDeletions(ctx, deletions) })
 }
 

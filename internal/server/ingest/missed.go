@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
@@ -49,7 +49,7 @@ func (t *Ingester) removeMissedDeletions(ctx context.Context) error {
 // history that is being rebuilt would show such output for a while, and one that release 0.6 has
 // written, which ignores deletions, would show it for good.
 func (t *Ingester) applyOutputDeletions(ctx context.Context) error {
-	deletionsFound := deletions.Set{}
+	deletionsFound := auditlog.Deletions{}
 	err := fetch.ReadAll(ctx, t.o.Kafka, t.o.Names.Audit(), nil, fetch.ReadUncommitted, func(r *kgo.Record) error {
 		deletionsFound.Add(r.Value)
 		return nil

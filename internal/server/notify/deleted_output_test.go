@@ -8,16 +8,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 )
 
 func TestPendingNoticeLosesDeletedOutput(t *testing.T) {
 	m := (&mailServer{}).start(t)
-	var deleted deletions.Set
+	var deleted auditlog.Deletions
 	var failure error
 	o := newService(Options{
 		Settings:  mailSettings(t, m.addr, m.ca, starttls+addresses, "127.0.0.1"),
-		Deletions: func(context.Context, time.Time) (deletions.Set, error) { return deleted, failure },
+		Deletions: func(context.Context, time.Time) (auditlog.Deletions, error) { return deleted, failure },
 	}, fastTiming()).outbox["mail"]
 	pending := []*item{{notice: printed("hunter2\n")}}
 	send := func() string {
@@ -30,6 +30,6 @@ func TestPendingNoticeLosesDeletedOutput(t *testing.T) {
 	require.NotContains(t, send(), "hunter2")
 	failure = nil
 	require.Contains(t, send(), "hunter2")
-	deleted = deletions.Set{pending[0].notice.Run: {}}
+	deleted = auditlog.Deletions{pending[0].notice.Run: {}}
 	require.Equal(t, "reports/nightly: the run due at 2026-11-21 03:00:00 UTC printed output\n\n", send())
 }

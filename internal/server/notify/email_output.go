@@ -9,7 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -26,7 +26,7 @@ type OutputReader func(ctx context.Context, ref runs.Ref, attempt int, each func
 // occasion output reads the rest. It also knows which output users have deleted. Its functions may be nil.
 type outputSource struct {
 	read      OutputReader
-	deletions func(ctx context.Context, due time.Time) (deletions.Set, error)
+	deletions func(ctx context.Context, due time.Time) (auditlog.Deletions, error)
 	log       *slog.Logger
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/blocking"
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -33,8 +33,8 @@ type Options struct {
 	Names    topic.Names
 	Settings Settings
 	Output   OutputReader // without it, mail only has the end of an output
-	// Deletions is like deletions.Read. It may be nil.
-	Deletions func(ctx context.Context, due time.Time) (deletions.Set, error)
+	// Deletions is like auditlog.ReadDeletions. It may be nil.
+	Deletions func(ctx context.Context, due time.Time) (auditlog.Deletions, error)
 	Registry  prometheus.Registerer
 	Log       *slog.Logger
 }

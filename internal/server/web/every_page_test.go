@@ -98,7 +98,7 @@ func TestEveryPageAndForm(t *testing.T) {
 	for _, c := range []formCase{
 		{address: "/runs?", field: "from", typed: "last week"},
 		{address: "/runs?", field: "to", typed: "soon"},
-		{address: "/runs?", field: "exit", typed: "one"},
+		{address: "/runs?", field: "exit_code", typed: "one"},
 		{address: "/timeline?", field: "from", typed: "last week"},
 		{address: "/timeline?from=22:00&", field: "to", typed: "06:00"},
 	} {

@@ -13,8 +13,8 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/direct"
-	"github.com/belfry-cron/belfry/internal/admin/entries"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -73,7 +73,7 @@ func TestPauseDialogTakesAReason(t *testing.T) {
 	require.Len(t, asked.all("input[name=reason]"), 1)
 	require.Empty(t, l.requests(t))
 	post(t, h, "/act", url.Values{"action": {"pause"}, "job": {"crm/sync"}, "confirm": {"1"}, "reason": {"new disk"}})
-	page, err := direct.NewReader(l.topics).Audit(t.Context(), entries.Filter{Job: "crm/sync", By: root().Name})
+	page, err := direct.NewReader(l.topics).Audit(t.Context(), auditlog.Filter{Job: "crm/sync", By: root().Name})
 	require.NoError(t, err)
 	require.Contains(t, string(page.Entries[0].Record), `"reason":"new disk"`)
 }

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"testing"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -27,7 +27,7 @@ func TestSignedJobTakesParams(t *testing.T) {
 		require.FileExists(t, filepath.Join(w.dir, "us"))
 
 		r := read(w, w.names.Runs(guarded), func(value []byte) (run.Run, error) { return topic.DecodeRun(value, guarded) })[0]
-		r.ID, r.ParamValues = run.ID(uuid.NewString()), map[string]string{"region": "asia"}
+		r.ID, r.ParamValues = run.ID(uuid.NewV4().String()), map[string]string{"region": "asia"}
 		value, err := topic.EncodeRun(r)
 		require.NoError(t, err)
 		require.NoError(t, w.cl.ProduceSync(t.Context(), &kgo.Record{Topic: w.names.Runs(guarded), Key: []byte(r.ID), Value: value}).FirstErr())

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -55,7 +55,7 @@ func TestForgedRunsAreNotExecuted(t *testing.T) {
 		forged := forgeries(w, key, bad)
 		for i, f := range forged {
 			r := genuine[0]
-			r.ID, r.Fence, r.StagedAt, r.NotBefore = run.ID(uuid.NewString()), int64(i+1), time.Now(), time.Now()
+			r.ID, r.Fence, r.StagedAt, r.NotBefore = run.ID(uuid.NewV4().String()), int64(i+1), time.Now(), time.Now()
 			f.change(&r)
 			value, err := topic.EncodeRun(r)
 			require.NoError(t, err)

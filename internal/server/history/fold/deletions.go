@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
@@ -13,7 +13,7 @@ import (
 )
 
 // FoldDeletions applies deletions of output ahead of their audit records. The offsets of the history stay as they are.
-func (w *Writer) FoldDeletions(ctx context.Context, deletions deletions.Set) error {
+func (w *Writer) FoldDeletions(ctx context.Context, deletions auditlog.Deletions) error {
 	b := w.newBatch()
 	b.deletions = deletions
 	return b.w.Transaction(ctx, b.writeDeletions)
@@ -21,7 +21,7 @@ func (w *Writer) FoldDeletions(ctx context.Context, deletions deletions.Set) err
 
 // writeDeletions stores the batch's deletions, and removes their output from the file.
 func (b *batch) writeDeletions() {
-	fresh, jobs := deletions.Set{}, map[string]bool{}
+	fresh, jobs := auditlog.Deletions{}, map[string]bool{}
 	for id, d := range b.deletions {
 		inserted := b.w.Exec("INSERT OR IGNORE INTO deletions VALUES (?, ?, ?, ?)", string(id), d.By, model.Micros(d.At), d.IsParent)
 		if inserted > 0 {
@@ -53,7 +53,7 @@ func (w *Writer) emptyLog(ctx context.Context) {
 	}
 }
 
-func (b *batch) scrubRun(deleted deletions.Set, id run.ID) {
+func (b *batch) scrubRun(deleted auditlog.Deletions, id run.ID) {
 	key := model.KeyOf(id)
 	b.w.RemoveTail(key)
 	for _, row := range slices.Collect(b.w.RunRows("", "r.run = ? AND j.name = ?", key.Column(), deleted[id].Job)) {
@@ -62,7 +62,7 @@ func (b *batch) scrubRun(deleted deletions.Set, id run.ID) {
 	}
 }
 
-func (b *batch) scrubLetters(deleted deletions.Set, job string) {
+func (b *batch) scrubLetters(deleted auditlog.Deletions, job string) {
 	scrubbed := map[string]run.DeadLetter{}
 	var id string
 	var body []byte
@@ -80,7 +80,7 @@ func (b *batch) scrubLetters(deleted deletions.Set, job string) {
 	}
 }
 
-func (b *batch) scrubNotices(deleted deletions.Set, job string) {
+func (b *batch) scrubNotices(deleted auditlog.Deletions, job string) {
 	var updates [][]any
 	var at int64
 	var id string
@@ -98,9 +98,9 @@ func (b *batch) scrubNotices(deleted deletions.Set, job string) {
 // dropDeletedOutput removes deleted output from the batch. Topics are read independently, so in a rebuild
 // a deletion can come before the records that it is about.
 func (b *batch) dropDeletedOutput() {
-	deleted := deletions.Set{}
+	deleted := auditlog.Deletions{}
 	for _, id := range schema.Column[run.ID](b.w.Query("SELECT run FROM deletions")) {
-		deleted[id] = deletions.Deletion{}
+		deleted[id] = auditlog.Deletion{}
 	}
 	if len(deleted) == 0 {
 		return

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -19,9 +19,9 @@ func (b *batch) entry(r *model.Record) error {
 	if r.Value == nil {
 		return nil
 	}
-	e, err := entries.New(r.Place(), r.At, r.Value)
+	e, err := auditlog.NewEntry(r.Place(), r.At, r.Value)
 	if err == nil {
-		b.entries = append(b.entries, logged[entries.Entry]{e, r})
+		b.entries = append(b.entries, logged[auditlog.Entry]{e, r})
 	}
 	return err
 }

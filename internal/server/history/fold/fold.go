@@ -6,8 +6,7 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin/deletions"
-	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -65,11 +64,11 @@ type batch struct {
 	states     []logged[stateRecord]
 	shards     map[int32]logged[topic.ShardRecord] // the last record of each
 	letters    []logged[run.DeadLetter]
-	entries    []logged[entries.Entry]
+	entries    []logged[auditlog.Entry]
 	heartbeats []logged[member.Heartbeat]
 	output     map[run.ID][]logged[run.Output]
 	outputs    []run.ID // in the order of their first record
-	deletions  deletions.Set
+	deletions  auditlog.Deletions
 	unreadable []logged[error]
 
 	heartbeatRows map[heartbeatRow]*model.Record // those of heartbeats that the file keeps
@@ -85,7 +84,7 @@ type batch struct {
 func (w *Writer) newBatch() *batch {
 	return &batch{
 		w: w, offsets: map[topicPartition]int64{}, jobs: map[string]*jobBatch{}, output: map[run.ID][]logged[run.Output]{}, counts: newCounts(),
-		deletions: deletions.Set{},
+		deletions: auditlog.Deletions{},
 	}
 }
 

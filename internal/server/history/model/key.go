@@ -4,8 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -76,7 +75,7 @@ func (k Key) Compare(other Key) int {
 // false if there are none.
 func UUIDRange(prefix string) (least, most []byte, ok bool) {
 	filledFrom := func(rest string) Key { return KeyOf(run.ID(prefix + rest[min(len(prefix), len(rest)):])) }
-	low, high := filledFrom(uuid.Nil.String()), filledFrom(uuid.Max.String())
+	low, high := filledFrom(uuid.Nil().String()), filledFrom(uuid.Max().String())
 	return low.Uuid[:], high.Uuid[:], low.Text == ""
 }
 

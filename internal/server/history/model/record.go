@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/dead"
-	"github.com/belfry-cron/belfry/internal/admin/entries"
 	"github.com/belfry-cron/belfry/internal/admin/waits"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -63,7 +63,7 @@ type Change struct {
 	Row       *RunRow           `json:"row,omitempty"`
 	Dead      *dead.Letter      `json:"dead,omitempty"`
 	Heartbeat *member.Heartbeat `json:"beat,omitempty"`
-	Entry     *entries.Entry    `json:"entry,omitempty"`
+	Entry     *auditlog.Entry   `json:"entry,omitempty"`
 	Output    *run.Output       `json:"output,omitempty"`
 }
 

@@ -59,8 +59,8 @@ func narrow(where *conditions, f *runs.Filter) {
 	where.equal("r.cluster", f.Cluster)
 	where.equal("r.worker", f.Worker)
 	where.equal("r.trigger", string(f.Trigger))
-	if f.ExitCode != nil {
-		where.and("r.exit = ?", *f.ExitCode)
+	if f.ExitCode != "" {
+		where.and("r.exit = ?", f.ExitCode.Int())
 	}
 	if f.Host != runs.AllHosts {
 		where.equal("r.worker", f.Host)

@@ -3,7 +3,7 @@ package read
 import (
 	"slices"
 
-	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -74,7 +74,7 @@ func (v *Visibility) concealedFailure(f *run.Failure) *run.Failure {
 	return &shown
 }
 
-func (v *Visibility) concealedEntry(kind model.Kind, e entries.Entry) entries.Entry {
+func (v *Visibility) concealedEntry(kind model.Kind, e auditlog.Entry) auditlog.Entry {
 	if v == nil || kind != model.KindNotice {
 		return e
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -164,7 +164,7 @@ func (q *snapshot) tailOf(id run.ID) Tail {
 
 // placeholderOf returns what stands for the output of a run, or nothing if that is not deleted.
 func (q *snapshot) placeholderOf(id run.ID) []run.Output {
-	var d deletions.Deletion
+	var d auditlog.Deletion
 	var at int64
 	deleted := q.Query("SELECT by, at FROM deletions WHERE run = ? AND NOT parent", string(id)).First(&d.By, &at)
 	if !deleted {

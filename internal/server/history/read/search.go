@@ -200,8 +200,9 @@ func (l *listing) matches(row model.Row) bool {
 
 // filter returns what the search shares with a list. Its Worker differs: it also finds a child that still waits for its host.
 func (f *RunSearch) filter() *runs.Filter {
-	filter := &runs.Filter{States: f.States, Host: f.Host, Cluster: f.Cluster, TimerKey: f.TimerKey, Trigger: f.Trigger, ExitCode: f.ExitCode}
-	findsChildren := f.Worker != "" || f.Text != "" || f.ExitCode != nil
+	filter := &runs.Filter{States: f.States, Conditions: f.Conditions}
+	filter.Worker = ""
+	findsChildren := f.Worker != "" || f.Text != "" || f.ExitCode != ""
 	if findsChildren && f.Host == "" {
 		filter.Host = runs.AllHosts
 	}
@@ -287,18 +288,14 @@ func searchable(text string) string {
 
 // RunSearch selects runs by more than a runs.Filter can. Zero fields match everything.
 type RunSearch struct {
-	Job, Cluster string
-	JobPart      string            // a search in the job's name, as in phrase.HasWords
-	Worker       string            // of the last attempt
-	Labels       map[string]string // all must match the current labels of the job
-	States       []run.State
-	Trigger      run.Trigger
-	ExitCode     *int      // of the last attempt
-	From, To     time.Time // due at From or later, and before To, in microseconds
-	Text         string    // a substring of the stored output; ignores case
-	TimerKey     string
-	// Host selects the children on that host. Otherwise only Worker, ExitCode and Text find children.
-	Host string
+	Job      string
+	JobPart  string            // a search in the job's name, as in phrase.HasWords
+	Labels   map[string]string // all must match the current labels of the job
+	States   []run.State
+	From, To time.Time // due at From or later, and before To, in microseconds
+	Text     string    // a substring of the stored output; ignores case
+	// Without a Host, only Worker, ExitCode and Text find children.
+	runs.Conditions
 	// WithSkips includes due times that were skipped together, unless the
 	// filter has a worker, trigger, exit code or text. Their state is skipped.
 	WithSkips bool

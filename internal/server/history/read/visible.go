@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/dead"
-	"github.com/belfry-cron/belfry/internal/admin/entries"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -82,7 +82,7 @@ func (q *snapshot) letterVisible(l *dead.Letter) bool {
 }
 
 // entryVisible checks an audit record or a notice. Unreadable ones are hidden.
-func (q *snapshot) entryVisible(kind model.Kind, e *entries.Entry) bool {
+func (q *snapshot) entryVisible(kind model.Kind, e *auditlog.Entry) bool {
 	if q.visibility == nil {
 		return true
 	}
@@ -104,7 +104,7 @@ func (q *snapshot) entryVisible(kind model.Kind, e *entries.Entry) bool {
 	return q.runVisible(named)
 }
 
-func (q *snapshot) noticeVisible(e *entries.Entry) bool {
+func (q *snapshot) noticeVisible(e *auditlog.Entry) bool {
 	n := q.toldNotice(e)
 	if !q.visibility.At(n.Job, n.At) || !q.visibility.At(e.Job, e.At) || !q.visibility.cluster(n.Cluster) {
 		return false
@@ -134,7 +134,7 @@ func (v *Visibility) edit(r *audit.Record) bool {
 
 // toldNotice returns the notice of an entry. For the result of a delivery, which does not name
 // the run, that is the delivered notice if it may be hidden. An unreadable one is zero.
-func (q *snapshot) toldNotice(e *entries.Entry) run.Notice {
+func (q *snapshot) toldNotice(e *auditlog.Entry) run.Notice {
 	n, _ := topic.DecodeNotice(e.Record)
 	if t := q.visibility.jobs[e.Job]; t == nil || n.Type == run.NoticeTold || n.ID == "" || model.Micros(e.At) >= t.clear {
 		return n

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/belfry-cron/belfry/internal/admin/routes"
+
 	"github.com/belfry-cron/belfry/internal/admin/dead"
 	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -14,7 +16,7 @@ import (
 
 // DeadFilterOf reads the filter of the dead letters.
 func DeadFilterOf(v url.Values) dead.Filter {
-	return dead.Filter{Job: v.Get("job"), Cluster: v.Get("cluster"), Reason: v.Get("reason"), TimerKey: v.Get("timer_key"), Waiting: v.Get("all") == "", Page: paging.Page{After: v.Get("after"), Limit: PageRows}}
+	return dead.Filter{Conditions: routes.DecodeQuery[dead.Conditions](v), Waiting: v.Get("all") == "", Page: paging.Page{After: v.Get("after"), Limit: PageRows}}
 }
 
 // JobQuery is a filter of jobs as it appears in the address.

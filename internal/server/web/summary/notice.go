@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/notices"
 	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -41,7 +41,7 @@ func Notices(ctx context.Context, s *site.Env, rd site.Reader, name string, reco
 	if err != nil {
 		return nil, false, err
 	}
-	page, err := s.Reader.Notices(ctx, entries.Filter{Job: name, JobPart: part, Page: paging.Page{Limit: records}})
+	page, err := s.Reader.Notices(ctx, auditlog.Filter{Job: name, JobPart: part, Page: paging.Page{Limit: records}})
 	if err != nil {
 		return nil, false, fmt.Errorf("reading the notices: %w", err)
 	}

@@ -5,6 +5,9 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin/routes"
+	"github.com/belfry-cron/belfry/internal/admin/runs"
 )
 
 // LocalPath returns next if it is a path on this site, and "/" otherwise.
@@ -53,16 +56,18 @@ func RunFormPath(name string, values map[string]string) string {
 
 // RunQuery is a filter of runs as it appears in the address.
 type RunQuery struct {
-	Job, Cluster, Worker, Host, Label, State, Exit, Trigger, TimerKey, Text, From, To, After string
+	runs.Conditions
+	Job   string `query:"job"`
+	Label string `query:"label"`
+	State string `query:"state"`
+	Text  string `query:"text"`
+	From  string `query:"from"`
+	To    string `query:"to"`
+	After string `query:"after"`
 }
 
 // Address returns the address of the list with that filter.
-func (q RunQuery) Address() string {
-	return Address("/runs", url.Values{
-		"job": {q.Job}, "cluster": {q.Cluster}, "worker": {q.Worker}, "host": {q.Host}, "timer_key": {q.TimerKey}, "label": {q.Label}, "state": {q.State}, "exit": {q.Exit},
-		"trigger": {q.Trigger}, "text": {q.Text}, "from": {q.From}, "to": {q.To}, "after": {q.After},
-	})
-}
+func (q RunQuery) Address() string { return Address("/runs", routes.EncodeQuery(q)) }
 
 // TimersPath returns the address of a job's timers.
 func TimersPath(name string) string { return "/timers/" + (&url.URL{Path: name}).EscapedPath() }

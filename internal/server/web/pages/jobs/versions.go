@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/audit"
@@ -52,7 +52,7 @@ func (s Pages) fileEditOf(ctx context.Context, rd site.Reader, current *topic.Jo
 	if current.Job.Source == "" {
 		return nil, nil
 	}
-	page, err := s.Reader.Audit(ctx, entries.Filter{Job: current.Job.Name, Since: current.AppliedAt, Page: paging.Page{Limit: searchedAudit}})
+	page, err := s.Reader.Audit(ctx, auditlog.Filter{Job: current.Job.Name, Since: current.AppliedAt, Page: paging.Page{Limit: searchedAudit}})
 	if err != nil {
 		return nil, fmt.Errorf("reading who changed %s: %w", current.Job.Name, err)
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/deletions"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/explain"
 	"github.com/belfry-cron/belfry/internal/admin/jobs"
 	"github.com/belfry-cron/belfry/internal/admin/phrase"
@@ -172,7 +172,7 @@ func (s Pages) Run(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 func (b *runBody) addLog(d *history.RunDetail, live bool, now time.Time) {
 	end := endOfTail(&d.Tail)
 	b.Follows = live && end.Awaited(&d.Run, now)
-	b.Deleted = len(d.Tail.Chunks) > 0 && deletions.IsPlaceholder(&d.Tail.Chunks[0])
+	b.Deleted = len(d.Tail.Chunks) > 0 && auditlog.IsPlaceholder(&d.Tail.Chunks[0])
 	if !b.Follows && len(d.Tail.Chunks) > 0 {
 		b.Log = append(renderTail(d.Tail), missingLines(end, &d.Run)...)
 	}

@@ -5,17 +5,16 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin/routes"
 
 	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/admin/periods"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
 	"github.com/belfry-cron/belfry/internal/core/member"
-	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/web/listing"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
@@ -23,17 +22,10 @@ import (
 	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
 
-func runQueryOf(v url.Values) view.RunQuery {
-	return view.RunQuery{
-		Job: v.Get("job"), Cluster: v.Get("cluster"), Worker: v.Get("worker"), Host: v.Get("host"), TimerKey: v.Get("timer_key"), Label: v.Get("label"), State: v.Get("state"),
-		Exit: v.Get("exit"), Trigger: v.Get("trigger"), Text: v.Get("text"), From: v.Get("from"), To: v.Get("to"), After: v.Get("after"),
-	}
-}
-
 // searchOf converts the query for history. Days are in the reader's zone.
 func searchOf(q view.RunQuery, c view.Clock) (history.RunSearch, error) {
 	f := history.RunSearch{
-		Job: q.Job, Cluster: q.Cluster, Worker: q.Worker, Host: q.Host, TimerKey: q.TimerKey, Trigger: run.Trigger(q.Trigger), Text: q.Text, After: q.After, Limit: listing.PageRows,
+		Job: q.Job, Conditions: q.Conditions, Text: q.Text, After: q.After, Limit: listing.PageRows,
 		WithSkips: q.State == "" || q.State == "skipped",
 	}
 	var err error
@@ -43,12 +35,8 @@ func searchOf(q view.RunQuery, c view.Clock) (history.RunSearch, error) {
 	if f.Labels, err = site.ParseLabels(q.Label); err != nil {
 		return f, err
 	}
-	if q.Exit != "" {
-		code, err := strconv.Atoi(q.Exit)
-		if err != nil {
-			return f, site.BadField("exit", fmt.Sprintf("The exit code must be a number, not %q.", q.Exit))
-		}
-		f.ExitCode = &code
+	if q.ExitCode.Validate() != nil {
+		return f, site.BadField("exit_code", fmt.Sprintf("The exit code must be a number, not %q.", q.ExitCode))
 	}
 	f.From, f.To, err = site.ParsePeriod(q.From, q.To, c)
 	return f, err
@@ -70,8 +58,8 @@ type runsBody struct {
 
 // List shows the runs that match a filter.
 func (s Pages) List(ctx context.Context, r *http.Request, rd site.Reader) (site.Frame, error) {
-	q := runQueryOf(r.URL.Query())
-	b := runsBody{Filter: q, List: listing.Of(r, "-due"), Wide: q.Worker+q.Host+q.TimerKey+q.Exit+q.Trigger+q.From+q.To+q.Cluster != ""}
+	q := routes.DecodeQuery[view.RunQuery](r.URL.Query())
+	b := runsBody{Filter: q, List: listing.Of(r, "-due"), Wide: q.Conditions != runs.Conditions{} || q.From+q.To != ""}
 	filter, err := searchOf(q, rd.Clock)
 	if err == nil {
 		filter.Job, filter.JobPart, err = s.JobName(ctx, q.Job)

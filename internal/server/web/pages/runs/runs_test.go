@@ -16,12 +16,12 @@ import (
 func TestRunFilters(t *testing.T) {
 	berlin, err := tzdata.Load("Europe/Berlin")
 	require.NoError(t, err)
-	runs, err := searchOf(view.RunQuery{State: "failed", Exit: "3", From: "2026-10-25", To: "2026-10-25"}, view.Clock{Zone: berlin})
+	runs, err := searchOf(view.RunQuery{State: "failed", ExitCode: "3", From: "2026-10-25", To: "2026-10-25"}, view.Clock{Zone: berlin})
 	require.NoError(t, err)
 	require.Equal(t, 25*time.Hour, runs.To.Sub(runs.From), "a day on which the clock goes back")
 	require.ElementsMatch(t, []run.State{run.StateFailed, run.StateTimedOut, run.StateLost, run.StateDead}, runs.States)
-	require.Equal(t, 3, *runs.ExitCode)
-	for _, wrong := range []view.RunQuery{{State: "x"}, {Exit: "x"}, {From: "1.5.2026"}, {To: "x"}, {Label: "x"}} {
+	require.Equal(t, 3, runs.ExitCode.Int())
+	for _, wrong := range []view.RunQuery{{State: "x"}, {ExitCode: "x"}, {From: "1.5.2026"}, {To: "x"}, {Label: "x"}} {
 		_, err := searchOf(wrong, view.Clock{Zone: time.UTC})
 		require.Equal(t, 400, site.StatusOf(err), fmt.Sprint(wrong))
 	}

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/server/web/listing"
@@ -43,7 +43,7 @@ func (s Pages) Audit(ctx context.Context, r *http.Request, rd site.Reader) (site
 	if err != nil {
 		return site.Frame{}, err
 	}
-	f := entries.Filter{Job: name, JobPart: part, ByPart: b.By, Subject: b.Subject, Page: paging.Page{After: v.Get("after"), Limit: listing.PageRows}}
+	f := auditlog.Filter{Job: name, JobPart: part, ByPart: b.By, Subject: b.Subject, Page: paging.Page{After: v.Get("after"), Limit: listing.PageRows}}
 	if b.List.Reordered() {
 		f.Limit = listing.SortedRows
 	}
@@ -71,7 +71,7 @@ func (s Pages) Audit(ctx context.Context, r *http.Request, rd site.Reader) (site
 	return site.Frame{Page: "audit", Title: "Audit log", Nav: "/audit", Live: "kind=audit", Body: b}, err
 }
 
-func auditRowOf(e *entries.Entry, c view.Clock) auditRow {
+func auditRowOf(e *auditlog.Entry, c view.Clock) auditRow {
 	row := auditRow{At: c.Moment(e.At), By: e.By, Job: e.Job}
 	var r audit.Record
 	if err := json.Unmarshal(e.Record, &r); err != nil {
@@ -79,8 +79,8 @@ func auditRowOf(e *entries.Entry, c view.Clock) auditRow {
 		return row
 	}
 	row.By, row.Role, row.Via, row.From = r.By, string(r.Role), string(r.Via), r.From
-	row.Commit, row.Subject = r.Commit, entries.AuditSubject(&r)
-	row.Did, row.Job, row.Run = entries.AuditWords(&r), r.Job, string(r.Run)
+	row.Commit, row.Subject = r.Commit, auditlog.Subject(&r)
+	row.Did, row.Job, row.Run = auditlog.Words(&r), r.Job, string(r.Run)
 	if len(r.Before)+len(r.After) > 0 {
 		row.Lines = changedLines(view.Diff(indented(r.Before), indented(r.After)))
 	}

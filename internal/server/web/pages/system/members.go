@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/entries"
+	"github.com/belfry-cron/belfry/internal/admin/auditlog"
 	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/admin/paging"
 	"github.com/belfry-cron/belfry/internal/core/audit"
@@ -129,7 +129,7 @@ func (s Pages) withoutRemoved(ctx context.Context, members []member.Listed) ([]m
 
 // removals returns when hosts were removed, by name. It leaves out those that have joined again.
 func (s Pages) removals(ctx context.Context) (map[string]time.Time, error) {
-	page, err := s.Reader.Audit(ctx, entries.Filter{HostChanges: true, Page: paging.Page{Limit: listing.SortedRows}})
+	page, err := s.Reader.Audit(ctx, auditlog.Filter{HostChanges: true, Page: paging.Page{Limit: listing.SortedRows}})
 	if err != nil {
 		return nil, fmt.Errorf("reading which hosts were removed: %w", err)
 	}
@@ -137,9 +137,9 @@ func (s Pages) removals(ctx context.Context) (map[string]time.Time, error) {
 	for _, e := range slices.Backward(page.Entries) {
 		r, _ := topic.DecodeAudit(e.Record) // an unreadable record names no host
 		if r.Action == audit.HostRemove {
-			removedAt[entries.NameIn(r.Before)] = r.At
+			removedAt[auditlog.NameIn(r.Before)] = r.At
 		} else {
-			delete(removedAt, entries.NameIn(r.After))
+			delete(removedAt, auditlog.NameIn(r.After))
 		}
 	}
 	return removedAt, nil

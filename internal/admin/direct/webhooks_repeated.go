@@ -1,4 +1,4 @@
-package webhooks
+package direct
 
 import (
 	"context"
@@ -59,7 +59,7 @@ func (a *acceptedHooks) recent(now time.Time) map[timer.Name]time.Time {
 // CloseRepeatedHooks closes the dead letters of deliveries that were refused once, and that SendTimer has
 // accepted when their senders repeated them. Requeuing those would run the job twice. It must be called
 // every few seconds, and needs the function letters of NewWriter.
-func (w *Writer) CloseRepeatedHooks(ctx context.Context) error {
+func (w *WebhookWriter) CloseRepeatedHooks(ctx context.Context) error {
 	accepted, jobs := w.accepted.recent(w.author.Now()), map[string]bool{}
 	for n := range accepted {
 		jobs[n.Job] = true

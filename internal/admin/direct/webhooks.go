@@ -1,4 +1,4 @@
-package webhooks
+package direct
 
 import (
 	"context"
@@ -19,9 +19,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// Writer turns the deliveries of webhooks into timers, or into dead letters. It checks no role, because package hook has
+// WebhookWriter turns the deliveries of webhooks into timers, or into dead letters. It checks no role, because package hook has
 // checked the sender. It is safe for concurrent use.
-type Writer struct {
+type WebhookWriter struct {
 	author  *change.Author
 	timers  *timers.Writer
 	letters func(context.Context, dead.Filter) (dead.Page, error)
@@ -30,9 +30,9 @@ type Writer struct {
 	accepted acceptedHooks
 }
 
-// NewWriter returns a writer. letters looks up dead letters quickly, so that a repeated delivery gets no second one. It may be nil.
-func NewWriter(author *change.Author, timers *timers.Writer, letters func(context.Context, dead.Filter) (dead.Page, error)) *Writer {
-	return &Writer{author: author, timers: timers, letters: letters}
+// newWebhookWriter returns a writer. letters looks up dead letters quickly, so that a repeated delivery gets no second one. It may be nil.
+func newWebhookWriter(author *change.Author, timers *timers.Writer, letters func(context.Context, dead.Filter) (dead.Page, error)) *WebhookWriter {
+	return &WebhookWriter{author: author, timers: timers, letters: letters}
 }
 
 // maxWaitingHooks is how many webhooks wait for their shards at a time. While no scheduler answers, they would
@@ -41,7 +41,7 @@ const maxWaitingHooks = 128
 
 // SendTimer checks the delivery of a webhook, and writes it as a request for a timer. It waits two seconds for the
 // shard's answer, because senders wait no longer, and otherwise reports the request as accepted.
-func (w *Writer) SendTimer(ctx context.Context, r run.TimerRequest) (timers.Result, error) {
+func (w *WebhookWriter) SendTimer(ctx context.Context, r run.TimerRequest) (timers.Result, error) {
 	const wait = 2 * time.Second
 	requests := []run.TimerRequest{r}
 	if _, err := w.timers.Prepare(ctx, r.Job, requests); err != nil {
@@ -75,7 +75,7 @@ func (w *Writer) SendTimer(ctx context.Context, r run.TimerRequest) (timers.Resu
 
 // RefuseTimer writes a dead letter for a delivery to the named job that was refused, so that it is not lost. Without a
 // request, the letter can only be discarded. A repeated delivery that has an open letter gets no second one.
-func (w *Writer) RefuseTimer(ctx context.Context, name string, request *run.TimerRequest, why string) (err error) {
+func (w *WebhookWriter) RefuseTimer(ctx context.Context, name string, request *run.TimerRequest, why string) (err error) {
 	var content []byte
 	if request != nil {
 		if content, err = json.Marshal(request, jsontext.AllowInvalidUTF8(true)); err != nil {
@@ -97,7 +97,7 @@ func (w *Writer) RefuseTimer(ctx context.Context, name string, request *run.Time
 
 // hasOpenLetter reports whether the delivery in d already has an open dead letter from the last day, with
 // the same reason. It returns false if that cannot be found out within a second.
-func (w *Writer) hasOpenLetter(ctx context.Context, d run.DeadLetter) bool {
+func (w *WebhookWriter) hasOpenLetter(ctx context.Context, d run.DeadLetter) bool {
 	if w.letters == nil {
 		return false
 	}

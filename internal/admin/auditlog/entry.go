@@ -1,4 +1,4 @@
-package entries
+package auditlog
 
 import (
 	"encoding/json/jsontext"
@@ -23,9 +23,9 @@ type Entry struct {
 // maxEntry is the maximum size of an entry's record, in bytes.
 const maxEntry = 1 << 20
 
-// New returns the entry for a record of the audit log or of notices, which must be a JSON object. It only decodes the fields
+// NewEntry returns the entry for a record of the audit log or of notices, which must be a JSON object. It only decodes the fields
 // that lists filter by. written is Kafka's timestamp, which counts if the record contains no time.
-func New(at topic.Position, written time.Time, value []byte) (Entry, error) {
+func NewEntry(at topic.Position, written time.Time, value []byte) (Entry, error) {
 	if len(value) > maxEntry {
 		return Entry{}, fmt.Errorf("the record has %d bytes, which is more than the maximum of %d", len(value), maxEntry)
 	}

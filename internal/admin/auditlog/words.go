@@ -1,4 +1,4 @@
-package entries
+package auditlog
 
 import (
 	"cmp"
@@ -8,9 +8,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// AuditWords says in a few words what the author of an audit record did, such as "paused" or
+// Words says in a few words what the author of an audit record did, such as "paused" or
 // "drained worker web1". The audit page and `belfry audit` both show that.
-func AuditWords(r *audit.Record) string {
+func Words(r *audit.Record) string {
 	switch r.Action {
 	case audit.JobPut:
 		if len(r.Before) == 0 {
@@ -89,9 +89,9 @@ func AuditWords(r *audit.Record) string {
 	return string(r.Action)
 }
 
-// AuditSubject returns the name of the token or the hosts that an audit record is about,
+// Subject returns the name of the token or the hosts that an audit record is about,
 // if AuditWords does not name them. Otherwise it returns "".
-func AuditSubject(r *audit.Record) string {
+func Subject(r *audit.Record) string {
 	if r.Action == audit.TokenMake || r.Action == audit.TokenRevoke {
 		return cmp.Or(NameIn(r.After), NameIn(r.Before))
 	}

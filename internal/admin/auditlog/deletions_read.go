@@ -1,4 +1,4 @@
-package deletions
+package auditlog
 
 import (
 	"context"
@@ -13,10 +13,10 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
-// Read returns the runs whose output users have deleted, from the audit log. It
+// ReadDeletions returns the runs whose output users have deleted, from the audit log. It
 // has at least those that were due since the given time.
-func Read(ctx context.Context, t *scan.Topics, due time.Time) (Set, error) {
-	all := Set{}
+func ReadDeletions(ctx context.Context, t *scan.Topics, due time.Time) (Deletions, error) {
+	all := Deletions{}
 	err := t.ReadSince(ctx, t.Names.Audit(), nil, due.Add(-scan.BeforeDue), func(r *kgo.Record) error {
 		all.Add(r.Value)
 		return nil
@@ -27,18 +27,18 @@ func Read(ctx context.Context, t *scan.Topics, due time.Time) (Set, error) {
 	return all, nil
 }
 
-// ReadFor returns the deletions that can concern runs with these due times. Without any due time, it does not read Kafka.
-func ReadFor(ctx context.Context, t *scan.Topics, due []time.Time) (Set, error) {
+// ReadDeletionsFor returns the deletions that can concern runs with these due times. Without any due time, it does not read Kafka.
+func ReadDeletionsFor(ctx context.Context, t *scan.Topics, due []time.Time) (Deletions, error) {
 	if len(due) == 0 {
 		return nil, nil
 	}
-	return Read(ctx, t, slices.MinFunc(due, time.Time.Compare))
+	return ReadDeletions(ctx, t, slices.MinFunc(due, time.Time.Compare))
 }
 
 // HideInLedger removes from the runs of l what they quote of output that a user has
 // deleted. The events in Kafka still have those bytes.
 func HideInLedger(ctx context.Context, t *scan.Topics, l *ledger.Ledger) error {
-	deleted, err := ReadFor(ctx, t, l.DueWithExcerpts())
+	deleted, err := ReadDeletionsFor(ctx, t, l.DueWithExcerpts())
 	for id := range deleted {
 		if r, ok := l.Run(id); ok {
 			l.Put(deleted.Run(r))
@@ -56,7 +56,7 @@ func HideInRuns(ctx context.Context, t *scan.Topics, runs []ledger.Run) error {
 			due = append(due, runs[i].Due)
 		}
 	}
-	deleted, err := ReadFor(ctx, t, due)
+	deleted, err := ReadDeletionsFor(ctx, t, due)
 	for i := range runs {
 		runs[i] = deleted.Run(runs[i])
 	}

@@ -1,4 +1,4 @@
-package jsonlimit
+package routes
 
 import (
 	"errors"
@@ -7,11 +7,11 @@ import (
 	"net"
 )
 
-// MaxDepth limits the nesting of arrays and objects in every text.
-const MaxDepth = 64
+// MaxJSONDepth limits the nesting of arrays and objects in every text.
+const MaxJSONDepth = 64
 
-// Limits bound a text.
-type Limits struct {
+// JSONLimits bound a text.
+type JSONLimits struct {
 	Bytes int
 	// ItemBytes limits each part at the first two levels, such as a job in {"jobs":[…]}.
 	ItemBytes int
@@ -19,8 +19,8 @@ type Limits struct {
 	Items, Values int
 }
 
-// Error says which limit a text exceeds.
-type Error struct {
+// JSONLimitError says which limit a text exceeds.
+type JSONLimitError struct {
 	// TooLarge is true for a size, and false for a count or the nesting.
 	TooLarge bool
 	format   string
@@ -28,14 +28,17 @@ type Error struct {
 }
 
 // Error implements error. The text continues a subject such as "the body".
-func (e *Error) Error() string { return fmt.Sprintf(e.format, e.limit) }
+func (e *JSONLimitError) Error() string { return fmt.Sprintf(e.format, e.limit) }
 
 // maxChunk is the size in bytes up to which the chunks of a text grow.
 const maxChunk = 256 << 10
 
-// Read reads r to its end. It returns chunks, so that a long text is never copied; their
-// pointer is an io.Reader. The error is an *Error or that of r.
-func Read(r io.Reader, l Limits) (net.Buffers, error) {
+// ReadJSON reads a JSON text from a peer, and refuses it as soon as it exceeds a limit. It comes before the decoder, because
+// decoded values take many times the memory of their text. It does not check the syntax.
+//
+// It reads r to its end. It returns chunks, so that a long text is never copied; their
+// pointer is an io.Reader. The error is an *JSONLimitError or that of r.
+func ReadJSON(r io.Reader, l JSONLimits) (net.Buffers, error) {
 	var chunks net.Buffers
 	s := scanner{limits: l}
 	chunk := make([]byte, 0, 1<<10)
@@ -56,15 +59,15 @@ func Read(r io.Reader, l Limits) (net.Buffers, error) {
 	}
 }
 
-// Check returns an *Error if a text that is already in memory exceeds the limits.
-func Check(text []byte, l Limits) error { return (&scanner{limits: l}).scan(text) }
+// CheckJSON returns an *JSONLimitError if a text that is already in memory exceeds the limits.
+func CheckJSON(text []byte, l JSONLimits) error { return (&scanner{limits: l}).scan(text) }
 
 // scanner counts brackets and commas outside of strings.
 type scanner struct {
-	limits          Limits
+	limits          JSONLimits
 	quoted, escaped bool
 	depth           int
-	commas          [MaxDepth + 1]int // of the open array or object at each depth
+	commas          [MaxJSONDepth + 1]int // of the open array or object at each depth
 	bytes, values   int
 	item            int // the offset at which the current item began
 }
@@ -72,7 +75,7 @@ type scanner struct {
 // itemDepth is the deepest level at which a comma ends an item.
 const itemDepth = 2
 
-// scan takes the next piece of a JSON text, and returns an *Error as soon as the
+// scan takes the next piece of a JSON text, and returns an *JSONLimitError as soon as the
 // text so far exceeds a limit. It does not check the syntax.
 func (s *scanner) scan(text []byte) error {
 	for i, c := range text {
@@ -100,16 +103,16 @@ func (s *scanner) value(c byte, offset int) error {
 	if c == ',' {
 		s.commas[s.depth]++
 	} else {
-		if s.depth++; s.depth > MaxDepth {
-			return &Error{format: "is nested more than %d levels deep", limit: MaxDepth}
+		if s.depth++; s.depth > MaxJSONDepth {
+			return &JSONLimitError{format: "is nested more than %d levels deep", limit: MaxJSONDepth}
 		}
 		s.commas[s.depth] = 0
 	}
 	switch s.values++; {
 	case s.commas[s.depth] >= s.limits.Items:
-		return &Error{format: "has an array or object with more than %d entries", limit: s.limits.Items}
+		return &JSONLimitError{format: "has an array or object with more than %d entries", limit: s.limits.Items}
 	case s.values > s.limits.Values:
-		return &Error{format: "has more than %d values", limit: s.limits.Values}
+		return &JSONLimitError{format: "has more than %d values", limit: s.limits.Values}
 	case s.depth > itemDepth:
 		return nil
 	}
@@ -122,9 +125,9 @@ func (s *scanner) value(c byte, offset int) error {
 func (s *scanner) size(offset int) error {
 	switch {
 	case offset > s.limits.Bytes:
-		return &Error{TooLarge: true, format: "is longer than %d bytes", limit: s.limits.Bytes}
+		return &JSONLimitError{TooLarge: true, format: "is longer than %d bytes", limit: s.limits.Bytes}
 	case offset-s.item > s.limits.ItemBytes:
-		return &Error{TooLarge: true, format: "has an entry that is longer than %d bytes", limit: s.limits.ItemBytes}
+		return &JSONLimitError{TooLarge: true, format: "has an entry that is longer than %d bytes", limit: s.limits.ItemBytes}
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package jsonlimit
+package routes
 
 import (
 	"bytes"
@@ -11,7 +11,7 @@ import (
 )
 
 func TestReadAtAndBeyondEachLimit(t *testing.T) {
-	limits := Limits{Bytes: 3000, ItemBytes: 1000, Items: 4, Values: 70}
+	limits := JSONLimits{Bytes: 3000, ItemBytes: 1000, Items: 4, Values: 70}
 	text := func(n int) string { return `"` + strings.Repeat("x", n-2) + `"` }
 	nested := func(n int) string { return strings.Repeat("[", n) + strings.Repeat("]", n) }
 	list := func(items ...string) string { return "[" + strings.Join(items, ",") + "]" }
@@ -23,8 +23,8 @@ func TestReadAtAndBeyondEachLimit(t *testing.T) {
 		`["[[,,,,,\",,,,\\",0]`:                  "",
 		`["\\",0,0,0,0]`:                         "has an array or object with more than 4 entries",
 		`{"a":0,"b":0,"c":0,"d":0,"e":0}`:        "has an array or object with more than 4 entries",
-		nested(MaxDepth):                         "",
-		nested(MaxDepth + 1):                     "is nested more than 64 levels deep",
+		nested(MaxJSONDepth):                     "",
+		nested(MaxJSONDepth + 1):                 "is nested more than 64 levels deep",
 		list(sixteen, sixteen, sixteen):          "",
 		list(sixteen, sixteen, sixteen, sixteen): "has more than 70 values",
 		list(text(1000), "0"):                    "",
@@ -34,7 +34,7 @@ func TestReadAtAndBeyondEachLimit(t *testing.T) {
 		list(text(999), text(999), text(999)):    "is longer than 3000 bytes",
 	} {
 		for _, r := range []io.Reader{strings.NewReader(input), iotest.OneByteReader(strings.NewReader(input))} {
-			chunks, err := Read(r, limits)
+			chunks, err := ReadJSON(r, limits)
 			if want != "" {
 				require.EqualError(t, err, want, "%.40s", input)
 				continue

@@ -1,4 +1,4 @@
-package deletions
+package auditlog
 
 import (
 	"bytes"
@@ -13,21 +13,21 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// Scope is the After of an audit record of audit.RunDeleteOutput.
-type Scope struct {
+// DeletionScope is the After of an audit record of audit.RunDeleteOutput.
+type DeletionScope struct {
 	// Runs lose their output: the run itself, or its children.
 	Runs []run.ID `json:"runs"`
 	// Parent loses the line that it quotes from a child.
 	Parent run.ID `json:"parent,omitempty"`
 }
 
-// ScopeOf returns which runs lose output when that of r is deleted. For a job that runs on every host,
+// DeletionScopeOf returns which runs lose output when that of r is deleted. For a job that runs on every host,
 // the runs on the hosts have the output, and their parent quotes a line of it.
-func ScopeOf(r *ledger.Run) Scope {
+func DeletionScopeOf(r *ledger.Run) DeletionScope {
 	if !r.IsParent() {
-		return Scope{Runs: []run.ID{r.ID}, Parent: r.Parent}
+		return DeletionScope{Runs: []run.ID{r.ID}, Parent: r.Parent}
 	}
-	scope := Scope{Parent: r.ID}
+	scope := DeletionScope{Parent: r.ID}
 	for _, host := range r.Hosts {
 		scope.Runs = append(scope.Runs, run.ChildID(r.ID, host))
 	}
@@ -54,12 +54,12 @@ func IsPlaceholder(o *run.Output) bool {
 	return o.Fence == 0 && o.Last && bytes.HasPrefix(o.Data, []byte("belfry: ")) && bytes.Contains(o.Data, []byte(placeholderText))
 }
 
-// Set has the runs whose output is deleted.
-type Set map[run.ID]Deletion
+// Deletions has the runs whose output is deleted.
+type Deletions map[run.ID]Deletion
 
 // Add adds the runs whose output an encoded audit record deletes. It ignores all other
 // records. If a run was deleted twice, the first deletion counts.
-func (all Set) Add(record []byte) {
+func (all Deletions) Add(record []byte) {
 	if !bytes.Contains(record, []byte(audit.RunDeleteOutput)) { // much faster than decoding
 		return
 	}
@@ -67,9 +67,9 @@ func (all Set) Add(record []byte) {
 	if err != nil || r.Action != audit.RunDeleteOutput {
 		return
 	}
-	var scope Scope
+	var scope DeletionScope
 	if err := topic.Unmarshal(r.After, &scope); err != nil {
-		scope = Scope{Runs: []run.ID{r.Run}}
+		scope = DeletionScope{Runs: []run.ID{r.Run}}
 	}
 	for _, id := range scope.Runs {
 		if !all.Has(id) {
@@ -82,13 +82,13 @@ func (all Set) Add(record []byte) {
 }
 
 // Has reports whether the output of a run is deleted.
-func (all Set) Has(id run.ID) bool {
+func (all Deletions) Has(id run.ID) bool {
 	_, deleted := all[id]
 	return deleted
 }
 
 // Outcome returns the outcome of a run, without its excerpts if its output is deleted. o may be nil.
-func (all Set) Outcome(id run.ID, o *run.Outcome) *run.Outcome {
+func (all Deletions) Outcome(id run.ID, o *run.Outcome) *run.Outcome {
 	if all.Has(id) {
 		return o.WithoutOutput()
 	}
@@ -96,7 +96,7 @@ func (all Set) Outcome(id run.ID, o *run.Outcome) *run.Outcome {
 }
 
 // Run returns r without the excerpts of a deleted output.
-func (all Set) Run(r ledger.Run) ledger.Run {
+func (all Deletions) Run(r ledger.Run) ledger.Run {
 	if !all.Has(r.ID) {
 		return r
 	}
@@ -109,7 +109,7 @@ func (all Set) Run(r ledger.Run) ledger.Run {
 
 // Letter returns a dead letter without what it quotes of a deleted output, and whether it is about such
 // a run. A letter about an undelivered notice loses the whole quoted record.
-func (all Set) Letter(l run.DeadLetter) (_ run.DeadLetter, changed bool) {
+func (all Deletions) Letter(l run.DeadLetter) (_ run.DeadLetter, changed bool) {
 	if l.Run != nil && all.Has(l.Run.ID) {
 		l.Outcome = l.Outcome.WithoutOutput()
 		return l, true
@@ -129,7 +129,7 @@ func QuotesRecord(l *run.DeadLetter) bool {
 }
 
 // Notice returns an encoded notice without what it quotes of a deleted output, and whether it has changed.
-func (all Set) Notice(record []byte) (_ []byte, changed bool) {
+func (all Deletions) Notice(record []byte) (_ []byte, changed bool) {
 	if !all.mentionedIn(record) {
 		return record, false
 	}
@@ -144,7 +144,7 @@ func (all Set) Notice(record []byte) (_ []byte, changed bool) {
 
 // mentionedIn reports whether the bytes of a record contain the ID of a run whose output is deleted.
 // That needs no decoding, and also works for a record that was cut off.
-func (all Set) mentionedIn(record []byte) bool {
+func (all Deletions) mentionedIn(record []byte) bool {
 	for id := range all {
 		if bytes.Contains(record, []byte(id)) {
 			return true

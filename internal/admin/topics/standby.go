@@ -1,4 +1,4 @@
-package standby
+package topics
 
 import (
 	"context"
@@ -66,9 +66,9 @@ func CachedMoved(t *scan.Topics) func(context.Context) bool {
 	})
 }
 
-// Read describes a Kafka that is marked passive: the move that has left it, the copy that a mirror keeps
+// ReadStandby describes a Kafka that is marked passive: the move that has left it, the copy that a mirror keeps
 // on it, and the schedulers that wait there. It returns nil for an active one.
-func Read(ctx context.Context, t *scan.Topics) (s *diagnosis.Standby, err error) {
+func ReadStandby(ctx context.Context, t *scan.Topics) (s *diagnosis.Standby, err error) {
 	if passive, err := t.Admin().Passive(ctx); err != nil || !passive {
 		return nil, err
 	}
@@ -88,11 +88,11 @@ func Read(ctx context.Context, t *scan.Topics) (s *diagnosis.Standby, err error)
 	return s, nil
 }
 
-// Cached returns a function with which a server gets the result of Read for each status, without asking Kafka
+// CachedStandby returns a function with which a server gets the result of ReadStandby for each status, without asking Kafka
 // more than once in five seconds. After an error, which it logs, that returns nil.
-func Cached(t *scan.Topics, log *slog.Logger) func(context.Context) *diagnosis.Standby {
+func CachedStandby(t *scan.Topics, log *slog.Logger) func(context.Context) *diagnosis.Standby {
 	return scan.Cached(scan.StatusReuse, func(ctx context.Context) *diagnosis.Standby {
-		s, err := Read(ctx, t)
+		s, err := ReadStandby(ctx, t)
 		if err != nil {
 			log.Warn("cannot check whether this Kafka is a standby copy, so the status leaves that out", "error", err)
 		}

@@ -1,8 +1,10 @@
-package verdicts
+package explain
 
 import (
 	"context"
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin/dead"
 
 	"github.com/belfry-cron/belfry/internal/admin/periods"
 	"github.com/belfry-cron/belfry/internal/admin/runs"
@@ -102,4 +104,23 @@ func HostsLeftOf(ctx context.Context, from Reader, r runs.Ref) (ledger.HostsLeft
 		}
 	}
 	return l.HostsLeftOf(r.ID, r.Job, r.Due), err
+}
+
+// AddHostsLeft fills in on which hosts each requeue would run, for letters of jobs that run on every
+// host. A real requeue has that in its receipt, so this is for dry runs.
+func AddHostsLeft(ctx context.Context, from Reader, requests []dead.Request) error {
+	for i := range requests {
+		l := requests[i].Letter
+		ofChild := l.Run != nil && l.Run.Host != ""
+		ofParent := run.BareReason(l.Reason) == run.ReasonHostsFailed
+		if !ofChild && !ofParent {
+			continue
+		}
+		left, err := HostsLeftOf(ctx, from, l.Ref())
+		if err != nil {
+			return err
+		}
+		requests[i].Hosts = left.ToRepeat()
+	}
+	return nil
 }

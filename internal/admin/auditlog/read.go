@@ -1,4 +1,4 @@
-package entries
+package auditlog
 
 import (
 	"cmp"
@@ -13,20 +13,20 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
-// Audit returns a page of the audit log from Kafka: the changes that users have made, newest first.
-func Audit(ctx context.Context, t *scan.Topics, f Filter) (Page, error) {
-	return Read(ctx, t, t.Names.Audit(), &f)
+// Read returns a page of the audit log from Kafka: the changes that users have made, newest first.
+func Read(ctx context.Context, t *scan.Topics, f Filter) (Page, error) {
+	return ReadTopic(ctx, t, t.Names.Audit(), &f)
 }
 
-// Read returns a page of the named topic, which is the audit log or that of notices, newest first. While it reads, it
+// ReadTopic returns a page of the named topic, which is the audit log or that of notices, newest first. While it reads, it
 // keeps no more than two pages in memory. It passes over unreadable records, which servers report.
-func Read(ctx context.Context, t *scan.Topics, name string, f *Filter) (page Page, err error) {
+func ReadTopic(ctx context.Context, t *scan.Topics, name string, f *Filter) (page Page, err error) {
 	var all []Entry
 	err = t.ReadSince(ctx, name, nil, f.Since, func(r *kgo.Record) (err error) {
 		if !topic.MayContain(r.Value, f.Job) || !topic.MayContain(r.Value, f.By) {
 			return nil
 		}
-		if e, unreadable := New(scan.PlaceOf(r), r.Timestamp, r.Value); unreadable == nil && f.Match(&e) {
+		if e, unreadable := NewEntry(scan.PlaceOf(r), r.Timestamp, r.Value); unreadable == nil && f.Match(&e) {
 			e.Record = e.Record.Clone() // the original would keep its whole batch in memory
 			all = append(all, e)
 		}
