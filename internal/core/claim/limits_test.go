@@ -1,6 +1,7 @@
 package claim_test
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"testing"
@@ -109,7 +110,7 @@ func (c *crowd) claim(runs []run.Run) {
 	for _, r := range runs {
 		c.claimed++
 		r.StuckAfter = c.stuckAfter
-		r.ID, r.Fence, r.NotBefore, r.StagedAt = run.ID(fmt.Sprint(c.claimed)), 1, c.now().Wall, c.now().Wall
+		r.ID, r.Fence, r.NotBefore, r.StagedAt = run.ID(fmt.Sprint(c.claimed)), 1, cmp.Or(r.NotBefore, c.now().Wall), c.now().Wall
 		polled = append(polled, claim.Polled{Run: r})
 	}
 	from := run.QueueRuns
@@ -279,6 +280,31 @@ func TestChildrenOfWaitingParentsGetTheFurtherSlot(t *testing.T) {
 	c.pass(10)
 	require.Len(t, c.running["child"], 1)
 	require.Equal(t, 8+1, c.total())
+}
+
+func TestFirstRunsOfOneRequestLeaveTheFurtherSlotToOtherJobs(t *testing.T) {
+	c := newCrowd(t, defaults())
+	c.stuckAfter = 0
+	var requested []run.Run
+	for i := range 12 {
+		due := c.now().Wall.Add(time.Duration(i-50) * time.Millisecond)
+		requested = append(requested, run.Run{Job: fmt.Sprint("hangs-", i), NotBefore: due})
+	}
+	c.claim(requested)
+	c.pass(20)
+	require.Equal(t, 8, c.total())
+	c.queue(1, run.Run{Job: "healthy"})
+	require.Len(t, c.running["healthy"], 1)
+}
+
+func TestAChildThatIsRequestedAtOnceGetsTheFurtherSlot(t *testing.T) {
+	c := newCrowd(t, defaults())
+	c.stuckAfter = 0
+	soon := c.now().Wall.Add(50 * time.Millisecond)
+	c.burst(8, "parent-")
+	c.queue(1, run.Run{Job: "child", NotBefore: soon})
+	c.pass(10)
+	require.Len(t, c.running["child"], 1)
 }
 
 func TestSpareSlotsNeedFreeMemory(t *testing.T) {

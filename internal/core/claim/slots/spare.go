@@ -95,7 +95,7 @@ func (s *spare) cameWithStuck(job *share, now held.Now) bool {
 }
 
 // furtherFor returns the job that may have the further slot of q, or nil. That is the one that came due last, because
-// a child is newer than its parent. It must be newer than all runs with a slot.
+// a child is newer than its parent. It must not belong to the burst that has filled the slots.
 func (q *Pool) furtherFor(t *Turn) (last *share) {
 	for _, s := range q.fair.turns {
 		if !q.fair.isIdle(s.job) || !t.allows(s.waiting[0]) {
@@ -108,13 +108,21 @@ func (q *Pool) furtherFor(t *Turn) (last *share) {
 	if last == nil {
 		return nil
 	}
-	cameTogether := slices.ContainsFunc(q.taken, func(h *held.Run) bool {
-		return h.TakesSlot() && h.Record.NotBefore.Equal(last.newest().Record.NotBefore)
-	})
+	due := last.newest().Record.NotBefore
+	cameTogether := slices.ContainsFunc(q.taken, func(h *held.Run) bool { return h.TakesSlot() && cameWith(h, due, t.Now) })
 	if cameTogether && last.waiting[0].Waited(t.Now) < BurstWaits {
 		return nil
 	}
 	return last
+}
+
+// cameWith reports whether a due time belongs to the burst of h. The due times of one request for many jobs differ a
+// little. But they come before h gets its slot, which that of a child of h cannot.
+func cameWith(h *held.Run, due time.Time, now held.Now) bool {
+	granted := now.Wall.Add(h.Slot.GrantedAt - now.Mono)
+	after := due.Sub(h.Record.NotBefore)
+	requestedWith := after.Abs() <= together && due.Before(granted)
+	return after == 0 || requestedWith
 }
 
 // spareLeft returns how much of MaxSpare is unused.
