@@ -24,12 +24,38 @@ const (
 	rateStep = 5
 )
 
-// rateForMachine measures the machine, and returns the usual load of an experiment that overloads it. That is at most limit.
+// rateForMachine measures the machine, and returns the first load that runSteadyPair tries. That is at most limit.
 func rateForMachine(ctx context.Context, limit int) (int, error) {
 	shells, err := site.ShellsPerSecond(ctx)
 	rate := min(limit, max(rateStep, int(shells/shellsPerTick/rateStep)*rateStep))
 	site.Logf("the machine runs %.0f shells a second, so %d jobs are due each second", shells, rate)
 	return rate, err
+}
+
+// runSteadyPair is like runPair. If the experiment overloads the machine, it lowers the usual load until that is steady.
+// The brokers take about half of the processor time, which rateForMachine cannot measure.
+func (o *options) runSteadyPair(ctx context.Context, l *lab, e *experiment, n int) (pair, error) {
+	for {
+		p, err := o.runPair(ctx, l, e, n)
+		if err != nil || !e.uses("exceed") {
+			return p, err
+		}
+		rate := nextRate(e, p, o.overloadFrom)
+		if rate == o.overloadFrom {
+			return p, nil
+		}
+		site.Logf("the machine is not steady with %d jobs a second, so the pair is repeated with %d", o.overloadFrom, rate)
+		o.overloadFrom = rate
+	}
+}
+
+// nextRate returns the rate of a pair if that was steady without the attack, and otherwise half of it, down to rateStep.
+func nextRate(e *experiment, p pair, rate int) int {
+	inControl, beforeAttack := p.unsteady(&e.Hypothesis)
+	if len(inControl)+len(beforeAttack) == 0 {
+		return rate
+	}
+	return min(rate, max(rateStep, rate/2/rateStep*rateStep))
 }
 
 // exceed offers so many times the runs that the machine can finish. It took effect if runs are behind.

@@ -177,7 +177,7 @@ func (o *options) runPairs(ctx context.Context, l *lab, experiments []*experimen
 	pairs := map[string][]pair{}
 	var errs []error
 	for _, t := range o.plan(experiments) {
-		p, err := o.runPair(ctx, l, t.e, t.n)
+		p, err := o.runSteadyPair(ctx, l, t.e, t.n)
 		if err == nil {
 			seen := p.judge(t.e)
 			site.Logf("%s, pair %d: %s %s", t.e.name, t.n, seen.Verdict, strings.Join(seen.Why, "; "))

@@ -78,10 +78,11 @@ func (p pair) judge(e *experiment) outcome {
 			say(check.Fail, "%s arm: of %d messages %d are missing and %d doubled", group(f.Attacked), m.Acknowledged, m.Missing, m.Doubled)
 		}
 	}
-	for _, text := range h.steady(between(p.control.Seconds, p.control.Began, p.control.Ended)) {
+	inControl, beforeAttack := p.unsteady(h)
+	for _, text := range inControl {
 		say(check.Invalid, "control arm: %s", text)
 	}
-	for _, text := range h.steady(between(p.attacked.Seconds, p.attacked.Began, p.attacked.calmUntil())) {
+	for _, text := range beforeAttack {
 		say(check.Invalid, "before the attack: %s", text)
 	}
 	for _, a := range p.attacked.Attacks {
@@ -107,6 +108,13 @@ func (p pair) judge(e *experiment) outcome {
 		o.Unexpected = append(o.Unexpected, i.Alert)
 	}
 	return o
+}
+
+// unsteady says how the arms have left the steady state while nothing attacked them.
+func (p pair) unsteady(h *hypothesis) (inControl, beforeAttack []string) {
+	inControl = h.steady(between(p.control.Seconds, p.control.Began, p.control.Ended))
+	beforeAttack = h.steady(between(p.attacked.Seconds, p.attacked.Began, p.attacked.calmUntil()))
+	return inControl, beforeAttack
 }
 
 // judgeUntimed returns the verdict on what a busy machine does not excuse: nothing may be lost or

@@ -47,6 +47,18 @@ func TestAPairThatNobodyFeltPasses(t *testing.T) {
 	require.Zero(t, o.Recovered)
 }
 
+func TestLoadIsLoweredUntilItIsSteady(t *testing.T) {
+	e, err := readExperiment("experiments/load-overload.yaml")
+	require.NoError(t, err)
+	p := pair{control: calmArm(false), attacked: calmArm(true)}
+	p.attacked.Seconds[20].OnTime = 0 // during the attack
+	require.Equal(t, 35, nextRate(e, p, 35))
+
+	p.control.Seconds[30].OnTime = 9
+	require.Equal(t, 15, nextRate(e, p, 35))
+	require.Equal(t, 5, nextRate(e, p, 5))
+}
+
 func TestAPairThatProvesNothingIsInvalid(t *testing.T) {
 	for name, change := range map[string]func(control, attacked *figures){
 		"the control arm was late":            func(c, _ *figures) { c.Seconds[30].OnTime = 9 },
