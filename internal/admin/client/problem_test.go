@@ -57,30 +57,6 @@ func TestErrorsAreKnownByTheirCodes(t *testing.T) {
 	require.ErrorContains(t, err, "A proxy has probably decoded")
 }
 
-func TestErrorsOfAServerWithoutCodes(t *testing.T) {
-	var s script
-	c := s.client(t)
-	requeue := func() error {
-		_, err := c.Writer().Requeue(t.Context(), runs.Ref{ID: "abcd", Job: "b"}, requests.RerunOptions{})
-		return err
-	}
-	s.add(1, problem(404, "?"))
-	s.add(1, answer(200, `{"ledger": {}}`))
-	require.Equal(t, &jobs.NotFoundError{Job: "b"}, requeue(), "the run exists")
-	s.add(2, problem(404, "?"))
-	require.Equal(t, &runs.NotFoundError{Prefix: "abcd"}, requeue())
-	s.add(1, problem(409, "run abcd cannot be repeated: why"))
-	require.Equal(t, &runs.RerunError{Run: "abcd", Reason: "why"}, requeue())
-
-	s.add(1, problem(404, "?"))
-	s.add(1, problem(405, "?"))
-	_, err := c.Reader().Job(t.Context(), "shop/b")
-	require.Equal(t, &jobs.NotFoundError{Job: "shop/b"}, err, "the path exists")
-	s.add(1, answer(404, `{"status": 404, "detail": "?", "errors": [{"location": "path.run", "value": {"run": "abcd1"}}]}`))
-	_, err = c.Reader().Run(t.Context(), "abcd")
-	require.Equal(t, &runs.AmbiguousError{Prefix: "abcd", Runs: []runs.Ref{{ID: "abcd1"}}}, err)
-}
-
 func TestErrorsOfAProxyNameIt(t *testing.T) {
 	const unsure = "The change may have been made"
 	for status, mayBeMade := range map[int]bool{401: false, 413: false, 502: true, 503: true, 504: true} {
@@ -101,7 +77,7 @@ func TestErrorsOfAProxyNameIt(t *testing.T) {
 func TestAnUnknownRouteIsNoUnknownJob(t *testing.T) {
 	for want, h := range map[string]http.HandlerFunc{
 		"the server is too old":        codedProblem(404, routes.CodeUnknownRoute),
-		"A proxy has probably decoded": problem(404, "there is no resource at /api/v1/jobs/shop/invoices/run; write each / in a job's name as %2F: …"),
+		"A proxy has probably decoded": codedProblem(404, routes.CodeUnescapedSlash),
 		"the routes of a proxy":        answer(404, "404 page not found"),
 	} {
 		_, err := serve(t, h).Writer().Trigger(t.Context(), "shop/invoices", requests.RunOptions{})
