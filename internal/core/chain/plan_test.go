@@ -28,6 +28,10 @@ const pipeline = `jobs:
   - {name: build, outputs: [rows], command: "true"}
   - {name: deploy, needs: [build], command: "true"}
   - {name: tidy, needs: [{job: deploy, on: always}], command: "true"}
+  - {name: fetch, schedule: "0 * * * *", command: "true"}
+  - {name: clean, needs: [fetch], command: "true"}
+  - {name: summary, schedule: "0 */4 * * *", needs: [clean], command: "true"}
+  - {name: rotate, schedule: "0 * * * *", each: worker, timeout: 1h, params: {mode: {default: full}}, command: "true"}
 `
 
 func hour(h int) time.Time { return time.Date(2026, 11, 1, h, 0, 0, 0, time.UTC) }

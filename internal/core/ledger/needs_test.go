@@ -44,3 +44,10 @@ func TestRunWaitsForNeeds(t *testing.T) {
 	require.Equal(t, run.StateSkipped, r.State)
 	require.Equal(t, &ledger.Mark{At: due, By: "ann"}, r.Marked)
 }
+
+func TestARunThatIsNeverEnqueuedHasItsBackfill(t *testing.T) {
+	l, due := ledger.New(ledger.Options{}), time.Unix(1e9, 0).UTC()
+	l.Fold(run.Event{Type: run.EventDeferred, Job: "load", Run: "r", Due: due, At: due, Backfill: "b", Reason: "blackout:works"})
+	r, _ := l.Run("r")
+	require.Equal(t, "b", r.Backfill)
+}

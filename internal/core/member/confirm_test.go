@@ -44,6 +44,7 @@ func TestConfirmed(t *testing.T) {
 			m = m.Confirmed(member.Reader{Now: now, LastEcho: []time.Duration{now}})
 			require.Equal(t, tt.want, m.Status)
 			require.Equal(t, tt.want == live && tt.heard != 0, m.Available())
+			require.Equal(t, tt.role == worker && tt.want == live && tt.said != live, m.Unconfirmed)
 		})
 	}
 }
