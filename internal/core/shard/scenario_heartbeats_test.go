@@ -106,6 +106,8 @@ func (p *player) heartbeatField(m *member.Member, field string) {
 	case "drains": // of a scheduler
 		m.Role, m.Drains = member.RoleScheduler, []member.Drain{{Worker: value, Cluster: m.Cluster}}
 	case "archived": // only a search finds it
+	case "unconfirmed":
+		m.Unconfirmed = true
 	case "unheard":
 		m.Unconfirmed, m.Unheard = true, true
 	case "reads":

@@ -35,6 +35,7 @@ import (
 //	job NAME [field=value …]             a definition; its schedule is the input;
 //	                                     only=, except=NAME:DAYS and
 //	                                     blackout=NAME:WEEKLY, blanks as _;
+//	                                     blackout-once=FROM..TO;
 //	                                     notify=WHEN+…:TARGET+…, expect=, done-by=,
 //	                                     every=, late-after=, in-a-row=; notify2=
 //	                                     is a rule without these three
@@ -368,6 +369,9 @@ func (p *player) define() {
 	j.OnlyOn, j.ExceptOn = p.calendar("only"), p.calendar("except")
 	if name, weekly, ok := strings.Cut(p.arg("blackout", ""), ":"); ok {
 		j.Blackouts = []job.Blackout{{Name: name, Weekly: strings.ReplaceAll(weekly, "_", " ")}}
+	}
+	if from, to, ok := strings.Cut(p.arg("blackout-once", ""), ".."); ok {
+		j.Blackouts = []job.Blackout{{Name: "once", From: p.clock(from), To: p.clock(to)}}
 	}
 	if p.d.HasArg("retries") {
 		p.d.ScanArgs(p.t, "retries", &j.Retries)
