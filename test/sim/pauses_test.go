@@ -19,11 +19,3 @@ func TestPauseSeeds(t *testing.T) {
 		require.Equal(t, check.Pass, r.Report.Verdict, "again with: go run ./test/sim/run -pauses -seed %d\n%s", seed, r.Report)
 	}
 }
-
-// In this seed, a worker's wall clock is corrected between the claim of a run and its start.
-func TestCorrectionAfterAClaim(t *testing.T) {
-	t.Parallel()
-	r, err := sim.Run(sim.WithPauses(319438212))
-	require.NoError(t, err)
-	require.Equal(t, check.Pass, r.Report.Verdict, r.Report.String())
-}

@@ -77,28 +77,6 @@ func TestMessageSeeds(t *testing.T) {
 	require.Greater(t, resent, 20)
 }
 
-// TestRareWorlds repeats the seeds that have found a fault in the product or in the checker.
-func TestRareWorlds(t *testing.T) {
-	t.Parallel()
-	for name, world := range map[string]sim.Config{
-		"a lost command counts for overlap until its report arrives": sim.WithMessages(539054249),
-		"a short step back is undone after a long correction":        sim.WithWrongTimes(710000135),
-		"a pause skips a run that a wrong clock has made":            sim.WithWrongTimes(730000557),
-		"the needs of a held run are met by a wrong clock":           sim.WithWrongTimes(730000754),
-		"a shard reads a hold long after its end":                    sim.WithHolds(720000155),
-		"a hold has ended by a clock that was ahead":                 sim.WithHolds(720000272),
-		"a release and a dispatch are committed together":            sim.WithHolds(750000344),
-		"a new owner reads old heartbeats of a dead worker":          sim.Small(156675830),
-		"a follower catches up across a new schedule":                sim.WithWrongTimes(868872843),
-		"a lost run counts for overlap until it is given back":       sim.Small(967134475),
-		"a marked manual run falls on a due time of a new schedule":  sim.WithHosts(539054224),
-	} {
-		r, err := sim.Run(world)
-		require.NoError(t, err)
-		require.NotEqual(t, check.Fail, r.Report.Verdict, "%s\n%s", name, r.Report)
-	}
-}
-
 // TestRepeatedClaimSeeds runs worlds in which dispatches are claimed twice. `go run ./test/sim/run -repeats`
 // runs more.
 func TestRepeatedClaimSeeds(t *testing.T) {

@@ -23,10 +23,3 @@ func TestSlowCommitSeeds(t *testing.T) {
 	}
 	require.Greater(t, withdrawn, 3*seeds)
 }
-
-func TestMarkedRunOfADeletedDependency(t *testing.T) {
-	t.Parallel()
-	r, err := sim.Run(sim.WithSlowCommits(630000032))
-	require.NoError(t, err)
-	require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
-}

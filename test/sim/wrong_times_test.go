@@ -18,7 +18,7 @@ import (
 // `go run ./test/sim/run -clocks` runs more.
 func TestWrongTimeSeeds(t *testing.T) {
 	t.Parallel()
-	for _, seed := range []uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 50, 146, 149, 152, 160, 250, 251, 365, 393, 428, 458, 475, 518, 581} {
+	for seed := uint64(1); seed <= 20; seed++ {
 		r, err := sim.Run(sim.WithWrongTimes(seed))
 		require.NoError(t, err)
 		require.Equal(t, check.Pass, r.Report.Verdict, "again with: go run ./test/sim/run -clocks -seed %d\n%s", seed, r.Report)

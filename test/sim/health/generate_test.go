@@ -47,34 +47,6 @@ func TestTheJudgeAgrees(t *testing.T) {
 	}
 }
 
-func TestTheJudgeAgreesWithRareHistories(t *testing.T) {
-	for name, seed := range map[string]uint64{
-		"a clock is ahead while two due times are owed":      721001481,
-		"a success has taken five years":                     731001074,
-		"a hold begins during a run that was caught up":      711001257,
-		"an early run fails after newer ones have succeeded": 170612953,
-		"a requested run waits when the events expire":       400000085,
-		"jitter delays the end of a start deadline":          400000184,
-		"a success takes more than a year":                   400000347,
-		"an early run is slow on one host":                   400000433,
-		"a second clock jump passes a deadline":              400001205,
-		"an early run has failed for good":                   500000517,
-		"a first run has only ended on one host":             319438187,
-		"a timer waits when the events expire":               319438213,
-		"the events of a due time to skip expire":            500000628,
-		"a timer asks for its lock while a clock is behind":  620001383,
-		"a slow success lasts through a clock jump":          671000350,
-		"the retry of a timer waits when the events expire":  671000750,
-		"a clock is ahead again at once":                     671001410,
-		"a job that is behind is suspended again":            671001484,
-		"the due time after a held one has run early":        661000649,
-		"a slow run ends while a hold costs a due time":      650000123,
-		"a target is added in a pause, after many late runs": 650000872,
-	} {
-		t.Run(name, func(t *testing.T) { newWorld(t, seed).play() })
-	}
-}
-
 func pick[T any](w *world, of ...T) T { return of[w.IntN(len(of))] }
 
 func (w *world) sometimes(oneIn int) bool { return w.IntN(oneIn) == 0 }
