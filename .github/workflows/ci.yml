@@ -36,7 +36,7 @@ jobs:
           KUBERNETES_RUNNER: ${{ vars.KUBERNETES_RUNNER }}
           FIRECRACKER_RUNNER: ${{ vars.FIRECRACKER_RUNNER }}
         # GitHub's runners lack cgroup v1 for the Kubernetes node, and Firecracker. Each of those variables of the repository
-        # names a Debian host for that suite. CONTRIBUTING.md says how to keep pull requests off such a host.
+        # names a Debian host for that suite. docs/internals/testing.md says how to keep pull requests off such a host.
         run: |
           case $GITHUB_EVENT_NAME in
             push) suites= ;;
