@@ -59,17 +59,20 @@ func (j *judge) judgeRights(b *jobRecord, h *history, ev *run.Event) {
 	switch ev.Reason {
 	case run.ReasonPaused, run.ReasonSkipRequested, run.ReasonMissed, run.ReasonStartDeadline:
 		allowed = o == bySchedule
+	// docs/jobs/dead-letters.md: "A requeue is skipped as overlap if another run of that due time is waiting for its needs".
 	case run.ReasonOverlap:
 		allowed = o == byRequeue && h.wait != nil || o.competes() && j.hasRivals(b, h, ev, 1) // a requeue may find its due time waiting
 	case run.ReasonQueueFull:
 		full := func(d *job.Job) bool {
 			return j.hasRivals(b, h, ev, min(cmp.Or(d.MaxUnfinished, maxQueued), maxQueued))
 		}
+		// docs/reference/admission.md: "requeues and timers have that many for themselves".
 		crowded := func(d *job.Job) bool { return len(b.open)+len(b.waits) >= cmp.Or(d.MaxUnfinished, maxQueued) }
 		allowed = o.competes() && j.anyDefinition(b, ev.At, full) || o == byRequeue && j.anyDefinition(b, ev.At, crowded)
 	case run.ReasonReplaced:
 		allowed = o.competes()
 	}
+	// judgeParent checks the end of a run on several hosts.
 	if !allowed && ev.HostResults == nil {
 		j.addViolation(RuleRights, h, ev.At, "a %s ended as %q", o, ev.Reason)
 	}
@@ -82,6 +85,7 @@ func (j *judge) hasRivals(b *jobRecord, h *history, ev *run.Event, n int) bool {
 			continue
 		}
 		ended := o.final != nil && o.final.At.Before(ev.At)
+		// docs/operating/failures.md: "That command counts for overlap and max_parallel until it ends".
 		if ended && !j.lostButReportsLater(o, ev.At) {
 			continue
 		}
@@ -110,20 +114,25 @@ func (j *judge) judgeAdmission(b *jobRecord, h *history, l *Line, handed *run.Ev
 		j.counts.Repaired++
 	}
 	if o == bySchedule || o == byRepair || o == byTimer {
+		// docs/reference/admission.md: "If no scheduler is running or the worker does not hear of it in time, the run still starts".
 		planned, recalled := later(handed.At, handed.NotBefore), l.At.Add(-handOver-skew)
 		if b.blackedOut(planned, planned) && b.blackedOut(l.At, l.At) || b.blackedOut(recalled, l.At.Add(skew)) && j.faultFree(recalled, l.At) {
 			j.addViolation(RuleBlackout, h, l.At, "a %s started in a blackout", o)
 		}
 	}
+	// docs/jobs/admission.md: "start_deadline counts from the due time, or from when the needs were met, plus the jitter".
 	ready := later(h.due, cmp.Or(h.parent, h).released())
 	if h.parent != nil { // the deadline of a host that has waited for a hold begins again
+		// docs/operating/pausing.md: "their start_deadline counts from the end of the hold".
 		ready = later(ready, j.lastEndOfHold(h.job, handed.At))
 	}
 	inTime := func(d *job.Job) bool {
 		deadline := ready.Add(d.Jitter + d.StartDeadline)
+		// docs/reference/admission.md: "If it states a longer window, a missed due time may start until that window ends".
 		if handed.Trigger == run.TriggerCatchUp {
 			deadline = later(deadline, h.due.Add(d.CatchUp.Window))
 		}
+		// docs/reference/promises.md: "the run can start that much before its time or after its start_deadline".
 		return d.StartDeadline == 0 || !l.At.After(deadline.Add(skew+l.Drift+startSlack))
 	}
 	if o == bySchedule && len(j.possible(b, handed.At)) > 0 && !j.anyDefinition(b, handed.At, inTime) {
@@ -174,6 +183,8 @@ func (j *judge) judgeBackfills() {
 }
 
 // pausedByUser reports whether a backfill is paused at the end, because somebody has asked for that.
+//
+// docs/jobs/backfill.md: "belfry backfill pause JOB ID | stops starting runs".
 func (j *judge) pausedByUser(id string) bool {
 	return j.backfills[id] == run.PhasePaused &&
 		slices.ContainsFunc(j.e.Requests, func(r Request) bool { return r.Type == run.RequestBackfillPause && r.Backfill == id })

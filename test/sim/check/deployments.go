@@ -95,6 +95,7 @@ func (j *deploymentJudge) judgeStart(l *Line) {
 		j.starts[l.Run] = l
 	}
 	for _, h := range j.holds[l.Job] {
+		// docs/reference/admission.md: "If no scheduler is running or the worker does not hear of it in time, the run still starts".
 		if l.At.After(h.certain.From.Add(reactsWithin)) && l.At.Before(h.certain.To) {
 			j.fail(RuleHeld, l.Job, l.Run, l.At, "it started during the hold %s", h.name)
 		}
@@ -165,6 +166,7 @@ func (j *deploymentJudge) judgeIncidents() {
 			continue
 		}
 		end := j.holds[n.Job][at].possible.To
+		// docs/internals/protocol.md: "All notices of a job and occasion share an incident until the job next succeeds".
 		aboutRun := slices.ContainsFunc(j.Notices, func(o run.Notice) bool { return o.Incident == n.Incident && o.Run != "" })
 		resolved := slices.ContainsFunc(j.Notices, func(o run.Notice) bool {
 			return slices.Contains(o.Closes, n.Incident) && o.At.Before(end.Add(reactsWithin))

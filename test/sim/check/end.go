@@ -35,6 +35,7 @@ func (j *judge) judgeEnds() {
 		if h.final != nil && h.final.State == run.StateDead {
 			wanted++
 		}
+		// docs/reference/hosts.md: "It has one result for notices and needs, and at most one dead letter".
 		if h.parent != nil {
 			wanted = 0
 		}
@@ -94,6 +95,8 @@ func (j *judge) judgeReports(h *history) {
 }
 
 // mayBeMarked reports whether somebody has marked a run as succeeded, or its worker has reported a success too late.
+//
+// docs/reference/admission.md: "If the command reports a success later, a dead run is marked as succeeded".
 func (j *judge) mayBeMarked(h *history) bool {
 	return slices.ContainsFunc(j.e.Requests, func(r Request) bool { return r.Type == run.RequestMarkSucceeded && r.Run == h.id }) ||
 		slices.ContainsFunc(h.lines, func(l *Line) bool { return l.Word == WordEnd && l.Exit == 0 })
@@ -126,6 +129,7 @@ func (j *judge) judgeFinal(h *history) {
 	case run.StateDead, run.StateCancelled:
 		report := h.first(run.EventFinished, fin.Fence)
 		won := report != nil && report.Outcome != nil && report.Outcome.State == run.StateSucceeded
+		// docs/internals/protocol.md: "Other starting and finished events are kept in the ledger as late_report".
 		if won && h.first(run.EventLate, fin.Fence) == nil {
 			j.addViolation(RuleLie, h, fin.At, "the ledger says %s, but attempt %d succeeded and said so in time", fin.State, fin.Attempt)
 		}

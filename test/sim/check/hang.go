@@ -24,10 +24,11 @@ func (j *judge) judgeHang(all []*attempt) {
 	for _, a := range all {
 		since := later(a.ready, lastEnd[a.h.job])
 		lastEnd[a.h.job] = later(lastEnd[a.h.job], a.end)
+		// docs/operating/overload.md: "Backfills take turns in the slots that nothing else wants".
 		if hang.Hangs(a.h.job) || a.backfill || since.After(hang.Until) {
 			continue
 		}
-		// docs/operating/overload.md: a job that has "come due within a second of a stuck run … waits its turn, for up to ten minutes".
+		// docs/operating/overload.md: "Otherwise it waits its turn, for up to ten minutes".
 		cameTogether := slices.ContainsFunc(all, func(b *attempt) bool {
 			hungMeanwhile := hang.Hangs(b.h.job) && b.start.Before(a.start) && b.end.After(since.Add(hang.Stuck))
 			return hungMeanwhile && b.notBefore.Sub(a.notBefore).Abs() < time.Second
@@ -61,6 +62,7 @@ func (j *judge) judgeHealthyWaits(all []*attempt) {
 			ends = slices.DeleteFunc(ends, func(end time.Time) bool { return end.Before(a.start.Add(sameStep)) })
 			ends = append(ends, a.end)
 			j.counts.Backlog = max(j.counts.Backlog, a.start.Sub(a.ready))
+			// docs/reference/promises.md: "healthy jobs exceed the slots by one at most".
 			if len(ends) > w.Slots+1 {
 				j.addViolation(RuleFairShare, a.h, a.start, "%d healthy commands ran on %d slots", len(ends), w.Slots)
 			}

@@ -36,13 +36,14 @@ func (j *judge) judgeHolds() {
 func (j *judge) judgeHeld(h *history) {
 	b := j.jobs[h.job]
 	scheduled := h.id == run.NewID(h.job, h.due, "")
-	if b == nil || !scheduled || j.wasDeleted(b) { // a deletion ends all holds
+	// docs/operating/pausing.md: "Deleting a job ends its pause and its holds".
+	if b == nil || !scheduled || j.wasDeleted(b) {
 		return
 	}
 	skip := j.lastRequest(h.job, h.due, run.RequestSkip)
 	pause := j.lastRequest(h.job, h.due, run.RequestPause, run.RequestResume)
 	skipped := skip != nil && skip.Due.Equal(h.due) && j.cameInTime(skip, h)
-	// Jitter may put the start after the end of the pause.
+	// docs/operating/pausing.md: "So can one that jitter delays beyond the end".
 	paused := pause != nil && pause.Until.Sub(h.due) > ahead/4+j.e.Limits.Skew && j.cameInTime(pause, h)
 	if !skipped && !paused {
 		return
@@ -50,6 +51,7 @@ func (j *judge) judgeHeld(h *history) {
 	j.counts.Held++
 	for _, l := range h.lines {
 		handed := h.first(run.EventEnqueued, l.Fence)
+		// docs/reference/admission.md: "A waiting run that a backfill or a repair takes over follows their rules".
 		if l.Word == WordStart && handed != nil && j.originOf(h, handed) == bySchedule {
 			j.addViolation(RuleHeld, h, l.At, "it started on %s", l.Host)
 		}
@@ -77,6 +79,7 @@ func (j *judge) judgeDrained(h *history, l *Line) {
 
 // judgeNamedHolds requires that no command starts once the workers have heard of a hold of its job.
 func (j *judge) judgeNamedHolds(h *history, l *Line) {
+	// docs/operating/pausing.md: "Deleting a job ends its pause and its holds".
 	if b := j.jobs[h.job]; b == nil || j.wasDeleted(b) {
 		return
 	}
@@ -102,6 +105,7 @@ func (j *judge) judgeLostInHold(h *history) {
 		if ev.Type != run.EventEnded || !run.Reason(ev.Reason).Is(run.ReasonHeld) {
 			continue
 		}
+		// docs/operating/pausing.md: "catch_up, start_deadline and needs_timeout decide about the due times".
 		short := ev.At.Sub(h.due) < grace && ev.MissedBy != run.MissedByStartDeadline
 		if short || ev.Attempt > 1 || ev.Trigger.Manual() {
 			j.addViolation(RuleHeld, h, ev.At, "a hold has ended attempt %d of a %s run", ev.Attempt, ev.Trigger)
@@ -121,6 +125,8 @@ func (j *judge) lastRequest(name string, by time.Time, types ...run.RequestType)
 }
 
 // heard reports whether, at an instant, every worker that starts runs knows what followed from r.
+//
+// docs/reference/admission.md: "If no scheduler is running or the worker does not hear of it in time, the run still starts".
 func (j *judge) heard(r *Request, at time.Time) bool {
 	since := at.Sub(r.Acted) - j.e.Limits.Skew
 	disturbed := slices.ContainsFunc(j.e.Faults, func(f Fault) bool {

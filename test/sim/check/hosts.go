@@ -26,6 +26,8 @@ func (j *judge) judgeHosts() {
 			continue
 		}
 		j.counts.Parents++
+		// docs/jobs/dead-letters.md: "a requeue, a replay or a repair runs only on the hosts that failed".
+		// docs/reference/jobs.md: "A job that is deleted and created again is another job".
 		if ev.Trigger != run.TriggerRequeue && j.originOf(h, ev) != byRepair && !j.wasDeleted(b) {
 			for _, host := range known[ev.Job] {
 				if !slices.Contains(ev.Hosts, host) {
@@ -75,12 +77,14 @@ func (j *judge) judgeSilence(h *history) {
 		return r.Type == run.RequestCancel && (r.Run == h.id || h.parent != nil && r.Run == h.parent.id)
 	})
 	for _, ev := range h.events {
+		// docs/reference/admission.md: "You can also cancel it. The run of a deleted job can be lost after 30 s instead".
 		if ev.Type != run.EventFinished || ev.Outcome == nil || cancelled || j.wasDeleted(b) {
 			continue
 		}
 		if ev.Outcome.Reason == run.ReasonOutOfTouch {
 			j.addViolation(RuleSilentHost, h, ev.At, "its worker killed it")
 		}
+		// docs/reference/admission.md: "An unknown run is lost a minute after its timeout, when its host comes back without it".
 		lost, skew := h.first(run.EventLost, ev.Fence), j.e.Limits.Skew
 		if !h.lostStarted(ev.Fence) || lost.Reason == run.ReasonNotHeld || !ev.At.After(lost.At.Add(skew)) {
 			continue
@@ -118,6 +122,8 @@ func (j *judge) sharesHost(b *jobRecord, h *history, at time.Time) bool {
 }
 
 // outlivesLoss reports whether an attempt of h was called lost, and its worker still held it shortly before at.
+//
+// docs/operating/failures.md: "That command counts for overlap and max_parallel until it ends".
 func (j *judge) outlivesLoss(h *history, at time.Time) bool {
 	const heartbeatAge = 2 * time.Second
 	return slices.ContainsFunc(h.events, func(lost *run.Event) bool {
@@ -174,6 +180,8 @@ func (j *judge) frozenAt(at time.Time) bool {
 
 // misdelivered reports whether a child waits because a partition has just changed its owner. That can
 // happen long after a fault: a worker learns that it was fenced only when it claims again.
+//
+// docs/reference/states.md: "the matching workers are not assigned a partition of the queue".
 func (j *judge) misdelivered(ev *run.Event) bool {
 	return ev.Parent != "" && run.BareReason(ev.Reason) == run.ReasonNoPartition && slices.ContainsFunc(j.e.Events, func(e run.Event) bool {
 		return e.Type == run.EventReturned && e.Reason == run.ReasonNoLabel && e.At.Sub(ev.At).Abs() < handOver+j.e.Limits.Skew

@@ -55,6 +55,8 @@ func (j *judge) certain(b *jobRecord, at time.Time) *definitionSpan {
 
 // timing returns the definition whose schedule a job certainly had at an instant: its own, or the
 // one that it inherits. It is nil if a change may have been on its way.
+//
+// docs/reference/needs.md: "A job without a schedule learns of a new schedule or calendar of its first need from the shard of that job".
 func (j *judge) timing(b *jobRecord, at time.Time) *definitionSpan {
 	own := j.certain(b, at)
 	if own == nil || own.follows() == "" {
@@ -99,6 +101,8 @@ func (j *judge) judgeInherited(name string, t *definitionSpan) {
 }
 
 // followsIntoBlackout reports whether a job that b has ever followed, directly or not, excludes a due time.
+//
+// docs/jobs/needs.md: "It skips those that the other's calendars and blackouts exclude".
 func (j *judge) followsIntoBlackout(b *jobRecord, due time.Time) bool {
 	above := []*jobRecord{b}
 	for i := 0; i < len(above); i++ {

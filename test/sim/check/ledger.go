@@ -87,6 +87,7 @@ func (j *judge) event(b *jobRecord, h *history, ev *run.Event) {
 		if ev.State == run.StateSkipped {
 			j.explain(b, h, ev)
 		}
+		// docs/jobs/timers.md: "A run that fails or cannot start becomes a dead letter".
 		if h.attempt == 0 && !h.deferred && ev.State != run.StateSkipped && ev.State != run.StateCancelled && j.originOf(h, ev) != byTimer {
 			j.addViolation(RuleFinal, h, ev.At, "ended %s though it was never dispatched", ev.State)
 		}
@@ -161,6 +162,7 @@ func (j *judge) enqueued(b *jobRecord, h *history, ev *run.Event) {
 		}
 		h.begin(ev.Fence)
 	}
+	// The manual does not allow a lower fence after a deletion. This accepts one within the skew of the clocks.
 	floor := b.fence
 	if len(b.defs) > 1 && j.wasDeleted(b) {
 		floor -= j.e.Limits.Skew.Microseconds()
@@ -194,6 +196,8 @@ func (j *judge) enqueued(b *jobRecord, h *history, ev *run.Event) {
 
 // reverted reports whether a shard may decide a due time again that an edit had
 // removed, because a later definition contains it.
+//
+// docs/reference/jobs.md: "If you undo an edit or a pause, the due times that have not passed come back".
 func (j *judge) reverted(b *jobRecord, h *history, ev *run.Event) bool {
 	switch ev.Type {
 	case run.EventEnqueued, run.EventDeferred, run.EventSkipped, run.EventEnded:
@@ -216,6 +220,8 @@ func (j *judge) reverted(b *jobRecord, h *history, ev *run.Event) bool {
 // was deleted and created again. If the run had started, this is only possible
 // with different clocks: the first due times of the new job are after its
 // creation by some clock.
+//
+// The manual does not allow this. By its rules, a due time that has run or was skipped stays decided.
 func (j *judge) recreated(b *jobRecord, h *history) bool {
 	unstarted := h.final.State == run.StateSkipped || h.final.State == run.StateCancelled
 	return j.wasDeleted(b) && (unstarted || j.e.Limits.Skew >= time.Second)
@@ -268,10 +274,12 @@ func (j *judge) retrying(b *jobRecord, h *history, ev *run.Event) {
 	h.retrying = true
 	lost := ev.Outcome.State == run.StateLost
 	granted := func(d *job.Job) bool {
+		// docs/jobs/kafka-messages.md: "it is sent again whatever on_lost and retries say".
 		if lost && d.Kafka != nil {
 			return true
 		}
 		if lost {
+			// docs/reference/jobs.md: "The value retry allows up to three attempts, even if the job has fewer retries".
 			return onLoss(d, ev.Outcome.Reason) == job.LostRetry && ev.Attempt < max(d.Retries+1, lostAttempts)
 		}
 		return ev.Attempt <= d.Retries
@@ -354,12 +362,14 @@ func (j *judge) whyImpossible(b *jobRecord, h *history, ev *run.Event, due time.
 			return d.CatchUp.Policy == job.CatchUpAll && ev.At.Sub(due) <= d.CatchUp.Window
 		}
 		defs := j.possible(b, ev.At)
+		// docs/reference/needs.md: "A job without a schedule gets every due time that its first need catches up on".
 		if len(defs) == 1 && caught(defs[0]) && defs[0].Follows() == "" {
 			return "the job catches up all of its last " + defs[0].CatchUp.Window.String()
 		}
 	case run.ReasonStartDeadline:
 		bound := func(d *job.Job) bool { return d.StartDeadline > 0 }
 		handed := h.first(run.EventEnqueued, h.fence) // the run keeps the deadline of its first dispatch
+		// docs/reference/jobs.md: "An edit also reaches a retry that a worker holds, but not a first attempt that has just become due".
 		if !has(bound) && (handed == nil || !j.anyDefinition(b, handed.At, bound)) {
 			return "the job has no start deadline"
 		}
@@ -398,6 +408,8 @@ func (j *judge) cancelRequested(h *history, ev *run.Event) bool {
 
 // wasPaused reports whether the job can have been paused when the run was skipped, or when it was
 // recalled for a pause: its worker may answer after the pause has ended.
+//
+// docs/operating/pausing.md: "A paused job skips its due times, also those that still wait".
 func (j *judge) wasPaused(b *jobRecord, h *history, due, skipped time.Time) bool {
 	paused := func(d *job.Job) bool { return d.Paused }
 	for _, p := range b.pauses {
@@ -462,6 +474,8 @@ func (j *judge) otherRunUnfinished(b *jobRecord, h *history, at time.Time) bool 
 
 // lostButReportsLater reports whether an attempt of h was lost, and its worker's last report only arrived after at.
 // Until then the worker's heartbeats may list the command, which counts for overlap.
+//
+// docs/operating/failures.md: "That command counts for overlap and max_parallel until it ends".
 func (j *judge) lostButReportsLater(h *history, at time.Time) bool {
 	return slices.ContainsFunc(h.events, func(lost *run.Event) bool {
 		if lost.Type != run.EventLost {

@@ -134,6 +134,8 @@ func (j *judge) attempts() (pools [3][]*attempt) {
 }
 
 // calmFor returns the longest time without a fault between two instants.
+//
+// docs/operating/overload.md: "These waits are longer while Kafka is slow".
 func (j *judge) calmFor(from, until time.Time) time.Duration {
 	for _, f := range j.e.Faults {
 		if from.Before(until) && f.From.Before(until) && f.Until.After(from) {
@@ -207,9 +209,11 @@ func keptFrom(a *attempt, own, ofJob []*attempt, slots int, at time.Time) bool {
 			jobRuns = jobRuns || a.h.job == o.h.job
 		}
 	}
+	// docs/operating/overload.md: "While its job is running anywhere, a run does not move to the last free slot of another worker".
 	if free == 1 {
 		return hasRun(a.h.job, ofJob, at)
 	}
+	// docs/operating/overload.md: "is reserved for jobs without a run in progress on that worker".
 	return jobRuns && free <= keptSlots(slots)
 }
 
@@ -225,6 +229,7 @@ func (j *judge) judgeReserve(own []*attempt, slots int) {
 	for i, a := range own {
 		wasShort := slices.ContainsFunc(own[:i], func(b *attempt) bool { return a.h.job == b.h.job && b.end.Sub(b.start) <= shortRun+j.e.Load.Claim })
 		most := slots - keptSlots(slots)
+		// docs/operating/overload.md: "A job with short runs may borrow reserved slots, but never the last one".
 		if wasShort {
 			most = slots - 1
 		}
@@ -251,6 +256,8 @@ func (j *judge) wasArriving(a, winner *attempt) bool {
 // judgeOrder requires that a job's runs start in order on each worker. A worker that has only
 // later runs starts those, but must not keep doing so while much earlier ones wait elsewhere and none of them moves.
 // judgeMoves bounds those moves.
+//
+// docs/operating/overload.md: "Across workers, a job's later run can start before an earlier one".
 func (j *judge) judgeOrder(all []*attempt) {
 	limit := j.e.Load.Overtake
 	for i, a := range all {
@@ -360,6 +367,7 @@ func (j *judge) judgeShares(own []*attempt, slots int) {
 		won := standingOf(winner, own, winner.start, -sameStep)
 		var rivals []*attempt
 		for _, a := range own[i+1:] {
+			// docs/operating/overload.md: "Backfills take turns in the slots that nothing else wants".
 			ranksLower := a.backfill && !winner.backfill
 			if ranksLower || a.sameShare(winner) || slices.ContainsFunc(rivals, a.sameShare) {
 				continue
@@ -381,6 +389,7 @@ func (j *judge) judgeShares(own []*attempt, slots int) {
 				continue
 			}
 			jobRuns := lost.running > 0 || hasRun(a.h.job, own, winner.start)
+			// docs/operating/overload.md: "is reserved for jobs without a run in progress on that worker".
 			barred := j.e.Load.Reserves && jobRuns && tookKeptSlot(winner, own, slots)
 			if !barred {
 				j.addViolation(RuleFairShare, a.h, winner.start, "its job had %d runs on %s, but the slot went to %s with %d",
@@ -416,6 +425,7 @@ func (j *judge) judgePassedOver(w *Worker, slots int, own, all []*attempt) {
 	for _, a := range all {
 		since := later(a.ready, lastEnd[a.h.job])
 		lastEnd[a.h.job] = later(lastEnd[a.h.job], a.end)
+		// docs/operating/overload.md: "Backfills take turns in the slots that nothing else wants".
 		if a.backfill || !a.fits(w) || j.calmFor(since, a.start) <= j.e.Load.Overtake {
 			continue
 		}
@@ -452,6 +462,7 @@ func (j *judge) judgeRecovery(all []*attempt) {
 	j.counts.Backlog = needed
 	for _, a := range slices.Backward(all) {
 		// A backfill goes on making runs after the backlog has ended. Those go last, so they may wait under the usual load too.
+		// docs/operating/overload.md: "Backfills take turns in the slots that nothing else wants".
 		laterBackfill := a.backfill && a.notBefore.Sub(load.Ended) > needed
 		if laterBackfill || a.start.Sub(a.notBefore) <= load.Dispatch {
 			continue

@@ -94,6 +94,7 @@ func (j *judge) judgeHolders(tickets []*ticket, permits int) {
 	sortIntervals(all)
 	for i, s := range all {
 		open = slices.DeleteFunc(open, func(o interval) bool {
+			// docs/jobs/locks.md: "The command may then run beside the next holder until the worker has killed it".
 			excused := o.hasAbandon && (j.frozenAt(o.abandoned) || j.cancelledWhileUnknown(o.h))
 			return !o.known || !o.until.Add(-j.e.Limits.Skew).After(s.start.At) || excused
 		})
@@ -108,6 +109,8 @@ func (j *judge) judgeHolders(tickets []*ticket, permits int) {
 
 // cancelledWhileUnknown reports whether somebody has cancelled a run after the notice that its host is
 // silent. That is how a person says that its command has ended.
+//
+// docs/jobs/locks.md: "Cancel it once you are sure that the command has ended".
 func (j *judge) cancelledWhileUnknown(h *history) bool {
 	i := slices.IndexFunc(j.e.Notices, func(n run.Notice) bool { return n.When == run.WhenUnknown && n.Run == h.id })
 	return i >= 0 && slices.ContainsFunc(j.e.Requests, func(r Request) bool {
@@ -117,6 +120,8 @@ func (j *judge) cancelledWhileUnknown(h *history) bool {
 }
 
 // judgeWaits requires that, without a fault, permits go in order and none stays free while a run waits.
+//
+// docs/jobs/locks.md: "A run without a worker does not hold a permit, and queues again when it has one".
 func (j *judge) judgeWaits(tickets []*ticket, permits int) {
 	slack := handOver + j.e.Limits.Skew
 	slices.SortStableFunc(tickets, func(a, b *ticket) int { return cmp.Compare(a.fence, b.fence) })

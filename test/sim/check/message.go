@@ -44,6 +44,8 @@ func (j *judge) judgeMessages() {
 		case fin == nil || !b.sends():
 		case (fin.State == run.StateSucceeded) != (len(all) == 1):
 			j.addViolation(RuleMessage, h, fin.At, "the ledger says %s, and there are %d messages", fin.State, len(all))
+		// docs/jobs/kafka-messages.md: "the message is too large or invalid for the topic | failed | the run is dead".
+		// docs/reference/jobs.md: "When you delete a job, a command that has started runs to its end, without retries".
 		case fin.State == run.StateDead && !j.wasDeleted(b) && !refusedOrLate(fin.Outcome):
 			j.addViolation(RuleMessage, h, fin.At, "it was given up (%s), although its topic refused nothing", fin.Reason)
 		}

@@ -10,6 +10,7 @@ import (
 // The manual gives these figures for a run that waits on a full worker.
 const (
 	// quickMoves is how often workers may return it by themselves.
+	// docs/internals/protocol.md: "Belfry's worker does so only for the first three hops".
 	quickMoves = 3
 	// firstMoveAfter is how long it waits before its shard moves it. Each further move takes longer.
 	firstMoveAfter = time.Second

@@ -44,6 +44,7 @@ func (j *judge) trackWait(b *jobRecord, h *history, ev *run.Event) {
 	}
 	// A run that has not started when its job gets a need waits for that.
 	unstarted := h.attempt == 0 || h.attempt == 1 && h.freed
+	// docs/reference/needs.md: "If an edit adds a need, a run that has not been dispatched waits for it".
 	newNeed := h.wait != nil && ev.Reason == run.ReasonNeeds && unstarted && j.gotNeed(h.wait, ev)
 	if newNeed {
 		h.wait.end = cmp.Or(h.wait.end, ev)
@@ -178,7 +179,10 @@ func (j *judge) definitionsDuring(w *wait) (defs []*job.Job) {
 }
 
 // needsOf returns the needs that a run had for all of its wait, and whether it had no others.
+//
+// docs/reference/needs.md: "A run that has been dispatched keeps the old definition".
 func (j *judge) needsOf(w *wait) (needs []job.Need, all bool) {
+	// docs/jobs/backfill.md: "--ignore-needs runs them anyway".
 	ignores := slices.ContainsFunc(j.e.Requests, func(r Request) bool {
 		return r.IgnoreNeeds && (r.ID == w.first.Backfill || run.NewID(r.Job, w.first.Due, r.ID) == w.h.id)
 	})
@@ -209,6 +213,7 @@ func (j *judge) judgeRelease(w *wait, needs []job.Need, inputs map[run.Key]map[s
 		}
 		passed := func(r *result) bool {
 			// A requeue, another backfill or mark-succeeded may repair the run of a chain.
+			// docs/jobs/needs.md: "Each command unblocks the waiting run".
 			return meets(r) && (win.chain == "" || r.chain == win.chain || r.repeats || win.latest[0].doubtful || w.first.Backfill != "")
 		}
 		deciding := win.latest
@@ -270,6 +275,7 @@ func (j *judge) judgeWaiting(w *wait, needs []job.Need) {
 	for _, d := range j.definitionsDuring(w) {
 		jitter = max(jitter, d.Jitter)
 	}
+	// docs/jobs/backfill.md: "the next backfill run is dispatched only while a worker has a free slot and no other run of the job waits".
 	if w.first.Backfill == "" && j.calmBetween(later(met, w.first.Due), w.until(j).Add(-jitter)) {
 		j.addViolation(RuleStuck, w.h, w.until(j), "it still waited, though all its needs were decided at %s", stamp(met))
 	}
@@ -317,6 +323,7 @@ func (j *judge) whyNotSkipped(w *wait, needs []job.Need, all bool) string {
 	case run.ReasonNeedsTimeout:
 		return unless(timedOut, "its time was not up")
 	case run.ReasonUpstreamSkipped:
+		// docs/jobs/troubleshooting.md: "which misses a due time in an outage. load loses that due time too".
 		return unless((needs[i].On != job.OnAlways || ev.Trigger == run.TriggerCatchUp) && was(run.StateSkipped), "it was not skipped"+win.text())
 	case run.ReasonUpstreamSucceeded:
 		return unless(needs[i].On == job.OnFailure && was(run.StateSucceeded), "no success was in the way"+win.text())
@@ -345,6 +352,7 @@ func (j *judge) mayLackDueTime(up *jobRecord, win *window, ev *run.Event) bool {
 		return true
 	}
 	// Until a job learns of its first dependant, it remembers its last runs, but not the due times that it has skipped.
+	// docs/reference/states.md: "that dependency was not due or did not record this due time".
 	skipped := d.has(func(r *result) bool { return r.state == run.StateSkipped })
 	saysNoRecord := ev.Need != nil && ev.Need.Result == run.ResultNone
 	return skipped && saysNoRecord && !j.recorded(j.jobs[ev.Job], up, d.at)

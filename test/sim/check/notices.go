@@ -13,9 +13,11 @@ func (j *judge) judgeNotices() {
 	for i := range j.e.Notices {
 		n := &j.e.Notices[i]
 		notifies[n.Job] = true
+		// The manual does not allow the second notice that this accepts for a deleted job. See judge.recreated.
 		if sent[n.ID] && !j.wasDeleted(j.jobRecord(n.Job)) {
 			j.addViolation(RuleNotices, j.history(n.Run, n.Job, n.Due), n.At, "sent twice: %s", n.When)
 		}
+		// docs/reference/admission.md: "The targets of failed and failing get a notice with the occasion unknown".
 		if h := j.runs[n.Run]; h != nil && h.parent != nil && n.When != run.WhenUnknown {
 			j.addViolation(RuleNotices, h, n.At, "a child has a notice of its own: %s", n.When)
 		}
@@ -25,6 +27,8 @@ func (j *judge) judgeNotices() {
 		}
 	}
 	for _, h := range j.order {
+		// docs/jobs/notices.md: "Backfills do not send notices, except recovered".
+		// docs/reference/jobs.md: "A new job of that name does not retry, replace or report the run".
 		dead := h.final != nil && h.final.State == run.StateDead && h.final.Backfill == "" && h.parent == nil
 		if dead && notifies[h.job] && !deaths[h.id] && !j.wasDeleted(j.jobRecord(h.job)) {
 			j.addViolation(RuleNotices, h, h.final.At, "it was given up, and there is no notice")

@@ -62,6 +62,8 @@ func (j *judge) chainOf(ev *run.Event) *run.Chain {
 
 // lostAJob reports whether an earlier step in the chain of an event had been stopped by then, which cancels
 // the steps after it: its job was deleted while the chain ran, or had no room for another backfill.
+//
+// docs/jobs/chains.md: "If the job of a step is deleted, or has no room for another backfill, the later steps are cancelled".
 func (j *judge) lostAJob(ev *run.Event) bool {
 	c, skew := j.chainOf(ev), j.e.Limits.Skew
 	return c != nil && slices.ContainsFunc(j.e.Requests, func(r Request) bool {
@@ -107,6 +109,7 @@ func (j *judge) dueTimes(b *jobRecord, manual bool) []*dueTime {
 	for _, end := range b.ends {
 		// A mark counts for the time of its run, which a new schedule may have made a due time.
 		requested := end.h.trigger == run.TriggerManual && end.ev.Type != run.EventMarked
+		// docs/jobs/chains.md: "other jobs do not wait for manual runs".
 		if !manual && (end.ev.Due.Nanosecond() != 0 || requested) {
 			continue
 		}
@@ -120,6 +123,7 @@ func (j *judge) dueTimes(b *jobRecord, manual bool) []*dueTime {
 			d.results = append(d.results, r)
 		}
 	}
+	// docs/jobs/needs.md: "A due time that a calendar or a blackout excludes never counts".
 	maps.DeleteFunc(byTime, func(_ int64, d *dueTime) bool { return !manual && b.blackedOut(d.at, d.at) })
 	all := slices.SortedFunc(maps.Values(byTime), func(a, b *dueTime) int { return a.at.Compare(b.at) })
 	b.dueTimes[manual] = all
@@ -139,6 +143,8 @@ func superseded(ev *run.Event) bool {
 }
 
 // addStandIns adds the later due times that may stand in for the latest one.
+//
+// docs/reference/needs.md: "That run stands in for the missed one".
 func (j *judge) addStandIns(win *window, up *jobRecord, due time.Time) {
 	isSuperseded := func(r *result) bool { return r.superseded }
 	if !anyHas(win.latest, isSuperseded) {
@@ -235,11 +241,15 @@ func (j *judge) window(w *wait, need job.Need) (win window) {
 
 // deletedBetween reports whether the job was deleted in a period. A new job of its name knows no due time from before
 // that, except one that a user marks as succeeded or runs again.
+//
+// docs/reference/jobs.md: "It starts without results or outputs, so a run that needs an earlier due time of it waits for a backfill".
 func (b *jobRecord) deletedBetween(from, to time.Time) bool {
 	return slices.ContainsFunc(b.defs, func(t *definitionSpan) bool { return t.def == nil && t.at.After(from) && t.at.Before(to) })
 }
 
 // lastRunOnRequest returns the last run of a job without due times, which a requested run uses instead of a due time.
+//
+// docs/jobs/chains.md: "Belfry uses its latest due time, or its last run if it has no schedule".
 func (j *judge) lastRunOnRequest(up *jobRecord, w *wait) []*dueTime {
 	root := j.timing(up, w.first.At)
 	if root != nil && root.def.Schedule != "" {
@@ -261,6 +271,8 @@ func (j *judge) awaitsJitter(up *jobRecord, after, through time.Time) bool {
 }
 
 // inChain reports whether the backfill of a chain may have taken the place of the due time's run.
+//
+// docs/jobs/chains.md: "A due time that a chain has yet to repeat counts as unfinished".
 func (j *judge) inChain(up *jobRecord, d *dueTime) bool {
 	return slices.ContainsFunc(j.e.Requests, func(r Request) bool {
 		return r.Chain != nil && r.Type == run.RequestBackfill && j.jobs[r.Job] == up && !d.at.Before(r.From)
@@ -268,6 +280,8 @@ func (j *judge) inChain(up *jobRecord, d *dueTime) bool {
 }
 
 // replaced reports whether a backfill may have put its own due times in place of one of an earlier schedule.
+//
+// docs/jobs/backfill.md: "These become the job's due times for that period".
 func (j *judge) replaced(up *jobRecord, d *dueTime) bool {
 	return up.edits > 0 && slices.ContainsFunc(j.e.Requests, func(r Request) bool {
 		if r.Type != run.RequestBackfill || j.jobs[r.Job] != up || d.at.Before(r.From) {
@@ -321,6 +335,8 @@ func (j *judge) decidedBefore(a, b *run.Event) bool {
 
 // recorded reports whether an upstream job certainly kept the result of a due time. One without
 // needs and outputs only does from when it has learnt of a dependant.
+//
+// docs/reference/needs.md: "A job records its results from when it gets its first dependant".
 func (j *judge) recorded(dependant, up *jobRecord, due time.Time) bool {
 	plain := slices.ContainsFunc(up.defs, func(t *definitionSpan) bool {
 		return t.def == nil || len(t.def.Needs)+len(t.def.Outputs) == 0

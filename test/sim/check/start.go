@@ -56,6 +56,8 @@ const tellsWithin = 30 * time.Second
 // lostStarted reports whether the shard has lost a dispatch that counted as
 // started. Heartbeats had announced it, and its worker died before there was an
 // event.
+//
+// docs/internals/protocol.md: "A heartbeat can replace the acknowledgement".
 func (h *history) lostStarted(fence int64) bool {
 	lost := h.first(run.EventLost, fence)
 	return lost != nil && lost.State == run.StateStarted
@@ -63,12 +65,16 @@ func (h *history) lostStarted(fence int64) bool {
 
 // adopted reports whether a later process of the worker took the command over, and so said
 // that it had started.
+//
+// docs/internals/protocol.md: "It writes a claimed event with adopts and a new claim for each".
 func (h *history) adopted(fence int64) bool {
 	return slices.ContainsFunc(h.events, func(ev *run.Event) bool { return ev.Adopts && ev.Fence == fence })
 }
 
 // pausedAsItStarted reports whether the machine of l stood still between the announcement and the start, for so long that
-// ev has called the attempt lost. promises.md assumes that this does not happen. The attempt must still start only once.
+// ev has called the attempt lost. The attempt must still start only once.
+//
+// docs/reference/promises.md: "The command starts once, but after its attempt was called lost".
 func pausedAsItStarted(ev *run.Event, l *Line) bool {
 	lostAfterAnnouncement := ev.Type == run.EventLost && ev.State == run.StateStarted
 	return lostAfterAnnouncement && l.Paused >= member.WorkerGone*member.SchedulerEvery-member.WorkerEvery
@@ -90,9 +96,12 @@ func (j *judge) judgeStart(b *jobRecord, h *history, l *Line) {
 			j.addViolation(RuleZombie, h, l.At, "fence %d started on %s after it was %s at %s (%s)", l.Fence, l.Host, t, stamp(ev.At), ev.Reason)
 		}
 	}
+	// docs/runbooks/ClocksDiffer.md: "runs start early by as much as one of these clocks is ahead".
+	// docs/reference/promises.md: "the run can start that much before its time or after its start_deadline".
 	if l.At.Add(skew + l.Drift).Before(handed.NotBefore) {
 		j.addViolation(RuleEarly, h, l.At, "started %s before %s", handed.NotBefore.Sub(l.At), stamp(handed.NotBefore))
 	}
+	// docs/reference/admission.md: "A waiting run that a backfill or a repair takes over follows their rules".
 	first := l.Attempt == 1 && handed.Trigger == run.TriggerSchedule && j.originOf(h, handed) == bySchedule // a backfill may have adopted it
 	if limit, ok := j.largest(b, handed.At, func(d *job.Job) time.Duration { return d.StartDeadline }); ok && first {
 		if over := l.At.Sub(handed.NotBefore.Add(limit)); over > skew+l.Drift+startSlack {
@@ -112,11 +121,14 @@ func (j *judge) judgePunctual(h *history, l *Line, handed *run.Event) {
 	limits := j.e.Limits
 	calm := j.faultFree(handed.At.Add(-grace), l.At)
 	late := l.At.Sub(handed.NotBefore)
+	// docs/reference/admission.md: "These runs are not staged, so a failover delays them".
+	// docs/jobs/resources.md: "They then use separate slots, of which a worker has two".
 	if calm && limits.Late > 0 && late > limits.Late+limits.Skew && l.Attempt == 1 && handed.Hops == 0 &&
 		handed.Trigger == run.TriggerSchedule && !h.deferred && !j.jobs[h.job].heavy() {
 		j.addViolation(RuleLate, h, l.At, "started %s late, with no fault to explain it", late)
 	}
 	asked := h.first(run.EventRecalling, l.Fence)
+	// docs/reference/admission.md: "If no scheduler is running or the worker does not hear of it in time, the run still starts".
 	if asked == nil || limits.Recall == 0 || !calm {
 		return
 	}
@@ -139,6 +151,7 @@ func (h *history) end(fence int64) *Line {
 // judgeLength compares the duration of an attempt with its timeout.
 func (j *judge) judgeLength(b *jobRecord, h *history, l *Line, handed *run.Event) {
 	limit, ok := j.largest(b, handed.At, func(d *job.Job) time.Duration { return d.Timeout })
+	// docs/jobs/scripts.md: "all processes of the command get SIGTERM, and SIGKILL 10 s later".
 	kill := j.e.Limits.Kill
 	if end := h.end(l.Fence); ok && end != nil && end.At.Sub(l.At) > limit+kill {
 		j.addViolation(RuleTimeout, h, end.At, "ran for %s; its timeout is %s", end.At.Sub(l.At), limit)
@@ -240,6 +253,8 @@ func (j *judge) judgeIntervals(all []interval, most int) {
 				continue
 			}
 			kept = append(kept, o)
+			// docs/reference/promises.md: "While a worker is cut off for more than 30 s, overlap does not count its commands".
+			// docs/reference/promises.md: "the promise that a retry does not run beside its lost attempt, do depend on time".
 			given := o.hasAbandon && !o.abandoned.After(s.start.At.Add(skew))
 			if !given {
 				beside++

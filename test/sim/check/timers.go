@@ -56,12 +56,14 @@ func (j *judge) judgeTimer(set *TimerRequest, after []TimerRequest, runs []*hist
 		j.addViolation(RuleTimerTwice, h, at, "%q has also fired as run %s", set.Key, runs[1].id)
 	case set.Committed.IsZero():
 		j.addViolation(RuleTimerGone, h, at, "the request for %q was never committed", set.Key)
+	// docs/jobs/timers.md: "A cancellation that reaches Kafka before the timer's time always works".
 	case ends >= 0 && after[ends].Committed.Add(skew).Before(set.At):
 		j.addViolation(RuleTimerGone, h, at, "a %s of %q was committed at %s", after[ends].Type, set.Key, stamp(after[ends].Committed))
 	case at.Before(set.At):
 		j.addViolation(RuleEarly, h, at, "%q was set for %s", set.Key, stamp(set.At))
 	case h.events[0].TimerKey != set.Key, h.final == nil, h.final.State == run.StateSkipped && h.final.Reason != run.ReasonCancelled, h.final.Reason == run.ReasonReplaced:
 		j.addViolation(RuleTimerLost, h, at, "%q has fired, but its run has another key, or was not carried out", set.Key)
+	// docs/jobs/timers.md: "They also wait during a pause, a blackout or a lack of workers".
 	case len(after)+len(b.pauses) == 0 && b.sends() && at.Sub(due) > j.e.Limits.Late+skew && j.faultFree(due.Add(-grace), at):
 		j.addViolation(RuleLate, h, at, "%q fired %s late, with no fault to explain it", set.Key, at.Sub(due))
 	}
@@ -86,6 +88,7 @@ func (j *judge) judgeRates() {
 	for i := 1; i < len(all); i++ {
 		before, a := all[i-1], all[i]
 		skew := j.e.Limits.Skew
+		// docs/jobs/timers.md: "After a failover, the first timer starts immediately".
 		sameOwner := before.By == a.By && j.faultFree(before.At.Add(-skew), a.At.Add(skew))
 		apart := a.NotBefore.Sub(before.NotBefore)
 		interval := j.jobs[a.Job].defs[0].def.Timers.Interval()

@@ -156,6 +156,9 @@ func (j *timeJudge) judgeRepeats() {
 }
 
 // wasSkipped reports whether any event has skipped the due time of r. A backfill may also overtake a run that only waits.
+//
+// Only a backfill with this flag avoids such a run:
+// docs/jobs/backfill.md: "--only-missed leaves out the due times with a successful or unfinished run".
 func (j *timeJudge) wasSkipped(r *run.Run) bool {
 	return slices.ContainsFunc(j.Events, func(ev run.Event) bool { return ev.Job == r.Job && endsUnstarted(&ev, r.Due) })
 }
@@ -174,6 +177,8 @@ func (j *timeJudge) judgeGivenUp() {
 	for i := range j.Events {
 		ev := &j.Events[i]
 		givenUp := ev.Type == run.EventEnded && ev.Reason == run.ReasonEventsLost
+		// docs/jobs/notices.md: "Backfills do not send notices, except recovered".
+		// docs/reference/notices.md: "deletions, and cancelled runs cause no notices".
 		if !givenUp || ev.Trigger == run.TriggerBackfill || ev.Orphaned || !j.exists(ev.Job, ev.At) {
 			continue
 		}
@@ -194,6 +199,7 @@ func (j *timeJudge) exists(name string, at time.Time) bool {
 // run then under another name.
 func (j *timeJudge) judgeCreation(job *TimedJob) {
 	for _, s := range j.scheduledStarts(job.Name) {
+		// docs/runbooks/ClockJumped.md: "If the clock has also jumped ahead before, a job can run due times from before it was applied".
 		if !j.SawJumpAhead && job.Created.Sub(s.Run.Due) > punctual {
 			j.fail(RuleNotDue, job.Name, s.Run.Due, s.At, "the job was applied at %s", stamp(job.Created))
 		}
@@ -213,6 +219,8 @@ func (j *timeJudge) judgePauses(job *TimedJob) {
 }
 
 // adopted reports whether a backfill has taken over a run of the schedule. Backfills continue during a pause.
+//
+// docs/operating/pausing.md: "Running commands, their retries and backfills continue".
 func (j *timeJudge) adopted(r *run.Run) bool {
 	return slices.ContainsFunc(j.Events, func(ev run.Event) bool { return ev.Key() == r.Key() && ev.Backfill != "" })
 }
@@ -232,7 +240,9 @@ func (j *timeJudge) judgeChoices(job *TimedJob) {
 			continue
 		}
 		for _, s := range starts {
+			// docs/runbooks/ClockJumped.md: "a job can run due times from before it was applied, or that a pause has skipped".
 			pauseApplies := job.pausedAt(s.Run.Due, written) && !within(j.Misled, s.Run.Due) // a clock that is behind has not come to it
+			// docs/runbooks/ClockJumped.md: "If a job was paused through both jumps and you resume it, its due times that lie ahead do run".
 			chosen := ev.Reason != run.ReasonPaused || pauseApplies
 			if chosen && endsUnstarted(ev, s.Run.Due) && s.Run.Fence > ev.Fence {
 				j.fail(RuleRevived, job.Name, s.Run.Due, s.At, "it was recorded as %s", ev.Reason)
@@ -247,10 +257,12 @@ func (j *timeJudge) judgeOrder(job *TimedJob) {
 	starts := j.scheduledStarts(job.Name)
 	for i, s := range starts {
 		hasPassed := s.Decided.Sub(s.Run.Due) > punctual
+		// docs/runbooks/ClockJumped.md: "Belfry can take a wrong step back for a correction. Missed due times can then run after later ones".
 		if !hasPassed || within(j.Misled, s.Decided) || !j.wasSkipped(&s.Run) {
 			continue
 		}
 		for _, before := range starts[:i] {
+			// docs/runbooks/ClockJumped.md: "due times that were only missed and still lie ahead run at their time".
 			early := before.Run.Due.Sub(before.At) > punctual
 			if !early && before.Run.Due.After(s.Run.Due) && s.Decided.Sub(before.At) > grace {
 				j.fail(RuleBackwards, job.Name, s.Run.Due, s.At, "%s has run at %s", stamp(before.Run.Due), stamp(before.At))
@@ -282,6 +294,7 @@ func (j *timeJudge) judgeRecords(job *TimedJob) {
 		for _, due := range job.dueTimes(period) {
 			j.report.Dues++
 			entries := j.entriesOf(job.Name, due)
+			// docs/operating/failures.md: "If events have expired that no scheduler had saved, Belfry does not guess what they said".
 			inGap := j.Gaps[job.Name].At(due) != nil
 			backfilled := j.first[dueKey{job.Name, due.UnixNano()}] != nil
 			switch {
@@ -304,6 +317,8 @@ func (j *timeJudge) judgeCalm(job *TimedJob) {
 }
 
 // staysSkipped reports whether the ledger has a skip for a due time, and the shard has said that it cannot take that back.
+//
+// docs/runbooks/ClockJumped.md: "The due times of further periods stay skipped".
 func (j *timeJudge) staysSkipped(job *TimedJob, due time.Time) bool {
 	told := slices.ContainsFunc(j.Events, func(ev run.Event) bool {
 		dropped := ev.Type == run.EventClockSetBack && ev.Reason == run.ClockStaysSkipped
@@ -313,6 +328,9 @@ func (j *timeJudge) staysSkipped(job *TimedJob, due time.Time) bool {
 	return told && slices.ContainsFunc(j.entriesOf(job.Name, due), skipped)
 }
 
+// ranOrChosen reports whether a due time has run, or need not run.
+//
+// docs/runbooks/ClockJumped.md: "Those that have run early, were backfilled, or were skipped on purpose do not".
 func (j *timeJudge) ranOrChosen(job *TimedJob, due time.Time) bool {
 	if j.first[dueKey{job.Name, due.UnixNano()}] != nil || job.pausedAt(due, j.Calm.To) {
 		return true
@@ -336,6 +354,7 @@ func (j *timeJudge) ranOrChosen(job *TimedJob, due time.Time) bool {
 			reason, decided = run.Reason(e.Skip.Reason), e.Skip.At
 		}
 		// The wrong clock has come to it in the usual way, and it has met a pause or another run then.
+		// docs/runbooks/ClockJumped.md: "a clock that was ahead for an hour leaves an hour in which jobs do not run".
 		decidedAtItsTime := decided.Sub(due).Abs() < punctual && reason != run.ReasonMissed
 		if decidedAtItsTime || reason == run.ReasonSkipRequested || reason == run.ReasonCancelled {
 			return true

@@ -30,6 +30,7 @@ func (w *world) jumpAhead(*facts) {
 	}
 	by, until := w.someJump(), w.now.Add(2*time.Second+w.upTo(10*time.Second))
 	w.say("AHEAD by %s", by)
+	// docs/runbooks/ClockJumped.md: "A second jump right after the first can restart it once more".
 	if n := len(w.ahead); n > 0 && w.now.Sub(w.ahead[n-1].to) <= w.ahead[n-1].to.Sub(w.ahead[n-1].from) {
 		w.mistakenUntil = until
 	}
@@ -48,6 +49,8 @@ func (w *world) jumpAhead(*facts) {
 
 // startBehind restarts the scheduler with a clock that is behind for a moment. Its correction looks like the end
 // of a virtual machine's suspension, so the unfinished runs may get their time again. Nothing else may change.
+//
+// docs/runbooks/ClockJumped.md: "After a correction, the time until long, stalled or no_success can begin again".
 func (w *world) startBehind(*facts) {
 	w.say("BEHIND")
 	w.skew, w.clock = -w.someJump(), wallclock.Watch{}
@@ -97,6 +100,8 @@ func (w *world) setClock(skew time.Duration) {
 }
 
 // knownTime returns when Belfry takes something to have happened. Under a clock that was ahead, that is its correction.
+//
+// docs/runbooks/ClockJumped.md: "After a correction, the time until long, stalled or no_success can begin again".
 func (w *world) knownTime(at time.Time) time.Time { return w.ahead.endOf(at) }
 
 // expire stops the scheduler cleanly while no worker has a run, and deletes all events. Nothing may change by that.
@@ -114,6 +119,8 @@ func (w *world) expire(*facts) {
 
 // crashAndExpire is like expire, but the scheduler crashes when all states happen to be saved. Its successor cannot know that.
 // It gives up the unfinished runs, and passes over the due times of the outage.
+//
+// docs/operating/failures.md: "All unfinished runs and backfills are cancelled, and no due time before the start is caught up".
 func (w *world) crashAndExpire(*facts) {
 	if len(w.attempts) > 0 || !w.core.Saved() {
 		return

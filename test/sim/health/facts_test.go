@@ -123,6 +123,8 @@ func (f *facts) passUntil(now time.Time) {
 }
 
 // hadItsTurn reports whether a clock that was ahead has come to a due time already.
+//
+// docs/runbooks/ClockJumped.md: "a clock that was ahead for an hour leaves an hour in which jobs do not run".
 func (f *facts) hadItsTurn(due time.Time) bool {
 	ranEarly := f.any(func(c *command) bool { return c.Due.Equal(due) && c.started.Before(due) })
 	return ranEarly || slices.ContainsFunc(f.passedEarly, func(r run.Range) bool { return r.Contains(due) })
@@ -140,6 +142,7 @@ func (f *facts) mayPauseItself() bool {
 
 // mayOwe reports whether a due time may be owed, and owes whether it certainly is. A pause also skips the runs that wait.
 func (f *facts) mayOwe(due time.Time) bool {
+	// docs/operating/pausing.md: "So can one that jitter delays beyond the end".
 	paused := f.pauses.covers(due, due.Add(f.def.Jitter)) && !f.mayPauseItself()
 	return !paused && !slices.ContainsFunc(f.skipped, due.Equal)
 }

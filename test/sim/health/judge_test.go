@@ -48,6 +48,8 @@ func (w *world) judgeShown(f *facts, shown *jobs.JobState, v map[job.When]verdic
 }
 
 // failing: a success ends the failures before it, but a backfill or a requeue only those up to its due time.
+//
+// docs/reference/states.md: "A backfill, a requeue or a replay does not if it is for an earlier due time".
 func (w *world) failing(f *facts) verdict {
 	var certain, possible bool
 	success := f.lastEnd((*command).ownSuccess)
@@ -67,7 +69,9 @@ func (w *world) failing(f *facts) verdict {
 // So does a waiting timer when the events expire.
 func (w *world) mayFailUnstarted(f *facts) bool {
 	awaitsRetry := func(c *command) bool { return c.TimerKey != "" && c.state == run.StateFailed && !c.last }
+	// docs/operating/failures.md: "A timer that may have fired becomes a dead letter".
 	timerGivenUp := (len(f.timers) > 0 || f.any(awaitsRetry)) && !w.lostEvents.IsZero()
+	// docs/reference/admission.md: "a worker, in all other cases | 7 days".
 	retryGivenUp := !f.healthy && f.def.Retries > 0 && len(w.drains) > 0 && w.period >= 24*time.Hour
 	return timerGivenUp || retryGivenUp
 }
@@ -85,8 +89,10 @@ func (w *world) noSuccess(f *facts) verdict {
 	}
 	success := latest(w.knownTime(f.lastEnd((*command).succeeded)), w.mistakenUntil)
 	if f.def.Each != "" { // a run on several hosts ends when a scheduler has heard from all
+		// docs/reference/states.md: "the end of a pause, and a success on several hosts, count from when a scheduler is back".
 		success = latest(success, w.outages.lastEnd(w.now))
 	}
+	// docs/reference/states.md: "A requested pause stops that clock, and a skip stops it until the next due time".
 	counted, graceEnds := w.now.Sub(success)-f.pauses.within(success, w.now), time.Time{}
 	surely := f.lastSuccessEverywhere() // a backfill may not count
 	for _, due := range f.skipped {
@@ -95,24 +101,31 @@ func (w *world) noSuccess(f *facts) verdict {
 			graceEnds = latest(graceEnds, next)
 		}
 	}
+	// docs/reference/states.md: "the job also gets the next one, and its usual time to run".
 	if end := latest(f.pauses.lastEnd(w.now), graceEnds); end.After(surely) {
 		graceEnds = f.nextDue(latest(end, w.outages.lastEnd(w.now))).Add(f.longest())
 	}
+	// docs/reference/states.md: "Before its first success, that time is the limit minus the interval".
 	if neverSucceeded := surely.Equal(begin()); neverSucceeded && f.def.ExpectedDuration == 0 && graceEnds.After(surely) {
 		graceEnds = graceEnds.Add(within) // nobody knows its usual time
 	}
+	// docs/reference/states.md: "its longest wait for locks, dependencies and retries".
 	if len(f.def.Needs) > 0 && graceEnds.After(surely) {
 		graceEnds = graceEnds.Add(2*f.peers[0].longest() + w.period)
 	}
+	// docs/reference/states.md: "the end of a pause, and a success on several hosts, count from when a scheduler is back".
 	counted -= w.outages.within(success, w.now) * time.Duration(min(len(f.pauses), 1)) // a pause ends when a scheduler is back
 	certain := counted > within && w.now.After(graceEnds) && !f.pauses.at(w.now)
 
 	counted = w.now.Sub(surely) - f.pauses.within(surely, w.now)
+	// docs/operating/pausing.md: "Its expect_success_within and done_by still apply".
 	possible := counted >= within && !f.pauses.at(w.now) || f.mayPauseItself()
 	return verdictOf(certain, possible && !w.undisturbed(f))
 }
 
 // notDone: the last owed due time before done_by has not succeeded. That may be reported early.
+//
+// docs/reference/states.md: "The job is overdue earlier if that run fails, or starts too late for its usual duration".
 func (w *world) notDone(f *facts) verdict {
 	if f.def.DoneBy == "" {
 		return mustNot

@@ -33,6 +33,7 @@ func (w *world) judgeNotice(f *facts, n *run.Notice) {
 	w.must(!w.ids[n.ID], f, "the ID of this %s was used before", n.When)
 	w.ids[n.ID] = true
 	n.At = w.now
+	// docs/runbooks/ClockJumped.md: "Notices can be false, ignore every, and come again later".
 	w.must(w.skew > 0 || w.mayBeTrue(f, n), f, "%s is false", n.When)
 	if n.When == job.WhenRecovered {
 		w.resolve(f, n)
@@ -54,6 +55,8 @@ func (w *world) judgeNotice(f *facts, n *run.Notice) {
 		floods := n.When == job.WhenNotDone && f.got(target, func(old sentNotice) bool { return old.When == n.When && old.At.Equal(w.now) })
 		w.must(!floods, f, "%s gets several not_done at once", target)
 		w.must(!knows || w.mayRepeat(f, rule, n), f, "%s knows of this %s already", target, n.When)
+		// docs/runbooks/ClockJumped.md: "Notices can be false, ignore every, and come again later".
+		// docs/operating/pausing.md: "Belfry pauses this job and tells the targets of failed and failing".
 		w.must(!tooSoon || n.When == run.WhenPaused || w.skew > 0, f, "%s gets %s too soon", target, n.When)
 		aboutDueTime := n.When == job.WhenMissed || n.When == job.WhenLate && n.Due.After(w.now)
 		takenBack := w.skew > 0 && aboutDueTime
@@ -65,10 +68,13 @@ func (w *world) judgeNotice(f *facts, n *run.Notice) {
 func (w *world) mayRepeat(f *facts, rule *job.Notify, n *run.Notice) bool {
 	unmuted, edited := !f.mutes.lastEnd(w.now).Before(w.rested), f.edited.Equal(w.now)
 	if aboutFailure(n.When) { // it was told early, after a mute or an edit, and now its in_a_row is reached
+		// docs/operating/pausing.md: "When the mute ends, the targets are told what is still wrong".
+		// docs/reference/notices.md: "A target that you add is told at once of what is wrong with the job".
 		toldEarly := len(f.mutes) > 0 || f.edited.After(begin())
 		return unmuted || n.When == run.WhenPaused || toldEarly && n.Count == rule.InARow
 	}
 	// An incident remembers ten runs.
+	// docs/reference/limits.md: "after a mute or an edit, an earlier one can come again".
 	unfinished := len(f.duesAfter(f.lastSuccessEverywhere())) + len(f.timers)
 	return (unmuted || edited) && unfinished >= 5 && n.Run != "" && n.When != job.WhenStalled
 }
@@ -86,6 +92,7 @@ func (w *world) mayBeTrue(f *facts, n *run.Notice) bool {
 	switch n.When {
 	case job.WhenFailed, job.WhenFailing, run.WhenPaused:
 		// A failed attempt is the last one if its retry is given up, because the events are lost.
+		// docs/operating/failures.md: "the jobs send failed and missed".
 		retryGivenUp := w.lostEvents.Equal(w.now) && ran(func(c *command) bool { return c.state == run.StateFailed })
 		requestGivenUp := w.lostEvents.Equal(w.now) && n.Trigger == run.TriggerManual && !ran((*command).hasResult)
 		return ran((*command).failed) || retryGivenUp || requestGivenUp || n.Run == "" && f.any((*command).failed) || w.mayFailUnstarted(f)
@@ -107,6 +114,7 @@ func (w *world) mayBeTrue(f *facts, n *run.Notice) bool {
 	case job.WhenSkipped:
 		return f.def.Each != "" || f.firstOf(n.Since) == nil
 	case job.WhenRecovered:
+		// docs/reference/notices.md: "Deleting a job resolves its incidents, and so can removing all of its rules".
 		rulesAreGone := n.Due.IsZero() && len(f.def.Notify) == 0
 		justFailed := !f.lastEnd((*command).failed).Before(w.rested)
 		return rulesAreGone || n.Run == "" || ran((*command).succeeded) && (w.failing(f) != must || justFailed)
@@ -131,6 +139,7 @@ func (w *world) resolve(f *facts, n *run.Notice) {
 func (w *world) judgeTargets(f *facts, v map[job.When]verdict) {
 	success := f.lastSuccessEverywhere()
 	for _, n := range f.sent {
+		// docs/reference/states.md: "A single run can stall its job too, even if later runs succeed".
 		hungMeanwhile := n.When == job.WhenStalled && f.any(func(c *command) bool {
 			return success.Sub(c.started) >= time.Minute && !cmp.Or(c.ended, w.now).Before(success) && !c.ownSuccess()
 		})
@@ -138,6 +147,7 @@ func (w *world) judgeTargets(f *facts, v map[job.When]verdict) {
 	}
 	for i := 0; i < len(f.def.Notify) && !f.mutes.at(w.now); i++ {
 		rule := &f.def.Notify[i]
+		// docs/reference/notices.md: "a rule sends at most one notice an hour for each word in its when".
 		mayBeThrottled := f.got(rule.To[0], func(n sentNotice) bool { return w.now.Sub(w.knownTime(n.At)) < rule.Every })
 		if !mayBeThrottled {
 			w.judgeConditions(f, rule, v)
@@ -155,9 +165,12 @@ func (w *world) judgeConditions(f *facts, rule *job.Notify, v map[job.When]verdi
 	for _, when := range rule.When {
 		knows := f.got(target, func(n sentNotice) bool { return !n.resolved && n.When == when })
 		if when == job.WhenFailing || when == job.WhenStalled {
+			// docs/reference/notices.md: "A target that knows that the job is failing does not get it".
 			knows = knows || knowsOfFailure
 		}
+		// docs/reference/notices.md: "says nothing of one or two failures".
 		waitsForMore := when == job.WhenFailing && rule.InARow > 1
+		// docs/operating/pausing.md: "After three failed runs in a row, Belfry pauses this job".
 		mayBePaused := when == job.WhenStalled && f.mayPauseItself()
 		w.must(v[when] != must || knows || waitsForMore || mayBePaused, f, "%s is not told of %s", target, when)
 	}
@@ -167,12 +180,14 @@ func (w *world) judgeRuns(f *facts, rule *job.Notify) {
 	for _, c := range f.commands {
 		justEnded := c.ended.After(w.rested) && c.ended.After(f.mutes.lastEnd(w.now))
 		long := c.ended.IsZero() && f.def.ExpectedDuration > 0 && w.ran(c, f.corrected) > f.def.ExpectedDuration
+		// docs/jobs/notices.md: "Backfills do not send notices, except recovered".
 		if c.Trigger == run.TriggerBackfill || !justEnded && !long {
 			continue
 		}
 		expected := map[job.When]bool{job.WhenFailed: c.failed(), job.WhenSucceeded: c.succeeded(), job.WhenOutput: c.state == run.StateFailed, job.WhenLong: long}
 		for _, when := range rule.When {
 			// After a mute or an edit, one notice stands for all long runs.
+			// docs/operating/pausing.md: "When the mute ends, the targets are told what is still wrong".
 			about := func(n sentNotice) bool { return n.When == when && n.At.After(c.started) && (n.Run == c.ID || long) }
 			w.must(!expected[when] || f.got(rule.To[0], about), f, "%s is not told of %s for %.4s", rule.To[0], when, c.ID)
 		}
@@ -181,6 +196,7 @@ func (w *world) judgeRuns(f *facts, rule *job.Notify) {
 
 // judgeWaits requires notices about timers and due times that have not started.
 func (w *world) judgeWaits(f *facts, rule *job.Notify) {
+	// docs/jobs/notices.md: "waiting for a dependency only counts if the run is blocked".
 	if f.mayPauseItself() || len(f.def.Needs) > 0 {
 		return
 	}

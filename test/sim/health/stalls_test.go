@@ -18,18 +18,24 @@ func (w *world) stalled(f *facts) verdict {
 		return mustNot
 	}
 	least, most := w.longestSuccess(f)
+	// docs/reference/states.md: "No job becomes stalled in the first minute after its scheduler starts".
+	// docs/runbooks/ClockJumped.md: "After a correction, the time until long, stalled or no_success can begin again".
 	watched := w.now.Sub(latest(w.tookOver, f.corrected)) > time.Minute && !f.pauses.at(w.now)
 	certain := watched && (w.hangs(f, most, f.corrected) || w.blocksDueTime(f, most) || w.startsNothing(f, most))
 	return verdictOf(certain || w.makesNoProgress(f), w.hangs(f, least, time.Time{}) || w.mayBeBehind(f, least))
 }
 
 // ran returns how long a command has been running since an instant, without the time in which its machine was suspended.
+//
+// docs/reference/states.md: "Outages, holds, suspends and jumps of the clock do not count".
 func (w *world) ran(c *command, since time.Time) time.Duration {
 	from, to := latest(c.started, since), cmp.Or(c.ended, w.now)
 	return to.Sub(from) - w.suspends.within(from, to)
 }
 
 // longestSuccess returns bounds for the longest success of "about five weeks or ten runs". They are zero if there is none.
+//
+// docs/reference/states.md: "Belfry looks at about the last five weeks or the last ten runs".
 func (w *world) longestSuccess(f *facts) (least, most time.Duration) {
 	const week = 7 * 24 * time.Hour
 	last, newer := f.lastEnd((*command).succeeded), 0
@@ -40,6 +46,7 @@ func (w *world) longestSuccess(f *facts) (least, most time.Duration) {
 		took := w.ran(c, time.Time{})
 		recorded := c.started.After(f.corrected) && f.endedOnAllHosts(c)
 		if recorded && last.Sub(c.ended) < 5*week {
+			// docs/reference/limits.md: "a duration, also that of the longest success that a job remembers | 366 days".
 			beyondRecord := max(0, c.ended.Sub(c.started)-job.MaxDuration)
 			least = max(least, took-beyondRecord-time.Second)
 		}
@@ -71,6 +78,7 @@ func (w *world) hangs(f *facts, took time.Duration, since time.Time) bool {
 		if !c.ended.IsZero() {
 			return false
 		}
+		// docs/reference/states.md: "With each, this applies to every host".
 		blocksHost := c.Host != "" && f.def.Overlap != job.OverlapAllow && !f.nextDue(c.Due).After(w.now)
 		return w.ran(c, since) >= limit || blocksHost && w.ran(c, since) >= max(time.Minute, f.usualAttempt(took))
 	})
@@ -92,6 +100,7 @@ func (w *world) blocksDueTime(f *facts, took time.Duration) bool {
 		if c.Trigger.Manual() || c.Attempt > 1 || !c.doesWorkUntil().After(result) || !c.ended.IsZero() && !retries {
 			return false
 		}
+		// docs/reference/states.md: "A wait for a drain, a hold, a blackout or a paused dependency is no stall".
 		stopped := latest(f.corrected, w.drains.lastEnd(w.now), w.outages.lastEnd(w.now))
 		owed := func(due time.Time) bool { return f.owes(due, w.now) && due.After(stopped) }
 		return w.now.Sub(latest(c.started, stopped)) > patience && slices.ContainsFunc(f.duesAfter(c.Due), owed)
@@ -115,10 +124,13 @@ func (f *facts) patience(took time.Duration) time.Duration {
 	waited := f.longestWait()
 	for _, c := range f.commands {
 		if c.succeeded() { // a state records no longer duration, so the rest counts as a wait
+			// docs/reference/limits.md: "a duration, also that of the longest success that a job remembers | 366 days".
 			waited = max(waited, c.ended.Sub(c.Due)-job.MaxDuration)
 		}
 	}
-	for _, ahead := range f.passedEarly { // a run that lasts through a jump may count these seconds as a wait
+	// This adds the seconds for which the clock was ahead, not the size of its jump.
+	// docs/reference/states.md: "if a run lasts while a clock is ahead, that time can count as a wait".
+	for _, ahead := range f.passedEarly {
 		waited += ahead.To.Sub(ahead.From) - admission.Grace
 	}
 	return max(time.Minute, f.def.Jitter+3*waited/2+f.usualAttempt(took))
@@ -133,6 +145,7 @@ func (w *world) makesNoProgress(f *facts) bool {
 		if j != f { // its dependency may have made progress
 			quiet = latest(quiet, j.lastStart().Add(time.Minute))
 		}
+		// docs/reference/states.md: "A wait for a drain, a hold, a blackout or a paused dependency is no stall".
 		if j != f && j.mayPauseItself() {
 			return false
 		}
@@ -159,6 +172,7 @@ func (w *world) mayBeBehind(f *facts, took time.Duration) bool {
 	if w.drains.covers(owed[0], w.now) && len(f.peers) == 0 && !f.any(func(c *command) bool { return c.ended.IsZero() }) && f.def.Retries == 0 {
 		return false
 	}
+	// docs/reference/states.md: "A job's first long run or wait can be a stall, because it is not usual yet".
 	hasShownItsTime := f.any(func(c *command) bool { return c.succeeded() && !c.Trigger.Manual() })
 	mayLoseDueTimes := !f.healthy || f.sometimes > 0 || len(w.outages) > 0
 	if timeIsKnown := f.def.ExpectedDuration > 0 || hasShownItsTime; timeIsKnown && !mayLoseDueTimes {
@@ -170,6 +184,7 @@ func (w *world) mayBeBehind(f *facts, took time.Duration) bool {
 	}
 	awake := w.now.Sub(owed[0]) - w.suspends.within(owed[0], excusedUntil)
 	// A stall that has begun by a clock that was ahead lasts until the next result.
+	// The manual does not allow this: the job can be stalled before its usual time has passed, against promise P11.
 	beganEarly := slices.ContainsFunc(f.passedEarly, func(r run.Range) bool { return r.To.After(owed[1]) }) && f.corrected.After(owed[1])
 	hadItsTime := awake >= f.usualAttempt(took) || beganEarly
 	return w.now.Sub(owed[0]) >= time.Minute && hadItsTime

@@ -66,6 +66,7 @@ func (w *world) addKind(k kind) {
 // TestHealthyJobsRaiseNoAlarmInAYear has a deployment, a reboot, a suspend or a step of the clock about once a day.
 func TestHealthyJobsRaiseNoAlarmInAYear(t *testing.T) {
 	repo.Slow(t, "it runs 200 jobs for a year")
+	// docs/reference/states.md: "A job's first long run or wait can be a stall, because it is not usual yet".
 	learned, end := begin().AddDate(0, 0, 35), begin().AddDate(1, 0, 0)
 	if repo.InSample() {
 		end = begin().AddDate(0, 0, 65)

@@ -143,6 +143,7 @@ func (w *world) owe(j *modelJob, due int, trigger run.Trigger) *modelRun {
 		final: map[string]finalAnswer{}, told: map[string]run.NeedStatus{}, mayForget: map[string]bool{}, brought: map[string]string{},
 	}
 	for _, n := range r.needs() {
+		// docs/reference/needs.md: "The job keeps the results that a dependant waits for or will ask for, and the latest others".
 		reachesBeforeEdit := n.Match == job.MatchAll && w.nextDay(j, due, -1) < max(w.edited[j], w.rescheduled)
 		r.mayForget[n.Job] = trigger.Manual() || reachesBeforeEdit
 	}

@@ -47,6 +47,8 @@ func (w *world) held(r *modelRun) string {
 
 // tooLate reports whether the start deadline of r has passed. That of a due time which is caught up is the
 // window, which is longer than a history.
+//
+// docs/reference/admission.md: "If it states a longer window, a missed due time may start until that window ends".
 func (w *world) tooLate(r *modelRun) bool {
 	limit, hasWindow := r.job.def.StartDeadline, r.caughtUp && r.job.def.CatchUp.Policy != job.CatchUpNone
 	return limit > 0 && r.isDueTime() && !hasWindow && len(r.needs()) == 0 && w.now.Sub(r.ready) >= limit
@@ -69,6 +71,8 @@ func (r *modelRun) rivals() []*modelRun {
 }
 
 // alike counts the other runs that share max_unfinished with r. Backfills and timers wait instead.
+//
+// docs/reference/admission.md: "Nor do they use up its max_unfinished".
 func (r *modelRun) alike() (n int) {
 	for _, o := range r.job.runs {
 		if o != r && !r.timer && o.backfill+r.backfill == "" && o.competes() == r.competes() && len(o.needs()) == 0 {
@@ -80,6 +84,8 @@ func (r *modelRun) alike() (n int) {
 
 // overtakes reports whether the part of a backfill takes the only place on a host from another run. One that has
 // waited for the lock or for other hosts had that place before.
+//
+// docs/jobs/locks.md: "Runs are served in the order in which they began to wait".
 func (w *world) overtakes(p *part) bool {
 	def := &p.of.job.def
 	if p.of.backfill == "" || p.attempt > 1 || def.Overlap == job.OverlapAllow || def.Lock != "" || def.MaxParallel > 0 {
@@ -92,6 +98,8 @@ func (w *world) overtakes(p *part) bool {
 }
 
 // holdsBackfills reports whether a job begins no further run of a backfill, because that could not start.
+//
+// docs/jobs/backfill.md: "the next backfill run is dispatched only while a worker has a free slot and no other run of the job waits".
 func (w *world) holdsBackfills(j *modelJob) bool {
 	for _, r := range j.owed {
 		if r.backfill != "" && w.held(r) != "" {
@@ -107,6 +115,8 @@ func (w *world) awaitsItsBackfill(r *modelRun) bool {
 }
 
 // backfillIsFull reports whether the backfill of r has as many other runs as it may have at once.
+//
+// docs/jobs/backfill.md: "At most --parallel (4) are unfinished".
 func (r *modelRun) backfillIsFull() bool {
 	others := slices.DeleteFunc(slices.Clone(r.job.runs), func(o *modelRun) bool { return o == r || o.backfill != r.backfill })
 	return len(others) >= r.parallel

@@ -56,8 +56,11 @@ func (w *world) judgeCoverage(spec *chain.Spec, plan *chain.Plan) {
 		for _, due := range part.Due {
 			res := w.jobs[name].results[due.Day()]
 			w.must(res != nil, nil, "the backfill runs %s@%d, which is no due time", name, due.Day())
+			// With each, it runs on the hosts that have failed or were missed.
+			// docs/jobs/dead-letters.md: "belfry backfill --only-missed takes both kinds".
 			repeatsSuccess := res.state == run.ResultSucceeded && w.jobs[name].def.Each == ""
 			c := part.Request.Chain
+			// docs/jobs/chains.md: "Only a step between two missed ones is repeated".
 			stepBetween := spec.Downstream && c != nil && len(c.Needs) > 0 && len(c.Dependants) > 0
 			w.must(!spec.OnlyMissed || !repeatsSuccess || stepBetween, nil, "the backfill repeats the success of %s@%d", name, due.Day())
 		}
@@ -127,8 +130,10 @@ func (w *world) judgeDeadlines() {
 	day := w.today - 1
 	for _, name := range w.names {
 		j := w.jobs[name]
+		// docs/reference/states.md: "A due time is owed unless somebody chose to skip it".
 		cancelled := w.cancelled[string(run.NewID(name, dayAt(day), ""))] // somebody chose that, so it is not owed
 		watched := w.flags && day > max(w.rescheduled, j.wasPaused) && w.counts(j, day) && !cancelled
+		// docs/reference/states.md: "After an outage, one not_done notice stands for all days that were missed".
 		oneForAll := w.afterOutage && slices.Contains(j.notDone, w.today) // an outage sends one notice, about the latest day
 		w.must(!watched || j.succeeded >= day || slices.Contains(j.notDone, day) || oneForAll, nil, "%s has no notice that day %d was not done", name, day)
 	}

@@ -77,10 +77,12 @@ func (r *modelRun) hostsResult(cancelled bool) run.State {
 	switch {
 	case cancelled:
 		return run.StateCancelled
+	// docs/reference/hosts.md: "A requeue or a repair must succeed on all hosts that it repeats".
 	case r.ends[run.StateDead] > 0, r.hosts != nil && r.ends[run.StateSucceeded] > 0 && r.ends[run.StateSkipped] > 0:
 		return run.StateDead
 	case r.ends[run.StateCancelled] > 0:
 		return run.StateCancelled
+	// docs/jobs/timers.md: "A run that fails or cannot start becomes a dead letter".
 	case r.ends[run.StateSucceeded] == 0 && r.timer: // no later due time makes up for it
 		return run.StateDead
 	case r.ends[run.StateSucceeded] == 0:
@@ -221,6 +223,7 @@ func (w *world) judgeChildEnd(p *part, ev *run.Event) {
 	r, def := p.of, &p.of.job.def
 	rivals := w.count(func(o *part) bool { return slices.Contains(r.rivals(), o.of) && o.host == p.host })
 	busy, late := rivals > 0, w.tooLate(r) && (ev.Reason == run.ReasonStartDeadline || run.Reason(ev.Reason).AwaitsTurn())
+	// docs/reference/hosts.md: "the others were down, busy, too late or dropped by an edit".
 	missed := late || run.Reason(ev.Reason).AwaitsTurn() && w.waitedAWeek(r) || ev.Reason == run.ReasonHostDown && w.down(p) ||
 		ev.Reason == run.ReasonOverlap && def.Overlap == job.OverlapSkip && busy ||
 		ev.Reason == run.ReasonQueueFull && def.MaxUnfinished > 0 && r.alike() >= def.MaxUnfinished
@@ -241,6 +244,9 @@ func (w *world) judgeChildEnd(p *part, ev *run.Event) {
 	}
 }
 
+// waitedAWeek reports whether r may have reached the limit of its wait for a lock or for its turn.
+//
+// docs/reference/admission.md: "a lock, or its turn with each | 7 days".
 func (w *world) waitedAWeek(r *modelRun) bool {
 	dueAWeekAgo := r.caughtUp && w.today-r.due >= 7
 	return dueAWeekAgo || w.now.Sub(r.since) >= 7*24*time.Hour

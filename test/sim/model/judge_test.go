@@ -75,11 +75,13 @@ func (w *world) noteAnswer(ev *run.Event) {
 	for _, r := range w.jobs[ev.Job].runs {
 		if a := ev.Signal.Answer; a != nil && a.Run == r.id && a.Status.Verdict != run.VerdictWait {
 			verdict, res := w.verdict(r, ev.Signal.Need)
+			// docs/reference/needs.md: "If a job has forgotten a success and a repetition of it fails, that failure counts, so a handler can run for it".
 			onlyFailureIsLeft := a.Status.Result == run.ResultFailed && w.forgotten(r, &a.Status)
 			if onlyFailureIsLeft && ev.Signal.Need.Result() != job.OnSuccess {
 				verdict = run.VerdictMet
 			}
 			// A backfill of several jobs does not order those that only depend on each other through a job that it leaves out.
+			// docs/jobs/backfill.md: "If one only depends on the other through a third job, name that too, or they are not ordered".
 			unordered := r.chain != "" && r.inChain[ev.Signal.From] == "" && r.since.Equal(w.now)
 			wasBlocked := a.Status.Result == run.ResultFailed && res.state == run.ResultPending
 			if unordered && wasBlocked && ev.Signal.Need.Result() != job.OnSuccess {
@@ -88,6 +90,7 @@ func (w *world) noteAnswer(ev *run.Event) {
 			final, from := finalAnswer{verdict, *res}, ev.Signal.From
 			forgotten := a.Status.Due.IsZero() && len(a.Outputs) == 0
 			mayUseLedger := r.inChain[from] == "" || r.repair // a repair does not repeat what has succeeded
+			// docs/jobs/backfill.md: "A backfill takes an earlier result of a dependency even while a backfill of that job alone repeats it".
 			if forgotten && mayUseLedger && ev.Signal.Need.Result() == job.OnSuccess {
 				final.output = cmp.Or(r.brought[from], final.output) // even if the due time was repeated since the request
 			}
@@ -102,6 +105,7 @@ func (w *world) judgeStatus(r *modelRun, status run.NeedStatus) {
 	}
 	n, res := w.judgeVerdict(r, &status)
 	for _, other := range r.needs() {
+		// docs/jobs/needs.md: "Of the needs with on: any_failure, one is enough".
 		if status.Verdict == run.VerdictMet && n.On == job.OnAnyFailure && other.On == n.On {
 			r.inputs[other.Job] = ""
 		}
@@ -123,6 +127,7 @@ func (w *world) judgeStart(r *modelRun, ev *run.Event, inputs map[string]string)
 	j := r.job
 	w.must(len(r.needs()) == 0, r, "it starts before %v", r.needs())
 	w.must(!w.full(r, ""), r, "it overlaps")
+	// docs/reference/needs.md: "A run that has been dispatched keeps the old definition".
 	w.must(!w.behind(r) || r.queued || !j.def.Waits(), r, "it starts before an earlier due time")
 	w.must(!r.missed, r, "it starts against its catch-up policy")
 	r.running, r.needsThen = true, j.def.Needs
@@ -132,11 +137,13 @@ func (w *world) judgeStart(r *modelRun, ev *run.Event, inputs map[string]string)
 
 func (w *world) judgeInputs(r *modelRun, inputs map[string]string) {
 	for _, n := range r.needsThen {
+		// docs/jobs/backfill.md: "--ignore-needs runs them anyway, without the outputs of the needs".
 		if r.ignoresNeeds {
 			break
 		}
 		got, want := inputs[job.InputVariable(n.Job, output)], r.inputs[n.Job]
 		// A handler may start without an output that its command does not use.
+		// docs/reference/needs.md: "If its command names one that is missing, it is skipped as missing_output".
 		w.must(got == want || n.Result() != job.OnSuccess && (r.mayForget[n.Job] || n.Match == job.MatchAll), r, "it gets %q of %s instead of %q", got, n.Job, want)
 	}
 }
@@ -155,6 +162,9 @@ func (w *world) judgeSkip(r *modelRun, ev *run.Event) {
 		return o.since.Before(dayAt(r.due)) || r.due < 0
 	}
 	newer := func(o *modelRun) bool { return o.due > r.due || o.trigger.Manual() || r.trigger.Manual() }
+	// docs/reference/limits.md: "When 100 runs of a job wait, a request for another is refused".
+	// docs/reference/limits.md: "A new due time takes the place of the oldest blocked run".
+	// docs/reference/limits.md: "After needs_timeout, it counts as missed".
 	w.must(map[string]bool{
 		run.ReasonPaused:            j.paused && r.isDueTime(),
 		run.ReasonStartDeadline:     w.tooLate(r),
@@ -184,6 +194,8 @@ func (w *world) waiting(j *modelJob) (n int) {
 }
 
 // lags reports whether a job has left due times undecided. At its limit it may.
+//
+// docs/reference/limits.md: "If none is blocked, the due time is postponed until there is room".
 func (w *world) lags(j *modelJob) bool {
 	return w.waiting(j) >= w.limit || j.every == 0 && w.lags(w.jobs[j.def.Follows()])
 }
@@ -200,6 +212,7 @@ func (w *world) judgeRest() {
 				continue
 			}
 			// A repair leaves out a due time if another run of it has succeeded, or is under way.
+			// docs/jobs/chains.md: "A repair does not repeat runs that have succeeded or are in progress".
 			underWay := slices.ContainsFunc(j.runs, func(o *modelRun) bool { return o.due == r.due && !o.dryRun })
 			hasRun := underWay || j.results[r.due].state == run.ResultSucceeded
 			w.must(r.repair && hasRun, r, "it is owed and has no run")
@@ -210,9 +223,12 @@ func (w *world) judgeRest() {
 				continue
 			}
 			w.must(r.running || len(r.needs()) > 0 || w.full(r, "") || w.held(r) != "" || w.behind(r) || w.awaitsItsBackfill(r), r, "it could start")
-			if !r.blocked() && w.awaitsChain(r) { // "needs_timeout does not end that wait" (docs/jobs/chains.md)
+			// docs/jobs/chains.md: "needs_timeout does not end that wait".
+			if !r.blocked() && w.awaitsChain(r) {
 				r.awaitedChain = w.now
 			}
+			// docs/reference/needs.md: "If the timeout passes while no scheduler runs, the run gets the whole timeout again".
+			// docs/reference/needs.md: "waits for it, with a new needs_timeout".
 			waited := min(w.now.Sub(r.since), w.now.Sub(w.resumed), w.now.Sub(r.timeoutRenewed), w.now.Sub(r.awaitedChain))
 			w.must(len(r.needs()) == 0 || waited < j.def.NeedsTimeout+time.Hour, r, "it waits beyond its timeout")
 			w.must(r.running || !w.tooLate(r), r, "it waits beyond its deadline")
@@ -236,6 +252,7 @@ func (w *world) judgeWait(r *modelRun, n job.Need) {
 	}
 	// The shard cannot tell whether a repetition is the needed one if it has forgotten the result, or if a backfill
 	// has adopted that due time before it has come to it.
+	// docs/reference/needs.md: "A run that needs a forgotten result does not count as blocked while that job repeats an earlier due time".
 	unsure := told.Result == run.ResultUnknown || told.Result == run.ResultPending && told.Run == ""
 	repeatsEarlier := func(o *modelRun) bool {
 		repeats := o.backfill != "" || o.trigger == run.TriggerRequeue
@@ -253,11 +270,14 @@ func (w *world) judgeWait(r *modelRun, n job.Need) {
 
 // forgotten reports whether a status comes from a result that the shards have forgotten, and may have.
 // Of a forgotten success, they may only know that a repetition failed.
+//
+// docs/reference/limits.md: "a run that needs an older one is blocked until a repair".
 func (w *world) forgotten(r *modelRun, s *run.NeedStatus) bool {
 	if s.Job == "" { // the need has not answered
 		return false
 	}
 	// A success that a request has brought no longer counts once its job declares an output that it lacks.
+	// docs/reference/needs.md: "A success that lacks a declared output, such as one from before you added it, blocks its dependants".
 	fromLedger := r.trigger.Manual() && r.inChain[s.Job] == ""
 	lacksOutput := fromLedger && r.brought[s.Job] == "" && len(w.jobs[s.Job].def.Outputs) > 0
 	if !r.mayForget[s.Job] && !lacksOutput {

@@ -170,7 +170,7 @@ func (m *model) verdict(r *modelRun, n job.Need) (run.Verdict, *result) {
 	if !takesOldSuccess {
 		return verdict, res
 	}
-	// "A due time that a chain has yet to repeat counts as unfinished" (docs/jobs/chains.md).
+	// docs/jobs/chains.md: "A due time that a chain has yet to repeat counts as unfinished".
 	up, days := m.jobs[n.Job], m.window(r, n)
 	for day, owed := range up.owed {
 		upToStandIn := day > days[0] && slices.ContainsFunc(slices.Collect(maps.Keys(up.results)), func(d int) bool { return d >= day && up.results[d] == res })
@@ -298,6 +298,8 @@ func superseded(res *result) bool {
 }
 
 // standIn returns the result of the next due time that does the work of a superseded one, if that is soon enough.
+//
+// docs/reference/needs.md: "only waits for such a stand-in if that is due within half of its own interval".
 func (m *model) standIn(r *modelRun, up *modelJob, skipped int) *result {
 	due := r.due
 	if due < 0 {
@@ -343,6 +345,8 @@ func (m *model) busy(r *modelRun) bool {
 }
 
 // behind reports whether overlap: queue makes a run wait for an earlier due time.
+//
+// docs/reference/admission.md: "a due time also waits for an earlier one whose needs are not met yet, unless that one is blocked".
 func (w *world) behind(r *modelRun) bool {
 	return r.job.def.Overlap == job.OverlapQueue && slices.ContainsFunc(r.job.runs, func(o *modelRun) bool {
 		byArrival := len(o.needs()) == 0 && (o.trigger == run.TriggerRequeue || r.trigger == run.TriggerRequeue)

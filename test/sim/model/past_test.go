@@ -93,6 +93,7 @@ func (h *history) act() {
 		}
 		h.restart()
 		h.pass(0)
+		// docs/reference/needs.md: "Those that a new calendar or a second edit has added during the same outage do not run".
 		if !editsTwice {
 			h.judgeCatchUp()
 		}
@@ -119,6 +120,7 @@ func (h *history) edit(name string) {
 		def.ExceptOn = []job.Calendar{{Name: "holiday", Days: holiday.Format(time.DateOnly)}}
 	}
 	// A job with needs catches up with the calendars that it has after the outage.
+	// docs/jobs/admission.md: "A job with needs catches up with its new calendars".
 	from, old := h.now, h.defs[name]
 	if h.down && name == report && def.Schedule == old.Schedule && def.Timezone == old.Timezone {
 		from = h.downSince
@@ -157,6 +159,8 @@ func (h *history) judgeCatchUp() {
 	newCalendar := len(edits) > 1 && !reflect.DeepEqual(edits[len(edits)-1].ExceptOn, edits[len(edits)-2].ExceptOn)
 	for due, e := range h.lastSuccesses(load) {
 		followed := slices.ContainsFunc(h.ended, func(o *execution) bool { return o.Job == transform && o.Due.Equal(due) })
+		// docs/reference/needs.md: "if they are not older than its needs_timeout".
+		// docs/reference/needs.md: "Those that a new calendar or a second edit has added during the same outage do not run".
 		caughtUp := e.Trigger == run.TriggerCatchUp && due.After(h.downSince) && h.now.Sub(due) <= job.DefaultNeedsTimeout
 		h.must(followed || !caughtUp || newCalendar, "transform has not caught up with load@%s", due)
 	}
@@ -201,6 +205,7 @@ func (h *history) judgeNoSuccessIsRepeated(plan chain.Plan) {
 		name := part.Request.Job
 		for _, due := range part.Due {
 			h.must(h.lastSuccesses(name)[due] == nil, "the plan repeats %s@%s", name, due)
+			// docs/jobs/backfill.md: "Before the job was created, it has the due times that you have backfilled, and otherwise those of the current schedule".
 			h.must(due.Before(h.created) || slices.Contains(h.dueTimes(name), due), "%s was never due at %s", name, due)
 		}
 	}
@@ -230,6 +235,7 @@ func (h *history) judgePeriods() {
 		for i := 1; i < len(ran); i++ {
 			previous := periods[ran[i]].PreviousDue
 			h.must(!previous.Before(ran[i-1]), "the period of %s@%s overlaps the one before", name, ran[i])
+			// docs/jobs/chains.md: "If the other loads of that report have no known result, the report is left out".
 			beforeReports := name == report && ran[i].Before(h.created.Add(oneDay)) // it may lack loads from before the backfills
 			h.must(beforeReports || previous.Equal(ran[i-1]), "there is a gap before the period of %s@%s", name, ran[i])
 		}

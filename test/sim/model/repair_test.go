@@ -41,6 +41,7 @@ func (w *world) repair(first *modelJob) {
 			w.repaired++
 		}
 		// A repair runs each job with one set of parameters, and asks to be repeated for the others.
+		// docs/reference/needs.md: "A repair runs each job with one set of parameters".
 		lost = slices.DeleteFunc(lost, func(o *modelRun) bool { return o.job == j && (o.params == "yes") != (req.Params[dryRun] == "yes") })
 		w.request(j, req)
 	}
@@ -61,6 +62,7 @@ func (w *world) judgePlanned(r *modelRun) {
 	for _, n := range r.needs() {
 		up := w.jobs[n.Job]
 		unfinished := slices.ContainsFunc(up.runs, func(o *modelRun) bool { return o.due == r.due && o.chain != r.chain })
+		// docs/reference/limits.md: "a run that needs an older one is blocked until a repair".
 		if n.On == job.OnFailure || n.On == job.OnAnyFailure || unfinished {
 			r.mayForget[n.Job] = true // a request brings neither a failure nor a later result
 		}
@@ -73,6 +75,7 @@ func (w *world) judgePlanned(r *modelRun) {
 				r.brought[n.Job] = res.output
 			}
 			repeats := func(o *modelRun) bool { return o.job.results[o.due] == res && !o.dryRun }
+			// docs/reference/needs.md: "needs a due time that a backfill is running | waits for that".
 			underWay := res.state == run.ResultPending || slices.ContainsFunc(w.jobs[n.Job].runs, repeats)
 			notNeeded := verdict == run.VerdictNever && res.cause == run.ReasonUpstreamSucceeded
 			w.must(verdict == run.VerdictMet || notNeeded || underWay, r, "the repair lets it wait in vain for %v, which is %+v", n, res)
@@ -87,11 +90,13 @@ func (w *world) lost(first *modelJob) (all []*modelRun) {
 	accidents := []string{run.ReasonPaused, run.ReasonMissed, run.ReasonStartDeadline, run.ReasonQueueFull, run.ReasonNeedsFull, run.ReasonNeedsTimeout}
 	for _, name := range w.names {
 		j := w.jobs[name]
+		// docs/reference/needs.md: "belongs to a paused job that you did not name | leaves it out".
 		for day := w.rescheduled + 1; day <= w.today && members[name] != nil && (!j.paused || j == first); day++ {
 			res, r := j.results[day], &modelRun{job: j, due: day, today: w.today, trigger: run.TriggerBackfill}
 			if res == nil || res.mendedInPart || res.nothingToHandle || slices.ContainsFunc(j.runs, func(o *modelRun) bool { return o.due == day }) {
 				continue
 			}
+			// docs/reference/needs.md: "belongs to a job without needs, and was skipped in that way | leaves it out".
 			skipped := res.state == run.ResultSkipped && len(j.def.Needs) > 0 && (res.afterFailure || slices.Contains(accidents, res.cause))
 			unmet := func(n job.Need) bool {
 				verdict, _ := w.verdict(r, n)
@@ -155,6 +160,7 @@ func (w *world) judgeResults() {
 				continue
 			}
 			kept := cmp.Or(links.Results.Find(dayAt(day)), &needs.Entry{Result: run.ResultUnknown})
+			// docs/reference/needs.md: "If a job has forgotten a success and a repetition of it fails, that failure counts, so a handler can run for it".
 			forgotten := kept.Result == run.ResultUnknown || kept.Result == run.ResultFailed && res.failedAgain
 			agree := kept.Result == planned || kept.Succeeded() && planned == run.ResultSucceeded
 			w.must(agree || forgotten, nil, "%s@%d is %s for the planner, and %s for its shard", name, day, planned, kept.Result)

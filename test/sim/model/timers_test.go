@@ -45,6 +45,9 @@ func (w *world) pollTimers() {
 
 // holdsTimer reports whether a timer may stay pending: it could not start, or another one has fired and is
 // unfinished. Half of the room for waiting runs is kept for due times.
+//
+// docs/jobs/timers.md: "Unless overlap is allow, timers fire one at a time".
+// docs/reference/limits.md: "Timers stay pending while half of that room is taken".
 func (w *world) holdsTimer(r *modelRun) bool {
 	j := r.job
 	behind := slices.ContainsFunc(j.runs, func(o *modelRun) bool { return o.timer }) && (w.crowded(j) || j.def.MaxUnfinished > 0)

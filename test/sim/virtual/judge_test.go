@@ -53,6 +53,8 @@ func (t *trial) unfinished(until time.Time) (all []string) {
 
 // deletedWithNotices reports whether a notice of that time may have been in its topic, undelivered, when
 // that was deleted.
+//
+// docs/reference/kafka.md: "notices, audit, output.*, dead, dead.* | Their records".
 func (t *trial) deletedWithNotices(at time.Time) bool {
 	deleted := t.recreated[t.names.Notices()]
 	return !at.After(deleted) && deleted.Sub(at) < 2*time.Second
@@ -105,6 +107,8 @@ func (t *trial) judge(from, until time.Time) {
 
 // withoutRepetitions keeps the first request of each ID. Users repeat a request whose answer was an
 // error, although it may have been written, and the shard then rightly ignores the second.
+//
+// docs/internals/protocol.md: "A repeated id has no effect for 24 hours".
 func withoutRepetitions(requests []check.Request) []check.Request {
 	seen := map[string]bool{}
 	return slices.DeleteFunc(requests, func(r check.Request) bool {
