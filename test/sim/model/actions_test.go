@@ -64,10 +64,8 @@ func (w *world) addJob(name string) {
 	if w.admission {
 		w.drawLimits(d)
 	}
-	if w.flags {
-		d.Params = job.Params{dryRun: {Default: "no"}}
-		d.DoneBy, d.Notify = doneBy, []job.Notify{{When: []job.When{job.WhenNotDone}, To: []string{"pager"}}}
-	}
+	d.Params = job.Params{dryRun: {Default: "no"}}
+	d.DoneBy, d.Notify = doneBy, []job.Notify{{When: []job.When{job.WhenNotDone}, To: []string{"pager"}}}
 	w.jobs[name], w.names = j, append(w.names, name)
 	w.apply(j)
 	w.pass(0)
@@ -75,7 +73,7 @@ func (w *world) addJob(name string) {
 
 func (w *world) randomNeed(j *modelJob, upstream string) job.Need {
 	n := job.Need{Job: upstream, On: pick(w, "", "", "", "", "", job.OnAlways, job.OnFailure, job.OnAnyFailure)}
-	if (j.every > 0 || w.flags) && w.IntN(3) == 0 {
+	if w.IntN(3) == 0 {
 		n.Match = job.MatchAll
 	}
 	return n
@@ -311,7 +309,7 @@ func (w *world) runChain(first *modelJob) {
 
 // backfill repeats some days of a job, or of a chain. A run that waits for one of them is its run.
 func (w *world) backfill(first *modelJob) {
-	if w.flags && w.IntN(2) == 0 {
+	if w.IntN(2) == 0 {
 		w.backfillWithFlags(first)
 		return
 	}

@@ -132,7 +132,7 @@ func (w *world) judgeDeadlines() {
 		j := w.jobs[name]
 		// docs/reference/states.md: "A due time is owed unless somebody chose to skip it".
 		cancelled := w.cancelled[string(run.NewID(name, dayAt(day), ""))] // somebody chose that, so it is not owed
-		watched := w.flags && day > max(w.rescheduled, j.wasPaused) && w.counts(j, day) && !cancelled
+		watched := day > max(w.rescheduled, j.wasPaused) && w.counts(j, day) && !cancelled
 		// docs/reference/states.md: "After an outage, one not_done notice stands for all days that were missed".
 		oneForAll := w.afterOutage && slices.Contains(j.notDone, w.today) // an outage sends one notice, about the latest day
 		w.must(!watched || j.succeeded >= day || slices.Contains(j.notDone, day) || oneForAll, nil, "%s has no notice that day %d was not done", name, day)

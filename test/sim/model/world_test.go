@@ -46,8 +46,6 @@ func withAdmission(seed uint64) features {
 type features struct {
 	hosts, admission bool
 	rate             string // of timers
-	// flags adds followers with match: all, done_by, and backfills with all their flags.
-	flags bool
 	// holds adds short deployments.
 	holds bool
 }
@@ -58,9 +56,7 @@ func compare(t *testing.T, of func(seed uint64) features) {
 	var checked, repaired uint64
 	for seed := number("first"); seed < number("first")+number("seeds"); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			f := of(seed)
-			f.flags = true
-			w := newWorld(t, seed, f)
+			w := newWorld(t, seed, of(seed))
 			w.play()
 			checked, repaired = checked+w.checked, repaired+w.repaired
 		})
