@@ -148,6 +148,10 @@ func (dt *dueTimes) endSkip(j *store.Job, now time.Time) {
 	if j.State.Adjustments.Skip.IsZero() {
 		return
 	}
+	// After its events have expired, the job is about to report the due times that have passed. That must leave this one out.
+	if w := j.State.Watch; w != nil && w.Unknown != nil {
+		return
+	}
 	if at := skipEndsAt(j); !at.IsZero() && !now.Before(at) {
 		j.State.Adjustments.Skip = time.Time{}
 		dt.store.Write(j)
