@@ -137,9 +137,7 @@ func (h *history) repeats(ev *run.Event) bool {
 // held handles an event that says that a due run waits for a worker or for its turn.
 func (j *judge) held(b *jobRecord, h *history, ev *run.Event) {
 	if h.final != nil {
-		if !j.recreated(b, h) {
-			j.addViolation(RuleFinal, h, ev.At, "held back after it had ended as %s", h.final.State)
-		}
+		j.addViolation(RuleFinal, h, ev.At, "held back after it had ended as %s", h.final.State)
 		h.begin(ev.Fence)
 	}
 	if why, _ := j.whyNoHostReason(b, h, ev); why != "" {
@@ -157,17 +155,10 @@ func (j *judge) held(b *jobRecord, h *history, ev *run.Event) {
 // the same attempt after its worker lost it.
 func (j *judge) enqueued(b *jobRecord, h *history, ev *run.Event) {
 	if h.final != nil {
-		if !j.recreated(b, h) {
-			j.addViolation(RuleFinal, h, ev.At, "dispatched after it had ended as %s", h.final.State)
-		}
+		j.addViolation(RuleFinal, h, ev.At, "dispatched after it had ended as %s", h.final.State)
 		h.begin(ev.Fence)
 	}
-	// The manual does not allow a lower fence after a deletion. This accepts one within the skew of the clocks.
-	floor := b.fence
-	if len(b.defs) > 1 && j.wasDeleted(b) {
-		floor -= j.e.Limits.Skew.Microseconds()
-	}
-	if ev.Fence <= floor {
+	if ev.Fence <= b.fence {
 		j.addViolation(RuleFence, h, ev.At, "fence %d was given out after %d", ev.Fence, b.fence)
 	}
 	b.fence = max(b.fence, ev.Fence)
@@ -216,17 +207,6 @@ func (j *judge) reverted(b *jobRecord, h *history, ev *run.Event) bool {
 	})
 }
 
-// recreated reports whether a run that has ended may exist again, because its job
-// was deleted and created again. If the run had started, this is only possible
-// with different clocks: the first due times of the new job are after its
-// creation by some clock.
-//
-// The manual does not allow this. By its rules, a due time that has run or was skipped stays decided.
-func (j *judge) recreated(b *jobRecord, h *history) bool {
-	unstarted := h.final.State == run.StateSkipped || h.final.State == run.StateCancelled
-	return j.wasDeleted(b) && (unstarted || j.e.Limits.Skew >= time.Second)
-}
-
 func (j *judge) wasDeleted(b *jobRecord) bool {
 	for _, t := range b.defs {
 		if t.def == nil {
@@ -252,9 +232,7 @@ func (j *judge) recordDueTime(b *jobRecord, h *history, ev *run.Event) {
 // handleFinal handles a final state.
 func (j *judge) handleFinal(b *jobRecord, h *history, ev *run.Event) {
 	if h.final != nil {
-		if !j.recreated(b, h) {
-			j.addViolation(RuleFinal, h, ev.At, "ended %s after it had ended %s", ev.State, h.final.State)
-		}
+		j.addViolation(RuleFinal, h, ev.At, "ended %s after it had ended %s", ev.State, h.final.State)
 		h.begin(h.fence + 1)
 	}
 	j.judgeRights(b, h, ev)

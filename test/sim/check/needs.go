@@ -81,9 +81,6 @@ func (j *judge) gotNeed(w *wait, ev *run.Event) bool {
 
 // awaiting handles an event that says that a run waits for its needs. It is repeated with each news.
 func (j *judge) awaiting(b *jobRecord, h *history, ev *run.Event) {
-	if h.final != nil && ev.Need == nil && j.recreated(b, h) {
-		h.begin(h.fence + 1)
-	}
 	switch {
 	case h.wait == nil:
 		j.addViolation(RuleExplanation, h, ev.At, "%q, but the job has none", ev.Reason)

@@ -13,8 +13,7 @@ func (j *judge) judgeNotices() {
 	for i := range j.e.Notices {
 		n := &j.e.Notices[i]
 		notifies[n.Job] = true
-		// The manual does not allow the second notice that this accepts for a deleted job. See judge.recreated.
-		if sent[n.ID] && !j.wasDeleted(j.jobRecord(n.Job)) {
+		if sent[n.ID] {
 			j.addViolation(RuleNotices, j.history(n.Run, n.Job, n.Due), n.At, "sent twice: %s", n.When)
 		}
 		// docs/reference/admission.md: "The targets of failed and failing get a notice with the occasion unknown".

@@ -183,8 +183,7 @@ func (w *world) mayBeBehind(f *facts, took time.Duration) bool {
 		excusedUntil = instant.Earliest(w.suspends.endOf(owed[len(owed)-1]), w.now)
 	}
 	awake := w.now.Sub(owed[0]) - w.suspends.within(owed[0], excusedUntil)
-	// A stall that has begun by a clock that was ahead lasts until the next result.
-	// The manual does not allow this: the job can be stalled before its usual time has passed, against promise P11.
+	// docs/reference/states.md: "A clock that is ahead can also mark a job as stalled too early, which lasts until the job's next result".
 	beganEarly := slices.ContainsFunc(f.passedEarly, func(r run.Range) bool { return r.To.After(owed[1]) }) && f.corrected.After(owed[1])
 	hadItsTime := awake >= f.usualAttempt(took) || beganEarly
 	return w.now.Sub(owed[0]) >= time.Minute && hadItsTime
