@@ -35,8 +35,7 @@ func (PauseCmd) Help() string {
 
 // Run sends the requests.
 func (c *PauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	until, err := c.end(time.Now())
-	if err != nil {
+	if _, err := c.end(time.Now()); err != nil {
 		return err
 	}
 	verb := "pause"
@@ -52,6 +51,10 @@ func (c *PauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	defer k.Close()
 	statuses, err := c.Choose(ctx, s, k.Reader, verb)
+	if err != nil {
+		return err
+	}
+	until, err := c.end(time.Now()) // --for counts from here, because choosing may have waited for a confirmation
 	if err != nil {
 		return err
 	}
