@@ -53,7 +53,7 @@ type ExitCode string
 func (c ExitCode) Validate() error {
 	_, err := strconv.Atoi(string(c))
 	if c != "" && err != nil {
-		return fmt.Errorf("%q is not a number", string(c))
+		return fmt.Errorf("expected an int but got %q", string(c))
 	}
 	return nil
 }
