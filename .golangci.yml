@@ -62,7 +62,7 @@ linters:
     - wrapcheck                # errors are wrapped where that adds information
 
   settings:
-    # The rules for imports between Belfry's own packages are in internal/layers_test.go.
+    # The rules for imports between Belfry's own packages are in docs/layers_test.go.
     depguard:
       rules:
         # Pure packages have no side effects and depend only on their

@@ -15,7 +15,7 @@
 // that takes a *scan.Topics, such as tokens.Read. Writing is a method of a writer for one principal, such as tokens.Writer.
 // The types have the JSON names of the API and of "-o json".
 //
-// ARCHITECTURE.md lists the packages, and internal/layers_test.go says which may import which.
+// ARCHITECTURE.md lists the packages, and docs/layers_test.go says which may import which.
 //
 // To follow a read, start in direct.Reader, and for a change in direct.Writers.As. Then read scan and change, on which all
 // nouns build.

@@ -104,7 +104,7 @@ func TestTheReportSaysWhetherGoalsAreMetAndNeverFailsByThem(t *testing.T) {
 	r.Judged = []judged{{Kafka: kafkatest.Latest, Kind: "kill", Binary: current, Verdict: string(check.Pass), Dues: 3000}}
 	var text strings.Builder
 	require.NoError(t, r.write(&text, false))
-	require.Regexp(t, `4\.3\.1 +kill +current +3000 +0 +0 +0`, text.String())
+	require.Regexp(t, `4\.4\.0 +kill +current +3000 +0 +0 +0`, text.String())
 	require.Regexp(t, `current +1 .* 1\.000 +\+0\.990 +0\.25 missed`, text.String())
 	require.Regexp(t, `current +2 .* \+0\.000 +0\.25 met`, text.String())
 	require.Regexp(t, `current +median .* \+0\.100`, text.String())

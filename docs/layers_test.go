@@ -1,4 +1,4 @@
-package internal_test
+package docs
 
 import (
 	"go/parser"
@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// layers lists the folders below a folder, from the bottom up. A package imports only from rows below its own, and
+// layers lists the folders below a folder of internal, from the bottom up. A package imports only from rows below its own, and
 // from its own row if that starts with "+". "." is the folder's own package. Folders without an entry have no rule.
 func layers() map[string][]string {
 	return map[string][]string{
@@ -81,12 +81,12 @@ func forbidden() []struct{ from, to, why string } {
 func TestImportsFollowTheLayers(t *testing.T) {
 	const module = "github.com/belfry-cron/belfry/"
 	var wrong []string
-	err := fs.WalkDir(os.DirFS("."), ".", func(name string, _ fs.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS("../internal"), ".", func(name string, _ fs.DirEntry, err error) error {
 		isSource := strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go") && !strings.Contains(name, "testdata/")
 		if err != nil || !isSource {
 			return err
 		}
-		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ImportsOnly)
+		file, err := parser.ParseFile(token.NewFileSet(), "../internal/"+name, nil, parser.ImportsOnly)
 		require.NoError(t, err)
 		for _, spec := range file.Imports {
 			imported, own := strings.CutPrefix(strings.Trim(spec.Path.Value, `"`), module)
@@ -125,7 +125,7 @@ func whyNot(from, to string) string {
 		return "only package shard uses its layers"
 	}
 
-	folder, importer, imported := split(from, to)
+	folder, importer, imported := splitPaths(from, to)
 	rows := layers()[folder]
 	rowOf := func(name string) int {
 		return slices.IndexFunc(rows, func(row string) bool { return slices.Contains(strings.Fields(row), name) })
@@ -144,8 +144,8 @@ func whyNot(from, to string) string {
 	return ""
 }
 
-// split returns the deepest folder that holds two different packages, and the name of each right below it.
-func split(a, b string) (folder, first, second string) {
+// splitPaths returns the deepest folder that holds two different packages, and the name of each right below it.
+func splitPaths(a, b string) (folder, first, second string) {
 	x, y := strings.Split(a+"/.", "/"), strings.Split(b+"/.", "/")
 	n := 0
 	for x[n] == y[n] {
