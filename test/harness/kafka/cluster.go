@@ -340,15 +340,13 @@ func (c *Cluster) format(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("formatting the data folder of %s: %w\n%s", first.name, err, out)
 	}
-	const checkpoint = "bootstrap.checkpoint"
-	features, err := os.ReadFile(filepath.Join(first.dir, "data", checkpoint))
-	if err != nil {
-		return err
-	}
 	for _, n := range c.nodes[1:] {
+		data := filepath.Join(n.dir, "data")
+		if err := os.CopyFS(data, os.DirFS(filepath.Join(first.dir, "data"))); err != nil {
+			return err
+		}
 		meta := fmt.Sprintf("version=1\ncluster.id=%s\nnode.id=%d\ndirectory.id=%s\n", id, n.id, randomID())
-		err := errors.Join(os.WriteFile(filepath.Join(n.dir, "data", "meta.properties"), []byte(meta), 0o644),
-			os.WriteFile(filepath.Join(n.dir, "data", checkpoint), features, 0o644))
+		err := os.WriteFile(filepath.Join(data, "meta.properties"), []byte(meta), 0o644)
 		if err != nil {
 			return err
 		}
