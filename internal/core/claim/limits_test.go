@@ -1,7 +1,6 @@
 package claim_test
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"testing"
@@ -110,7 +109,7 @@ func (c *crowd) claim(runs []run.Run) {
 	for _, r := range runs {
 		c.claimed++
 		r.StuckAfter = c.stuckAfter
-		r.ID, r.Fence, r.NotBefore, r.StagedAt = run.ID(fmt.Sprint(c.claimed)), 1, cmp.Or(r.NotBefore, c.now().Wall), c.now().Wall
+		r.ID, r.Fence, r.NotBefore, r.StagedAt = run.ID(fmt.Sprint(c.claimed)), 1, c.now().Wall, c.now().Wall
 		polled = append(polled, claim.Polled{Run: r})
 	}
 	from := run.QueueRuns
@@ -282,29 +281,31 @@ func TestChildrenOfWaitingParentsGetTheFurtherSlot(t *testing.T) {
 	require.Equal(t, 8+1, c.total())
 }
 
-func TestFirstRunsOfOneRequestLeaveTheFurtherSlotToOtherJobs(t *testing.T) {
-	c := newCrowd(t, defaults())
-	c.stuckAfter = 0
-	var requested []run.Run
-	for i := range 12 {
-		due := c.now().Wall.Add(time.Duration(i-50) * time.Millisecond)
-		requested = append(requested, run.Run{Job: fmt.Sprint("hangs-", i), NotBefore: due})
-	}
-	c.claim(requested)
-	c.pass(20)
-	require.Equal(t, 8, c.total())
-	c.queue(1, run.Run{Job: "healthy"})
-	require.Len(t, c.running["healthy"], 1)
-}
+func TestOnlyShortJobsGoOnBesideAFirstRunInTheFurtherSlot(t *testing.T) {
+	for _, test := range []struct {
+		holder, next time.Duration // until their runs are stuck; 0 for a first run
+		goesOn       bool
+	}{
+		{0, run.LeastStuckAfter, true},
+		{0, time.Minute, true},
+		{0, 2 * time.Minute, false},
+		{0, 0, false},
+		{5 * time.Minute, run.LeastStuckAfter, false},
+	} {
+		c := newCrowd(t, defaults())
+		c.stuckAfter = 0
+		c.burst(8, "hangs-")
+		c.stuckAfter = test.holder
+		c.queue(1, run.Run{Job: "holder"})
+		c.pass(25)
+		require.Equal(t, 8+1, c.total())
 
-func TestAChildThatIsRequestedAtOnceGetsTheFurtherSlot(t *testing.T) {
-	c := newCrowd(t, defaults())
-	c.stuckAfter = 0
-	soon := c.now().Wall.Add(50 * time.Millisecond)
-	c.burst(8, "parent-")
-	c.queue(1, run.Run{Job: "child", NotBefore: soon})
-	c.pass(10)
-	require.Len(t, c.running["child"], 1)
+		c.stuckAfter = test.next
+		c.queue(1, run.Run{Job: "next"})
+		c.queue(1, run.Run{Job: "another"})
+		require.Equal(t, test.goesOn, len(c.running["next"]) == 1, test)
+		require.Empty(t, c.running["another"], test)
+	}
 }
 
 func TestSpareSlotsNeedFreeMemory(t *testing.T) {

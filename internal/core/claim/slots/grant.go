@@ -40,7 +40,7 @@ func (p *Pools) Grant(q *Pool, t Turn) []*held.Run {
 		q.promote(t.Lead, now)
 	}
 	if g.spare.allOld {
-		g.further = q.furtherFor(&t)
+		g.further = q.furtherFor(&t, g.spare.onlyShort)
 	}
 	granted := q.fair.grant(free, now, g.offer)
 	for _, h := range granted {

@@ -12,7 +12,7 @@ import (
 // for the slots, and a job without a run in progress may start in its place.
 //
 // Runs that are not stuck yet may still wait for one that has no slot, as a parent does for its child. So there is one
-// further slot while all runs are old.
+// further slot while all runs are old. A first run that hangs would keep that for ten minutes, so short jobs then get a second one.
 
 const (
 	// MaxSpare bounds the runs beyond the slots and beyond the CPUs, in all pools together. Commands that hang
@@ -23,6 +23,8 @@ const (
 	together = time.Second - time.Millisecond
 	// BurstWaits is how long a job waits its turn behind the stuck runs of its own burst.
 	BurstWaits = 10 * time.Minute
+	// shortJob is the longest time until its runs are stuck for which a job counts as short.
+	shortJob = time.Minute
 )
 
 // isStuck reports whether the command of h has held its slot for far longer than its job's runs take.
@@ -44,6 +46,8 @@ type spare struct {
 	stuckDues []time.Time
 	// allOld says that no run has started lately. onlyFurther says that the one slot is not that of a stuck run.
 	allOld, onlyFurther bool
+	// onlyShort says that a first run has the further slot, and that the one slot is for short jobs.
+	onlyShort bool
 }
 
 // spareOf returns the spare slots that q has now. It has none until all of its own are taken.
@@ -57,12 +61,14 @@ func (p *Pools) spareOf(q *Pool, now held.Now) (s spare) {
 	if q == &p.heavy && q.fair.mostOfOneJob() < slots {
 		return spare{}
 	}
-	young, stuck := running, 0
+	young, stuck, firstRunBeyond := running, 0, false
 	for i, h := range q.taken {
 		if isOld(h, now) {
 			young--
 		}
 		if !isStuck(h, now) {
+			firstBeyond := i >= slots && h.Record.StuckAfter == 0
+			firstRunBeyond = firstRunBeyond || firstBeyond
 			continue
 		}
 		stuck++
@@ -71,7 +77,9 @@ func (p *Pools) spareOf(q *Pool, now held.Now) (s spare) {
 		}
 	}
 	s.slots, s.allOld = slots+stuck-running, young == 0
-	if s.slots == 0 && s.allOld {
+	s.onlyShort = s.slots == -1 && firstRunBeyond
+	hasFurther := s.slots == 0 || s.onlyShort
+	if hasFurther && s.allOld {
 		s.slots, s.onlyFurther = 1, true
 	}
 	if q != &p.calls { // the young commands may not have taken their memory yet
@@ -95,10 +103,13 @@ func (s *spare) cameWithStuck(job *share, now held.Now) bool {
 }
 
 // furtherFor returns the job that may have the further slot of q, or nil. That is the one that came due last, because
-// a child is newer than its parent. It must not belong to the burst that has filled the slots.
-func (q *Pool) furtherFor(t *Turn) (last *share) {
+// a child is newer than its parent. It must be newer than all runs with a slot.
+func (q *Pool) furtherFor(t *Turn, onlyShort bool) (last *share) {
 	for _, s := range q.fair.turns {
 		if !q.fair.isIdle(s.job) || !t.allows(s.waiting[0]) {
+			continue
+		}
+		if onlyShort && s.waiting[0].Record.StuckLimit() > shortJob {
 			continue
 		}
 		if last == nil || compareDue(s.newest(), last.newest()) > 0 {
@@ -108,21 +119,13 @@ func (q *Pool) furtherFor(t *Turn) (last *share) {
 	if last == nil {
 		return nil
 	}
-	due := last.newest().Record.NotBefore
-	cameTogether := slices.ContainsFunc(q.taken, func(h *held.Run) bool { return h.TakesSlot() && cameWith(h, due, t.Now) })
+	cameTogether := slices.ContainsFunc(q.taken, func(h *held.Run) bool {
+		return h.TakesSlot() && h.Record.NotBefore.Equal(last.newest().Record.NotBefore)
+	})
 	if cameTogether && last.waiting[0].Waited(t.Now) < BurstWaits {
 		return nil
 	}
 	return last
-}
-
-// cameWith reports whether a due time belongs to the burst of h. The due times of one request for many jobs differ a
-// little. But they come before h gets its slot, which that of a child of h cannot.
-func cameWith(h *held.Run, due time.Time, now held.Now) bool {
-	granted := now.Wall.Add(h.Slot.GrantedAt - now.Mono)
-	after := due.Sub(h.Record.NotBefore)
-	requestedWith := after.Abs() <= together && due.Before(granted)
-	return after == 0 || requestedWith
 }
 
 // spareLeft returns how much of MaxSpare is unused.
