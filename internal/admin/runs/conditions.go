@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -49,13 +51,23 @@ func (c *Conditions) matches(r *ledger.Run, anyHost bool) bool {
 // ExitCode is an exit code in decimal, or "" for none. It is text because a parameter of the API cannot be a pointer.
 type ExitCode string
 
-// Validate returns an error if the code is given and is not a number. The command line calls it after parsing.
+// Validate returns an error if the code is given and is not a number.
 func (c ExitCode) Validate() error {
 	_, err := strconv.Atoi(string(c))
 	if c != "" && err != nil {
 		return fmt.Errorf("expected an int but got %q", string(c))
 	}
 	return nil
+}
+
+// Decode reads the code from the command line.
+func (c *ExitCode) Decode(ctx *kong.DecodeContext) error {
+	token, err := ctx.Scan.PopValue("int")
+	if err != nil {
+		return err
+	}
+	*c = ExitCode(fmt.Sprint(token.Value))
+	return c.Validate()
 }
 
 // Int returns a valid code as a number, and 0 for none.
