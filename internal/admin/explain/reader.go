@@ -17,7 +17,7 @@ type Reader interface {
 }
 
 // Source is the part of admin.Reader from which this package explains runs.
-type Source interface {
+type Source interface { //nolint:interfacebloat // it joins the readers of four nouns
 	jobs.Reader
 	runs.Reader
 	members.Reader

@@ -51,7 +51,7 @@ func (w *world) addJob(name string) {
 		j.every = 0
 	}
 	for _, i := range w.Perm(len(w.names))[:min(len(w.names), pick(w, 1, 1, 2))] {
-		d.Needs = append(d.Needs, w.randomNeed(j, w.names[i]))
+		d.Needs = append(d.Needs, w.randomNeed(w.names[i]))
 	}
 	for i := range pick(w, 0, 0, 4) {
 		day := 2 + w.IntN(20)
@@ -71,7 +71,7 @@ func (w *world) addJob(name string) {
 	w.pass(0)
 }
 
-func (w *world) randomNeed(j *modelJob, upstream string) job.Need {
+func (w *world) randomNeed(upstream string) job.Need {
 	n := job.Need{Job: upstream, On: pick(w, "", "", "", "", "", job.OnAlways, job.OnFailure, job.OnAnyFailure)}
 	if w.IntN(3) == 0 {
 		n.Match = job.MatchAll
@@ -101,7 +101,7 @@ func (w *world) edit(j *modelJob) {
 	case settled && j.every > 0:
 		j.every, w.rescheduled = pick(w, 1, 2, 3), w.today
 	case w.IntN(2) == 0 && last >= 0 && len(j.owed) == 0:
-		n := w.randomNeed(j, j.def.Needs[last].Job)
+		n := w.randomNeed(j.def.Needs[last].Job)
 		for _, r := range j.runs {
 			if n != j.def.Needs[last] && !r.queued && !r.ignoresNeeds && w.takeBack(r) {
 				if len(r.needs()) == 0 && w.now.Sub(r.since) > j.def.NeedsTimeout {
