@@ -298,11 +298,13 @@ func TestOnlyShortJobsGoOnBesideAFirstRunInTheFurtherSlot(t *testing.T) {
 		c.stuckAfter = test.holder
 		c.queue(1, run.Run{Job: "holder"})
 		c.pass(25)
-		require.Equal(t, 8+1, c.total())
 
 		c.stuckAfter = test.next
-		c.queue(1, run.Run{Job: "next"})
 		c.queue(1, run.Run{Job: "another"})
+		c.queue(1, run.Run{Job: "next"})
+		c.pass(30)
+		require.Equal(t, 8+1, c.total(), "the holder may be a healthy first run")
+		c.pass(15)
 		require.Equal(t, test.goesOn, len(c.running["next"]) == 1, test)
 		require.Empty(t, c.running["another"], test)
 	}

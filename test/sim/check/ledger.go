@@ -232,7 +232,10 @@ func (j *judge) recordDueTime(b *jobRecord, h *history, ev *run.Event) {
 // handleFinal handles a final state.
 func (j *judge) handleFinal(b *jobRecord, h *history, ev *run.Event) {
 	if h.final != nil {
-		j.addViolation(RuleFinal, h, ev.At, "ended %s after it had ended %s", ev.State, h.final.State)
+		// docs/reference/api.md: "A job that does not exist remembers no requests, so a repeated one is skipped again".
+		if h.final.Reason != run.ReasonUnknownJob {
+			j.addViolation(RuleFinal, h, ev.At, "ended %s after it had ended %s", ev.State, h.final.State)
+		}
 		h.begin(h.fence + 1)
 	}
 	j.judgeRights(b, h, ev)

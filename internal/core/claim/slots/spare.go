@@ -12,7 +12,7 @@ import (
 // for the slots, and a job without a run in progress may start in its place.
 //
 // Runs that are not stuck yet may still wait for one that has no slot, as a parent does for its child. So there is one
-// further slot while all runs are old. A first run that hangs would keep that for ten minutes, so short jobs then get a second one.
+// further slot while all runs are old. A first run that hangs would keep that for ten minutes, so short jobs get a second one after a minute.
 
 const (
 	// MaxSpare bounds the runs beyond the slots and beyond the CPUs, in all pools together. Commands that hang
@@ -30,6 +30,11 @@ const (
 // isStuck reports whether the command of h has held its slot for far longer than its job's runs take.
 func isStuck(h *held.Run, now held.Now) bool {
 	return isOld(h, now) && now.Mono-h.Slot.GrantedAt >= h.Record.StuckLimit()
+}
+
+// isLongFirstRun reports whether the job of h has no past, and h has held its slot for longer than a short job may.
+func isLongFirstRun(h *held.Run, now held.Now) bool {
+	return h.Record.StuckAfter == 0 && isOld(h, now) && now.Mono-h.Slot.GrantedAt >= shortJob
 }
 
 func hasStuckRun(q *Pool, now held.Now) bool {
@@ -67,8 +72,9 @@ func (p *Pools) spareOf(q *Pool, now held.Now) (s spare) {
 			young--
 		}
 		if !isStuck(h, now) {
-			firstBeyond := i >= slots && h.Record.StuckAfter == 0
-			firstRunBeyond = firstRunBeyond || firstBeyond
+			if i >= slots && isLongFirstRun(h, now) {
+				firstRunBeyond = true
+			}
 			continue
 		}
 		stuck++
