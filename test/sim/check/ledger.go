@@ -233,7 +233,8 @@ func (j *judge) recordDueTime(b *jobRecord, h *history, ev *run.Event) {
 func (j *judge) handleFinal(b *jobRecord, h *history, ev *run.Event) {
 	if h.final != nil {
 		// docs/reference/api.md: "A job that does not exist remembers no requests, so a repeated one is skipped again".
-		if h.final.Reason != run.ReasonUnknownJob {
+		skippedAgain := h.final.Reason == run.ReasonUnknownJob && ev.Reason == run.ReasonUnknownJob
+		if !skippedAgain {
 			j.addViolation(RuleFinal, h, ev.At, "ended %s after it had ended %s", ev.State, h.final.State)
 		}
 		h.begin(h.fence + 1)
