@@ -281,6 +281,32 @@ func TestChildrenOfWaitingParentsGetTheFurtherSlot(t *testing.T) {
 	require.Equal(t, 8+1, c.total())
 }
 
+func TestAFrequentJobDoesNotKeepTheFurtherSlot(t *testing.T) {
+	for seconds, next := range map[int]string{5: "waits", 0: "frequent"} {
+		c := newCrowd(t, defaults())
+		c.stuckAfter = 0
+		c.burst(8, "hangs-")
+		c.pass(12)
+		c.queue(1, run.Run{Job: "frequent"})
+		c.queue(1, run.Run{Job: "waits"})
+		c.pass(seconds)
+		c.queue(1, run.Run{Job: "frequent"})
+		c.end("frequent", 0)
+		require.Len(t, c.running[next], 1, "after a turn of %d s", seconds)
+		require.Equal(t, 8+1, c.total())
+	}
+}
+
+func TestAChildKeepsTheFurtherSlotFromFurtherParents(t *testing.T) {
+	c := newCrowd(t, defaults())
+	c.stuckAfter = 0
+	c.burst(12, "parent-")
+	c.queue(2, run.Run{Job: "child"})
+	c.pass(15)
+	c.end("child", 0)
+	require.Len(t, c.running["child"], 1)
+}
+
 func TestOnlyShortJobsGoOnBesideAFirstRunInTheFurtherSlot(t *testing.T) {
 	for _, test := range []struct {
 		holder, next time.Duration // until their runs are stuck; 0 for a first run

@@ -40,12 +40,12 @@ func (p *Pools) Grant(q *Pool, t Turn) []*held.Run {
 		q.promote(t.Lead, now)
 	}
 	if g.spare.allOld {
-		g.further = q.furtherFor(&t, g.spare.onlyShort)
+		g.further = q.furtherFor(&t, &g.spare)
 	}
 	granted := q.fair.grant(free, now, g.offer)
 	for _, h := range granted {
 		q.bytes -= h.Size
-		h.Slot.GrantedAt = now.Mono
+		h.Slot.GrantedAt, h.Slot.Further = now.Mono, g.spare.onlyFurther
 		q.taken = append(q.taken, h)
 		q.turnover.granted(q.limits.slots, now)
 	}

@@ -39,6 +39,8 @@ type Pool struct {
 
 	turnover turnover
 	short    shortEnd
+	// keptFurther is the last job that has kept the further slot for longer than longTurn.
+	keptFurther string
 
 	// executed is when a command was last started.
 	executed held.Mark
@@ -67,6 +69,9 @@ func (q *Pool) Ended(h *held.Run, now held.Now) {
 	q.turnover.add(now)
 	if now.Mono-h.Slot.GrantedAt < OldAfter {
 		q.short = shortEnd{job: h.Record.Job, end: held.Mark{At: now.Mono, Set: true}}
+	}
+	if h.Slot.Further && now.Mono-h.Slot.GrantedAt > longTurn {
+		q.keptFurther = h.Record.Job
 	}
 	q.fair.remove(h)
 }

@@ -1,10 +1,12 @@
 package slots
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/claim/held"
+	"github.com/belfry-cron/belfry/internal/core/time/instant"
 )
 
 // Slots protect the machine and whatever the jobs use, such as a database. A command that hangs looks like one that
@@ -25,6 +27,8 @@ const (
 	BurstWaits = 10 * time.Minute
 	// shortJob is the longest time until its runs are stuck for which a job counts as short.
 	shortJob = time.Minute
+	// longTurn is how long a run may keep the further slot before its job lets others go first.
+	longTurn = time.Second
 )
 
 // isStuck reports whether the command of h has held its slot for far longer than its job's runs take.
@@ -110,26 +114,49 @@ func (s *spare) cameWithStuck(job *share, now held.Now) bool {
 
 // furtherFor returns the job that may have the further slot of q, or nil. That is the one that came due last, because
 // a child is newer than its parent. It must be newer than all runs with a slot.
-func (q *Pool) furtherFor(t *Turn, onlyShort bool) (last *share) {
-	for _, s := range q.fair.turns {
-		if !q.fair.isIdle(s.job) || !t.allows(s.waiting[0]) {
-			continue
-		}
-		if onlyShort && s.waiting[0].Record.StuckLimit() > shortJob {
-			continue
-		}
-		if last == nil || compareDue(s.newest(), last.newest()) > 0 {
-			last = s
-		}
+//
+// A job that is due each second is always the newest. If it has just kept the slot for long, another one goes first,
+// unless that came due with the runs in the slots and may be one more parent.
+func (q *Pool) furtherFor(t *Turn, spare *spare) *share {
+	mayStart := func(s *share) bool {
+		tooLong := spare.onlyShort && s.waiting[0].Record.StuckLimit() > shortJob
+		return q.fair.isIdle(s.job) && t.allows(s.waiting[0]) && !tooLong
 	}
+	last := q.newestJob(mayStart)
 	if last == nil {
 		return nil
+	}
+	if spare.onlyFurther && last.job == q.keptFurther {
+		filled := q.lastDueInSlots().Add(together)
+		cameLater := func(s *share) bool { return s != last && mayStart(s) && s.newest().Record.NotBefore.After(filled) }
+		last = cmp.Or(q.newestJob(cameLater), last)
 	}
 	cameTogether := slices.ContainsFunc(q.taken, func(h *held.Run) bool {
 		return h.TakesSlot() && h.Record.NotBefore.Equal(last.newest().Record.NotBefore)
 	})
 	if cameTogether && last.waiting[0].Waited(t.Now) < BurstWaits {
 		return nil
+	}
+	return last
+}
+
+// newestJob returns the waiting job that came due last among those that fit, or nil.
+func (q *Pool) newestJob(fits func(*share) bool) (last *share) {
+	for _, s := range q.fair.turns {
+		isNewer := last == nil || compareDue(s.newest(), last.newest()) > 0
+		if isNewer && fits(s) {
+			last = s
+		}
+	}
+	return last
+}
+
+// lastDueInSlots returns the latest planned start of the runs that have a slot.
+func (q *Pool) lastDueInSlots() (last time.Time) {
+	for _, h := range q.taken {
+		if h.TakesSlot() {
+			last = instant.Latest(last, h.Record.NotBefore)
+		}
 	}
 	return last
 }
