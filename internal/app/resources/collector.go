@@ -5,48 +5,81 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/telemetry/cgroup"
 )
 
-// From largeHeap bytes in use, the heap may grow by largeHeapGrowth percent between two collections.
-// With Go's default of 100, a burst of 50,000 runs takes 800 MB although it uses a third of that.
-// A small heap keeps the default, because it would be collected many times a second. In between, the growth
-// falls in steps, or a heap just below largeHeap would peak far higher than one just above it.
+// A heap may grow by headroom bytes between two collections, but by at least leastGrowth percent. With Go's default of
+// 100, a burst of 50,000 runs takes 800 MB although it uses a third of that.
+//
+// A small heap only gets more than the default while the process is busy, and only as much as it allocates in
+// busyInterval. At 100 runs a second, collections would otherwise take a sixth of the processor time of `belfry up`.
 const (
-	largeHeap       = 128 << 20
-	largeHeapGrowth = 50
-	defaultGrowth   = 100
+	headroom      = 64 << 20
+	leastGrowth   = 50
+	defaultGrowth = 100
+	busyInterval  = 5 * time.Second
+	// warmUp is how long a process runs before it can count as busy. Commands such as status have ended by then.
+	warmUp = 5 * time.Second
+	// smallestHeap is the size from which Go computes the growth of a smaller heap.
+	smallestHeap = 4 << 20
 )
 
 // TuneCollector sets the policy of Go's garbage collector for the rest of the process: a large heap grows less between
-// collections, and stays within the memory limit of the control group. gogc is the value of the variable GOGC, which
-// overrides the growth.
+// collections and a busy small one more, within the memory limit of the control group. gogc is the value of the variable
+// GOGC, which overrides the growth.
 func TuneCollector(gogc string) {
 	if gogc == "" {
-		adjustHeapGrowth(defaultGrowth)
+		adjustAfterCollection(collection{began: time.Now(), growth: defaultGrowth})
 	}
 	fitHeapInCgroup()
 }
 
-// adjustHeapGrowth sets how much the heap may grow before the next collection, by its size now, and arranges to run
-// again after that collection. current is the percentage that is in effect.
-func adjustHeapGrowth(current int) {
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	metrics.Read(live)
-	wanted := heapGrowth(live[0].Value.Uint64())
-	if wanted != current { // a change stops all goroutines for a moment
-		debug.SetGCPercent(wanted)
-	}
-	garbage := new(*byte) // the cleanup of a small object without pointers may never run
-	runtime.AddCleanup(garbage, adjustHeapGrowth, wanted)
+// collection describes the process just after a garbage collection.
+type collection struct {
+	// began is when the process started, and age how long it has run since.
+	began time.Time
+	age   time.Duration
+	// allocated is the number of bytes since the start, and growth the percentage in effect.
+	allocated uint64
+	growth    int
 }
 
-// heapGrowth returns by how many percent a heap with so many live bytes may grow before it is collected: Go's default
-// of 100 for a small one, falling in steps to 50 for a large one, which limits the peak of memory.
-func heapGrowth(live uint64) int {
-	percent := largeHeapGrowth * largeHeap / max(live, 1)
-	return int(min(max(percent/10*10, largeHeapGrowth), defaultGrowth))
+// adjustAfterCollection arranges for adjustHeapGrowth to run after the next collection.
+func adjustAfterCollection(last collection) {
+	garbage := new(*byte) // the cleanup of a small object without pointers may never run
+	runtime.AddCleanup(garbage, adjustHeapGrowth, last)
+}
+
+// adjustHeapGrowth runs after each collection, and sets how much the heap may grow before the next one.
+func adjustHeapGrowth(last collection) {
+	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
+	metrics.Read(heap)
+	this := collection{began: last.began, age: time.Since(last.began), allocated: heap[1].Value.Uint64()}
+	this.growth = heapGrowth(heap[0].Value.Uint64(), this.allocationRate(last))
+	if this.growth != last.growth { // a change stops all goroutines for a moment
+		debug.SetGCPercent(this.growth)
+	}
+	adjustAfterCollection(this)
+}
+
+// allocationRate returns how many bytes the process has allocated each second since the last collection, or 0 during warmUp.
+func (c collection) allocationRate(last collection) uint64 {
+	if c.age < warmUp {
+		return 0
+	}
+	interval := max(c.age-last.age, time.Millisecond)
+	return uint64(float64(c.allocated-last.allocated) / interval.Seconds())
+}
+
+// heapGrowth returns by how many percent a heap with so many live bytes may grow before it is collected, in
+// steps of ten. perSecond is how many bytes the process allocates.
+func heapGrowth(live, perSecond uint64) int {
+	live = max(live, smallestHeap)
+	wanted := max(live*defaultGrowth/100, perSecond*uint64(busyInterval.Seconds()))
+	percent := 100 * min(wanted, headroom) / live
+	return int(max(percent/10*10, leastGrowth))
 }
 
 // outsideHeap is the memory that Go does not manage: the program itself, and in a server the caches of SQLite.

@@ -29,14 +29,29 @@ func TestLargeHeapGrowsLessBetweenCollections(t *testing.T) {
 		}, time.Minute, time.Millisecond)
 	}
 	TuneCollector("")
-	large := make([]byte, largeHeap)
-	awaitGrowth(largeHeapGrowth)
+	large := make([]byte, 2*headroom)
+	awaitGrowth(leastGrowth)
 	runtime.KeepAlive(large)
 	awaitGrowth(defaultGrowth)
 }
 
 func TestHeapGrowth(t *testing.T) {
 	for mebibytes, want := range map[uint64]int{0: 100, 64: 100, 80: 80, 127: 50, 4096: 50} {
-		require.Equal(t, want, heapGrowth(mebibytes<<20), "%d MiB", mebibytes)
+		require.Equal(t, want, heapGrowth(mebibytes<<20, 0), "%d MiB", mebibytes)
+	}
+}
+
+func TestOnlyABusySmallHeapGrowsMore(t *testing.T) {
+	const kB, mB = 1 << 10, 1 << 20
+	require.Equal(t, 100, heapGrowth(16*mB, 100*kB), "an idle process")
+	require.Equal(t, 250, heapGrowth(16*mB, 8*mB), "five seconds of allocations")
+	require.Equal(t, 400, heapGrowth(16*mB, 500*mB), "no more than the headroom")
+	require.Equal(t, 50, heapGrowth(200*mB, 500*mB), "a large heap")
+}
+
+func TestAShortCommandIsNotBusy(t *testing.T) {
+	for age, want := range map[time.Duration]uint64{2 * time.Second: 0, time.Minute: 5000} {
+		last := collection{age: age - 2*time.Second}
+		require.Equal(t, want, collection{age: age, allocated: 10_000}.allocationRate(last), age)
 	}
 }
