@@ -28,3 +28,22 @@ func UntilTick(interval time.Duration) time.Duration {
 
 // Tick sleeps for UntilTick. It returns false if ctx ends first.
 func Tick(ctx context.Context, interval time.Duration) bool { return Sleep(ctx, UntilTick(interval)) }
+
+// Ticks returns a channel that gets a value after each interval, until ctx ends. Like a time.Ticker, it drops values for a slow
+// receiver. With aligned, they come at the instants of Tick. Loops that talk to Kafka only ask for that if it is the embedded
+// broker, because the processes of all hosts would send their requests at once.
+func Ticks(ctx context.Context, interval time.Duration, aligned bool) <-chan time.Time {
+	if !aligned {
+		return time.Tick(interval)
+	}
+	ticks := make(chan time.Time, 1)
+	go func() {
+		for Tick(ctx, interval) {
+			select {
+			case ticks <- time.Now():
+			default:
+			}
+		}
+	}()
+	return ticks
+}

@@ -18,6 +18,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/members"
 	"github.com/belfry-cron/belfry/internal/admin/scan"
 	"github.com/belfry-cron/belfry/internal/blocking"
+	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 	"github.com/belfry-cron/belfry/internal/core/member"
 )
@@ -104,8 +105,6 @@ func NewSource(o Options) *Source {
 // Run polls the files once a second until ctx ends, and applies their changes. A broken file or an outage of Kafka does not end it:
 // the error goes to the log and the Status, and the stored jobs go on running.
 func (s *Source) Run(ctx context.Context) error {
-	tick := time.NewTicker(pollEvery)
-	defer tick.Stop()
 	defer s.recalls.Wait()
 	for {
 		began := time.Now()
@@ -114,10 +113,12 @@ func (s *Source) Run(ctx context.Context) error {
 		if applied || s.status.Problem() != nil {
 			s.status.settled.Store(&began)
 		}
-		select {
-		case <-ctx.Done():
+		pause := pollEvery - time.Since(began)
+		if applied { // while a change is being confirmed, two polls must not be closer than pollEvery
+			pause = clock.UntilTick(pollEvery)
+		}
+		if !clock.Sleep(ctx, pause) {
 			return ctx.Err()
-		case <-tick.C:
 		}
 	}
 }

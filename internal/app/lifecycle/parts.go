@@ -111,7 +111,7 @@ func (ps *Parts) supervise(ctx context.Context, s *PartState, own *Group) {
 		pause := RetryEvery
 		if result.Err == nil {
 			ps.worked.Add(ctx, part.Name, part.Setting)
-			pause = cmp.Or(part.CheckEvery, checkEvery)
+			pause = clock.UntilTick(cmp.Or(part.CheckEvery, checkEvery))
 		}
 		s.markTried()
 		if !clock.Sleep(ctx, pause) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -26,7 +27,9 @@ type Options struct {
 	Topic string // members, with its prefix
 	Lanes int
 	Every time.Duration
-	Log   *slog.Logger
+	// Aligned is as in clock.Ticks.
+	Aligned bool
+	Log     *slog.Logger
 
 	// Next returns the next heartbeat, or false if none is to be sent now.
 	Next func() (member.Heartbeat, bool)
@@ -79,8 +82,7 @@ func (b *Sender) Soon() {
 
 // Run sends heartbeats until ctx ends.
 func (b *Sender) Run(ctx context.Context) {
-	tick := time.NewTicker(b.o.Every)
-	defer tick.Stop()
+	ticks := clock.Ticks(ctx, b.o.Every, b.o.Aligned)
 	for {
 		if heartbeat, ok := b.o.Next(); ok {
 			if b.o.Kafka.Expiring != nil {
@@ -91,7 +93,7 @@ func (b *Sender) Run(ctx context.Context) {
 			}
 			b.send(ctx, &heartbeat)
 		}
-		b.awaitNext(ctx, tick.C)
+		b.awaitNext(ctx, ticks)
 		if ctx.Err() != nil {
 			return
 		}
@@ -112,7 +114,8 @@ func (b *Sender) awaitNext(ctx context.Context, ticks <-chan time.Time) {
 		}
 		idle := b.o.Idle != nil && b.o.Idle()
 		nextTickIsInTime := time.Since(last)+b.o.Every <= member.IdleEvery+tickJitter
-		if !idle || !nextTickIsInTime {
+		othersSendNow := b.o.Aligned && clock.UntilTick(member.IdleEvery) > member.IdleEvery-b.o.Every
+		if !idle || !nextTickIsInTime || othersSendNow {
 			return
 		}
 	}

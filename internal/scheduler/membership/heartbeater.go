@@ -31,7 +31,7 @@ func newHeartbeater(p *process.Process, lanes int) (h *heartbeater, err error) {
 	h = &heartbeater{p: p}
 	h.sender, err = heartbeat.New(heartbeat.Options{
 		Kafka: p.Kafka, Topic: p.Names.Members(), Lanes: lanes, Every: member.SchedulerEvery, Log: p.Log,
-		Next: h.next, Idle: p.Status.IdleAndAlone,
+		Next: h.next, Idle: p.Status.IdleAndAlone, Aligned: p.Options.InProcess != nil,
 		Acked:      func(ack heartbeat.Ack) { p.Status.LastHeartbeat.Set(ack.Sent) },
 		Heartbeats: p.Metrics.Heartbeats, Late: p.Metrics.HeartbeatsLate,
 		Errors: p.Metrics.Errors.MustCurryWith(prometheus.Labels{"what": metrics.WhatHeartbeat}),

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -89,8 +90,7 @@ func (w *watcher) watch(ctx context.Context, next map[int32]int64) error {
 	defer close(requests)
 	go lookUpEnds(watching, w.p, requests, answers)
 	go poll(watching, cl, name, lanes, fetched)
-	tick := time.NewTicker(snapshotEvery)
-	defer tick.Stop()
+	ticks := clock.Ticks(watching, snapshotEvery, w.p.Options.InProcess != nil)
 	request := func(next snapshot) {
 		next.heartbeats.Search = w.search.latest(watching, w.shards.unheard())
 		select {
@@ -106,7 +106,7 @@ func (w *watcher) watch(ctx context.Context, next map[int32]int64) error {
 			if err := w.handleHeartbeats(ctx, fetches); err != nil {
 				return err
 			}
-		case <-tick.C:
+		case <-ticks:
 			request(w.tick(ctx))
 		case <-w.early.timer.C:
 			request(w.earlySnapshot(ctx))

@@ -71,7 +71,7 @@ func New(cfg Config) (*Heartbeater, error) {
 	h := &Heartbeater{cfg: cfg}
 	sender, err := heartbeat.New(heartbeat.Options{
 		Kafka: cfg.Kafka, Topic: cfg.Topic, Lanes: cfg.Fixed.Lanes, Every: member.WorkerEvery, Log: cfg.Log,
-		Next: h.next, Acked: h.acked, Idle: h.idle,
+		Next: h.next, Acked: h.acked, Idle: h.idle, Aligned: cfg.SlowWhenIdle,
 		Heartbeats: cfg.Metrics.Heartbeats, Late: cfg.Metrics.HeartbeatsLate,
 		Errors: cfg.Metrics.Errors.MustCurryWith(prometheus.Labels{"what": metrics.WhatHeartbeat}),
 	})
