@@ -319,7 +319,11 @@ func (u *up) workerOptions(callSlots int) worker.Options {
 		// the lock on the data folder knows that they are dead.
 		ReportDeath: false, Successor: true,
 		OnEvent: func(ev run.Event, r run.Run) {
-			u.bursts.Observe(&ev, r.NotBefore)
+			planned := r.NotBefore
+			if r.FromTimer() { // a backlog of timers waits before it becomes runs
+				planned = r.Due
+			}
+			u.bursts.Observe(&ev, planned)
 			if o.OnRun != nil {
 				o.OnRun(ev, r)
 			}

@@ -13,7 +13,7 @@ const (
 	burstGap = 30 * time.Millisecond
 	// Once runs are longBurst late, each start extends the burst by another burstGap, up to longBurstGap from now.
 	// Calls start in groups of over a hundred, and the history would take a third of the processors between two groups.
-	longBurst, longBurstGap = 2 * time.Second, 250 * time.Millisecond
+	longBurst, longBurstGap = 250 * time.Millisecond, 250 * time.Millisecond
 )
 
 // BurstDetector notices that the workers of this process start late commands one after the other, as they do when many

@@ -51,6 +51,9 @@ func (s *Shard) HasTimers() bool { return s.timers.InUse() }
 // TimersBusy reports whether the shard has yet to apply requests. The shell gives it no more until it has.
 func (s *Shard) TimersBusy() bool { return s.timers.Busy() }
 
+// TimersQueued reports whether due timers wait for runs to end. The shell then reads reports sooner.
+func (s *Shard) TimersQueued() bool { return s.timers.AnyQueued() }
+
 // TimersDue returns the next AsOf with which a timer could fire, or zero.
 func (s *Shard) TimersDue() time.Time { return s.timers.Due() }
 

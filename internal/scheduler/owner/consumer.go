@@ -20,7 +20,7 @@ const (
 	// pollPause follows a poll that brought little. Without it, each report of a worker would cost Kafka a fetch.
 	pollPause = 50 * time.Millisecond
 	// signalPause replaces it for signalsFresh after a signal. A run that waits for its needs
-	// starts after two more polls, and is not staged ahead.
+	// starts after two more polls, and is not staged ahead. Nor are timers that wait for runs to end.
 	signalPause, signalsFresh = 10 * time.Millisecond, time.Second
 	// maxCommandBatches is how many batches of commands the consumer may be ahead of delayCommands.
 	maxCommandBatches = 16
@@ -37,6 +37,8 @@ type consumer struct {
 	producerID *atomic.Int64
 	// termBegan is the offset in events before which no record is from this term.
 	termBegan int64
+	// timersQueued is that of the timerProgress.
+	timersQueued *atomic.Bool
 }
 
 // run polls from the offsets in from until ctx ends, and sends what it decodes to the owner through into. The term starts it
@@ -72,7 +74,7 @@ func (c *consumer) run(ctx context.Context, from shard.Offsets, into chan<- batc
 		}
 		if c.p.Options.Lead > 0 && len(b.inputs) < loadChunk {
 			pause := pollPause
-			if time.Since(signalled) < signalsFresh {
+			if time.Since(signalled) < signalsFresh || c.timersQueued.Load() {
 				pause = signalPause
 			}
 			clock.Sleep(ctx, pause)

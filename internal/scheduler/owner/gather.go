@@ -207,6 +207,7 @@ func (in *inbox) drain() []shard.Input {
 func (in *inbox) updateTimerFeed() {
 	core, progress := in.state.Core, in.timers
 	progress.due.Set(core.TimersDue())
+	progress.queued.Store(core.TimersQueued())
 	progress.jobsRead.Store(in.state.Intake.Read.Jobs)
 	in.status.HasTimers.Store(core.HasTimers())
 	if core.HasTimers() {

@@ -87,7 +87,10 @@ func (t *term) run(ctx context.Context, snapshots <-chan Snapshot) error {
 		batches: batches, snapshots: snapshots, timers: &timerProgress{wanted: make(chan struct{}), applied: make(chan struct{}, 1)},
 	}
 	in.updateTimerFeed()
-	c := &consumer{p: p, number: number, client: t.producer.Client(), decoder: t.loaded.decoder, producerID: &t.committer.producerID, termBegan: t.loaded.ends.Events}
+	c := &consumer{
+		p: p, number: number, client: t.producer.Client(), decoder: t.loaded.decoder,
+		producerID: &t.committer.producerID, termBegan: t.loaded.ends.Events, timersQueued: &in.timers.queued,
+	}
 	feed := &timerFeed{p: p, status: t.status, progress: in.timers, into: batches, muted: t.refused.isMuted(p.Names.TimerState())}
 
 	var readers sync.WaitGroup

@@ -65,6 +65,8 @@ type timerProgress struct {
 	want            sync.Once
 	due             readiness.Latest[time.Time]
 	jobsRead        atomic.Int64
+	// queued is for the consumer, and says that due timers wait for runs to end.
+	queued atomic.Bool
 	// The feed writes handled after each poll, and the owner reads it when it saves. It says how far all requests of the shard are applied, or is nil.
 	handled atomic.Pointer[map[int32]int64]
 }

@@ -62,10 +62,13 @@ func (ts *Timers) fireDue(j *store.Job, now time.Time) (next time.Time) {
 			ts.delayTimers(j, d.Reason, time.Time{}, now)
 			return time.Time{} // until the next membership snapshot
 		case d.Do == admission.Wait:
-			ts.queued[j.Name] = d.Until.IsZero()
+			if d.Until.IsZero() {
+				ts.queued[j.Name] = true
+			}
 			ts.delayTimers(j, d.Reason, d.Until, now)
 			return instant.Latest(soon, d.Until)
 		case room <= 0:
+			ts.queued[j.Name] = true
 			ts.delayTimers(j, whyFiredWait(j), time.Time{}, now)
 			return instant.Latest(soon, d.Until)
 		case bytes >= run.MaxOverrideBytes/2, due.Last().Requeues() && !j.State.RoomForRequeue(j.Def, now):

@@ -72,6 +72,9 @@ func (ts *Timers) Wake() time.Time { return ts.wake }
 // Queued reports whether the due timers of j wait for one of its runs to end.
 func (ts *Timers) Queued(j *store.Job) bool { return ts.queued[j.Name] }
 
+// AnyQueued reports whether Queued is true for any job.
+func (ts *Timers) AnyQueued() bool { return len(ts.queued) > 0 }
+
 // Open gives j a TimerState if it has none.
 func (ts *Timers) Open(j *store.Job) {
 	if j.State.Timers == nil {
