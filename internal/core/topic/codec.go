@@ -118,18 +118,23 @@ func EncodeEvent(e run.Event) ([]byte, error) {
 // DecodeEvent reads a record in the events topic.
 func DecodeEvent(value []byte) (run.Event, error) {
 	var e run.Event
-	if err := decode(value, &e, &e.V); err != nil {
-		return run.Event{}, err
-	}
-	if e.Type == "" || e.Job == "" {
-		return run.Event{}, errors.New("event without a type or a job")
-	}
-	var b bounds
-	b.checkRunEvent(&e)
-	if err := within(&b, value, &e); err != nil {
+	if err := DecodeEventInto(&e, value); err != nil {
 		return run.Event{}, err
 	}
 	return e, nil
+}
+
+// DecodeEventInto is like DecodeEvent for callers that keep many events, which are large. e must be zero.
+func DecodeEventInto(e *run.Event, value []byte) error {
+	if err := decode(value, e, &e.V); err != nil {
+		return err
+	}
+	if e.Type == "" || e.Job == "" {
+		return errors.New("event without a type or a job")
+	}
+	var b bounds
+	b.checkRunEvent(e)
+	return within(&b, value, e)
 }
 
 // The versions of requests with fields that a release must know before it acts on them.

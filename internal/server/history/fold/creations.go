@@ -11,6 +11,7 @@ import (
 // storeCreation writes the creation in the state at. If it is new, the stored runs of earlier jobs are marked.
 func (b *batch) storeCreation(id int64, c run.Creation, at *model.Record) {
 	name := string(at.Key)
+	delete(b.w.creations, name)
 	if len(at.Value) == 0 {
 		b.w.Exec("DELETE FROM creations WHERE name = ?", name)
 	}
@@ -41,11 +42,16 @@ func (b *batch) storeCreation(id int64, c run.Creation, at *model.Record) {
 }
 
 // creation returns the stored creation of a job, or zero.
-func (w *Writer) creation(name string) (c run.Creation) {
+func (w *Writer) creation(name string) run.Creation {
+	c, cached := w.creations[name]
+	if cached {
+		return c
+	}
 	var at int64
 	known := w.Query("SELECT fence, at FROM creations WHERE name = ?", name).First(&c.Fence, &at)
 	if known {
 		c.At = model.Instant(at)
 	}
+	w.creations[name] = c
 	return c
 }

@@ -12,11 +12,13 @@ import (
 // jobBatch contains the records of a batch about one job.
 type jobBatch struct {
 	name   string
-	events []logged[run.Event]
+	events []*logged[run.Event]
 }
 
 func (b *batch) event(r *model.Record) error {
-	e, err := topic.DecodeEvent(r.Value)
+	entry := &logged[run.Event]{at: r}
+	e := &entry.value
+	err := topic.DecodeEventInto(e, r.Value)
 	if err == nil {
 		err = b.checkPartition(r, e.Job)
 	}
@@ -29,7 +31,7 @@ func (b *batch) event(r *model.Record) error {
 		b.jobs[e.Job] = j
 		b.order = append(b.order, j)
 	}
-	j.events = append(j.events, logged[run.Event]{e, r})
+	j.events = append(j.events, entry)
 	return nil
 }
 
@@ -50,7 +52,6 @@ type jobFold struct {
 	ledger  *ledger.Ledger
 	runs    map[run.ID]*touched
 	order   []*touched
-	created run.Creation
 	// quiet says that listeners are not told of each run.
 	quiet bool
 }
@@ -59,7 +60,7 @@ type jobFold struct {
 func (b *batch) newJobFold(name string, runs int) *jobFold {
 	id := b.w.ensureJob(name)
 	return &jobFold{
-		batch: b, job: id, name: name, summary: b.w.DirtySummary(id), created: b.w.creation(name),
+		batch: b, job: id, name: name, summary: b.w.DirtySummary(id),
 		ledger: ledger.New(ledger.Options{}), runs: make(map[run.ID]*touched, runs),
 	}
 }
@@ -67,8 +68,8 @@ func (b *batch) newJobFold(name string, runs int) *jobFold {
 func (b *batch) writeEvents() {
 	for _, j := range b.order {
 		f := b.newJobFold(j.name, len(j.events)/3+1)
-		for i := range j.events {
-			f.fold(&j.events[i])
+		for _, e := range j.events {
+			f.fold(e)
 		}
 		f.storeAll()
 	}
@@ -119,7 +120,7 @@ func (f *jobFold) load(id run.ID) *touched {
 // store writes the current state of a run from the ledger.
 func (f *jobFold) store(t *touched) {
 	r, _ := f.ledger.Run(t.id)
-	r.Orphaned = r.Ended() && !r.BelongsTo(f.created) // the new job may still take over a run that has not started
+	r.Orphaned = r.Ended() && !r.BelongsTo(f.w.creation(f.name)) // the new job may still take over a run that has not started
 	c := model.ColumnsOf(&r)
 	f.storeRow(t, &c, f.w.Pack(&r))
 	if r.Original != "" && r.Ended() && r.State != run.StateSkipped {

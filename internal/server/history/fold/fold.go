@@ -60,7 +60,7 @@ type batch struct {
 	jobs  map[string]*jobBatch
 	order []*jobBatch // in the order of their first record
 
-	defined    []logged[topic.Job] // the key contains the name, because a removal has no value
+	defined    []logged[*topic.Job] // the key contains the name, because a removal has no value
 	states     []logged[stateRecord]
 	shards     map[int32]logged[topic.ShardRecord] // the last record of each
 	letters    []logged[run.DeadLetter]

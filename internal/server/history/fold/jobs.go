@@ -21,7 +21,7 @@ const maxSearch = 4 << 10
 func (b *batch) job(r *model.Record) error {
 	if r.Value == nil {
 		if b.checkPartition(r, string(r.Key)) == nil { // otherwise it removes a copy in the wrong partition
-			b.defined = append(b.defined, logged[topic.Job]{at: r})
+			b.defined = append(b.defined, logged[*topic.Job]{&topic.Job{}, r})
 		}
 		return nil
 	}
@@ -31,11 +31,11 @@ func (b *batch) job(r *model.Record) error {
 	}
 	if err != nil {
 		if b.checkPartition(r, string(r.Key)) == nil {
-			b.defined = append(b.defined, logged[topic.Job]{at: r})
+			b.defined = append(b.defined, logged[*topic.Job]{&topic.Job{}, r})
 		}
 		return err
 	}
-	b.defined = append(b.defined, logged[topic.Job]{*j, r})
+	b.defined = append(b.defined, logged[*topic.Job]{j, r})
 	return nil
 }
 
@@ -53,7 +53,7 @@ type definitionRow struct {
 	applied         int64
 }
 
-func (b *batch) define(d *logged[topic.Job]) {
+func (b *batch) define(d *logged[*topic.Job]) {
 	w, j := b.w, &d.value.Job
 	row := &definitionRow{name: string(d.at.Key), job: j, applied: model.Micros(cmp.Or(d.value.AppliedAt, d.at.At))}
 	if j.Name != "" {

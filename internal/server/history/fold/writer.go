@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/core/health"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history/model"
 	"github.com/belfry-cron/belfry/internal/server/history/schema"
 )
@@ -42,6 +43,7 @@ type Writer struct {
 	summaries map[int64]*model.Summary // by job
 	changed   map[int64]*model.Summary // changed in the current transaction
 	plans     map[int64]*health.Plan   // by job
+	creations map[string]run.Creation  // by name
 	aside     map[int32]string         // by shard: the list that was written last
 	// withDetails has the jobs that may have stored stateDetails. It is nil until it is needed.
 	withDetails map[string]bool
@@ -83,6 +85,7 @@ func Open(ctx context.Context, o model.Options, members *model.Members) (*Writer
 func (w *Writer) Forget() {
 	w.jobs, w.summaries, w.plans, w.aside = map[string]int64{}, map[int64]*model.Summary{}, map[int64]*health.Plan{}, map[int32]string{}
 	w.changed, w.withDetails = map[int64]*model.Summary{}, nil
+	w.creations = map[string]run.Creation{}
 }
 
 // tidy enforces the limits of the cache.
@@ -92,6 +95,7 @@ func (w *Writer) tidy() {
 	}
 	if len(w.summaries) > maxSummaries {
 		clear(w.summaries)
+		clear(w.creations)
 	}
 }
 

@@ -39,6 +39,9 @@ type Staleness struct{ Strip, LastSuccess, LastEnd bool }
 
 // Failures counts the jobstate.FailuresInRow of the strip.
 func (s *Summary) Failures() int {
+	if !slices.ContainsFunc(s.Strip, func(r StripRun) bool { return r.State != run.StateSucceeded }) {
+		return 0
+	}
 	results := make([]jobstate.Summary, 0, StripRuns+1)
 	for _, r := range s.Strip {
 		if s.Marked[r.ID] {
