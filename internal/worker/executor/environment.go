@@ -44,8 +44,9 @@ func (a *Attempt) Environment(base []string) ([]string, error) {
 
 // set puts entry in the place of the one with the same name, or at the end.
 func set(env []string, name, entry string) []string {
+	prefix := name + "="
 	for i, e := range env {
-		if strings.HasPrefix(e, name+"=") {
+		if strings.HasPrefix(e, prefix) {
 			env[i] = entry
 			return env
 		}

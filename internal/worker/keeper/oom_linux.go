@@ -36,23 +36,31 @@ func roundedSize(resident float64) float64 {
 	return sizes[min(i, len(sizes)-1)]
 }
 
+// ownMemory is what the score of a command depends on.
+type ownMemory struct {
+	// size is the rounded size of this process, and total all memory that it may use, or 0.
+	size, total float64
+	score       int
+}
+
 // measured spares each start of a command the reading of the memory limits.
 var measured struct { //nolint:gochecknoglobals // these are facts of the process
 	sync.Mutex
-	own, total float64
-	at         time.Time
+	memory ownMemory
+	at     time.Time
 }
 
-// memorySizes returns the rounded size of this process, and all memory that it may use or 0. It follows a limit that
+// measureMemory returns the ownMemory as of the last second. It follows a limit that
 // changes while Belfry runs, as with "docker update". A daemon whose run began before that keeps its raised score.
-func memorySizes() (own, total float64) {
+func measureMemory() ownMemory {
 	measured.Lock()
 	defer measured.Unlock()
 	if time.Since(measured.at) > time.Second {
-		measured.total, _ = cgroup.Memory("/")
-		measured.own, measured.at = roundedSize(residentBytes()), time.Now()
+		total, _ := cgroup.Memory("/")
+		measured.memory = ownMemory{size: roundedSize(residentBytes()), total: total, score: oomScore("self")}
+		measured.at = time.Now()
 	}
-	return measured.own, measured.total
+	return measured.memory
 }
 
 // residentBytes returns the size of this process as the kernel counts it, which includes the pages of its program.
@@ -72,10 +80,13 @@ func oomPointsFor(own, total float64) int {
 }
 
 // ordinaryOOMScore is the score that cron would give a command. It leaves out any protection that Belfry has.
-func ordinaryOOMScore() int { return max(oomScore("self"), 0) }
+func ordinaryOOMScore() int { return max(measureMemory().score, 0) }
 
 // CommandOOMScore returns the oom_score_adj of a running command.
-func CommandOOMScore() int { return raisedOOMScore(memorySizes()) }
+func CommandOOMScore() int {
+	own := measureMemory()
+	return raisedOOMScore(own.size, own.total)
+}
 
 func raisedOOMScore(own, total float64) int {
 	return min(ordinaryOOMScore()+oomPointsFor(own, total), maxOOMScore)
@@ -83,8 +94,9 @@ func raisedOOMScore(own, total float64) int {
 
 // isFromBelfry reports whether a process has inherited its score from Belfry, or Belfry may have raised it.
 func isFromBelfry(score int) bool {
-	_, total := memorySizes()
-	return score == oomScore("self") || slices.ContainsFunc(ownSizes(), func(own float64) bool { return score == raisedOOMScore(own, total) })
+	own := measureMemory()
+	isRaised := func(size float64) bool { return score == raisedOOMScore(size, own.total) }
+	return score == own.score || slices.ContainsFunc(ownSizes(), isRaised)
 }
 
 // RaiseOOMScore gives a running command and its descendants their score. Those of a command that lingers may

@@ -122,13 +122,19 @@ func (l *Loop) Run(ctx context.Context) error {
 	l.stepped = l.now()
 	drain := ctx.Done()
 	var expired, tooLate <-chan time.Time
+	var unchanged bool // the state is as it was when the timer was set
 	for !l.state.Done() {
 		if drain == nil && len(l.running) == 0 && l.cfg.LockedOut != nil && l.cfg.LockedOut() {
 			tooLate = time.After(0)
 		}
-		l.sleep(timer)
+		if !unchanged {
+			l.sleep(timer)
+		}
+		unchanged = false
 		select {
 		case a := <-l.cfg.Inbox.Requests():
+			// Each message of a transaction asks that, and sleep goes through the runs of all of them.
+			_, unchanged = a.Question.(*inbox.CommitQuestion)
 			l.handle(a)
 		case <-timer.C:
 			l.Step(claim.Tick{})

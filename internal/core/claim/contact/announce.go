@@ -19,8 +19,8 @@ const (
 type Starts struct {
 	link    *Link
 	listing listing
-	// acks has the latency of the announcements of each pool of slots.
-	acks map[run.Queue]*acks
+	// pools is no map, because there are four and each step asks for the pool of each announced run.
+	pools []poolAcks
 
 	// heartbeats is the number of the latest heartbeat, and acked the highest that a lane has acknowledged.
 	// heartbeatRequested is when an early one was last asked for. stalled says that Kafka is slow to
@@ -38,14 +38,24 @@ type Starts struct {
 
 // NewStarts returns the Starts of a worker that holds no runs yet.
 func NewStarts(link *Link) *Starts {
-	return &Starts{link: link, listing: listing{announced: map[int64]*held.Run{}}, acks: map[run.Queue]*acks{}}
+	return &Starts{link: link, listing: listing{announced: map[int64]*held.Run{}}}
+}
+
+// poolAcks has the latency of the announcements of one pool of slots.
+type poolAcks struct {
+	pool run.Queue
+	acks *acks
 }
 
 func (s *Starts) acksOf(pool run.Queue) *acks {
-	if s.acks[pool] == nil {
-		s.acks[pool] = &acks{}
+	for _, known := range s.pools {
+		if known.pool == pool {
+			return known.acks
+		}
 	}
-	return s.acks[pool]
+	added := poolAcks{pool, &acks{}}
+	s.pools = append(s.pools, added)
+	return added.acks
 }
 
 // Lead returns how long before its due time a run of that pool is announced. Usually that follows the measured

@@ -148,8 +148,13 @@ func (q *Pool) Arrange(now held.Now) {
 		heap.Init(&q.far)
 		q.far.set, q.far.last = now, nil
 	}
+	var soon []*held.Run
 	for len(q.far.runs) > 0 && q.far.runs[0].Slot.DueAt <= now.Mono+q.nearAhead() {
-		q.insertNear(heap.Pop(&q.far).(*held.Run))
+		soon = append(soon, heap.Pop(&q.far).(*held.Run))
+	}
+	slices.SortFunc(soon, compareDue) // the runs of a burst leave the heap in any order, and each would move thousands in near
+	for _, h := range soon {
+		q.insertNear(h)
 	}
 }
 
