@@ -10,16 +10,16 @@ import (
 // copies it whole from the one to the other, and the worker passes it to an executor.
 type Action struct {
 	Command    []string          `json:"command"`
-	Stdin      string            `json:"stdin,omitempty"`
+	Stdin      string            `json:"stdin,omitzero"`
 	Env        map[string]string `json:"env,omitempty"`
-	User       string            `json:"user,omitempty"`
+	User       string            `json:"user,omitzero"`
 	Secrets    map[string]string `json:"secrets,omitempty"`
-	WorkingDir string            `json:"working_dir,omitempty"`
+	WorkingDir string            `json:"working_dir,omitzero"`
 	Linger     bool              `json:"linger,omitzero"`
-	Isolation  Isolation         `json:"isolation,omitempty"`
-	Image      string            `json:"image,omitempty"`
+	Isolation  Isolation         `json:"isolation,omitzero"`
+	Image      string            `json:"image,omitzero"`
 	Resources  Resources         `json:"resources,omitzero"`
-	Class      Class             `json:"class,omitempty"`
+	Class      Class             `json:"class,omitzero"`
 	Timeout    time.Duration     `json:"timeout_ms,omitzero"`
 
 	// Each of these stands in place of Command. Copies of an action share them, so nothing may
@@ -29,7 +29,7 @@ type Action struct {
 	Kubernetes *Kubernetes `json:"kubernetes,omitzero"`
 
 	Volumes []string          `json:"volumes,omitempty"`
-	Network string            `json:"network,omitempty"`
+	Network string            `json:"network,omitzero"`
 	RunsOn  map[string]string `json:"runs_on,omitempty"`
 	Params  Params            `json:"params,omitempty"`
 	Outputs []string          `json:"outputs,omitempty"`
@@ -40,9 +40,9 @@ type Action struct {
 
 	OutputLimit Size `json:"output_limit_bytes,omitzero"`
 
-	Shell            string        `json:"shell,omitempty"`
+	Shell            string        `json:"shell,omitzero"`
 	LastExitCodeOnly bool          `json:"last_exit_code_only,omitzero"`
-	StopSignal       Signal        `json:"stop_signal,omitempty"`
+	StopSignal       Signal        `json:"stop_signal,omitzero"`
 	StopGrace        time.Duration `json:"stop_grace_ms,omitzero"`
 	// NoLinger is `linger: false` in a job file, which is not the same as leaving that field out.
 	NoLinger bool `json:"no_linger,omitzero"`

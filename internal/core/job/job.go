@@ -11,10 +11,10 @@ import (
 // fields is that of the record, on which versions depend.
 type Job struct {
 	Name        string     `json:"name"`
-	Description string     `json:"description,omitempty"`
-	Schedule    string     `json:"schedule,omitempty"`
+	Description string     `json:"description,omitzero"`
+	Schedule    string     `json:"schedule,omitzero"`
 	Seconds     bool       `json:"seconds,omitzero"`
-	Timezone    string     `json:"timezone,omitempty"`
+	Timezone    string     `json:"timezone,omitzero"`
 	OnlyOn      []Calendar `json:"only_on,omitempty"`
 	ExceptOn    []Calendar `json:"except_on,omitempty"`
 	Blackouts   []Blackout `json:"blackouts,omitempty"`
@@ -31,25 +31,25 @@ type Job struct {
 	StartDeadline       time.Duration     `json:"start_deadline_ms,omitzero"`
 	Jitter              time.Duration     `json:"jitter_ms,omitzero"`
 	OnLost              OnLost            `json:"on_lost,omitzero"`
-	OnAnnounced         OnLost            `json:"on_announced,omitempty"`
-	OnWorkerExit        WorkerExit        `json:"on_worker_exit,omitempty"`
+	OnAnnounced         OnLost            `json:"on_announced,omitzero"`
+	OnWorkerExit        WorkerExit        `json:"on_worker_exit,omitzero"`
 	Notify              []Notify          `json:"notify,omitempty"`
 	ExpectSuccessWithin time.Duration     `json:"expect_success_within_ms,omitzero"`
 	ExpectedDuration    time.Duration     `json:"expected_duration_ms,omitzero"`
-	DoneBy              string            `json:"done_by,omitempty"`
+	DoneBy              string            `json:"done_by,omitzero"`
 	PauseAfterFailures  int               `json:"pause_after_failures,omitzero"`
 	Needs               []Need            `json:"needs,omitempty"`
 	NeedsTimeout        time.Duration     `json:"needs_timeout_ms,omitzero"`
 	DependsOnPast       bool              `json:"depends_on_past,omitzero"`
-	Each                Each              `json:"each,omitempty"`
+	Each                Each              `json:"each,omitzero"`
 	Hosts               []string          `json:"hosts,omitempty"`
 	StopOnFailure       bool              `json:"stop_on_failure,omitzero"`
-	Lock                string            `json:"lock,omitempty"`
+	Lock                string            `json:"lock,omitzero"`
 	LockPermits         int               `json:"lock_permits,omitzero"`
 	Labels              map[string]string `json:"labels,omitempty"`
 	Paused              bool              `json:"paused,omitzero"`
-	Source              string            `json:"source,omitempty"`
-	Signature           string            `json:"signature,omitempty"`
+	Source              string            `json:"source,omitzero"`
+	Signature           string            `json:"signature,omitzero"`
 
 	// Unknown keeps fields of newer releases.
 	Unknown map[string]any `json:",embed"`

@@ -23,7 +23,10 @@ func (r *Summary) Failed() bool {
 }
 
 // Early reports whether r has ended long before its due time, because a clock was ahead.
-func (r *Summary) Early() bool { return r.Due.Sub(r.EndedAt) > ClockTolerance && !r.EndedAt.IsZero() }
+func (r *Summary) Early() bool {
+	endedBeforeDue := r.Due.After(r.EndedAt) && !r.EndedAt.IsZero() // Sub is slower, and each run asks about ten results
+	return endedBeforeDue && r.Due.Sub(r.EndedAt) > ClockTolerance
+}
 
 // order returns the time by which r is compared with other results, which is usually its due time. For a run that a
 // wrong clock started early it is the start, or the run would seem newer than those that have started after it.

@@ -123,8 +123,8 @@ type Event struct {
 	V       int       `json:"v"`
 	Type    EventType `json:"type" bound:"word"`
 	Job     string    `json:"job" bound:"job.MaxName"`
-	Run     ID        `json:"run,omitempty"`
-	Cluster string    `json:"cluster,omitempty" bound:"job.MaxCluster"`
+	Run     ID        `json:"run,omitzero"`
+	Cluster string    `json:"cluster,omitzero" bound:"job.MaxCluster"`
 	Due     time.Time `json:"due,omitzero"`
 	Attempt int       `json:"attempt,omitzero" bound:"small"`
 	Fence   int64     `json:"fence,omitzero" bound:"count"`
@@ -132,7 +132,7 @@ type Event struct {
 
 	// By is the member that wrote the event, and Incarnation identifies its
 	// process.
-	By          string `json:"by,omitempty" bound:"maxWho"`
+	By          string `json:"by,omitzero" bound:"maxWho"`
 	Incarnation int64  `json:"incarnation,omitzero" bound:"count"`
 
 	// Heartbeat, on claimed, is the number of the worker's last heartbeat. Heartbeats from
@@ -151,13 +151,13 @@ type Event struct {
 	// worker, which has ended, and that the command still runs or has ended meanwhile.
 	Adopts bool `json:"adopts,omitzero"`
 
-	Trigger   Trigger   `json:"trigger,omitempty" bound:"word"`
+	Trigger   Trigger   `json:"trigger,omitzero" bound:"word"`
 	NotBefore time.Time `json:"not_before,omitzero"`
 	Hops      int       `json:"hops,omitzero" bound:"small"`
-	Reason    string    `json:"reason,omitempty" bound:"maxReason"`
+	Reason    string    `json:"reason,omitzero" bound:"maxReason"`
 	Through   time.Time `json:"through,omitzero"`
 	Count     int       `json:"count,omitzero" bound:"count"`
-	State     State     `json:"state,omitempty" bound:"word"`
+	State     State     `json:"state,omitzero" bound:"word"`
 	Outcome   *Outcome  `json:"outcome,omitempty"`
 
 	// Timing, on a clock_set_back that reopens due times, is their schedule. It lets readers divide a series of skips.
@@ -165,7 +165,7 @@ type Event struct {
 
 	// Version, on enqueued, is the version of the job's definition that the
 	// attempt uses. EnvNames are the variables that the request set.
-	Version  string   `json:"version,omitempty" bound:"word"`
+	Version  string   `json:"version,omitzero" bound:"word"`
 	EnvNames []string `json:"env_names,omitempty" bound:"run.MaxOwnEnvNames,run.MaxOwnEnv"`
 
 	// Params, on the first event of a run, are the values of its parameters.
@@ -173,18 +173,18 @@ type Event struct {
 
 	// Backfill is the ID of the backfill that the event or its run belongs to.
 	// Progress is set on EventBackfill.
-	Backfill string    `json:"backfill,omitempty" bound:"maxWho"`
+	Backfill string    `json:"backfill,omitzero" bound:"maxWho"`
 	Progress *Progress `json:"progress,omitempty"`
 
 	// AskedBy, on events that answer a request, says who made it. Request and
 	// RequestType identify a refused request that has no run or backfill of its own.
-	AskedBy     string      `json:"asked_by,omitempty" bound:"maxWho"`
-	Request     string      `json:"request,omitempty" bound:"maxWho"`
-	RequestType RequestType `json:"request_type,omitempty" bound:"word"`
+	AskedBy     string      `json:"asked_by,omitzero" bound:"maxWho"`
+	Request     string      `json:"request,omitzero" bound:"maxWho"`
+	RequestType RequestType `json:"request_type,omitzero" bound:"word"`
 
 	// Original, on the first event of a requeue or a replay, is the run that it
 	// repeats. Earlier releases do not set it.
-	Original ID `json:"original,omitempty"`
+	Original ID `json:"original,omitzero"`
 
 	// Repairs, on enqueued and ended, says that the run of a backfill repeats the dead runs of its due time.
 	Repairs bool `json:"repairs,omitzero"`
@@ -195,7 +195,7 @@ type Event struct {
 	Orphaned bool `json:"orphaned,omitzero"`
 
 	// MissedBy, on the skip or the end of a due time, says why it counts as missed if Reason alone does not.
-	MissedBy MissedBy `json:"missed_by,omitempty" bound:"word"`
+	MissedBy MissedBy `json:"missed_by,omitzero" bound:"word"`
 	// LostInHold marks due times that a hold has cost. It is only for the metrics of the shard that writes the event.
 	LostInHold bool `json:"-"`
 
@@ -205,12 +205,12 @@ type Event struct {
 	Need  *NeedStatus `json:"need,omitempty"`
 
 	// TimerKey, on enqueued and on the first event of a run, is the key of the timer that has made it.
-	TimerKey string `json:"timer_key,omitempty" bound:"run.MaxTimerKey"`
+	TimerKey string `json:"timer_key,omitzero" bound:"run.MaxTimerKey"`
 
 	// Parent and Host are on the shard's events about a child. Hosts, on enqueued, says that the run is a
 	// parent and has started; HostResults is on its ended event. See hosts.go.
-	Parent      ID           `json:"parent,omitempty"`
-	Host        string       `json:"host,omitempty" bound:"maxWho"`
+	Parent      ID           `json:"parent,omitzero"`
+	Host        string       `json:"host,omitzero" bound:"maxWho"`
 	Hosts       []string     `json:"hosts,omitempty" bound:"job.MaxHosts,maxWho"`
 	HostResults *HostResults `json:"host_results,omitzero"`
 

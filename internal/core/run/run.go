@@ -136,10 +136,10 @@ type Run struct {
 	// not 0, the worker adopts what it finds. Stop, with Takeovers, is the reason for which the
 	// attempt was cancelled meanwhile: the worker adopts it only to stop it.
 	Takeovers int    `json:"takeovers,omitzero" bound:"small"`
-	Stop      string `json:"stop,omitempty" bound:"maxReason"`
+	Stop      string `json:"stop,omitzero" bound:"maxReason"`
 
 	// Host is the only worker that may claim the run, or "" if any may. Others return it.
-	Host string `json:"host,omitempty" bound:"maxWho"`
+	Host string `json:"host,omitzero" bound:"maxWho"`
 	// Pinned says that the shard waits for the result while Host is silent, and starts nothing in its place.
 	Pinned bool `json:"pinned,omitzero" required:"false"`
 
@@ -173,7 +173,7 @@ type Run struct {
 	// Signature vouches for the job's definition, and with it for this run's
 	// copies of its fields (package signature). Only the runs of signed jobs have
 	// it, and only they have Labels: without a signature they would prove nothing.
-	Signature string            `json:"signature,omitempty" bound:"job.MaxSignature"`
+	Signature string            `json:"signature,omitzero" bound:"job.MaxSignature"`
 	Labels    map[string]string `json:"labels,omitempty" bound:"variables"`
 	// UnsignedLabels are the current labels of a job that uses secrets and is not signed. A worker's
 	// policy may tie secrets to them.
