@@ -286,11 +286,13 @@ func TestAFrequentJobDoesNotKeepTheFurtherSlot(t *testing.T) {
 		c := newCrowd(t, defaults())
 		c.stuckAfter = 0
 		c.burst(8, "hangs-")
-		c.pass(12)
-		c.queue(1, run.Run{Job: "frequent"})
+		c.pass(3)
 		c.queue(1, run.Run{Job: "waits"})
+		c.queue(2, run.Run{Job: "frequent"})
+		for len(c.running["frequent"]) == 0 && c.mono < time.Minute {
+			c.pass(1)
+		}
 		c.pass(seconds)
-		c.queue(1, run.Run{Job: "frequent"})
 		c.end("frequent", 0)
 		require.Len(t, c.running[next], 1, "after a turn of %d s", seconds)
 		require.Equal(t, 8+1, c.total())
