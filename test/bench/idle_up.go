@@ -25,7 +25,7 @@ const (
 func (b *bench) idleUp(ctx context.Context) error {
 	metrics := []metric{
 		{name: "MB written/day", limit: 200},
-		{name: "CPU %", relative: true, overBaseline: 0.25},
+		{name: "CPU %", limit: 0.5},
 		{name: "MB", limit: 70},
 		{name: "private MB"},
 		{name: "first run ms", relative: true, overBaseline: 1.1},

@@ -24,7 +24,7 @@ const (
 	// maxInFiles is within the limit for job files. Further jobs are written to Kafka directly.
 	maxInFiles = 200_000
 	// The goals for the apply: the CPU time of all processes, and the lateness of a job that existed before, in seconds.
-	goalApplyCPU, goalApplyLateness = 15, 1
+	goalApplyCPU, goalApplyLateness = 10, 1
 	// settleTime is how long the schedulers get for writing the states of new jobs.
 	settleTime = 15 * time.Second
 )

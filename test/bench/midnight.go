@@ -23,7 +23,7 @@ const (
 	midnightJobs = 50_000
 	// midnightOverBare and midnightOverTenth limit the time until the last run, as a multiple of the bare client's
 	// and of that for a tenth of the jobs.
-	midnightOverBare, midnightOverTenth = 1.7, 12
+	midnightOverBare, midnightOverTenth = 1.5, 12
 	// midnightUnrelated is the goal for the lateness of another job in seconds, and midnightPeak for the memory in MB.
 	midnightUnrelated, midnightPeak = 1, 500
 	// midnightLimit is the time after which missing runs count as lost.

@@ -72,6 +72,17 @@ func (w *oneHost) requireRetries(n int) {
 	require.Empty(w.t, w.loaded().Parked)
 }
 
+func TestOnlyABacklogOfTimersWaitsForTheEndsOfRuns(t *testing.T) {
+	for n, queued := range map[int]bool{1: false, 1000: true} {
+		w := withFailedTimers(t, 0, func(*job.Job) {})
+		w.setTimers("good", n)
+		require.Equal(t, queued, w.core.TimersQueued(), n)
+		w.until(w.now.Add(time.Hour))
+		require.Equal(t, n, w.started("good", 1))
+		require.False(t, w.core.TimersQueued(), n)
+	}
+}
+
 func TestTimersInBackoffStopNoOther(t *testing.T) {
 	for name, c := range map[string]struct {
 		keys int

@@ -72,6 +72,7 @@ func (ts *Timers) fireDue(j *store.Job, now time.Time) (next time.Time) {
 			ts.delayTimers(j, whyFiredWait(j), time.Time{}, now)
 			return instant.Latest(soon, d.Until)
 		case bytes >= run.MaxOverrideBytes/2, due.Last().Requeues() && !j.State.RoomForRequeue(j.Def, now):
+			ts.queued[j.Name] = true
 			ts.delayTimers(j, run.ReasonQueueFull, time.Time{}, now)
 			return instant.Latest(soon, d.Until)
 		case ts.store.Full():
