@@ -23,6 +23,8 @@ type crowd struct {
 	// computing has the jobs whose commands each use one of the worker's cpus.
 	computing map[string]bool
 	cpus      float64
+	// parents has the jobs whose commands wait for other runs.
+	parents []string
 	// stuckAfter is that of all runs. fit is how many more commands the memory holds, if it is limited.
 	stuckAfter time.Duration
 	fit        *int
@@ -59,6 +61,9 @@ func (c *crowd) measure() {
 	use := claim.CPUUse{From: c.mono - time.Second, Available: c.cpus}
 	for name := range c.computing {
 		use.Computing += len(c.running[name])
+	}
+	for _, name := range c.parents {
+		use.Parents += len(c.running[name])
 	}
 	use.Used = float64(use.Computing)
 	if c.fit != nil {
@@ -281,6 +286,60 @@ func TestChildrenOfWaitingParentsGetTheFurtherSlot(t *testing.T) {
 	require.Equal(t, 8+1, c.total())
 }
 
+// request claims a requested run of each of n jobs.
+func (c *crowd) request(n int, prefix string) {
+	for i := range n {
+		c.queue(1, run.Run{Job: fmt.Sprint(prefix, i), Trigger: run.TriggerManual})
+	}
+	c.pass(3)
+}
+
+func TestParentsLendTheirSlotsToRequestedRuns(t *testing.T) {
+	for name, test := range map[string]struct {
+		parents, lent int
+		limits        claim.Limits
+		fit           *int
+	}{
+		"one for each parent": {parents: 3, lent: 3, limits: defaults()},
+		"no parents":          {limits: defaults()},
+		"a hard limit":        {parents: 3, limits: claim.Limits{}},
+		"no memory":           {parents: 3, limits: defaults(), fit: new(0)},
+	} {
+		c := newCrowd(t, test.limits)
+		c.stuckAfter, c.fit, c.parents = 0, test.fit, slices.Repeat([]string{"job-0"}, test.parents)
+		c.burst(8, "job-")
+		c.request(4, "child-")
+		c.queue(1, run.Run{Job: "scheduled"})
+		require.Equal(t, 8+test.lent, c.total(), name)
+		require.Empty(t, c.running["scheduled"], name)
+	}
+}
+
+func TestAChildThatIsAParentLendsItsSlotAgain(t *testing.T) {
+	c := newCrowd(t, defaults())
+	c.stuckAfter, c.parents = 0, []string{"job-0", "child-0"}
+	c.burst(8, "job-")
+	c.request(1, "child-")
+	c.request(1, "grandchild-")
+	require.Len(t, c.running["grandchild-0"], 1)
+
+	c.pass(10)
+	c.queue(1, run.Run{Job: "scheduled"})
+	require.Len(t, c.running["scheduled"], 1, "children leave the further slot to others")
+	require.Equal(t, 8+2+1, c.total())
+}
+
+func TestAParentThatHasEndedLendsNothing(t *testing.T) {
+	c := newCrowd(t, defaults())
+	c.stuckAfter, c.parents = 0, []string{"job-0"}
+	c.burst(8, "job-")
+	c.request(4, "child-")
+	c.end("job-0", 0)
+	c.end("child-0", 0)
+	c.end("job-1", 0)
+	require.Equal(t, 8, c.total())
+}
+
 func TestAFrequentJobDoesNotKeepTheFurtherSlot(t *testing.T) {
 	for seconds, next := range map[int]string{5: "waits", 0: "frequent"} {
 		c := newCrowd(t, defaults())
@@ -336,6 +395,20 @@ func TestOnlyShortJobsGoOnBesideAFirstRunInTheFurtherSlot(t *testing.T) {
 		require.Equal(t, test.goesOn, len(c.running["next"]) == 1, test)
 		require.Empty(t, c.running["another"], test)
 	}
+}
+
+func TestAJobIsShortByItsNewestRun(t *testing.T) {
+	c := newCrowd(t, defaults())
+	c.stuckAfter = 0
+	c.burst(8, "hangs-")
+	c.queue(1, run.Run{Job: "holder"})
+	c.pass(25)
+	c.queue(1, run.Run{Job: "quick"})
+	c.pass(60)
+	require.Empty(t, c.running["quick"])
+	c.stuckAfter = run.LeastStuckAfter
+	c.queue(1, run.Run{Job: "quick"})
+	require.Len(t, c.running["quick"], 1)
 }
 
 func TestSpareSlotsNeedFreeMemory(t *testing.T) {

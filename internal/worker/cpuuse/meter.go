@@ -47,6 +47,8 @@ type process struct {
 	resident int
 	// runnable has the IDs of its threads that run or wait for a CPU.
 	runnable []int
+	// isParent says that it waits for other runs.
+	isParent bool
 }
 
 // Sample is the state of the commands at one instant.
@@ -56,6 +58,8 @@ type Sample struct {
 	groups map[int]time.Duration
 	// runnable has the group of each thread that runs or waits for a CPU.
 	runnable map[int]int
+	// parents has the groups with a process that waits for other runs.
+	parents map[int]bool
 	// external has the CPU time of each container.
 	external map[string]time.Duration
 	// largest is the resident memory of the largest group, and free what further commands may use. Both are zero if
@@ -68,7 +72,7 @@ func (m *Meter) Reset() { m.foreign = nil }
 
 // Sample reads the commands. now is the worker's monotonic time.
 func (m *Meter) Sample(ctx context.Context, now time.Duration) Sample {
-	s := Sample{at: now, groups: map[int]time.Duration{}, runnable: map[int]int{}, external: map[string]time.Duration{}}
+	s := Sample{at: now, groups: map[int]time.Duration{}, runnable: map[int]int{}, parents: map[int]bool{}, external: map[string]time.Duration{}}
 	self, resident, largest := os.Getpid(), map[int]int{}, 0
 	for _, p := range m.ownProcesses(readProcesses(ctx, m.foreign), self) {
 		s.groups[p.group] += p.children
@@ -78,6 +82,9 @@ func (m *Meter) Sample(ctx context.Context, now time.Duration) Sample {
 		s.groups[p.group] += p.own
 		resident[p.group] += p.resident
 		largest = max(largest, resident[p.group])
+		if p.isParent {
+			s.parents[p.group] = true
+		}
 		for _, thread := range p.runnable {
 			s.runnable[thread] = p.group
 		}
@@ -159,6 +166,11 @@ func (m *Meter) Between(first, second Sample) claim.CPUUse {
 		}
 	}
 	use.Used, use.Computing = max(cpus(used), float64(waiting)), len(computing)
+	for group := range second.parents {
+		if first.parents[group] && !computing[group] {
+			use.Parents++
+		}
+	}
 
 	for name, total := range second.external {
 		before, known := first.external[name]

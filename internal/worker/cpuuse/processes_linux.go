@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/worker/keeper"
@@ -39,6 +40,7 @@ func readProcesses(_ context.Context, skip map[int]bool) (all []process) {
 		p := process{pid: pid, parent: number(statParent), group: number(statGroup), resident: number(statResident) * os.Getpagesize()}
 		p.own = time.Duration(number(statUser)+number(statSystem)) * tick
 		p.children = time.Duration(number(statChildrenUser)+number(statChildrenSystem)) * tick
+		p.isParent = isParent(pid)
 		switch {
 		case number(statThreads) > 1:
 			p.runnable = runnableThreads(pid)
@@ -48,6 +50,17 @@ func readProcesses(_ context.Context, skip map[int]bool) (all []process) {
 		all = append(all, p)
 	}
 	return all
+}
+
+// isParent reports whether a process waits for other runs. It looks at the name first, because reading the command line
+// of a process that hangs on a network share can hang too.
+func isParent(pid int) bool {
+	name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid)) // both files are missing if it has ended
+	if !isBelfry(strings.TrimSpace(string(name))) {
+		return false
+	}
+	line, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
+	return waitsForRuns(strings.Split(string(line), "\x00"))
 }
 
 // maxThreads bounds the threads of one process whose state is read. The CPU time of the others still counts.

@@ -13,7 +13,7 @@ import (
 // readProcesses returns all processes, as ps lists them. It does not know their threads, or the time of children
 // that have ended.
 func readProcesses(ctx context.Context, _ map[int]bool) (all []process) {
-	table, _ := exec.CommandContext(ctx, "/bin/ps", "-A", "-o", "pid=,ppid=,pgid=,state=,time=").Output() // without it, nothing seems to compute
+	table, _ := exec.CommandContext(ctx, "/bin/ps", "-A", "-o", "pid=,ppid=,pgid=,state=,time=,args=").Output() // without it, nothing seems to compute
 	for line := range strings.Lines(string(table)) {
 		var p process
 		var state string
@@ -23,6 +23,8 @@ func readProcesses(ctx context.Context, _ map[int]bool) (all []process) {
 			continue
 		}
 		p.own = time.Duration((minutes*60 + seconds) * float64(time.Second))
+		const columnsBeforeArgs = 5
+		p.isParent = waitsForRuns(strings.Fields(line)[columnsBeforeArgs:])
 		if strings.HasPrefix(state, "R") {
 			p.runnable = []int{p.pid}
 		}

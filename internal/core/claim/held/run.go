@@ -70,8 +70,8 @@ type Slot struct {
 	NoRoom bool
 	// SpareCPU says that it has started although the CPUs were all taken, because they were stuck.
 	SpareCPU bool
-	// Further says that it has got the one slot beyond old runs that are not stuck.
-	Further bool
+	// Further says that it has got the one slot beyond old runs that are not stuck, and Lent that of a parent.
+	Further, Lent bool
 	// Limit is set with the slot. The command may start while fewer than that many others run in its pool.
 	Limit int
 	// GrantedAt is when the run got its slot.

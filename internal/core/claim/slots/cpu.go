@@ -19,6 +19,8 @@ type CPUUse struct {
 	Used, Available float64
 	// Computing is the number of commands that have kept a CPU busy.
 	Computing int
+	// Parents is the number of commands that have only waited for other runs, as with `belfry run --follow`.
+	Parents int
 	// FreeMemory is what further commands may use, and Largest what the largest one uses. Both are 0 if unknown.
 	FreeMemory, Largest job.Size
 }
@@ -30,6 +32,8 @@ type cpuReading struct {
 	foundIdle held.Mark
 	// commandsThatFit is how many more commands like the largest the memory would hold.
 	commandsThatFit int
+	// parents is that of the CPUUse. measuredRuns counts the runs that it included, in the pool of first attempts.
+	parents, measuredRuns int
 }
 
 // idle reports whether the worker's commands are known to leave its CPUs mostly idle.
@@ -46,12 +50,14 @@ func (p *Pools) NoteCPUUse(u CPUUse, now held.Now) {
 	commands := p.runs.fair.running + p.retries.fair.running + p.heavy.fair.running
 	idle := u.Used < u.Available/2 && u.Computing < commands
 	p.cpu = cpuReading{from: u.From, foundIdle: held.Mark{At: now.Mono, Set: idle}, commandsThatFit: math.MaxInt}
+	p.cpu.parents, p.cpu.measuredRuns = u.Parents, p.runs.countSlots(p.cpu.includes)
 	if u.Largest > 0 {
 		p.cpu.commandsThatFit = int(u.FreeMemory / u.Largest)
 	}
 }
 
-// NeedsCPUUse reports whether some slots or the CPUs may be stuck, or will be by the end of a measurement.
+// NeedsCPUUse reports whether some slots or the CPUs may be stuck, or will be by the end of a measurement, or
+// whether the slots may be full of parents.
 func (p *Pools) NeedsCPUUse(now held.Now) bool {
 	const measuringTakes = 2 * time.Second
 	soon := held.Now{Wall: now.Wall, Mono: now.Mono + measuringTakes}
@@ -62,5 +68,5 @@ func (p *Pools) NeedsCPUUse(now held.Now) bool {
 			return true
 		}
 	}
-	return p.oldRunsFillRoom(soon)
+	return p.oldRunsFillRoom(soon) || p.runs.mayHaveParents(now)
 }

@@ -43,9 +43,12 @@ func (p *Pools) Grant(q *Pool, t Turn) []*held.Run {
 		g.further = q.furtherFor(&t, &g.spare)
 	}
 	granted := q.fair.grant(free, now, g.offer)
+	if len(granted) == 0 && inUse.mayAnnounce() > 0 {
+		granted = p.lend(&g)
+	}
 	for _, h := range granted {
 		q.bytes -= h.Size
-		h.Slot.GrantedAt, h.Slot.Further = now.Mono, g.spare.onlyFurther
+		h.Slot.GrantedAt, h.Slot.Further = now.Mono, g.spare.onlyFurther && !h.Slot.Lent
 		q.taken = append(q.taken, h)
 		q.turnover.granted(q.limits.slots, now)
 	}

@@ -71,7 +71,13 @@ func (p *Pools) spareOf(q *Pool, now held.Now) (s spare) {
 		return spare{}
 	}
 	young, stuck, firstRunBeyond := running, 0, false
+	parents, children := p.parents(q), 0
 	for i, h := range q.taken {
+		if h.Slot.Lent && h.TakesSlot() && children < parents { // it runs in the slot of its parent
+			children++
+			young--
+			continue
+		}
 		if isOld(h, now) {
 			young--
 		}
@@ -86,7 +92,7 @@ func (p *Pools) spareOf(q *Pool, now held.Now) (s spare) {
 			s.stuckDues = append(s.stuckDues, h.Record.NotBefore)
 		}
 	}
-	s.slots, s.allOld = slots+stuck-running, young == 0
+	s.slots, s.allOld = slots+stuck+children-running, young == 0
 	s.onlyShort = s.slots == -1 && firstRunBeyond
 	hasFurther := s.slots == 0 || s.onlyShort
 	if hasFurther && s.allOld {
@@ -119,7 +125,7 @@ func (s *spare) cameWithStuck(job *share, now held.Now) bool {
 // unless that came due with the runs in the slots and may be one more parent.
 func (q *Pool) furtherFor(t *Turn, spare *spare) *share {
 	mayStart := func(s *share) bool {
-		tooLong := spare.onlyShort && s.waiting[0].Record.StuckLimit() > shortJob
+		tooLong := spare.onlyShort && s.newest().Record.StuckLimit() > shortJob // older runs may be from before its first success
 		return q.fair.isIdle(s.job) && t.allows(s.waiting[0]) && !tooLong
 	}
 	last := q.newestJob(mayStart)
