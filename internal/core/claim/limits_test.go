@@ -315,6 +315,15 @@ func TestParentsLendTheirSlotsToRequestedRuns(t *testing.T) {
 	}
 }
 
+func TestParentsMayLendTheirSlotsToOneJob(t *testing.T) {
+	c := newCrowd(t, defaults())
+	c.stuckAfter, c.parents = 0, []string{"job-0", "job-1"}
+	c.burst(8, "job-")
+	c.queue(3, run.Run{Job: "child", Trigger: run.TriggerManual})
+	c.pass(3)
+	require.Len(t, c.running["child"], 2)
+}
+
 func TestAChildThatIsAParentLendsItsSlotAgain(t *testing.T) {
 	c := newCrowd(t, defaults())
 	c.stuckAfter, c.parents = 0, []string{"job-0", "child-0"}
@@ -394,6 +403,21 @@ func TestOnlyShortJobsGoOnBesideAFirstRunInTheFurtherSlot(t *testing.T) {
 		c.pass(15)
 		require.Equal(t, test.goesOn, len(c.running["next"]) == 1, test)
 		require.Empty(t, c.running["another"], test)
+	}
+}
+
+func TestTheNextDueTimeOfABurstLeavesTheFurtherSlotToShortJobs(t *testing.T) {
+	for quickRuns, starts := range map[int]int{0: 1, 1: 0} {
+		c := newCrowd(t, defaults())
+		c.stuckAfter = 0
+		c.burst(9, "hangs-")
+		c.pass(20)
+		for range quickRuns {
+			c.queue(1, run.Run{Job: "quick"})
+			c.end("quick", 0)
+		}
+		c.queue(1, run.Run{Job: "hangs-8"})
+		require.Len(t, c.running["hangs-8"], starts, "after %d quick runs", quickRuns)
 	}
 }
 

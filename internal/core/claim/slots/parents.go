@@ -18,14 +18,12 @@ const (
 	measureForChildAfter = time.Second
 )
 
-// mayBeChild reports whether the next run of a job was requested, and the job has no run in progress.
-func (q *Pool) mayBeChild(s *share) bool {
-	return s.waiting[0].Record.Trigger.Manual() && !s.timer && q.fair.isIdle(s.job)
-}
+// mayBeChild reports whether the next run of the job was requested.
+func (s *share) mayBeChild() bool { return s.waiting[0].Record.Trigger.Manual() && !s.timer }
 
 // mayHaveParents reports whether a measurement could show that q can lend a slot.
 func (q *Pool) mayHaveParents(now held.Now) bool {
-	childWaits := func(s *share) bool { return q.mayBeChild(s) && s.waiting[0].Waited(now) >= measureForChildAfter }
+	childWaits := func(s *share) bool { return s.mayBeChild() && s.waiting[0].Waited(now) >= measureForChildAfter }
 	return q.limits.soft && q.fair.running >= q.limits.slots && slices.ContainsFunc(q.fair.turns, childWaits)
 }
 
@@ -63,11 +61,12 @@ func (p *Pools) lend(g *grants) []*held.Run {
 	if q.countSlots(hasLentSlot) >= min(parents, maxLent) || p.spareLeft() == 0 || unmeasured >= p.cpu.commandsThatFit {
 		return nil
 	}
-	child := q.newestJob(func(s *share) bool { return q.mayBeChild(s) && g.turn.allows(s.waiting[0]) })
+	child := q.newestJob(func(s *share) bool { return s.mayBeChild() && g.turn.allows(s.waiting[0]) })
 	if child == nil {
 		return nil
 	}
-	granted := q.fair.grant(1, now, func(h *held.Run) bool { return q.fair.find(h) == child && g.room.admit(h, true, now) })
+	first := q.fair.isIdle(child.job)
+	granted := q.fair.grant(1, now, func(h *held.Run) bool { return q.fair.find(h) == child && g.room.admit(h, first, now) })
 	for _, h := range granted {
 		h.Slot.Limit, h.Slot.Lent = noLimit, true
 	}

@@ -124,9 +124,17 @@ func (s *spare) cameWithStuck(job *share, now held.Now) bool {
 // A job that is due each second is always the newest. If it has just kept the slot for long, another one goes first,
 // unless that came due with the runs in the slots and may be one more parent.
 func (q *Pool) furtherFor(t *Turn, spare *spare) *share {
+	servesShortJobs := q.short.end.Set && t.Now.Mono-q.short.end.At < shortJob
 	mayStart := func(s *share) bool {
-		tooLong := spare.onlyShort && s.newest().Record.StuckLimit() > shortJob // older runs may be from before its first success
-		return q.fair.isIdle(s.job) && t.allows(s.waiting[0]) && !tooLong
+		if !q.fair.isIdle(s.job) || !t.allows(s.waiting[0]) {
+			return false
+		}
+		if s.newest().Record.StuckLimit() <= shortJob { // older runs may be from before its first success
+			return true
+		}
+		// Its next due time makes a job of the burst the newest. If it hangs like the others, it stops the short jobs.
+		yields := servesShortJobs && q.waitsItsTurn(s, s.waiting[0], t.Now)
+		return !spare.onlyShort && !yields
 	}
 	last := q.newestJob(mayStart)
 	if last == nil {
@@ -137,13 +145,18 @@ func (q *Pool) furtherFor(t *Turn, spare *spare) *share {
 		cameLater := func(s *share) bool { return s != last && mayStart(s) && s.newest().Record.NotBefore.After(filled) }
 		last = cmp.Or(q.newestJob(cameLater), last)
 	}
-	cameTogether := slices.ContainsFunc(q.taken, func(h *held.Run) bool {
-		return h.TakesSlot() && h.Record.NotBefore.Equal(last.newest().Record.NotBefore)
-	})
-	if cameTogether && last.waiting[0].Waited(t.Now) < BurstWaits {
+	if q.waitsItsTurn(last, last.newest(), t.Now) {
 		return nil
 	}
 	return last
+}
+
+// waitsItsTurn reports whether the run next of a job has the same planned start as one with a slot, and the job has not waited too long.
+func (q *Pool) waitsItsTurn(job *share, next *held.Run, now held.Now) bool {
+	cameTogether := slices.ContainsFunc(q.taken, func(h *held.Run) bool {
+		return h.TakesSlot() && h.Record.NotBefore.Equal(next.Record.NotBefore)
+	})
+	return cameTogether && job.waiting[0].Waited(now) < BurstWaits
 }
 
 // newestJob returns the waiting job that came due last among those that fit, or nil.
