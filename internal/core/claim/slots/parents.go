@@ -21,10 +21,10 @@ const (
 // mayBeChild reports whether the next run of the job was requested.
 func (s *share) mayBeChild() bool { return s.waiting[0].Record.Trigger.Manual() && !s.timer }
 
-// mayHaveParents reports whether a measurement could show that q can lend a slot.
+// mayHaveParents reports whether a measurement could show that the slots of q are taken by parents.
 func (q *Pool) mayHaveParents(now held.Now) bool {
 	childWaits := func(s *share) bool { return s.mayBeChild() && s.waiting[0].Waited(now) >= measureForChildAfter }
-	return q.limits.soft && q.fair.running >= q.limits.slots && slices.ContainsFunc(q.fair.turns, childWaits)
+	return q.fair.running >= q.limits.slots && slices.ContainsFunc(q.fair.turns, childWaits)
 }
 
 // countSlots returns how many runs with a slot fit.
