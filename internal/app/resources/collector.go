@@ -22,6 +22,9 @@ const (
 	busyInterval  = 5 * time.Second
 	// warmUp is how long a process runs before it can count as busy. Commands such as status have ended by then.
 	warmUp = 5 * time.Second
+	// plentyFree is the free memory that a busy process needs for that. With less, it could outgrow the OOM
+	// score of its commands within a second, and the kernel would kill it instead of them.
+	plentyFree = 16 * headroom
 	// smallestHeap is the size from which Go computes the growth of a smaller heap.
 	smallestHeap = 4 << 20
 )
@@ -57,7 +60,8 @@ func adjustHeapGrowth(last collection) {
 	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
 	metrics.Read(heap)
 	this := collection{began: last.began, age: time.Since(last.began), allocated: heap[1].Value.Uint64()}
-	this.growth = heapGrowth(heap[0].Value.Uint64(), this.allocationRate(last))
+	_, free := cgroup.Memory("/")
+	this.growth = heapGrowth(heap[0].Value.Uint64(), this.allocationRate(last), free)
 	if this.growth != last.growth { // a change stops all goroutines for a moment
 		debug.SetGCPercent(this.growth)
 	}
@@ -74,8 +78,11 @@ func (c collection) allocationRate(last collection) uint64 {
 }
 
 // heapGrowth returns by how many percent a heap with so many live bytes may grow before it is collected, in
-// steps of ten. perSecond is how many bytes the process allocates.
-func heapGrowth(live, perSecond uint64) int {
+// steps of ten. perSecond is how many bytes the process allocates, and free how many more it may use, or 0 if that is unknown.
+func heapGrowth(live, perSecond uint64, free float64) int {
+	if free < plentyFree {
+		perSecond = 0
+	}
 	live = max(live, smallestHeap)
 	wanted := max(live*defaultGrowth/100, perSecond*uint64(busyInterval.Seconds()))
 	percent := 100 * min(wanted, headroom) / live

@@ -37,16 +37,17 @@ func TestLargeHeapGrowsLessBetweenCollections(t *testing.T) {
 
 func TestHeapGrowth(t *testing.T) {
 	for mebibytes, want := range map[uint64]int{0: 100, 64: 100, 80: 80, 127: 50, 4096: 50} {
-		require.Equal(t, want, heapGrowth(mebibytes<<20, 0), "%d MiB", mebibytes)
+		require.Equal(t, want, heapGrowth(mebibytes<<20, 0, plentyFree), "%d MiB", mebibytes)
 	}
 }
 
 func TestOnlyABusySmallHeapGrowsMore(t *testing.T) {
 	const kB, mB = 1 << 10, 1 << 20
-	require.Equal(t, 100, heapGrowth(16*mB, 100*kB), "an idle process")
-	require.Equal(t, 250, heapGrowth(16*mB, 8*mB), "five seconds of allocations")
-	require.Equal(t, 400, heapGrowth(16*mB, 500*mB), "no more than the headroom")
-	require.Equal(t, 50, heapGrowth(200*mB, 500*mB), "a large heap")
+	require.Equal(t, 100, heapGrowth(16*mB, 100*kB, plentyFree), "an idle process")
+	require.Equal(t, 250, heapGrowth(16*mB, 8*mB, plentyFree), "five seconds of allocations")
+	require.Equal(t, 400, heapGrowth(16*mB, 500*mB, plentyFree), "no more than the headroom")
+	require.Equal(t, 50, heapGrowth(200*mB, 500*mB, plentyFree), "a large heap")
+	require.Equal(t, 100, heapGrowth(16*mB, 500*mB, 300*mB), "little free memory")
 }
 
 func TestAShortCommandIsNotBusy(t *testing.T) {
