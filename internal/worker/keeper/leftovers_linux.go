@@ -90,6 +90,6 @@ func release(o *orphan) {
 		o.group, o.session = now.group, now.session
 	}
 	for _, pid := range Tree(o.pid) {
-		setOOMScore(pid, ordinaryOOMScore())
+		setOOMScore(pid, CommandOOMScore(0), ordinaryOOMScore())
 	}
 }

@@ -21,6 +21,10 @@ const (
 	maxOOMScore  = 1000
 	// growthMargin allows for what Belfry grows by while a command runs.
 	growthMargin = 1.25
+	// changeTakes is the time within which each running command has got a new score, which it asks for each second.
+	changeTakes = 2500 * time.Millisecond
+	// largeShare is the part of all memory from which a command may be the one that fills it.
+	largeShare = 0.1
 )
 
 // ownSizes are the sizes to which Belfry's own is rounded up. They are few, because the keeper must tell the scores that
@@ -41,6 +45,29 @@ type ownMemory struct {
 	// size is the rounded size of this process, and total all memory that it may use, or 0.
 	size, total float64
 	score       int
+	// earlierSize is the size before changedAt.
+	earlierSize float64
+	changedAt   time.Time
+}
+
+// setSize is called with each measurement of the rounded size.
+func (m *ownMemory) setSize(size float64, now time.Time) {
+	if m.size != 0 && size != m.size {
+		m.earlierSize, m.changedAt = m.size, now
+	}
+	m.size = size
+}
+
+// sizeFor returns the size whose points a command of so many bytes gets. Commands do not all learn of a change at once,
+// and the points outweigh their own sizes. So a large command gets the higher ones meanwhile, and a small one the lower ones.
+func (m *ownMemory) sizeFor(command int64, now time.Time) float64 {
+	switch {
+	case now.Sub(m.changedAt) >= changeTakes:
+		return m.size
+	case float64(command) >= largeShare*m.total:
+		return max(m.size, m.earlierSize)
+	}
+	return min(m.size, m.earlierSize)
 }
 
 // measured spares each start of a command the reading of the memory limits.
@@ -56,9 +83,10 @@ func measureMemory() ownMemory {
 	measured.Lock()
 	defer measured.Unlock()
 	if time.Since(measured.at) > time.Second {
-		total, _ := cgroup.Memory("/")
-		measured.memory = ownMemory{size: roundedSize(residentBytes()), total: total, score: oomScore("self")}
 		measured.at = time.Now()
+		measured.memory.total, _ = cgroup.Memory("/")
+		measured.memory.score = oomScore("self")
+		measured.memory.setSize(roundedSize(residentBytes()), measured.at)
 	}
 	return measured.memory
 }
@@ -82,10 +110,10 @@ func oomPointsFor(own, total float64) int {
 // ordinaryOOMScore is the score that cron would give a command. It leaves out any protection that Belfry has.
 func ordinaryOOMScore() int { return max(measureMemory().score, 0) }
 
-// CommandOOMScore returns the oom_score_adj of a running command.
-func CommandOOMScore() int {
+// CommandOOMScore returns the oom_score_adj of a running command that has so many bytes, or 0 if they are unknown.
+func CommandOOMScore(bytes int64) int {
 	own := measureMemory()
-	return raisedOOMScore(own.size, own.total)
+	return raisedOOMScore(own.sizeFor(bytes, time.Now()), own.total)
 }
 
 func raisedOOMScore(own, total float64) int {
@@ -99,22 +127,24 @@ func isFromBelfry(score int) bool {
 	return score == own.score || slices.ContainsFunc(ownSizes(), isRaised)
 }
 
-// RaiseOOMScore gives a running command and its descendants their score. Those of a command that lingers may
-// outlive it unseen, so they get the ordinary one. Raising a score needs no privileges, but fails for a setuid program.
-func RaiseOOMScore(pid int, lingers bool) {
-	score := CommandOOMScore()
+// SetOOMScores gives a running command and its descendants a CommandOOMScore in place of the one that they had before.
+// Those of a command that lingers may outlive it unseen, so they get the ordinary one. It needs no privileges,
+// but fails for a setuid program.
+func SetOOMScores(pid, before, score int, lingers bool) {
 	if lingers {
 		score = ordinaryOOMScore()
 	}
 	for _, member := range Tree(pid) {
-		setOOMScore(member, score)
+		setOOMScore(member, before, score)
 	}
 }
 
-// setOOMScore changes the score of a process, unless that has chosen its own, as with choom.
-func setOOMScore(pid, score int) {
+// setOOMScore changes the score of a process, unless that has chosen its own, as with choom. before is one that Belfry is
+// known to have set, perhaps under another memory limit.
+func setOOMScore(pid, before, score int) {
 	now := oomScore(strconv.Itoa(pid))
-	if now != score && isFromBelfry(now) {
+	isOurs := now == before || isFromBelfry(now)
+	if now != score && isOurs {
 		_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), []byte(strconv.Itoa(score)), 0)
 	}
 }

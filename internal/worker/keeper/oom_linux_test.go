@@ -2,6 +2,7 @@ package keeper
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -23,5 +24,21 @@ func TestACommandCountsAsJustLargerThanBelfry(t *testing.T) {
 		{60 * mib, 0, 10},
 	} {
 		require.Equal(t, c.points, oomPointsFor(roundedSize(c.resident), c.total), "%+v", c)
+	}
+}
+
+// Six small commands had got the points for a larger Belfry first, and were killed instead of the one that filled the memory.
+func TestALargeCommandNeverHasFewerPointsThanASmallOne(t *testing.T) {
+	const mib, small, large = 1 << 20, 2 << 20, 200 << 20
+	now := time.Now()
+	for before, after := range map[float64]float64{128 * mib: 192 * mib, 192 * mib: 128 * mib} {
+		own := ownMemory{total: 384 * mib}
+		own.setSize(before, now.Add(-time.Second))
+		require.InDelta(t, before, own.sizeFor(small, now), 0)
+		own.setSize(after, now)
+		require.InDelta(t, 128*mib, own.sizeFor(small, now), 0)
+		require.InDelta(t, 192*mib, own.sizeFor(large, now), 0)
+		require.InDelta(t, after, own.sizeFor(small, now.Add(changeTakes)), 0)
+		require.InDelta(t, after, own.sizeFor(large, now.Add(changeTakes)), 0)
 	}
 }

@@ -64,11 +64,11 @@ func (*Launcher) Err() error { return nil }
 // Close does nothing.
 func (*Launcher) Close() {}
 
-// RaiseOOMScore does nothing.
-func RaiseOOMScore(int, bool) {}
+// SetOOMScores does nothing.
+func SetOOMScores(int, int, int, bool) {}
 
 // CommandOOMScore returns the score that an engine on Linux gives by default.
-func CommandOOMScore() int { return 0 }
+func CommandOOMScore(int64) int { return 0 }
 
 // Tree returns only the process itself.
 func Tree(pid int) []int { return []int{pid} }

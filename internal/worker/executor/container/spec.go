@@ -63,7 +63,7 @@ func (e *Executor) specOf(a *executor.Attempt, args []string) (client.ContainerC
 		NetworkMode: container.NetworkMode(cmp.Or(a.Network, "none")),
 		Mounts:      e.mountsOf(a),
 		Resources:   limitsOf(a.Resources),
-		OomScoreAdj: keeper.CommandOOMScore(),
+		OomScoreAdj: keeper.CommandOOMScore(0),
 	}
 	if !e.o.Setuid {
 		spec.HostConfig.SecurityOpt = []string{"no-new-privileges"}

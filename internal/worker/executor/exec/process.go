@@ -72,7 +72,7 @@ func (p *process) attend(ctx context.Context) (keeper.End, ending) {
 		defer timer.Stop()
 		overdue = timer.C
 	}
-	p.raiseOOMScore() // a command can fill the memory before the first sample
+	p.setOOMScore(keeper.CommandOOMScore(0)) // a command can fill the memory before the first sample
 	sample := time.NewTimer(firstSample)
 	defer sample.Stop()
 	for {
@@ -123,18 +123,20 @@ func (p *process) sample() {
 		return
 	}
 	p.memory.add(p.members())
-	if !p.sampled || keeper.CommandOOMScore() > p.oomScore { // Belfry may have grown
-		p.raiseOOMScore()
+	score := keeper.CommandOOMScore(p.memory.largest + p.memory.others)
+	if !p.sampled || score != p.oomScore { // the size of Belfry may have changed
+		p.setOOMScore(score)
 	}
 	p.sampled = true
 }
 
-// raiseOOMScore makes the kernel choose the command before Belfry when memory runs out.
-func (p *process) raiseOOMScore() {
-	if p.pid != 0 {
-		p.oomScore = keeper.CommandOOMScore()
-		keeper.RaiseOOMScore(p.pid, p.attempt.Linger)
+// setOOMScore makes the kernel choose the command before Belfry when memory runs out.
+func (p *process) setOOMScore(score int) {
+	if p.pid == 0 {
+		return
 	}
+	keeper.SetOOMScores(p.pid, cmp.Or(p.oomScore, score), score, p.attempt.Linger)
+	p.oomScore = score
 }
 
 // members returns the processes of the tree. Without a cgroup it misses orphans.
