@@ -66,6 +66,9 @@ type arm struct {
 // newArm makes the folder of an arm in the lab. begin starts it.
 func (l *lab) newArm(e *experiment, o options, pair int, attacked bool) (*arm, error) {
 	name := fmt.Sprintf("%s-%d-%s", e.name, pair, group(attacked))
+	if e.uses("exceed") { // a pair that is repeated with a lower rate must not find the journal of the last one
+		name = fmt.Sprintf("%s-at-%d", name, o.rate)
+	}
 	i, err := site.NewInstallation(filepath.Join(l.dir, name), l.bin, l.client, name+".")
 	if err != nil {
 		return nil, err
