@@ -19,8 +19,9 @@ import (
 const (
 	minOOMPoints = 10
 	maxOOMScore  = 1000
-	// growthMargin allows for what Belfry grows by while a command runs.
-	growthMargin = 1.25
+	// growthMargin and leastGrowth allow for what Belfry grows by before commands get a new score. A job that prints
+	// several MiB takes `belfry up` from 85 to over 140 MiB within two seconds.
+	growthMargin, leastGrowth = 1.25, 64 << 20
 	// changeTakes is the time within which each running command has got a new score, which it asks for each second.
 	changeTakes = 2500 * time.Millisecond
 	// largeShare is the part of all memory from which a command may be the one that fills it.
@@ -36,7 +37,7 @@ func ownSizes() []float64 {
 // roundedSize returns the one of ownSizes for a process with so many resident bytes.
 func roundedSize(resident float64) float64 {
 	sizes := ownSizes()
-	i, _ := slices.BinarySearch(sizes, resident*growthMargin)
+	i, _ := slices.BinarySearch(sizes, max(resident*growthMargin, resident+leastGrowth))
 	return sizes[min(i, len(sizes)-1)]
 }
 

@@ -15,9 +15,10 @@ func TestACommandCountsAsJustLargerThanBelfry(t *testing.T) {
 		points          int
 	}{
 		{60 * mib, 384 * mib, 334},
-		{148 * mib, 384 * mib, 500},
+		{85 * mib, 384 * mib, 500},
+		{148 * mib, 384 * mib, 667},
 		{205 * mib, 384 * mib, 1000},
-		{148 * mib, 4096 * mib, 47},
+		{148 * mib, 4096 * mib, 63},
 		{600 * mib, 4096 * mib, 250},
 		{9000 * mib, 16384 * mib, 125},
 		{60 * mib, 65536 * mib, 10},
