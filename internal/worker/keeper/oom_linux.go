@@ -1,6 +1,7 @@
 package keeper
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"os"
@@ -51,12 +52,15 @@ type ownMemory struct {
 	changedAt   time.Time
 }
 
-// setSize is called with each measurement of the rounded size.
+// setSize is called with each measurement of the rounded size. It ignores a small drop, because a process near the border
+// between two sizes would change all scores every few seconds.
 func (m *ownMemory) setSize(size float64, now time.Time) {
-	if m.size != 0 && size != m.size {
-		m.earlierSize, m.changedAt = m.size, now
+	switch {
+	case m.size == 0:
+		m.size = size
+	case size > m.size, size <= m.size/2:
+		m.size, m.earlierSize, m.changedAt = size, m.size, now
 	}
-	m.size = size
 }
 
 // sizeFor returns the size whose points a command of so many bytes gets. Commands do not all learn of a change at once,
@@ -87,14 +91,14 @@ func measureMemory() ownMemory {
 		measured.at = time.Now()
 		measured.memory.total, _ = cgroup.Memory("/")
 		measured.memory.score = oomScore("self")
-		measured.memory.setSize(roundedSize(residentBytes()), measured.at)
+		measured.memory.setSize(roundedSize(residentBytes("self")), measured.at)
 	}
 	return measured.memory
 }
 
-// residentBytes returns the size of this process as the kernel counts it, which includes the pages of its program.
-func residentBytes() float64 {
-	text, _ := os.ReadFile("/proc/self/statm")
+// residentBytes returns the size of a process as the kernel counts it, which includes the pages of its program.
+func residentBytes(process string) float64 {
+	text, _ := os.ReadFile("/proc/" + process + "/statm")
 	var virtual, resident int
 	_, _ = fmt.Sscan(string(text), &virtual, &resident) // without the file, the least size applies
 	return float64(resident) * float64(os.Getpagesize())
@@ -135,9 +139,23 @@ func SetOOMScores(pid, before, score int, lingers bool) {
 	if lingers {
 		score = ordinaryOOMScore()
 	}
-	for _, member := range Tree(pid) {
+	if score > before { // or the kernel would kill the command's shell, before its large children have their points
+		for _, member := range largestFirst(Tree(pid)) {
+			setOOMScore(member, before, score)
+		}
+	}
+	for _, member := range Tree(pid) { // parents come first, so no new child is left out
 		setOOMScore(member, before, score)
 	}
+}
+
+func largestFirst(pids []int) []int {
+	sizes := map[int]float64{}
+	for _, pid := range pids {
+		sizes[pid] = residentBytes(strconv.Itoa(pid))
+	}
+	slices.SortFunc(pids, func(a, b int) int { return cmp.Compare(sizes[b], sizes[a]) })
+	return pids
 }
 
 // setOOMScore changes the score of a process, unless that has chosen its own, as with choom. before is one that Belfry is

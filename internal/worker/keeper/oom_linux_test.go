@@ -32,14 +32,22 @@ func TestACommandCountsAsJustLargerThanBelfry(t *testing.T) {
 func TestALargeCommandNeverHasFewerPointsThanASmallOne(t *testing.T) {
 	const mib, small, large = 1 << 20, 2 << 20, 200 << 20
 	now := time.Now()
-	for before, after := range map[float64]float64{128 * mib: 192 * mib, 192 * mib: 128 * mib} {
+	for before, after := range map[float64]float64{128 * mib: 256 * mib, 256 * mib: 128 * mib} {
 		own := ownMemory{total: 384 * mib}
 		own.setSize(before, now.Add(-time.Second))
 		require.InDelta(t, before, own.sizeFor(small, now), 0)
 		own.setSize(after, now)
 		require.InDelta(t, 128*mib, own.sizeFor(small, now), 0)
-		require.InDelta(t, 192*mib, own.sizeFor(large, now), 0)
+		require.InDelta(t, 256*mib, own.sizeFor(large, now), 0)
 		require.InDelta(t, after, own.sizeFor(small, now.Add(changeTakes)), 0)
 		require.InDelta(t, after, own.sizeFor(large, now.Add(changeTakes)), 0)
 	}
+}
+
+func TestASmallDropOfBelfrysSizeChangesNoScore(t *testing.T) {
+	const mib = 1 << 20
+	var own ownMemory
+	own.setSize(256*mib, time.Now())
+	own.setSize(192*mib, time.Now())
+	require.InDelta(t, 256*mib, own.sizeFor(0, time.Now().Add(changeTakes)), 0)
 }
