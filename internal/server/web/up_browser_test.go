@@ -90,6 +90,18 @@ func TestBackInTheEditorKeepsAnotherChange(t *testing.T) {
 		p.until(`location.pathname.startsWith("/edit/") && document.readyState === "complete"`)
 	}
 
+	// chromedp does not find the elements of a page that the browser has restored from its cache, and would wait for ever.
+	saveWithConflict := func() {
+		at := value[[]float64](p, `(() => {
+			const save = document.querySelector("#save");
+			save.scrollIntoView({block: "center", behavior: "instant"});
+			const box = save.getBoundingClientRect();
+			return [box.x + box.width / 2, box.y + box.height / 2];
+		})()`)
+		p.do(chromedp.MouseClickXY(at[0], at[1]))
+		p.until(`document.querySelector("#conflict")?.checkVisibility()`)
+	}
+
 	// A text that was saved is not restored, so the editor has the other change.
 	p.to("/edit/etl/partners")
 	edit("*/20", "*/10")
@@ -119,15 +131,13 @@ func TestBackInTheEditorKeepsAnotherChange(t *testing.T) {
 	live.putByAnother(t, "crm/sync")
 	back()
 	p.until(`document.querySelector("#text").value.includes("timeout: 9m")`)
-	p.click("#save")
-	p.waitFor("#conflict")
+	saveWithConflict()
 	p.forgive("409")
 
 	// Back leads to the text before the refusal, which still has its old version.
 	p.do(chromedp.Evaluate[chromedp.Void](`history.back()`))
 	p.until(`!document.querySelector("#conflict") && document.querySelector("#text")?.value.includes("timeout: 9m")`)
-	p.click("#save")
-	p.waitFor("#conflict")
+	saveWithConflict()
 	p.forgive("409")
 }
 
