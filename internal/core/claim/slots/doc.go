@@ -6,6 +6,7 @@
 //	grant.go      gives out the free slots
 //	limits.go     reserved slots, for jobs without a run in progress
 //	spare.go      further slots for those, while runs are stuck
+//	parents.go    the slots of commands that wait for other runs
 //	cpu.go        whether the worker's commands leave its CPUs idle
 //	capacity.go   CPU and memory
 //	lookahead.go  announcements ahead of a slot, for very short commands

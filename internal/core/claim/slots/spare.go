@@ -13,7 +13,7 @@ import (
 // waits for a query, so only its job's past can tell them apart. A run that is stuck by that measure no longer counts
 // for the slots, and a job without a run in progress may start in its place.
 //
-// Runs that are not stuck yet may still wait for one that has no slot, as a parent does for its child. So there is one
+// Runs that are not stuck yet may still wait for one that has no slot, as a parent does that parents.go cannot see. So there is one
 // further slot while all runs are old. A first run that hangs would keep that for ten minutes, so short jobs get a second one after a minute.
 
 const (
