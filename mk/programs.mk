@@ -1,8 +1,8 @@
 ##@ Test with other programs
 
 .PHONY: test-web
-test-web: ## Test the web interface in a headless browser, also on real Kafka (apt: chromium).
-	BELFRY_TEST_WEB=1 $(GO) test -count=1 -timeout 30m -v ./internal/server/web/ | grep -vE '^(=== |\s+[a-z_]+_test.go.*INFO)'
+test-web: build ## Test the web interface in a headless browser, also on real Kafka (apt: chromium).
+	$(WITH_BINARY) BELFRY_TEST_WEB=1 $(GO) test -count=1 -timeout 30m -v ./internal/server/web/ | grep -vE '^(=== |\s+[a-z_]+_test.go.*INFO)'
 
 .PHONY: screenshots
 screenshots: ## Update the pictures of the README and of docs/jobs/web.md (apt: chromium).
