@@ -133,8 +133,8 @@ func isFromBelfry(score int) bool {
 }
 
 // SetOOMScores gives a running command and its descendants a CommandOOMScore in place of the one that they had before.
-// Those of a command that lingers may outlive it unseen, so they get the ordinary one. It needs no privileges,
-// but fails for a setuid program.
+// The processes of a command that lingers may outlive it unseen, so they get the ordinary score. Setting a score needs no
+// privileges, but fails for a setuid program.
 func SetOOMScores(pid, before, score int, lingers bool) {
 	if lingers {
 		score = ordinaryOOMScore()

@@ -13,7 +13,7 @@ import (
 // waits for a query, so only its job's past can tell them apart. A run that is stuck by that measure no longer counts
 // for the slots, and a job without a run in progress may start in its place.
 //
-// Runs that are not stuck yet may still wait for one that has no slot, as a parent does that parents.go cannot see. So there is one
+// Runs that are not stuck yet may still wait for one that has no slot, as a parent in a container does, which lends no slot. So there is one
 // further slot while all runs are old. A first run that hangs would keep that for ten minutes, so short jobs get a second one after a minute.
 
 const (
@@ -132,7 +132,7 @@ func (q *Pool) furtherFor(t *Turn, spare *spare) *share {
 		if s.newest().Record.StuckLimit() <= shortJob { // older runs may be from before its first success
 			return true
 		}
-		// Its next due time makes a job of the burst the newest. If it hangs like the others, it stops the short jobs.
+		// A job of the burst becomes the newest with its next due time, and would stop the short jobs if it hung too.
 		yields := servesShortJobs && q.waitsItsTurn(s, s.waiting[0], t.Now)
 		return !spare.onlyShort && !yields
 	}
